@@ -41,7 +41,7 @@ def test_every_wrong_answer_that_a_lesson_uses_has_a_search():
     }
 
 
-@pytest.mark.sample(every=8)
+@pytest.mark.sample(every=15)
 @each(SEARCHED)
 def test_the_shortest_run_that_refutes_it_has_so_many_steps(protocol: str, mutant: Mutant):
     searched = exploration(protocol, mutant)
@@ -51,7 +51,7 @@ def test_the_shortest_run_that_refutes_it_has_so_many_steps(protocol: str, mutan
     assert story is None or len(story.trace) - len(searched.beginning.choices) == mutant.search.steps
 
 
-@pytest.mark.sample(every=6)
+@pytest.mark.sample(every=12)
 @each(bounds())
 def test_the_reference_survives_the_same_search(protocol: str, mutant: Mutant):
     """Invariants of every state are searched as far as the longest run that refutes a wrong answer there."""

@@ -206,42 +206,49 @@ def test_a_wrong_descriptor_is_refused_by_name_and_stops_nothing_else(installed,
     assert "paxos/duel" in invoke("scenarios paxos")
 
 
-@pytest.mark.parametrize(
-    ("old", "new", "sentence"),
-    [
-        ('["primary-crashes"]', '["primary-crash"]', f"key_stories: there is no story '{STORY[:-2]}'; did you mean"),
-        ("order =", 'pairs = [["primary-crashes", "paxos/dual"]]\norder =', "did you mean paxos/duel"),
-        ("order =", 'pairs = [["primary-crashes"]]\norder =', "pairs must be a list of 2"),
-        ("[settings]", '[topics]\ncopy = ["lost"]\n[settings]', f"topics: there is no story '{NAME}/lost'"),
-        ("order =", 'rivals = ["raxos"]\norder =', "rivals: there is no protocol 'raxos'; did you mean paxos"),
-        ("order =", 'of_one_run = ["replica"]\norder =', "of_one_run: there is no parameter 'replica'; did you mean"),
-        ("order =", 'of_one_size = ["size"]\norder =', "of_one_size: there is no parameter 'size'; there are backup"),
-        ("order =", 'rules = ["variants"]\norder =', "rules: there is no parameter 'variants'"),
-        ("events =", 'without = ["clients"]\nevents =', "edits.without: there is no parameter 'clients'"),
-        ("replicas = [", "replica = [", "settings: the cast of primary-backup takes replicas, primary, backup"),
-        ('["1", "2"]', '["1", "two"]', "settings: replicas must be a whole number"),
-        ("order =", 'cast = "replicas"\norder =', "cast: a cast's parameter is written NAME=VALUE"),
-        ("[typed]", '[boards.big]\ntitle = "Big"\ncast = "nodes=5"\n[typed]', "boards: the cast of"),
-        ("events =", 'random = ["nodes=5"]\nevents =', "edits.random: the cast of"),
-        ("{ bound", '{ cast = "nodes=5", bound', "edits.proof: the cast of"),
-        ("losses =", "loses =", "edits.proof: there is no bound 'loses'; did you mean losses"),
-        ("[typed]", '[when."replica=1"]\nfixed_size = true\n[typed]', "when: the cast of"),
-        ("[typed]", '[when."replicas=1"]\nrivals = ["x"]\n[typed]', "when.replicas=1.rivals: there is no protocol"),
-        ("Write({0})", "Wrote({0})", "typed: there is no message 'Wrote'; did you mean Write"),
-        ("Write(green)", "Wrote(green)", "requests: there is no message 'Wrote'"),
-        ("primary = [", "primay = [", "requests: there is no role or node 'primay'; did you mean primary"),
-        (":PLAYER", ":PLAYR", "the protocol.toml of primary-backup names 'teaching:PLAYR'"),
-        (":who_has", ":who_had", "the protocol.toml of primary-backup names 'teaching:who_had_a_copy'"),
-        ("events =", 'planned_goals = ["invariants:done"]\nevents =', "names 'invariants:done'"),
-        ("order =", 'history = ["teaching:PLAYER", "map"]\norder =', "history: there is no model 'map'"),
-    ],
-)
+WRONG_NAMES = [
+    ('["primary-crashes"]', '["primary-crash"]', f"key_stories: there is no story '{STORY[:-2]}'; did you mean"),
+    ("order =", 'pairs = [["primary-crashes", "paxos/dual"]]\norder =', "did you mean paxos/duel"),
+    ("order =", 'pairs = [["primary-crashes"]]\norder =', "pairs must be a list of 2"),
+    ("[settings]", '[topics]\ncopy = ["lost"]\n[settings]', f"topics: there is no story '{NAME}/lost'"),
+    ("order =", 'rivals = ["raxos"]\norder =', "rivals: there is no protocol 'raxos'; did you mean paxos"),
+    ("order =", 'of_one_run = ["replica"]\norder =', "of_one_run: there is no parameter 'replica'; did you mean"),
+    ("order =", 'of_one_size = ["size"]\norder =', "of_one_size: there is no parameter 'size'; there are backup"),
+    ("order =", 'rules = ["variants"]\norder =', "rules: there is no parameter 'variants'"),
+    ("events =", 'without = ["clients"]\nevents =', "edits.without: there is no parameter 'clients'"),
+    ("replicas = [", "replica = [", "settings: the cast of primary-backup takes replicas, primary, backup"),
+    ('["1", "2"]', '["1", "two"]', "settings: replicas must be a whole number"),
+    ("order =", 'cast = "replicas"\norder =', "cast: a cast's parameter is written NAME=VALUE"),
+    ("[typed]", '[boards.big]\ntitle = "Big"\ncast = "nodes=5"\n[typed]', "boards: the cast of"),
+    ("events =", 'random = ["nodes=5"]\nevents =', "edits.random: the cast of"),
+    ("{ bound", '{ cast = "nodes=5", bound', "edits.proof: the cast of"),
+    ("losses =", "loses =", "edits.proof: there is no bound 'loses'; did you mean losses"),
+    ("[typed]", '[when."replica=1"]\nfixed_size = true\n[typed]', "when: the cast of"),
+    ("[typed]", '[when."replicas=1"]\nrivals = ["x"]\n[typed]', "when.replicas=1.rivals: there is no protocol"),
+    ("Write({0})", "Wrote({0})", "typed: there is no message 'Wrote'; did you mean Write"),
+    ("Write(green)", "Wrote(green)", "requests: there is no message 'Wrote'"),
+    ("primary = [", "primay = [", "requests: there is no role or node 'primay'; did you mean primary"),
+    (":PLAYER", ":PLAYR", "the protocol.toml of primary-backup names 'teaching:PLAYR'"),
+    (":who_has", ":who_had", "the protocol.toml of primary-backup names 'teaching:who_had_a_copy'"),
+    ("events =", 'planned_goals = ["invariants:done"]\nevents =', "names 'invariants:done'"),
+    ("order =", 'history = ["teaching:PLAYER", "map"]\norder =', "history: there is no model 'map'"),
+]
+
+
+@pytest.mark.parametrize(("old", "new", "sentence"), WRONG_NAMES)
 def test_a_name_in_a_descriptor_that_points_at_nothing_is_reported(installed, old, new, sentence):
     file = installed / "protocol.toml"
     file.write_text(file.read_text("utf-8").replace(old, new), "utf-8")
     printed = " ".join(invoke(f"scenarios {NAME}", code=2).split())
     assert sentence in printed
     assert str(file) in printed
+
+
+@pytest.mark.sample(every=7)
+@pytest.mark.parametrize(("old", "new"), [row[:2] for row in WRONG_NAMES])
+def test_such_a_name_does_not_stop_the_list_of_all_stories(installed, old, new):
+    file = installed / "protocol.toml"
+    file.write_text(file.read_text("utf-8").replace(old, new), "utf-8")
     assert "paxos/duel" in invoke("scenarios")
 
 

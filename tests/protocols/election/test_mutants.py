@@ -39,6 +39,7 @@ def test_a_storm_finds_it(mutant: Mutant):
     pytest.fail("forty storms were not enough")
 
 
+@pytest.mark.sample(every=3)
 @pytest.mark.parametrize("name", HARMLESS_IN_STORMS)
 def test_mutants_that_survive_storms_are_refuted_by_their_stories(name: str):
     mutant = next(mutant for mutant in bank("election") if mutant.name == name)

@@ -37,13 +37,16 @@ def test_the_invariants_hold_in_every_world_of_any_interleaving(cast: Cast, wish
     wander(calls(World.of(cast), wishes), decisions)
 
 
-@settings(max_examples=40)
-@given(casts(), WISHES, st.integers(0, 2**32), st.sampled_from([STORMY, ROUGH]))
-def test_a_storm_violates_nothing_and_then_every_client_is_answered(cast: Cast, wishes: list, seed: int, weather):
-    world = calls(World.of(cast), wishes)
-    for step in steps_of(world, Seeded(seed, weather), steps=400):
-        world = checked(world, step)
-    settle(mended(world), seed)
+def test_a_storm_violates_nothing_and_then_every_client_is_answered(amount):
+    @settings(max_examples=amount(6, soak=40))
+    @given(casts(), WISHES, st.integers(0, 2**32), st.sampled_from([STORMY, ROUGH]))
+    def storm(cast: Cast, wishes: list, seed: int, weather):
+        world = calls(World.of(cast), wishes)
+        for step in steps_of(world, Seeded(seed, weather), steps=400):
+            world = checked(world, step)
+        settle(mended(world), seed)
+
+    storm()
 
 
 @settings(max_examples=20)

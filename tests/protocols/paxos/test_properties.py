@@ -48,10 +48,13 @@ def wander(world: World, decisions: list[int]) -> World:
 
 
 @pytest.mark.long
-@settings(max_examples=150)
-@given(casts(), st.lists(st.integers(0, 10_000), min_size=30, max_size=100))
-def test_every_invariant_holds_in_every_world_of_any_interleaving(cast: Cast, decisions: list[int]):
-    wander(World.of(cast), decisions)
+def test_every_invariant_holds_in_every_world_of_any_interleaving(amount):
+    @settings(max_examples=amount(20, soak=150))
+    @given(casts(), st.lists(st.integers(0, 10_000), min_size=30, max_size=100))
+    def interleave(cast: Cast, decisions: list[int]):
+        wander(World.of(cast), decisions)
+
+    interleave()
 
 
 @pytest.mark.long

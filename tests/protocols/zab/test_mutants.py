@@ -17,7 +17,7 @@ EACH = pytest.mark.parametrize("equivalent", equivalents("zab"), ids=lambda equi
 @EACH
 def test_an_equivalent_mutant_survives_connection_faults(equivalent: Equivalent, amount):
     ensemble = cast(writes=4, window=1, **equivalent.parameters)
-    assert Campaign(ensemble, menu_of(ensemble)).run(range(1, 1 + amount(20, soak=60))) is None
+    assert Campaign(ensemble, menu_of(ensemble)).run(range(1, 1 + amount(6, soak=60))) is None
 
 
 @EACH

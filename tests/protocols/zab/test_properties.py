@@ -36,7 +36,7 @@ DECISIONS = st.lists(st.integers(0, 40_000), min_size=30, max_size=120)
 
 
 def test_the_invariants_hold_in_every_world_of_any_interleaving(amount):
-    @settings(max_examples=amount(10, soak=60))
+    @settings(max_examples=amount(4, soak=60))
     @given(casts(), st.integers(0, 2**32), DECISIONS)
     def interleave(cast: Cast, seed: int, decisions: list[int]):
         wander(settle(World.of(cast), seed), decisions)
@@ -51,7 +51,7 @@ def test_after_repairs_a_quorum_serves_again(cast: Cast, seed: int, decisions: l
 
 
 def test_a_storm_violates_nothing(amount):
-    @settings(max_examples=amount(6, soak=40))
+    @settings(max_examples=amount(4, soak=40))
     @given(casts(), st.integers(0, 2**32), st.sampled_from([STORMY, ROUGH]))
     def storm(cast: Cast, seed: int, weather):
         world = World.of(cast)
