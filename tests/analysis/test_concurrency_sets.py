@@ -52,6 +52,7 @@ def test_states_are_listed_in_their_order_and_the_coordinator_first():
 
 
 @pytest.mark.long
-def test_more_participants_change_nothing():
-    for protocol in ("two-phase-commit", "three-phase-commit"):
-        assert structure(protocol, 2) == structure(protocol, 3)
+@pytest.mark.sample("two-phase-commit")
+@pytest.mark.parametrize("protocol", ["two-phase-commit", "three-phase-commit"])
+def test_more_participants_change_nothing(protocol: str):
+    assert structure(protocol, 2) == structure(protocol, 3)

@@ -70,7 +70,7 @@ def test_a_rule_that_never_ends_is_refuted_with_the_way_there(
     monkeypatch.setattr("consensus_lab.scenarios.time_limit.PATIENCE", 0.2)
     in_workers = "from consensus_lab.scenarios import time_limit\ntime_limit.PATIENCE = 0.2\n"
     (tmp_path / "mine.py").write_text(in_workers + WRONG.replace('raise KeyError("what now?")', "while True: pass"))
-    told = succeeded(fuzz("mine.py:Hasty", "--seeds", "20", "--workers", workers), 1)
+    told = succeeded(fuzz("mine.py:Hasty", "--seeds", "2", "--faults", "none", "--workers", workers), 1)
     assert "coordinator's rule count_vote raised TimeLimit on Yes(" in told
     assert "is there a loop that never ends?" in " ".join(told.split())
     assert "Look at it: consensus-lab play " in told

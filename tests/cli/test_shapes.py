@@ -290,7 +290,7 @@ def test_contrast_counts_the_start_and_calls_no_node_blocked_that_never_decides(
 
 @pytest.mark.long
 @pytest.mark.parametrize("shape", SHAPES)
-@pytest.mark.sample(every=3)
+@pytest.mark.sample(every=6)
 @on_screen
 async def test_the_screen_steps_forward_and_back_and_crashes_a_node(shape: str) -> None:
     session = open_session(shape)

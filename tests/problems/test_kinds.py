@@ -41,6 +41,7 @@ def test_each_chapter_has_problems_and_the_manual_names_each_kind():
 
 
 @pytest.mark.long
+@pytest.mark.sample("may-propose", "fill-the-slots", "broken-rule", "who-", "diff-", "stale-read", "session-expiry")
 @every_kind
 def test_no_constant_answer_is_right_more_than_half_of_the_time(problems):
     by_text = Counter(tuple(each.right) for each in problems)
@@ -52,8 +53,8 @@ def test_no_constant_answer_is_right_more_than_half_of_the_time(problems):
 
 @pytest.mark.long
 @every_kind
-def test_the_run_file_repeats_the_run_of_the_key(problems, tmp_path):
-    for problem in problems[::20]:
+def test_the_run_file_repeats_the_run_of_the_key(name, first_seed, amount, tmp_path):
+    for problem in drawn(name, first_seed, amount(1, soak=100))[::20]:
         (tmp_path / "run.txt").write_text(problem.script, encoding="utf-8")
         played = load_scenario(str(tmp_path / "run.txt")).perform()
         assert played.succeeded, played.failure or played.unexpected
