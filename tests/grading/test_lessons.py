@@ -2,18 +2,19 @@
 
 import re
 import shlex
+from collections.abc import Iterator
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
-from click.testing import CliRunner
-from click.testing import Result as Invoked
 
-from consensus_lab.cli import main
 from consensus_lab.grading.authoring import lesson_check
 from consensus_lab.grading.authoring.wrong_answers import equivalent, wrong_answers
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import CHINESE, EQUIVALENT, FILES, SOLUTIONS, WRONG, Lesson, find_lesson
 from consensus_lab.grading.reports import Report, Result
+from consensus_lab.grading.runner.child_process import Start
+from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.scenarios.replay import load_trace, replay
 from tests.grading.lessons import answer, rule_lessons, started
@@ -66,7 +67,7 @@ def shipped(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
     return book, grade(book)
 
 
-@pytest.mark.sample("01", "12")  # `lesson check`, below, sees each lesson as shipped
+@pytest.mark.sample("01", "12")  # `lesson check`, below, sees three more lessons as shipped
 def test_as_shipped_every_exercise_fails_with_its_question(shipped: tuple[Workbook, Report]):
     book, report = shipped
     assert (report.status, report.score) == ("fail", 0.0)
@@ -105,7 +106,21 @@ def follow(result: Result) -> None:
 # -- answered ----------------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.sample("01")
+@pytest.fixture(scope="module")
+def warm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Start]:
+    """One warm process that has imported what the tests of all lessons need."""
+    tests = tmp_path_factory.mktemp("warm") / "test_exercise.py"
+    tests.write_text("\n".join(lesson.read(tests.name) for lesson in rule_lessons()), "utf-8")
+    with warm_start(tests, 1) as start:
+        yield start
+
+
+@LESSONS
+def test_its_solution_passes_every_test(lesson: Lesson, warm: Start):
+    assert [*lesson_check.incomplete(lesson), *lesson_check.with_solution(lesson, warm)] == []
+
+
+@pytest.mark.sample("00")
 @LESSONS
 def test_a_rule_taken_from_the_library_passes_but_is_reported(lesson: Lesson, tmp_path: Path):
     book = started(lesson, tmp_path)
@@ -115,18 +130,16 @@ def test_a_rule_taken_from_the_library_passes_but_is_reported(lesson: Lesson, tm
     assert report.lent == tuple(exercise.name for exercise in lesson.exercises)
 
 
-def invoke(*arguments: str) -> Invoked:
-    return CliRunner().invoke(main, list(arguments))
-
-
 # -- wrong answers -----------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.sample("06", "09", "14")  # a protocol, a part of the server, and recipes
 @LESSONS
-def test_its_authors_check_finds_nothing_wrong(lesson: Lesson, amount, monkeypatch: pytest.MonkeyPatch):
-    """The solution passes. Each wrong answer is refuted, or listed in equivalent.md with the reason.
+def test_its_authors_check_finds_nothing_wrong(lesson: Lesson, warm: Start, amount, monkeypatch: pytest.MonkeyPatch):
+    """No test passes as shipped. Each wrong answer is refuted, or listed in equivalent.md with the reason.
 
-    CI tries every third wrong answer to the second exercise, and `make soak` all answers to all.
+    CI tries every third wrong answer to the second exercise, and leaves the solution to the test above. `make soak`
+    runs the whole check.
     """
     names = [exercise.name for exercise in lesson.exercises]
     only = names[1] if amount(1, soak=len(names)) == 1 else ""
@@ -135,6 +148,8 @@ def test_its_authors_check_finds_nothing_wrong(lesson: Lesson, amount, monkeypat
         listed = {key: why for key, why in equivalent(lesson).items() if key in {(only, each.what) for each in tried}}
         monkeypatch.setattr(lesson_check, "wrong_answers", lambda _: tried)
         monkeypatch.setattr(lesson_check, "equivalent", lambda _: listed)
+        monkeypatch.setattr(lesson_check, "with_solution", lambda *_: ())
+        monkeypatch.setattr(lesson_check, "warm_start", lambda *_: nullcontext(warm))
     report = lesson_check.check_lesson(lesson, only=only, workers=amount(1, soak=2))
     assert report.problems == []
     assert [f"{answer.exercise} accepts this: {answer.what}" for answer in report.accepted] == []
