@@ -23,7 +23,6 @@ from consensus_lab.grading.promises.judge import keeps, works_off
 from consensus_lab.grading.reports import gradescope, junit
 from consensus_lab.grading.runner import probes
 from consensus_lab.grading.runner.control import our_answer, typo_in
-from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.workbook import Workbook, start
 
 long = pytest.mark.long
@@ -43,14 +42,8 @@ class TestAdder:
 """
 
 
-@pytest.fixture(scope="module")
-def warm():
-    with warm_start(Path("no tests"), 1) as start:
-        yield start
-
-
 @pytest.fixture
-def graded(tmp_path: Path, warm):
+def graded(tmp_path: Path):
     """Grades a rule in a lesson whose second test has a bug."""
     files = {"test_exercise.py": TESTS, "exercise.py": ANSWER.format("..."), SOLUTIONS: ANSWER.format("return 2 * n")}
     for name, text in files.items():
@@ -61,7 +54,7 @@ def graded(tmp_path: Path, warm):
     def graded(rule: str):
         book.exercise.write_text(ANSWER.format(rule), "utf-8")
         book.remember(passed=["Adder"])
-        book.remember_report(report := grade(book, start=warm))
+        book.remember_report(report := grade(book))
         return report, book.passed
 
     return graded

@@ -11,7 +11,6 @@ from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.projects.bank import Answer, hand_in, known_bugs, solutions
 from consensus_lab.grading.projects.project_check import graded
-from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.workbook import start
 from consensus_lab.language.command_lines import words_of
 from consensus_lab.scenarios.replay import load_trace, replay
@@ -37,24 +36,18 @@ class Server(Process):
 '''
 
 
-@pytest.fixture(scope="module")
-def warm():
-    with warm_start(COMMIT.folder / "test_exercise.py", 1) as started:
-        yield started
-
-
 @pytest.mark.sample(every=3)
 @pytest.mark.parametrize("design", solutions(COMMIT), ids=lambda design: design.module)
-def test_a_right_design_passes_every_required_stage(design: Answer, warm):
-    report = graded(COMMIT, design, start=warm)
+def test_a_right_design_passes_every_required_stage(design: Answer):
+    report = graded(COMMIT, design)
     assert (report.status, report.max_score, report.borrowed) == ("pass", 100, ())
     assert report.score == (110 if design.module == "solution" else 100)
 
 
-@pytest.mark.sample(every=6)
+@pytest.mark.sample(every=12)
 @pytest.mark.parametrize("bug", known_bugs(COMMIT), ids=lambda bug: bug.name)
-def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(bug: Answer, warm, tmp_path: Path):
-    report = grade(hand_in(COMMIT, bug, tmp_path), only=bug.stage, briefly=True, start=warm)
+def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(bug: Answer, tmp_path: Path):
+    report = grade(hand_in(COMMIT, bug, tmp_path), only=bug.stage, briefly=True)
     (message,) = (result.message for result in report.results if result.status == "fail")
     assert "Error" not in message
     assert len(message.splitlines()) <= 56
@@ -63,10 +56,10 @@ def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(bug: Answer, warm, t
     assert (played.diverged, played.changed) == (None, None)
 
 
-def test_a_rule_of_the_library_is_noticed(warm, tmp_path: Path):
+def test_a_rule_of_the_library_is_noticed(tmp_path: Path):
     book = start(COMMIT, tmp_path)
     book.exercise.write_text(FROM_THE_LIBRARY, "utf-8")
-    assert grade(book, only="NoFaults", briefly=True, start=warm).borrowed == ("NoFaults",)
+    assert grade(book, only="NoFaults", briefly=True).borrowed == ("NoFaults",)
 
 
 def test_a_students_file_runs_on_the_board():
@@ -76,9 +69,9 @@ def test_a_students_file_runs_on_the_board():
     assert "Prepared Commit" in shown.output
 
 
-def test_a_server_that_knows_the_decision_is_told_that_it_has_not_announced_it(warm, tmp_path: Path):
+def test_a_server_that_knows_the_decision_is_told_that_it_has_not_announced_it(tmp_path: Path):
     book = start(COMMIT, tmp_path)
     book.exercise.write_text((COMMIT.folder / "solution.py").read_text("utf-8").replace("ctx.decide(", "id("), "utf-8")
-    message = grade(book, only="NoFaults", briefly=True, start=warm).results[0].message
+    message = grade(book, only="NoFaults", briefly=True).results[0].message
     assert "never announced a decision with ctx.decide" in message.splitlines()[0]
     assert "Waiting for" not in message

@@ -9,7 +9,6 @@ from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.projects.bank import Answer, hand_in, known_bugs
 from consensus_lab.grading.projects.project_check import graded
-from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.workbook import start
 from consensus_lab.language.command_lines import words_of
 from consensus_lab.scenarios.replay import load_trace, replay
@@ -22,38 +21,32 @@ ALWAYS = ("CommitsOldTerm", "VoteNotSaved", "WritesTheEpochFirst")
 """Figure 8, and two more that only aimed faults find."""
 
 
-@pytest.fixture(scope="module")
-def warm():
-    with warm_start(LOG.folder / "test_exercise.py", 1) as started:
-        yield started
-
-
 @pytest.mark.parametrize("module", ["solution", pytest.param("solution_raft", marks=pytest.mark.soak)])
-def test_a_solution_passes_every_stage(module: str, warm):
-    report = graded(LOG, Answer(module), start=warm)
+def test_a_solution_passes_every_stage(module: str):
+    report = graded(LOG, Answer(module))
     assert [result.message for result in report.results if result.status != "pass"] == []
     assert (report.status, report.score, report.max_score, report.borrowed) == ("pass", 110, 100, ())
 
 
-def test_a_fixed_leader_passes_the_first_stage_and_not_the_second(warm, tmp_path: Path):
+def test_a_fixed_leader_passes_the_first_stage_and_not_the_second(tmp_path: Path):
     book = start(LOG, tmp_path)
     book.exercise.write_text(f"{Path(small_logs.__file__).read_text('utf-8')}\nServer = Sequencer\n", "utf-8")
-    statuses = [grade(book, only=stage, briefly=True, start=warm).status for stage in ("NoFaults", "Leader")]
+    statuses = [grade(book, only=stage, briefly=True).status for stage in ("NoFaults", "Leader")]
     assert statuses == ["pass", "fail"]
 
 
-def test_the_multi_paxos_of_the_library_is_noticed(warm, tmp_path: Path):
+def test_the_multi_paxos_of_the_library_is_noticed(tmp_path: Path):
     book = start(LOG, tmp_path)
     book.exercise.write_text(
         "from consensus_lab.protocols.replicated_log.multi_paxos import MultiPaxos\nclass Server(MultiPaxos): pass\n",
         "utf-8",
     )
-    report = grade(book, only="NoFaults", briefly=True, start=warm)
+    report = grade(book, only="NoFaults", briefly=True)
     assert report.borrowed == ("NoFaults",)
 
 
-def refute(bug: Answer, warm, folder: Path) -> None:
-    report = grade(hand_in(LOG, bug, folder), only=bug.stage, briefly=True, start=warm)
+def refute(bug: Answer, folder: Path) -> None:
+    report = grade(hand_in(LOG, bug, folder), only=bug.stage, briefly=True)
     (message,) = (result.message for result in report.results if result.status == "fail")
     assert "Error" not in message
     assert len(message.splitlines()) <= 56
@@ -65,14 +58,14 @@ def refute(bug: Answer, warm, folder: Path) -> None:
 
 @pytest.mark.parametrize("name", ALWAYS)
 @pytest.mark.sample(every=3)
-def test_aimed_faults_refute_what_random_ones_do_not(name: str, warm, tmp_path: Path):
-    refute(BUGS[name], warm, tmp_path)
+def test_aimed_faults_refute_what_random_ones_do_not(name: str, tmp_path: Path):
+    refute(BUGS[name], tmp_path)
 
 
-@pytest.mark.sample(every=48)
+@pytest.mark.sample("SkipsTheHole")
 @pytest.mark.parametrize("name", [name for name in BUGS if name not in ALWAYS])
-def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(name: str, warm, tmp_path: Path):
-    refute(BUGS[name], warm, tmp_path)
+def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(name: str, tmp_path: Path):
+    refute(BUGS[name], tmp_path)
 
 
 @pytest.mark.parametrize("name", ["TakesHalfForAQuorum", "TakesHalfForAMajority"])

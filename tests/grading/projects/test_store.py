@@ -12,7 +12,6 @@ from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.projects.bank import Answer, hand_in, known_bugs
 from consensus_lab.grading.projects.project_check import graded
-from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.kernel.client import Request
 from consensus_lab.language.command_lines import words_of
@@ -34,12 +33,6 @@ LOGS = {
     ),
 }
 """Other logs than ZAB, with the field that the handout names for `promise()`."""
-
-
-@pytest.fixture(scope="module")
-def warm():
-    with warm_start(STORE.folder / "test_exercise.py", 1) as started:
-        yield started
 
 
 def on_log(name: str, module: str, folder: Path) -> Workbook:
@@ -65,23 +58,23 @@ def test_other_commands_are_no_requests(command):
 
 
 @pytest.mark.parametrize("module", ["solution", pytest.param("solution_quorum", marks=pytest.mark.soak)])
-def test_a_solution_passes_every_stage(module: str, warm):
-    report = graded(STORE, Answer(module), start=warm)
+def test_a_solution_passes_every_stage(module: str):
+    report = graded(STORE, Answer(module))
     assert (failures(report), report.score, report.max_score) == ([], 100, 100)
 
 
 @pytest.mark.soak
 @pytest.mark.parametrize("module", ["solution", "solution_quorum"])
 @pytest.mark.parametrize("log", LOGS)
-def test_a_solution_passes_on_other_logs(log: str, module: str, warm, tmp_path: Path):
-    report = grade(on_log(log, module, tmp_path), briefly=True, start=warm)
+def test_a_solution_passes_on_other_logs(log: str, module: str, tmp_path: Path):
+    report = grade(on_log(log, module, tmp_path), briefly=True)
     assert (failures(report), report.score) == ([], 100)
 
 
 @pytest.mark.parametrize(("name", "stage"), [("CountsARetryTwice", "NoFaults"), ("ReadsAtADeposedLeader", "FastReads")])
 @pytest.mark.sample(every=2)
-def test_a_stage_does_not_ask_for_what_the_next_one_teaches(name: str, stage: str, warm):
-    assert failures(graded(STORE, BUGS[name], only=stage, start=warm)) == []
+def test_a_stage_does_not_ask_for_what_the_next_one_teaches(name: str, stage: str):
+    assert failures(graded(STORE, BUGS[name], only=stage)) == []
 
 
 def test_fuzz_takes_a_store_and_asks_for_its_log(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
@@ -98,15 +91,15 @@ def test_learn_with_a_lesson_for_a_command_says_what_to_type():
     assert (told.exit_code, "'consensus-lab learn continue store'" in told.output) == (2, True)
 
 
-def test_a_message_that_would_never_reach_the_log_is_named(warm, tmp_path: Path):
+def test_a_message_that_would_never_reach_the_log_is_named(tmp_path: Path):
     book = hand_in(STORE, Answer("solution"), tmp_path)
     book.exercise.write_text(book.exercise.read_text("utf-8").replace("Confirmed", "Ack"), "utf-8")
-    (message,) = failures(grade(book, only="NoFaults", briefly=True, start=warm))
+    (message,) = failures(grade(book, only="NoFaults", briefly=True))
     assert "both have a message Ack" in message
 
 
-def refute(bug: Answer, warm, folder: Path) -> None:
-    report = grade(hand_in(STORE, bug, folder), only=bug.stage, briefly=True, start=warm)
+def refute(bug: Answer, folder: Path) -> None:
+    report = grade(hand_in(STORE, bug, folder), only=bug.stage, briefly=True)
     (message,) = (result.message for result in report.results if result.status == "fail")
     assert len(message.splitlines()) <= 56
     if bug.name == "ReadsThroughTheLog":
@@ -121,14 +114,14 @@ def refute(bug: Answer, warm, folder: Path) -> None:
 
 
 @pytest.mark.parametrize("name", ALWAYS)
-def test_each_way_to_judge_refutes_a_bug(name: str, warm, tmp_path: Path):
-    refute(BUGS[name], warm, tmp_path)
+def test_each_way_to_judge_refutes_a_bug(name: str, tmp_path: Path):
+    refute(BUGS[name], tmp_path)
 
 
-@pytest.mark.sample(every=54)
+@pytest.mark.soak
 @pytest.mark.parametrize("name", [name for name in BUGS if name not in ALWAYS])
-def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(name: str, warm, tmp_path: Path):
-    refute(BUGS[name], warm, tmp_path)
+def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(name: str, tmp_path: Path):
+    refute(BUGS[name], tmp_path)
 
 
 @pytest.mark.parametrize(
@@ -138,10 +131,10 @@ def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(name: str, warm, tmp
         pytest.param("request.operation == Add('x', 100)", "Retries", marks=pytest.mark.soak),  # while links are cut
     ],
 )
-def test_a_stall_in_the_middle_of_a_plot_is_reported_as_the_broken_promise(ignored, stage, warm, tmp_path: Path):
+def test_a_stall_in_the_middle_of_a_plot_is_reported_as_the_broken_promise(ignored, stage, tmp_path: Path):
     book = hand_in(STORE, Answer("solution"), tmp_path)
     text = book.exercise.read_text("utf-8").replace("if not self.leads:", f"if not self.leads or {ignored}:")
     book.exercise.write_text(text, "utf-8")
-    (message,) = failures(grade(book, only=stage, briefly=True, start=warm))
+    (message,) = failures(grade(book, only=stage, briefly=True))
     assert message.startswith("ANSWERED")
     assert "All nodes and all links work" in message

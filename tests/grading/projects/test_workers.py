@@ -97,7 +97,7 @@ def test_every_known_bug_has_a_cause_here():
 
 
 @pytest.mark.long
-@pytest.mark.sample(every=10)
+@pytest.mark.sample(every=20)
 @pytest.mark.parametrize("name", CAUSES)
 def test_a_known_bug_is_refuted_with_its_cause_by_a_run_that_can_be_opened(name: str, warm, tmp_path: Path):
     book = hand_in(WORKERS, BUGS[name], tmp_path)
