@@ -58,8 +58,12 @@ HERE = "import os; os.chdir(os.path.dirname(__file__))"
 
 @pytest.fixture
 def tiny(tmp_path: Path) -> Lesson:
+    return tiny_in(tmp_path)
+
+
+def tiny_in(folder: Path) -> Lesson:
     """A lesson small enough to break in every way."""
-    lesson = Lesson(tmp_path / "01_tiny")
+    lesson = Lesson(folder / "01_tiny")
     lesson.folder.mkdir()
     (lesson.folder / "test_exercise.py").write_text(TESTS.replace("SECONDS", "30"), "utf-8")
     (lesson.folder / "exercise.py").write_text(SHIPPED, "utf-8")
@@ -77,16 +81,26 @@ def statuses(report: Report) -> list[str]:
     return [result.status for result in report.results]
 
 
-def test_everything_right_earns_everything(tiny: Lesson):
-    report = graded(tiny, "return n")
-    assert (report.status, report.score, report.max_score) == ("pass", 6.0, 6.0)
-    assert report.passed == ("Counter", "Other")
-    assert [result.number for result in report.results] == ["1.1", "1.2", "2.1"]
-    assert report.rubric() == {"first": {"earned": 2.0, "points": 2.0}, "second": {"earned": 4.0, "points": 4.0}}
+@pytest.fixture(scope="module")
+def right(tmp_path_factory: pytest.TempPathFactory) -> Report:
+    return graded(tiny_in(tmp_path_factory.mktemp("right")), "return n")
 
 
-def test_the_failing_rule_is_named(tiny: Lesson):
-    assert graded(tiny, "return n").borrowed == ("Other",)
+@pytest.fixture(scope="module")
+def report(tmp_path_factory: pytest.TempPathFactory) -> Report:
+    """The report on an answer that fails the second test."""
+    return graded(tiny_in(tmp_path_factory.mktemp("wrong")), "return 1")
+
+
+def test_everything_right_earns_everything(right: Report):
+    assert (right.status, right.score, right.max_score) == ("pass", 6.0, 6.0)
+    assert right.passed == ("Counter", "Other")
+    assert [result.number for result in right.results] == ["1.1", "1.2", "2.1"]
+    assert right.rubric() == {"first": {"earned": 2.0, "points": 2.0}, "second": {"earned": 4.0, "points": 4.0}}
+
+
+def test_the_failing_rule_is_named(tiny: Lesson, right: Report):
+    assert right.borrowed == ("Other",)
     assert graded(tiny, "return super().count(n)").borrowed == ("Counter", "Other")
     assert graded(tiny, "return Counter.count(self, n)").borrowed == ("Counter", "Other")
 
@@ -97,23 +111,21 @@ def test_a_function_with_the_name_of_a_library_rule_is_the_students_own(tiny: Le
     assert graded(tiny, "return [1, 2].count(n)").borrowed == ("Other",)
 
 
-def test_exercises_solved_by_the_library_earn_no_points(tiny: Lesson):
-    report = graded(tiny, "return n")
-    strict = report.strict()
-    assert (report.score, report.lent, report.status) == (6.0, ("Other",), "pass")
+def test_exercises_solved_by_the_library_earn_no_points(right: Report):
+    strict = right.strict()
+    assert (right.score, right.lent, right.status) == (6.0, ("Other",), "pass")
     assert (strict.score, strict.lent, strict.status) == (5.0, ("Other",), "fail")
-    assert strict.results[:2] == report.results[:2], "what is the student's own is left alone"
+    assert strict.results[:2] == right.results[:2], "what is the student's own is left alone"
     assert strict.results[2].message.startswith("no points: the library's own rule was used here")
 
 
 @pytest.mark.parametrize("strict", [False, True])
-def test_every_format_names_exercises_solved_by_the_library(tiny: Lesson, strict: bool):
-    report = graded(tiny, "return n")
-    told = {form: write(report.strict() if strict else report) for form, write in FORMATS.items()}
+def test_every_format_names_exercises_solved_by_the_library(right: Report, strict: bool):
+    told = {form: write(right.strict() if strict else right) for form, write in FORMATS.items()}
     assert json.loads(told["own"])["borrowed"] == ["Other"]
     gradescope = json.loads(told["gradescope"])
     assert gradescope["output"].startswith("5 of 5 points\nHidden tests count, too."), "the test of Other is hidden"
-    shown = replace(report, results=tuple(replace(result, hidden=False) for result in report.results))
+    shown = replace(right, results=tuple(replace(result, hidden=False) for result in right.results))
     assert json.loads(FORMATS["gradescope"](shown))["output"].endswith("\nAnswered by the library's own rule: Other")
     assert [test["tags"][1:] for test in gradescope["tests"]] == [[], [], ["borrowed"]]
     suite = ElementTree.fromstring(told["junit"]).find("testsuite/properties/property")
@@ -121,8 +133,7 @@ def test_every_format_names_exercises_solved_by_the_library(tiny: Lesson, strict
     assert suite.attrib == {"name": "borrowed", "value": "Other"}
 
 
-def test_partial_credit_is_kept_though_the_test_fails(tiny: Lesson):
-    report = graded(tiny, "return 1")
+def test_partial_credit_is_kept_though_the_test_fails(report: Report):
     assert [result.earned for result in report.results] == [2.0, 1.0, 1.0]
     assert statuses(report) == ["pass", "fail", "pass"]
 
@@ -249,11 +260,6 @@ def test_tests_that_the_student_changed_change_nothing(tmp_path: Path):
 # -- reports -----------------------------------------------------------------------------------------------------------
 
 
-@pytest.fixture
-def report(tiny: Lesson) -> Report:
-    return graded(tiny, "return 1")
-
-
 def test_the_json_report_is_complete(report: Report):
     told = json.loads(FORMATS["own"](report))
     assert (told["format"], told["version"], told["status"]) == ("consensus-lab-grade", 1, "fail")
@@ -361,17 +367,17 @@ def test_a_module_that_the_tests_miss_is_named_with_the_remedy(tiny: Lesson):
 
 
 def test_reports_for_other_programs_are_strict_by_default(here: Path):
-    invoke("learn", "start", "two-phase-commit")
-    file = here / "01_two_phase_commit" / "exercise.py"
+    invoke("learn", "start", "ping")
+    file = here / "00_ping" / "exercise.py"
     lines = file.read_text("utf-8").splitlines(keepends=True)
     rule = next(number for number, line in enumerate(lines) if line.startswith("    def "))
     end = next(number for number in range(rule + 1, len(lines)) if lines[number].strip() and lines[number][:4].strip())
-    lines[rule:end] = ["    def count_vote(self, yes, ctx):\n        super().count_vote(yes, ctx)\n"]
+    lines[rule:end] = ["    def send_request(self, seat, ctx):\n        super().send_request(seat, ctx)\n"]
     file.write_text("".join(lines), "utf-8")
     outputs = {}
     for how in ((), ("--strict",), ("--lenient",)):
         shown = invoke("grade", str(file), "1", *how, "--json", "own.json", "--report", "gradescope", "scores.json")
-        assert "Answered by the library's own rule: CountingCoordinator" in shown.output
+        assert "Answered by the library's own rule: SendingCaller" in shown.output
         outputs[how] = [json.loads((here / name).read_text())["score"] for name in ("own.json", "scores.json")]
     own, given = outputs[()]
     assert own > 0 == given
@@ -391,7 +397,8 @@ def test_the_coverage_of_a_lessons_tests_is_shown_on_request(tmp_path: Path):
     assert grade(book, briefly=True).coverage == ()
 
 
-@pytest.mark.parametrize("handler", ["except Exception", "except"])
+@pytest.mark.sample(every=2)  # a bare handler catches all that the other one does
+@pytest.mark.parametrize("handler", ["except", "except Exception"])
 def test_a_file_that_never_ends_loading_is_an_error_even_with_a_broad_handler(tiny: Lesson, handler: str):
     stubborn = f"def spin():\n    while True: pass\nwhile True:\n    try: spin()\n    {handler}: pass"
     report = graded(tiny, "return n", before=stubborn)

@@ -19,7 +19,7 @@ from click.testing import CliRunner
 
 from consensus_lab.cli import main
 from consensus_lab.grading.authoring import kits
-from consensus_lab.grading.autograder import submission_in
+from consensus_lab.grading.autograder import results, submission_in
 from consensus_lab.grading.lessons import CHINESE, FILES, find_lesson, lessons
 from consensus_lab.grading.reports import Report, Result, classroom
 from consensus_lab.scenarios.user_files import BadInput
@@ -64,7 +64,11 @@ def grade(home: Path) -> dict:
 
 
 @pytest.mark.long
-def test_gradescope_gets_a_result_for_each_test_and_the_hidden_ones(home: Path):
+def test_the_gradescope_kit_has_all_dependencies_and_gives_a_result_for_each_test(home: Path):
+    needed = (home / "source" / "requirements.txt").read_text("utf-8")
+    assert "textual" in needed
+    assert "extra" not in needed
+    subprocess.run(["bash", "-n", str(home / "source" / "setup.sh")], check=True)
     (home / "submission" / "exercise.py").write_text(LESSON.read("exercise.py"), "utf-8")
     told = grade(home)
     assert told["score"] == 3.0 == sum(test["score"] for test in told["tests"])
@@ -77,15 +81,7 @@ def test_gradescope_gets_a_result_for_each_test_and_the_hidden_ones(home: Path):
 def test_gradescope_gets_a_message_for_an_invalid_submission(home: Path):
     assert grade(home)["output"] == "It could not be graded: hand in one file, exercise.py; here is no Python file"
     (home / "submission" / "mine.py").write_text("def (\n", "utf-8")
-    assert "mine.py, line 1: SyntaxError" in grade(home)["output"]
-
-
-@pytest.mark.long
-def test_the_gradescope_kit_installs_all_dependencies(home: Path):
-    needed = (home / "source" / "requirements.txt").read_text("utf-8")
-    assert "textual" in needed
-    assert "extra" not in needed
-    subprocess.run(["bash", "-n", str(home / "source" / "setup.sh")], check=True)
+    assert "mine.py, line 1: SyntaxError" in json.loads(results(home, LESSON.name))["output"]
 
 
 @pytest.mark.long

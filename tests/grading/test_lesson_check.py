@@ -1,5 +1,6 @@
 """The check of a lesson finds tests that accept a wrong answer, and entries of equivalent.md that are out of date."""
 
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
@@ -10,6 +11,7 @@ from consensus_lab.grading.authoring import lesson_check
 from consensus_lab.grading.authoring.lesson_check import LessonReport, as_shipped, check_lesson
 from consensus_lab.grading.authoring.wrong_answers import wrong_answers
 from consensus_lab.grading.lessons import Lesson, lesson_in
+from consensus_lab.grading.runner.child_process import started
 
 pytestmark = pytest.mark.long
 
@@ -28,12 +30,16 @@ def lesson(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Lesson:
 
 
 def checked(lesson: Lesson, **equivalent: str) -> LessonReport:
-    """Of the wrong answers that are made by machine, only those are tried that the list names."""
+    """Of the wrong answers that are made by machine, only those are tried that the list names.
+
+    The gradings start from the warm process that all tests share.
+    """
     entries = "\n".join(f"### {what}\n{reason}\n" for what, reason in equivalent.items())
     (lesson.folder / "equivalent.md").write_text(f"# Equivalent\n\n## CountingServer\n\n{entries}", "utf-8")
     tried = [answer for answer in wrong_answers(lesson) if answer.is_written or answer.what in equivalent]
     with pytest.MonkeyPatch.context() as patched:
         patched.setattr(lesson_check, "wrong_answers", lambda _: tried)
+        patched.setattr(lesson_check, "warm_start", lambda *_: nullcontext(started))
         return check_lesson(lesson, only="CountingServer")
 
 

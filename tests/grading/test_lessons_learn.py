@@ -150,7 +150,7 @@ def test_without_a_number_the_hint_is_for_the_first_exercise_not_passed(book: Wo
 def test_after_grading_a_hint_shows_the_first_difference_from_the_library(book: Workbook):
     answer(book, {"CountingCoordinator": CommitsAtTheFirstYes})
     assert "The first difference" not in invoke("learn", "hint", NAME, "1").output
-    assert invoke("grade", NAME).exit_code == 1
+    assert invoke("grade", NAME, "1").exit_code == 1
     assert "library: " not in invoke("learn", "hint", NAME, "1").output, "only the last hint shows it"
     said = invoke("learn", "hint", NAME, "1").output
     assert "When you graded it last:\n  The first difference from the library: step 7 of 8, " in said
@@ -214,6 +214,7 @@ def test_a_solution_is_shown_before_it_passed_only_on_demand(book: Workbook):
     assert "story.outcome" not in invoke("learn", "solution", NAME, "Forecast", "--anyway").output
 
 
+@pytest.mark.sample("in the repository")  # the next test has no settings
 @pytest.mark.parametrize("ini", [None, REPO / "pyproject.toml"], ids=["nowhere", "in the repository"])
 def test_plain_pytest_shows_points_and_claims(book: Workbook, ini: Path | None):
     """Also under this repository's own settings: importlib mode, strict markers, warnings as errors."""

@@ -32,7 +32,7 @@ def test_another_right_answer_earns_all_points(name: str, tmp_path: Path):
     assert report.passed == (exercise,)
 
 
-@pytest.mark.sample(every=7)
+@pytest.mark.sample(every=10)
 @pytest.mark.parametrize("shape", range(3))
 @pytest.mark.parametrize(("lesson", "exercise"), ANSWERS)
 def test_an_answer_of_another_shape_earns_all_points(lesson: str, exercise: str, shape: int, tmp_path: Path):

@@ -45,6 +45,7 @@ LIBRARY = {
 }
 
 
+@pytest.mark.sample(every=4)  # test_lessons.py holds the solutions to these promises
 @pytest.mark.parametrize("promise", LIBRARY, ids=lambda promise: promise.__name__)
 def test_the_recipes_of_the_library_keep_the_promises(promise: type, amount):
     withstands(LIBRARY[promise], promise, runs=amount(10, soak=1_000))

@@ -41,13 +41,9 @@ def test_a_copy_runs_in_the_folder_of_the_moment(tmp_path: Path, warm: Start, mo
     assert set(results(Path(), RIGHT, start=warm)) == {("pass", "")}
 
 
-def test_a_file_that_spoils_the_library_does_not_harm_the_next(tmp_path: Path, warm: Start):
+def test_a_file_that_spoils_the_library_or_ends_its_process_does_not_harm_the_next(tmp_path: Path, warm: Start):
     spoiling = f"{RIGHT}\nimport consensus_lab.kernel\nconsensus_lab.kernel.Context.send = None\n"
     assert "fail" in dict(results(tmp_path, spoiling, start=warm))
-    assert set(results(tmp_path, RIGHT, start=warm)) == {("pass", "")}
-
-
-def test_nor_does_one_that_ends_its_process(tmp_path: Path, warm: Start):
     assert results(tmp_path, f"{RIGHT}\nimport os\nos._exit(0)\n", start=warm)[0] == ("fail", EXITED)
     assert set(results(tmp_path, RIGHT, start=warm)) == {("pass", "")}
 
