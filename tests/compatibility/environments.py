@@ -6,7 +6,7 @@ import tomllib
 from pathlib import Path
 
 from tests.compatibility.short_set import REPO
-from tests.conftest import NUMBERED, missing, needs_python
+from tests.conftest import missing, needs_python, version_of
 
 
 def requirements(*extras: str) -> list[str]:
@@ -22,12 +22,13 @@ def environment(folder: Path, version: str, *wanted: str) -> str:
     `python_version < "3.13"` for the Python that runs it, so it would leave out packages that an older one needs.
     """
     python = str(folder / "bin" / "python")
-    by_our_pip = version in NUMBERED and sys.version_info[:2] <= tuple(map(int, version.split(".")))
+    numbers = version_of(needs_python(version))
+    by_our_pip, numbered = sys.version_info[:2] <= numbers, ".".join(map(str, numbers))
     subprocess.run([needs_python(version), "-m", "venv", *["--without-pip"] * by_our_pip, folder], check=True)
     options = ["--quiet", "--no-compile", "--disable-pip-version-check"]
     if by_our_pip:
-        packages = folder / "lib" / f"python{version}" / "site-packages"
-        options += ["--only-binary=:all:", f"--python-version={version}", f"--target={packages}", "pip"]
+        packages = folder / "lib" / f"python{numbered}" / "site-packages"
+        options += ["--only-binary=:all:", f"--python-version={numbered}", f"--target={packages}", "pip"]
         options += ["--no-warn-conflicts"]  # it would look for them in our own environment
     install = [sys.executable if by_our_pip else python, "-m", "pip", "install", *options, *wanted]
     done = subprocess.run(install, capture_output=True, text=True, timeout=600, check=False)

@@ -10,9 +10,9 @@ SHORT_SET = (
     "tests/check/test_engines.py",
     "tests/check/lint",
     "tests/cli/test_commands.py",
-    "tests/tui/test_screen.py",
     *("-m", "not long"),
 )
+THE_SCREEN = "tests/tui/test_screen.py::test_stepping_forward_and_back_draws_the_same_screen_again"
 
 
 def run_short_set(python: str, surroundings: dict[str, str], *more: str) -> None:

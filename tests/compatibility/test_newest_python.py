@@ -66,16 +66,16 @@ def test_a_protocol_has_the_same_number_of_states(newest: str, tmp_path: Path):
     assert here == there != [], outputs
 
 
-def test_a_solution_gets_all_points_and_a_wrong_answer_does_not(newest: str, tmp_path: Path):
+@pytest.mark.sample("solution")
+@pytest.mark.parametrize("is_right", [True, False], ids=["solution", "wrong"])
+def test_a_solution_gets_all_points_and_a_wrong_answer_does_not(newest: str, tmp_path: Path, is_right: bool):
     solution = (REPO / "lessons" / "12_locks" / "solution.py").read_text("utf-8")
     wrong = solution.replace('"__lock__" in name and number(name) < number(self.mine)', "False")
-    assert run(newest, tmp_path, "learn", "start", "12_locks").returncode == 0
-    for answer, exit_code in ((solution, 0), (wrong, 1)):
-        (tmp_path / "12_locks" / "exercise.py").write_text(answer, "utf-8")
-        graded = run(newest, tmp_path, "grade", "12_locks", "SharedLock", "--json", "-")
-        assert graded.returncode == exit_code, graded
-        report = json.loads(graded.stdout)
-        assert (report["score"] == report["max_score"]) == (answer is solution)
+    (tmp_path / "exercise.py").write_text(solution if is_right else wrong, "utf-8")
+    graded = run(newest, tmp_path, "grade", "exercise.py", "SharedLock", "--json", "-")
+    assert graded.returncode == (0 if is_right else 1), graded
+    report = json.loads(graded.stdout)
+    assert (report["score"] == report["max_score"]) == is_right
 
 
 def test_the_tests_of_what_depends_on_the_interpreter_pass(newest: str):

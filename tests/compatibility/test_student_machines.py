@@ -57,20 +57,16 @@ def graded(system: str, folder: Path, text: str, *words: str) -> tuple[int, str,
         ("windows", "01", "7"),  # an adversary
         ("windows", "07", ""),  # parts of the server
         ("windows", "15", ""),  # its disk, and predictions
-        ("macos", "12", "1"),  # a recipe, also on a real server
+        ("windows", "12", "1"),  # a recipe, also on a real server
+        ("macos", "12", "1"),
     ],
 )
-@pytest.mark.sample("windows-00", "macos-12")
+@pytest.mark.sample("windows-12")  # `make test-macos` grades a solution, too
 def test_a_solution_gets_all_points(tmp_path: Path, system: str, lesson: str, exercise: str):
     code, _, report = graded(system, tmp_path, find_lesson(lesson).read("solution.py"), exercise)
     assert (code, report["status"], report["left_out"]) == (0, "pass", [])
     assert report["score"] == report["max_score"] > 0
-
-
-def test_on_windows_a_recipe_is_tried_on_a_real_server(tmp_path: Path):
-    code, _, report = graded("windows", tmp_path, find_lesson("12").read("solution.py"), "1")
-    assert (code, report["status"], report["left_out"]) == (0, "pass", [])
-    assert "real server" in report["rubric"]
+    assert lesson != "12" or "real server" in report["rubric"]
 
 
 def test_without_servers_an_exercise_that_is_left_out_as_a_whole_has_not_passed(tmp_path: Path):
@@ -87,7 +83,7 @@ def test_every_test_with_a_real_server_is_marked(lesson: str):
     assert all("server=True" in mark for mark in marks)
 
 
-def test_on_windows_a_call_that_never_returns_fails_its_exercise(tmp_path: Path):
+def test_on_windows_an_endless_call_fails_and_the_report_quotes_for_its_shells(tmp_path: Path):
     """The limit is shortened when Python starts, because the watchdog is set before the student's file is loaded."""
     (system := tmp_path / "windows").mkdir()
     simulation = (Path(__file__).parent / "windows" / "sitecustomize.py").read_text("utf-8")
@@ -97,14 +93,10 @@ def test_on_windows_a_call_that_never_returns_fails_its_exercise(tmp_path: Path)
     code, said, _ = graded(str(system), tmp_path, f"{head}\nclass SendingCaller(SendingCaller):\n{rule}", "1")
     assert code == 1
     assert "calls something that does not return" in said
-
-
-def test_on_windows_a_failure_names_a_command_that_its_shells_can_read(tmp_path: Path):
-    _, said, _ = graded("windows", tmp_path, find_lesson("00").read("exercise.py"), "1")
     assert 'consensus-lab learn hint "my answers.py" 1' in said
 
 
-@on_both
+@pytest.mark.sample("windows")  # `make test-macos` runs the tests of the commands
 @pytest.mark.parametrize(
     ("command", "result"),
     [
@@ -113,6 +105,7 @@ def test_on_windows_a_failure_names_a_command_that_its_shells_can_read(tmp_path:
         ("fuzz paxos --seeds 2", "2 seeds"),
     ],
 )
+@on_both
 def test_the_commands_of_the_simulator_work(tmp_path: Path, system: str, command: str, result: str):
     done = lab(system, tmp_path, *command.split())
     assert (done.returncode, done.stderr) == (0, "")

@@ -1,5 +1,5 @@
 """Each supported Python runs a short set of tests: one with the lowest versions that pyproject.toml allows, others with
-the tested ones. Only `make soak` runs the latter.
+the tested ones. CI runs a part of the set with the lowest versions, and `make soak` the rest.
 """
 
 import json
@@ -11,12 +11,20 @@ from pathlib import Path
 import pytest
 
 from tests.compatibility.environments import environment, requirements
-from tests.compatibility.short_set import REPO, run_short_set, run_tests, surroundings_with
+from tests.compatibility.short_set import REPO, THE_SCREEN, run_short_set, run_tests, surroundings_with
 
 pytestmark = pytest.mark.long
 
 EXTRAS = ("fast", "metrics", "snappy", "tls")  # the short set runs their code
 OF_THE_INTERPRETER = ("tests/kernel", "tests/grading/test_solutions.py")
+OF_THE_EXTRAS = ("tests/zookeeper/serve/test_metrics.py", "tests/zookeeper/serve/test_tls.py")
+ONE_OF_EACH_USE = (
+    "tests/check/test_command.py",
+    "tests/check/test_engines.py::test_both_engines_agree_with_every_kind_of_fault",
+    "tests/kernel/test_introspection.py",
+    "tests/kernel/test_lazy_copy.py",
+    "tests/kernel/test_message.py",
+)
 TOOLS = ("freezegun", "pyfakefs")
 
 
@@ -32,22 +40,40 @@ def marks(python: str, exercise: Path) -> dict:
     return {key: told[key] for key in ("status", "score", "max_score", "suspicious")}
 
 
-def test_the_lowest_versions_work(tmp_path: Path):
-    """pytest 8 is among them: the grader gives a solution full marks with it, and the fixtures work."""
-    python = environment(tmp_path, "3.12", *map(lowest, requirements(*EXTRAS)), *TOOLS)
-    of_the_extras = "tests/zookeeper/serve/test_metrics.py", "tests/zookeeper/serve/test_tls.py"
-    run_short_set(python, {}, *OF_THE_INTERPRETER, *of_the_extras)
-    run_tests(python, {}, "-p", "consensus_lab.zookeeper.testing.plugin", "tests/zookeeper/testing/beside_mocks.py")
+@pytest.fixture(scope="module")
+def with_the_lowest(tmp_path_factory: pytest.TempPathFactory) -> str:
+    return environment(tmp_path_factory.mktemp("lowest"), "3.12", *map(lowest, requirements(*EXTRAS)), *TOOLS)
+
+
+def test_the_lowest_versions_work(with_the_lowest: str):
+    run_tests(with_the_lowest, {}, *ONE_OF_EACH_USE, *OF_THE_EXTRAS, "-m", "not long")
+
+
+def test_the_screen_and_the_fixtures_work_with_the_lowest_versions(with_the_lowest: str):
+    plugin = ("-p", "consensus_lab.zookeeper.testing.plugin")
+    run_tests(with_the_lowest, {}, *plugin, THE_SCREEN, "tests/zookeeper/testing/beside_mocks.py")
+
+
+def test_a_solution_gets_all_points_with_pytest_8(with_the_lowest: str, tmp_path: Path):
+    exercise = tmp_path / "exercise.py"
+    exercise.write_bytes((REPO / "lessons" / "00_ping" / "solution.py").read_bytes())
+    told = marks(with_the_lowest, exercise)
+    assert (told["status"], told["suspicious"]) == ("pass", [])
+    assert told["score"] == told["max_score"] > 0
 
 
 @pytest.mark.soak
-def test_a_wrong_answer_gets_the_same_marks_with_the_lowest_versions(tmp_path: Path):
-    python = environment(tmp_path, "3.12", *map(lowest, requirements()))
+def test_the_whole_short_set_passes_with_the_lowest_versions(with_the_lowest: str):
+    run_short_set(with_the_lowest, {}, *OF_THE_INTERPRETER)
+
+
+@pytest.mark.soak
+def test_a_wrong_answer_gets_the_same_marks_with_the_lowest_versions(with_the_lowest: str, tmp_path: Path):
     wrong = tmp_path / "work" / "exercise.py"
     wrong.parent.mkdir()
     solution = (REPO / "lessons" / "01_two_phase_commit" / "solution.py").read_text("utf-8")
     wrong.write_text(solution.replace("ctx.force(", "repr(", 1), "utf-8")
-    told = marks(python, wrong)
+    told = marks(with_the_lowest, wrong)
     assert told == marks(sys.executable, wrong)
     assert 0 < told["score"] < told["max_score"]
 

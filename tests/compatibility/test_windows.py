@@ -28,13 +28,18 @@ def run(*words: str, folder: Path) -> subprocess.CompletedProcess[str]:
     )
 
 
-def test_the_screen_the_commands_and_the_checker_work():
-    """test_student_machines.py grades lessons there."""
+@pytest.mark.soak
+def test_the_commands_and_the_checker_work():
     run_short_set(sys.executable, WITHOUT_UNIX)
 
 
+def test_the_checker_keeps_its_counterexamples():
+    """test_student_machines.py tries the screen and the other commands there, and grades lessons."""
+    run_tests(sys.executable, WITHOUT_UNIX, "tests/check/test_command.py", "-m", "not long")
+
+
 @pytest.mark.parametrize(
-    "tests", ["takes_over or on_tcp or fixture or (behind and down)", pytest.param("", marks=pytest.mark.soak)]
+    "tests", ["takes_over or on_tcp or (behind and down)", pytest.param("", marks=pytest.mark.soak)]
 )
 def test_real_servers_work(tests: str):
     run_tests(sys.executable, WITHOUT_UNIX, "tests/compatibility/live/servers.py", "-k", tests)
