@@ -165,12 +165,12 @@ def test_the_debugger_stops_at_the_lagging_server_by_either_command_and_in_eithe
     learn = "def learn(self, commit, ctx):\n"
     file.write_text(right.replace(learn, f"{learn}        if self.me == self.servers[0]: return\n"))
     typed = "p self.servers.index(self.me)\n"
-    _, output = lab("grade", file, 1, "--debug", typed=typed)
-    assert_shows("CaughtUp ... (Pdb) 0", output)
-    step = re.search(r"Step \d+: (.*)", output)
-    assert step[0] in lab("replay", *file.parent.glob("*/*.trace"), "--debug")[1]
+    assert "CaughtUp" in graded(file, 1)
+    _, output = lab("replay", *file.parent.glob("*/*.trace"), "--debug", typed=typed)
+    assert_shows("Step ... (Pdb) 0", output)
+    step = re.search(r"Step (\d+): (.*)", output)
     monkeypatch.setenv("CONSENSUS_LAB_LANG", "zh")
-    assert_shows(f"不成立 ... {step[1]} ... (Pdb) 0", lab("grade", file, 1, "--debug", typed=typed)[1])
+    assert_shows(f"不成立 ... {step[1]} ... {step[2]} ... (Pdb) 0", lab("grade", file, 1, "--debug", typed=typed)[1])
 
 
 @pytest.mark.long

@@ -50,7 +50,7 @@ def need_curator():
 
 @pytest.mark.long
 @pytest.mark.parametrize("name", PROGRAMS)
-@pytest.mark.sample(every=2)
+@pytest.mark.sample("Locked")  # it needs the longest class path
 def test_the_java_program_prints_the_same(name, tmp_path):
     """With the class path that the page gives."""
     need_curator()

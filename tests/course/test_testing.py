@@ -27,6 +27,7 @@ def examples(text):
 
 EXAMPLES = examples(both(PAGE)[0])
 JAVA = "test_java.py"
+ONE_OF_EACH_KIND = ("test_worker.py", "test_lock_async.py", "test_lock_async_fixed.py", "test_visits.py", JAVA)
 
 
 def run_pytest(folder, *arguments):
@@ -64,11 +65,14 @@ def test_each_example_that_fails_has_a_fix_that_passes():
 
 
 @pytest.mark.long
-def test_each_example_passes_or_fails_with_the_report_that_is_shown(tmp_path):
+@pytest.mark.sample("some")
+@pytest.mark.parametrize("names", [ONE_OF_EACH_KIND, tuple(EXAMPLES)], ids=["some", "all"])
+def test_each_example_passes_or_fails_with_the_report_that_is_shown(tmp_path, names):
     has_java = write_zkcli(tmp_path)
-    printed = run_pytest(tmp_path, *([] if has_java else [f"--ignore={JAVA}"]))
+    printed = run_pytest(tmp_path, *(name for name in names if name.startswith("test_") and (has_java or name != JAVA)))
     failures = re.split(r"^_+ test_\w+ _+$", printed.partition("short test summary")[0], flags=re.M)[1:]
-    for name, (code, shown) in EXAMPLES.items():
+    for name in names:
+        code, shown = EXAMPLES[name]
         if has_java or name != JAVA:
             verdicts = re.findall(rf"^([A-Z]+) {name}::", printed, re.M)
             assert verdicts == ["FAILED" if shown else "PASSED"] * code.count("def test_"), printed
@@ -147,6 +151,7 @@ FOUND[locking_queue] = {"ConnectionLoss"}
 
 
 @pytest.mark.long
+@pytest.mark.usefixtures("few_objects")
 @pytest.mark.sample("queue_get")
 @pytest.mark.parametrize("recipe", [*FOUND, semaphore, election, party], ids=lambda recipe: recipe.__name__)
 def test_the_table_of_kazoos_recipes_is_true(recipe):
