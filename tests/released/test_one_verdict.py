@@ -57,11 +57,6 @@ def test_an_exercise_that_the_folder_never_had_earns_nothing_and_does_not_fail(t
     assert (code, "0 of 4 in all" in output, "has no exercise CarefulReader" in output) == (0, True, True)
 
 
-def test_a_run_that_stops_at_a_failure_says_that_points_are_missing(tmp_path: Path):
-    code, output = plain(start(find_lesson("00"), tmp_path / "mine").exercise.parent, "-x", "-k", "SendingCaller")
-    assert (code, STOPPED in output) == (1, True)
-
-
 def test_a_copy_from_windows_is_the_same_copy_and_gets_the_graders_hash_seed(solved: Workbook):
     copy = solved.exercise.with_name("test_exercise.py")
     copy.write_text(copy.read_text("utf-8"), "utf-8-sig", newline="\r\n")
@@ -101,8 +96,10 @@ def test_an_error_in_a_helper_is_reported_at_the_helpers_line(solved: Workbook):
     assert all("helper.py, line 2" in message for message in messages), messages
 
 
-def test_pytest_and_the_json_report_name_the_command_that_repeats_a_failure(solved: Workbook):
+def test_a_run_that_stops_at_a_failure_says_that_points_are_missing_and_how_to_repeat_it(solved: Workbook):
     solved.write(solved.text.replace("ctx.send(", "print("))
-    assert "consensus-lab grade . 1 --again" in plain(solved.exercise.parent, "-k", "SendingCaller")[1]
+    code, output = plain(solved.exercise.parent, "-x", "-k", "SendingCaller")
+    assert (code, STOPPED in output) == (1, True)
+    assert "consensus-lab grade . 1 --again" in output
     report = json.loads(own(grade(solved, only="SendingCaller", briefly=True)))
     assert report["again"] == {"SendingCaller": f"consensus-lab grade {solved.typed} 1 --again"}

@@ -11,6 +11,7 @@ from click.testing import CliRunner, Result
 
 from consensus_lab.cli import main
 from tests.zookeeper.serve.ensemble.test_local_ensemble import first_of_free_ports
+from tests.zookeeper.testing.fresh import kazoo
 
 pytestmark = pytest.mark.long
 
@@ -55,15 +56,18 @@ def test_plain_pytest_runs_the_tests_of_the_lesson(lesson: Path):
     assert ran.returncode == 0, ran.stdout
 
 
-@pytest.mark.parametrize("by_pytest", ["PatientProcessor", pytest.param("", marks=pytest.mark.soak)])
-def test_a_finished_lesson_that_imports_the_server_by_its_old_paths_keeps_its_points(tmp_path: Path, by_pytest: str):
+def test_a_finished_lesson_that_imports_the_server_by_its_old_paths_keeps_its_points(tmp_path: Path):
     lesson = Path(shutil.copytree(SECOND / "lesson", tmp_path / "lesson"))
-    assert "5/5 passed" in run("-m", "consensus_lab", "learn", "list", folder=lesson).stdout
-    graded = run("-m", "consensus_lab", "grade", ".", folder=lesson)
-    assert graded.returncode == 0
+    assert "5/5 passed" in invoke("learn list", lesson).stdout
+    graded = invoke("grade .", lesson)
+    assert graded.exit_code == 0
     assert "13 of 15 points" in graded.stdout  # as in test_new_exercises.py, what was added since is not judged
     assert "not judged 0/2 6 RecoveryLogs" in " ".join(graded.stdout.split())
-    ran = run("-m", "pytest", "-q", "-k", by_pytest, folder=lesson)
+
+
+@pytest.mark.soak
+def test_plain_pytest_passes_that_finished_lesson(tmp_path: Path):
+    ran = run("-m", "pytest", "-q", folder=shutil.copytree(SECOND / "lesson", tmp_path / "lesson"))
     assert ran.returncode == 0, ran.stdout
 
 
@@ -88,7 +92,7 @@ def test_an_ensemble_starts_from_its_folder_in_another_place(tmp_path: Path, sto
     with subprocess.Popen([*words, *options], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as ensemble:
         try:
             assert any(": leader" in line for line in ensemble.stdout)
-            asked = ("zk", "shell", f"127.0.0.1:{port}", "-c", "get /app", "-c", "ls /app")
-            assert run("-m", "consensus_lab", *asked, folder=tmp_path).stdout.split() == ["last", "[n0000000000]"]
+            with kazoo(f"127.0.0.1:{port}") as zk:
+                assert (zk.get("/app")[0], zk.get_children("/app")) == (b"last", ["n0000000000"])
         finally:
             ensemble.communicate("quit\n")
