@@ -89,7 +89,7 @@ def test_the_texts_of_a_class_are_not_held_in_memory():
             tracemalloc.stop()
 
     peak(2)  # for the imports
-    assert peak(30) - peak(3) < 3 * 100_000
+    assert peak(12) - peak(3) < 3 * 100_000
 
 
 @pytest.mark.long

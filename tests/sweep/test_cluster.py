@@ -59,8 +59,29 @@ def worker(address: str, cwd: Path, *security: str) -> Iterator[subprocess.Popen
         yield running
 
 
-def test_a_worker_that_is_killed_midway_loses_nothing(tmp_path: Path) -> None:
-    with scheduler(tmp_path) as address, worker(address, tmp_path) as first, worker(address, tmp_path):
+def self_signed(folder: Path) -> tuple[str, str]:
+    """A key and its certificate."""
+    key, certificate = str(folder / "key.pem"), str(folder / "certificate.pem")
+    make = [needs("openssl"), "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
+    make += ["-subj", "/CN=lab", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate]
+    subprocess.run(make, check=True, capture_output=True)
+    return key, certificate
+
+
+@pytest.mark.sample("tls")
+@pytest.mark.parametrize("protocol", ["tls", "tcp"])
+def test_a_worker_that_is_killed_midway_loses_nothing(tmp_path: Path, protocol: str) -> None:
+    security, certificates = (), None
+    if protocol == "tls":
+        key, certificate = self_signed(tmp_path)
+        security = ("--tls-ca-file", certificate, "--tls-cert", certificate, "--tls-key", key)
+        certificates = Certificates(certificate, certificate, key)
+    with (
+        scheduler(tmp_path, "--protocol", protocol, *security) as address,
+        worker(address, tmp_path, *security) as first,
+        worker(address, tmp_path, *security),
+    ):
+        assert address.startswith(f"{protocol}://")
         finished = []
 
         def kill_the_first(sweep: Sweep) -> None:
@@ -68,7 +89,8 @@ def test_a_worker_that_is_killed_midway_loses_nothing(tmp_path: Path) -> None:
             if len(finished) == 3:
                 os.kill(first.pid, signal.SIGKILL)
 
-        sweep = Sweep(SEEDS, Cluster(address)).run(range(1, 61), batch=2, tell=kill_the_first)
+        cluster = Cluster(address, certificates=certificates)
+        sweep = Sweep(SEEDS, cluster).run(range(1, 61), batch=2, tell=kill_the_first)
         assert first.wait(timeout=30) == -signal.SIGKILL
     assert sweep.complete
     assert (sweep.tally.done, sweep.batches) == (60, 30)
@@ -78,18 +100,6 @@ def test_a_worker_that_is_killed_midway_loses_nothing(tmp_path: Path) -> None:
 def test_a_cluster_started_by_the_sweep_ends_with_it() -> None:
     sweep = Sweep(SEEDS, Cluster(workers=1)).run(range(1, 5))
     assert sweep.tally.counters["survived"] == 4
-
-
-def test_a_tls_scheduler_is_reached_with_certificates(tmp_path: Path) -> None:
-    key, certificate = str(tmp_path / "key.pem"), str(tmp_path / "certificate.pem")
-    make = [needs("openssl"), "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"]
-    make += ["-subj", "/CN=lab", "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate]
-    subprocess.run(make, check=True, capture_output=True)
-    security = ("--tls-ca-file", certificate, "--tls-cert", certificate, "--tls-key", key)
-    with scheduler(tmp_path, "--protocol", "tls", *security) as address, worker(address, tmp_path, *security):
-        assert address.startswith("tls://")
-        trusted = Cluster(address, certificates=Certificates(certificate, certificate, key))
-        assert Sweep(SEEDS, trusted).run(range(1, 5)).tally.counters["survived"] == 4
 
 
 def test_an_unreachable_scheduler_is_reported_in_a_sentence(monkeypatch: pytest.MonkeyPatch) -> None:

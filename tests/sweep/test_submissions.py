@@ -77,7 +77,7 @@ def test_a_class_is_graded_into_the_columns_of_nbgrader(tmp_path: Path) -> None:
 def test_a_submission_that_does_not_end_is_ended(tmp_path: Path) -> None:
     file = hand_in(
         tmp_path / "ada.py",
-        BLANK.replace("from consensus_lab.kernel", "while True: pass\nfrom consensus_lab.kernel", 1),
+        BLANK.replace("from consensus_lab.kernel", "import time; time.sleep(1e6)\nfrom consensus_lab.kernel", 1),
     )
     shown = sweep("submissions", file, "--timeout", 3, "--workers", 1)
     assert shown.exit_code == 1

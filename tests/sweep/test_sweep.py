@@ -129,15 +129,7 @@ def test_an_error_in_one_item_does_not_stop_the_others() -> None:
 
 
 @pytest.mark.long
-def test_a_pool_finds_the_same_as_one_process(tmp_path: Path) -> None:
-    work = of_class(tmp_path, HASTY, "Hasty")
-    alone, together = Sweep(work, Serial()).run(range(1, 31)), Sweep(work, Pool(2)).run(range(1, 31))
-    assert together.tally.counters == alone.tally.counters
-    assert json.loads(as_json(together))["failures"] == json.loads(as_json(alone))["failures"]
-
-
-@pytest.mark.long
-def test_a_worker_that_is_killed_loses_nothing() -> None:
+def test_a_pool_finds_the_same_as_one_process_even_if_a_worker_is_killed(tmp_path: Path) -> None:
     killed = []
 
     def kill_one(sweep: Sweep) -> None:
@@ -145,12 +137,15 @@ def test_a_worker_that_is_killed_loses_nothing() -> None:
             killed.append(multiprocessing.active_children()[0])
             os.kill(killed[0].pid or 0, signal.SIGKILL)
 
-    sweep = Sweep(SEEDS, Pool(2)).run(range(1, 41), batch=2, tell=kill_one)
+    work = of_class(tmp_path, HASTY, "Hasty")
+    alone = Sweep(work, Serial()).run(range(1, 41))
+    sweep = Sweep(work, Pool(2)).run(range(1, 41), batch=2, tell=kill_one)
     assert killed
     assert sweep.complete
     assert sweep.tally.done == 40
     assert sweep.batches == 20
-    assert sweep.tally.counters["survived"] == 40
+    assert sweep.tally.counters == alone.tally.counters
+    assert json.loads(as_json(sweep))["failures"] == json.loads(as_json(alone))["failures"]
     assert not multiprocessing.active_children()
 
 
