@@ -28,21 +28,17 @@ def test_steps_scripts_and_the_simulator_are_there_once(site):
     assert own == {".rounds.js", ".svg", ".narrow.svg"}, "only the boards have words of their own"
 
 
-def test_a_figure_tells_its_story_in_chinese(browser, address):
-    browser.get(f"{address}zh/two-phase-commit.html")
-    player = Player(browser, "commits", "board")
+def test_on_a_phone_a_figure_speaks_chinese_and_so_does_the_search_behind_a_cut_link(browser, address):
+    """A browser keeps the snapshot of Python for one language, so this comes before the English figures."""
+    look(browser, width=390, height=844)
+    browser.get(address + "zh/distribution.html")
+    player = Player(browser, "answered", "board")
     player.keys(Keys.ARROW_RIGHT)
     assert HAN.search(player.text(".tp-caption .tp-sentence"))
     assert HAN.search(player.text(".tp-board"))
     player.keys("s")
     assert HAN.search(player.text(".tp-caption"))
-    assert player.find(".tp-node-head strong").text == "coordinator"
-
-
-def test_on_a_chinese_phone_the_search_answers_behind_a_cut_link(browser, address):
-    """A browser keeps the snapshot of Python for one language, so this comes before the English figures."""
-    look(browser, width=390, height=844)
-    browser.get(address + "zh/distribution.html")
+    assert player.find(".tp-node-head strong").text.isascii(), "a node keeps its name"
     figure = Figure(browser, "partition-consistent").take_over()
     figure.find(".lab-check").click()
     figure.said(".lab-verdict", "在这个范围内已证明")

@@ -62,8 +62,12 @@ def test_the_page_is_light(browser, address):
     assert not browser.execute_script("return ConsensusLab.python.life")
 
 
-def test_the_map_shows_what_is_done_and_where_to_go_on(browser, address):
-    opened(browser, address + "index.html")
+def test_a_ticked_page_stays_ticked_and_the_map_shows_what_is_done_and_where_to_go_on(browser, address):
+    browser.get(address + "time-and-order.html")
+    browser.execute_script("ConsensusLab.course.tick([])")
+    browser.execute_script("arguments[0].click()", browser.find_element(By.CSS_SELECTOR, "input[data-page]"))
+    browser.refresh()
+    assert browser.find_element(By.CSS_SELECTOR, "input[data-page]").is_selected()
     browser.execute_script("ConsensusLab.course.tick(['distribution', 'lesson-ping', 'paxos'])")
     opened(browser, address + "index.html")
     done = [link.get_dom_attribute("href") for link in browser.find_elements(By.CSS_SELECTOR, ".map .course-ticked")]

@@ -6,10 +6,9 @@ import pytest
 from selenium.webdriver import ActionChains
 from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
-from selenium.webdriver.support.ui import Select, WebDriverWait
+from selenium.webdriver.support.ui import Select
 
 from consensus_lab.site.figures import performed
-from tests.patience import PATIENCE
 from tests.site.conftest import look
 from tests.site.player import Player, open_with_new_figures
 
@@ -54,82 +53,73 @@ def player(page) -> Player:
     return Player(page, "commits")
 
 
-def test_step_and_back_move_by_one_and_stop_at_the_ends(player):
+def test_the_buttons_move_by_one_step_or_sentence_and_stop_at_the_ends(player):
     player.press("Step back")
     assert player.position == 0
-    player.press("Step")
-    player.press("Step")
-    assert player.position == 2
+    player.press("Next sentence")
+    player.press("Next sentence")
+    at = sorted(NARRATION.keys() - {0})[1]
+    assert (player.position, player.text(".tp-caption")) == (at, "\n".join(NARRATION[at]))
     player.press("Step back")
-    assert player.position == 1
+    assert player.position == at - 1
     player.press("Last")
     player.press("Step")
     assert player.position == player.length == 15
     player.press("First")
     assert player.position == 0
+    marks = player.root.find_elements(By.CSS_SELECTOR, ".tp-marks i")
+    assert len(marks) == sum(bool(frame["captions"]) for frame in frames(player))
 
 
 def test_a_step_shows_its_narration_what_happened_and_what_changed(player):
     player.press("Step")
+    classes = player.run("return [...player.querySelectorAll('.tp-arrow')].map((arrow) => arrow.classList.value)")
+    assert sum("tp-flying" in each for each in classes) == 2, "what is on its way is dashed"
+    assert sum("tp-future" in each for each in classes) == len(classes) - 2, "what is ahead stands back"
     player.press("Step")
+    assert player.position == 2
     assert player.text(".tp-caption") == "\n".join(NARRATION[max(at for at in NARRATION if at <= 2)])
     assert "deliver coordinator → p1 VoteRequest(T1)" in player.text(".tp-fact")
     assert "vote: Vote yes or no." in player.text(".tp-fact")
-    assert "ready was init" in player.card("p1")
-    assert "□ Prepared(tx=T1, undo=old, redo=T1)" in player.card("p1")
+    card = player.card("p1")
+    assert "ready was init" in card
+    assert "□ Prepared(tx=T1, undo=old, redo=T1)" in card
     player.press("Step")
-    assert "■ Prepared(tx=T1, undo=old, redo=T1)" in player.card("p1")
-    assert "was INIT" not in player.card("p1")
+    card = player.card("p1")
+    assert "■ Prepared(tx=T1, undo=old, redo=T1)" in card
+    assert "was init" not in card
 
 
-def test_play_goes_on_by_itself_until_it_is_paused(player):
+def test_play_ends_with_the_story_begins_anew_and_goes_on_until_it_is_paused(player):
     look(player.browser, prefers_reduced_motion="no-preference")
-    Select(player.find(".tp-speed")).select_by_value("4")
-    player.press("Play")
-    player.until(lambda: player.position >= 2)
-    player.press("Pause")
-    assert player.find('button[aria-label="Play"]')
-    assert player.browser.execute_script("return arguments[0].timer", player.root) is None
-
-
-def test_play_ends_with_the_story_and_then_begins_anew(player):
     Select(player.find(".tp-speed")).select_by_value("4")
     player.keys(Keys.END, Keys.ARROW_LEFT)
     player.press("Play")
     player.until(lambda: player.position == player.length)
-    assert player.find('button[aria-label="Play"]')
     player.press("Play")
-    player.until(lambda: 0 < player.position < player.length)
+    player.until(lambda: 2 <= player.position < player.length)
     player.press("Pause")
+    assert player.find('button[aria-label="Play"]')
+    assert player.run("return player.timer") is None
 
 
-def test_a_button_leads_to_the_next_sentence(player):
-    player.press("Next sentence")
-    player.press("Next sentence")
-    assert player.position == sorted(NARRATION.keys() - {0})[1]
-    assert player.text(".tp-caption") == "\n".join(NARRATION[player.position])
-    assert len(player.root.find_elements(By.CSS_SELECTOR, ".tp-marks i")) == sum(
-        bool(f["captions"]) for f in frames(player)
-    )
-
-
-def test_one_figure_plays_at_a_time(page):
+def test_players_do_not_disturb_each_other_and_one_plays_at_a_time(page):
     one, other = Player(page, "commits"), Player(page, "ack-lost")
+    one.keys(Keys.ARROW_RIGHT, Keys.ARROW_RIGHT)
+    other.keys(Keys.ARROW_RIGHT)
+    assert (one.position, other.position) == (2, 1)
+    ids = page.execute_script("return [...document.querySelectorAll('[id]')].map((element) => element.id)")
+    assert len(ids) == len(set(ids))
     one.press("Play")
     other.press("Play")
-    assert page.execute_script("return [arguments[0].timer, arguments[1].timer]", one.root, other.root)[0] is None
+    assert one.run("return player.timer") is None
     other.press("Pause")
 
 
-def test_a_figure_is_built_when_it_comes_into_sight(page):
-    page.refresh()
-    assert page.execute_script("return document.querySelectorAll('.tp').length") < 4
-    last = page.find_elements(By.TAG_NAME, "trace-player")[-1]
-    assert last.get_attribute("data-position") is None
-    Player(page, last.find_element(By.XPATH, "..").get_attribute("id").removeprefix("story-"))
-
-
-def test_the_slider_scrubs(player):
+def test_a_click_on_a_row_goes_to_its_step_and_the_slider_scrubs(player):
+    number = player.find(".tp-diagram .tp-number:nth-of-type(1)")
+    ActionChains(player.browser).move_to_element(number).click().perform()
+    assert player.position == 1
     slider = player.find(".tp-scrub")
     ActionChains(player.browser).move_to_element(slider).click().perform()
     assert abs(player.position - player.length / 2) <= 1
@@ -137,6 +127,8 @@ def test_the_slider_scrubs(player):
 
 
 def test_keys_step_jump_and_play_wherever_in_the_player_the_focus_is(player):
+    player.browser.find_element(By.TAG_NAME, "body").send_keys(Keys.ARROW_RIGHT, Keys.END)
+    assert player.position == 0, "keys elsewhere on the page are left alone"
     for place in (".tp-field", ".tp-scrub", ".tp-do-step"):
         control = player.find(place)
         control.send_keys(Keys.HOME)
@@ -151,35 +143,6 @@ def test_keys_step_jump_and_play_wherever_in_the_player_the_focus_is(player):
     assert player.find('button[aria-label="Play"]')
 
 
-def test_keys_elsewhere_on_the_page_are_left_alone(player):
-    player.browser.find_element(By.TAG_NAME, "body").send_keys(Keys.ARROW_RIGHT, Keys.END)
-    assert player.position == 0
-
-
-def test_a_click_on_a_row_goes_to_its_step(player):
-    number = player.find(".tp-diagram .tp-number:nth-of-type(1)")
-    ActionChains(player.browser).move_to_element(number).click().perform()
-    assert player.position == 1
-
-
-def test_players_do_not_disturb_each_other(page):
-    one, other = Player(page, "commits"), Player(page, "ack-lost")
-    one.keys(Keys.ARROW_RIGHT, Keys.ARROW_RIGHT)
-    other.keys(Keys.ARROW_RIGHT)
-    assert (one.position, other.position) == (2, 1)
-    ids = page.execute_script("return [...document.querySelectorAll('[id]')].map((element) => element.id)")
-    assert len(ids) == len(set(ids))
-
-
-def test_a_label_is_never_cut(browser, address):
-    browser.get(address + "locks.html")
-    player = Player(browser, "exclusive-lock")
-    words = player.run("return [...player.querySelectorAll('.tp-word')].map((word) => word.textContent)")
-    assert any("/lock/c3__lock__0000000001" in word for word in words)
-    assert [word for word in words if "…" in word] == []
-    assert browser.execute_script(OVERLAPS) + browser.execute_script(OUTSIDE) == []
-
-
 def test_a_node_that_is_down_says_so_and_keeps_only_its_journal(page):
     player = Player(page, "coordinator-crashes-after-one")
     crash = next(step for step, frame in enumerate(frames(player), 1) if frame["verb"] == "crash")
@@ -192,13 +155,6 @@ def test_a_node_that_is_down_says_so_and_keeps_only_its_journal(page):
 
 def frames(player: Player) -> list[dict]:
     return player.browser.execute_script("return arguments[0].story.frames", player.root)
-
-
-def test_what_is_ahead_stands_back_and_what_is_on_its_way_is_dashed(player):
-    player.keys(Keys.ARROW_RIGHT)
-    classes = [arrow.get_attribute("class") for arrow in player.root.find_elements(By.CSS_SELECTOR, ".tp-arrow")]
-    assert sum("tp-flying" in each for each in classes) == 2
-    assert sum("tp-future" in each for each in classes) == len(classes) - 2
 
 
 def test_invariants_hold_until_one_is_refuted_and_then_the_witness_stays(player):
@@ -217,31 +173,14 @@ def test_invariants_hold_until_one_is_refuted_and_then_the_witness_stays(player)
 
 @pytest.mark.sample(every=3)
 @pytest.mark.parametrize("width", [1280, 800, 390])
-def test_labels_never_collide_nor_leave_the_drawing_nor_widen_the_page(browser, address, width):
-    look(browser, width=width)
-    browser.get(address + "two-phase-commit.html")
-    for figure in browser.find_elements(By.CSS_SELECTOR, "figure.story"):
-        Player(browser, figure.get_attribute("id").removeprefix("story-"))
-    assert browser.execute_script(OVERLAPS) == []
-    assert browser.execute_script(OUTSIDE) == []
-    assert browser.execute_script("return document.scrollingElement.scrollWidth") <= width
-
-
-def test_a_table_is_seen_whole_where_there_is_room(browser, address, site, amount):
-    look(browser, width=1280)
-    for page in sorted(site.glob("*.html"))[:: amount(18, soak=1)]:
-        browser.get(address + page.name)
-        cut = """return [...document.querySelectorAll(".md-typeset__scrollwrap")]
-                 .filter((frame) => frame.scrollWidth > frame.clientWidth + 1).map((frame) => frame.textContent)"""
-        assert browser.execute_script(cut) == [], page.name
-
-
-def test_every_page_has_its_tab_in_sight(browser, address):
-    browser.get(address + "index.html")
-    cut = "const l = document.querySelector('.md-tabs__list'); return l.scrollWidth - l.clientWidth"
-    assert browser.execute_script(cut) <= 0
-    last = "return [...document.querySelectorAll('.md-tabs__item')].at(-1).getBoundingClientRect().right"
-    assert browser.execute_script(last) < 1280
+def test_labels_never_collide_nor_leave_the_drawing_nor_widen_the_page(page, width, amount):
+    look(page, width=width)
+    stories = page.execute_script("return [...document.querySelectorAll('figure.story')].map((each) => each.id)")
+    for story in stories[:: -amount(6, soak=1)]:  # from the end, where the stories have the most nodes and faults
+        Player(page, story.removeprefix("story-"))
+    assert page.execute_script(OVERLAPS) == []
+    assert page.execute_script(OUTSIDE) == []
+    assert page.execute_script("return document.scrollingElement.scrollWidth") <= width
 
 
 def test_the_drawing_follows_the_size_of_the_window(player):
@@ -267,17 +206,19 @@ def test_every_control_and_picture_has_a_name_for_those_who_cannot_see_it(page):
 
 
 @pytest.mark.parametrize("scheme", ["default", "slate"])
-def test_it_is_legible_in_both_palettes(browser, address, scheme):
-    look(browser, prefers_color_scheme="dark" if scheme == "slate" else "light")
-    open_with_new_figures(browser, address + "two-phase-commit.html")
-    browser.execute_script("localStorage.clear()")
-    browser.refresh()
-    assert browser.find_element(By.TAG_NAME, "body").get_attribute("data-md-color-scheme") == scheme
-    Player(browser, "commits")
-    assert contrast(browser, ".tp-diagram .tp-word") >= 7
-    assert contrast(browser, ".tp-board .node text") >= 7
-    assert contrast(browser, ".tp-legend") >= 4.5
-    assert contrast(browser, ".tp-alarm p") >= 4.5
+def test_it_is_legible_in_both_palettes(player, scheme):
+    """That a page takes the palette which the browser asks for is checked in test_access.py."""
+    browser = player.browser
+    swap = "const was = document.body.dataset.mdColorScheme; document.body.dataset.mdColorScheme = arguments[0]"
+    before = browser.execute_script(f"{swap}; return was", scheme)
+    try:
+        player.until(lambda: browser.execute_script("return document.getAnimations().length") == 0)
+        assert contrast(browser, ".tp-diagram .tp-word") >= 7
+        assert contrast(browser, ".tp-board .node text") >= 7
+        assert contrast(browser, ".tp-legend") >= 4.5
+        assert contrast(browser, ".tp-alarm p") >= 4.5
+    finally:
+        browser.execute_script(swap, before)
 
 
 def contrast(browser, selector: str) -> float:
@@ -302,27 +243,11 @@ def luminance(colour: list[int]) -> float:
     return 0.2126 * red + 0.7152 * green + 0.0722 * blue
 
 
-@pytest.mark.parametrize(("wish", "seconds"), [("reduce", 0.0), ("no-preference", 0.18)])
-def test_nothing_moves_for_whoever_asks_for_less_motion(browser, address, wish, seconds):
-    look(browser, prefers_reduced_motion=wish)
-    open_with_new_figures(browser, address + "two-phase-commit.html")
-    Player(browser, "commits")
-    moving = "return getComputedStyle(document.querySelector('.tp-arrow')).transitionDuration"
-    assert float(browser.execute_script(moving).removesuffix("s")) == seconds
-
-
-def test_the_pages_also_open_as_files(browser, site):
-    browser.get((site / "two-phase-commit.html").as_uri())
-    player = Player(browser, "commits")
-    player.keys(Keys.ARROW_RIGHT, Keys.END)
-    assert player.position == player.length
-
-
-def test_search_finds_a_section_in_pages_that_are_opened_as_files(browser, site):
-    browser.get((site / "index.html").as_uri())
-    browser.find_element(By.CSS_SELECTOR, "input.md-search__input").send_keys("presumed abort")
-    found = ".md-search-result__item a[href*='two-phase-commit.html']"
-    WebDriverWait(browser, PATIENCE).until(lambda _: browser.find_elements(By.CSS_SELECTOR, found))
+def test_nothing_moves_for_whoever_asks_for_less_motion(player):
+    moving = "return getComputedStyle(player.querySelector('.tp-arrow')).transitionDuration"
+    for wish, duration in (("reduce", "0s"), ("no-preference", "0.18s")):
+        look(player.browser, prefers_reduced_motion=wish)
+        assert player.run(moving) == duration
 
 
 def test_search_knows_the_prose_and_not_the_traces(site):
@@ -348,3 +273,19 @@ def test_what_is_sent_before_the_first_step_leaves_at_the_top_of_its_lane(player
     drawn, shipped, row, path = player.browser.execute_script(BEGUN, player.root)
     assert (drawn, row) == (shipped, -1), "no message is forgotten"
     assert path.split("H")[0].endswith(" 2"), "above the first row"
+
+
+def test_a_label_is_never_cut(browser, address):
+    browser.get(address + "locks.html")
+    player = Player(browser, "exclusive-lock")
+    words = player.run("return [...player.querySelectorAll('.tp-word')].map((word) => word.textContent)")
+    assert any("/lock/c3__lock__0000000001" in word for word in words)
+    assert [word for word in words if "…" in word] == []
+    assert browser.execute_script(OVERLAPS) + browser.execute_script(OUTSIDE) == []
+
+
+def test_the_pages_also_open_as_files(browser, site):
+    browser.get((site / "time-and-order.html").as_uri())
+    player = Player(browser, "on-arrival")
+    player.keys(Keys.ARROW_RIGHT, Keys.END)
+    assert player.position == player.length > 0

@@ -6,6 +6,7 @@ from selenium.webdriver.common.keys import Keys
 
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
+from consensus_lab.site.figures import performed
 from tests.site.conftest import look
 from tests.site.player import Player, open_with_new_figures
 
@@ -36,15 +37,8 @@ def asked(player: Player) -> bool:
 
 def hidden(player: Player) -> bool:
     """Whether the steps ahead are out of sight."""
-    ahead = player.root.find_elements(By.CSS_SELECTOR, ".tp-diagram > .tp-future")
-    return {each.value_of_css_property("opacity") for each in ahead} == {"0"}
-
-
-def to_the_question(player: Player) -> int:
-    """Go there sentence by sentence, and return the position."""
-    while not asked(player):
-        player.press("Next sentence")
-    return player.position
+    ahead = "[...player.querySelectorAll('.tp-diagram > .tp-future')]"
+    return set(player.run(f"return {ahead}.map((each) => getComputedStyle(each).opacity)")) == {"0"}
 
 
 @pytest.mark.parametrize("protocol", LADDER)
@@ -55,8 +49,10 @@ def test_every_protocol_of_the_course_asks(protocol):
 
 def test_the_answer_is_hidden_until_the_reader_has_chosen(player):
     look(player.browser, prefers_reduced_motion="no-preference")
-    at = to_the_question(player)
-    performance = load_scenario("paxos/value-adopted").perform()
+    while not asked(player):
+        player.press("Next sentence")
+    at = player.position
+    performance = performed("paxos/value-adopted")
     assert at == next(iter(performance.polls))
     assert "Which value will p2 propose?" in player.text(".tp-question")
     newest = max(after for after in performance.captions if after <= at)
@@ -72,21 +68,15 @@ def test_the_answer_is_hidden_until_the_reader_has_chosen(player):
     assert not asked(player), "nobody is asked twice"
 
 
-def test_a_reader_may_pass_over_a_question(player):
-    at = to_the_question(player)
+def test_a_figure_that_plays_waits_for_the_answer_and_the_reader_may_pass_over_the_question(player):
+    at = next(iter(performed("paxos/value-adopted").polls))
+    player.run("player.go(arguments[1])", at - 1)
+    player.press("Play")
+    player.until(lambda: asked(player))
+    assert player.position == at
+    assert player.find('button[aria-label="Play"]')
     player.keys(Keys.ARROW_RIGHT)
     assert (player.position, asked(player), hidden(player)) == (at + 1, False, False)
-
-
-def test_a_figure_that_plays_waits_for_the_answer(player):
-    at = to_the_question(player)
-    player.browser.refresh()
-    again = Player(player.browser, "value-adopted")
-    player.browser.execute_script("arguments[0].go(arguments[1])", again.root, at - 1)
-    again.press("Play")
-    again.until(lambda: asked(again))
-    assert again.position == at
-    assert again.find('button[aria-label="Play"]')
 
 
 def test_on_the_board_nothing_in_sight_has_the_answer_until_the_reader_has_chosen(browser, address):

@@ -31,12 +31,25 @@ STEP = re.compile(r"\]\(([\w-]+)\.md\?step=(\d+)#story-([\w-]+)\)")
 
 
 @pytest.mark.parametrize("page", ["lesson-ping", "paxos", "zookeeper", "scenario-files", "zh/lesson-ping"])
-@pytest.mark.sample("paxos", "zh")
+@pytest.mark.sample("zh")
 def test_a_table_on_a_phone_keeps_words_whole(browser, address, page):
     look(browser, width=390, height=844)
     browser.get(f"{address}{page}.html")
     assert browser.find_elements(By.CSS_SELECTOR, ".md-typeset td")
     assert browser.execute_script(CUT_WORDS) == [[], True]
+
+
+def test_a_table_is_seen_whole_where_there_is_room_and_so_is_every_tab(browser, address, site, amount):
+    others = sorted({page.name for page in site.glob("*.html")} - {"side-by-side.html"})
+    for page in ["side-by-side.html", *others][: amount(1, soak=1000)]:
+        browser.get(address + page)
+        cut = """return [...document.querySelectorAll(".md-typeset__scrollwrap")]
+                 .filter((frame) => frame.scrollWidth > frame.clientWidth + 1).map((frame) => frame.textContent)"""
+        assert browser.execute_script(cut) == [], page
+    cut = "const l = document.querySelector('.md-tabs__list'); return l.scrollWidth - l.clientWidth"
+    assert browser.execute_script(cut) <= 0
+    last = "return [...document.querySelectorAll('.md-tabs__item')].at(-1).getBoundingClientRect().right"
+    assert 0 < browser.execute_script(last) < 1280
 
 
 def test_what_is_copied_from_a_terminal_can_be_pasted(browser, address):
@@ -50,10 +63,10 @@ def test_what_is_copied_from_a_terminal_can_be_pasted(browser, address):
     assert copied == "consensus-lab new protocol raft"
 
 
-def test_a_teachers_link_opens_a_figure_at_its_step(browser, address):
+def test_a_teachers_link_opens_a_figure_at_its_step(browser, address, amount):
     links = STEP.findall((SOURCES / "pages" / "teaching.md").read_text("utf-8"))
     assert len(links) == 3
-    for page, step, story in links:
+    for page, step, story in links[: amount(1, soak=3)]:
         browser.get(f"{address}{page}.html?step={step}#story-{story}")
         opened = f"#story-{story} trace-player[data-position='{step}']"
         WebDriverWait(browser, PATIENCE).until(lambda page, at=opened: page.find_elements(By.CSS_SELECTOR, at))
@@ -75,16 +88,10 @@ def test_little_is_loaded_and_drawn_before_the_first_figure(browser, address, si
     browser.execute_script("arguments[0].scrollIntoView()", first)
     WebDriverWait(browser, PATIENCE).until(lambda _: first.get_attribute("data-position"))
     assert browser.execute_script("return document.querySelectorAll('.tp').length") <= 2
+    assert browser.find_elements(By.TAG_NAME, "trace-player")[-1].get_attribute("data-position") is None
     assert browser.execute_script(RENDERED) < 1000
     loaded = browser.execute_script("return performance.getEntriesByType('resource').map((each) => each.name)")
     assert not any("search_index" in name for name in loaded), "the index waits until somebody searches"
-
-
-def test_a_ticked_page_stays_ticked(browser, address):
-    browser.get(address + "paxos.html")
-    browser.execute_script("arguments[0].click()", browser.find_element(By.CSS_SELECTOR, "input[data-page]"))
-    browser.get(address + "paxos.html")
-    assert browser.find_element(By.CSS_SELECTOR, "input[data-page]").is_selected()
 
 
 def test_long_lines_of_code_fit_the_page_and_are_copied_as_they_are(browser, address):

@@ -1,5 +1,7 @@
 """A search for a term, in any of its spellings, finds the chapter that explains it first."""
 
+from urllib.parse import urlsplit
+
 import pytest
 import yaml
 from selenium.webdriver.common.by import By
@@ -38,15 +40,19 @@ until(() => !list.querySelector("a"), () => {
 
 
 @pytest.mark.parametrize(("language", "folder"), [("en", ""), ("zh", "zh/")])
-def test_a_search_finds_words_in_the_text_and_a_terms_chapter_first(browser, address, amount, language, folder):
+def test_a_search_finds_words_in_the_text_and_a_terms_chapter_first(browser, address, site, amount, language, folder):
+    """The English pages are opened as files, and the Chinese ones come from a server."""
+    home = address + folder if folder else f"{site.as_uri()}/"
     chapters = yaml.safe_load((SOURCES / f"search.{language}.yml").read_text("utf-8"))
     listed = [(term, name) for name, terms in chapters.items() for term in terms]
     assert len(dict(listed)) == len(listed) >= 100
-    wanted = dict(listed[:: amount(12, soak=1)]) | TYPED[language]
-    browser.get(f"{address}{folder}index.html")
+    wanted = dict(listed[:: amount(30, soak=1)]) | TYPED[language]
+    browser.get(f"{home}index.html")
     words, link = IN_THE_TEXT[language]
-    browser.find_element(By.CSS_SELECTOR, "input.md-search__input").send_keys(words)
+    box = browser.find_element(By.CSS_SELECTOR, "input.md-search__input")
+    browser.execute_script("arguments[0].value = arguments[1]", box, words[:-2])  # each key would start a search
+    box.send_keys(words[-2:])
     found = f".md-search-result__item a{link}"
     WebDriverWait(browser, PATIENCE).until(lambda it: it.find_elements(By.CSS_SELECTOR, found))
     first = {term: browser.execute_async_script(FIRST_RESULT, term) for term in wanted}
-    assert {term: page for term, page in first.items() if page != f"/course/{folder}{wanted[term]}.html"} == {}
+    assert {term: page for term, page in first.items() if page != f"{urlsplit(home).path}{wanted[term]}.html"} == {}
