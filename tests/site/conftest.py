@@ -5,6 +5,7 @@ import http.server
 import importlib.util
 import json
 import os
+import shutil
 import threading
 from collections.abc import Iterator
 from pathlib import Path
@@ -12,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.site.build import Addresses, build
+from consensus_lab.site.edition import CHINESE, zensical
 from tests.conftest import missing, needs
 
 NEEDLESS = (
@@ -36,7 +38,7 @@ PUBLISHED = Addresses("http://127.0.0.1/course/", "http://127.0.0.1/consensus_la
 
 
 @pytest.fixture(scope="session")
-def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
+def site(tmp_path_factory: pytest.TempPathFactory, pytestconfig: pytest.Config) -> Path:
     """The folder of the built site. `CONSENSUS_LAB_SITE` may name one that is built already, and is called course."""
     if built := os.environ.get("CONSENSUS_LAB_SITE"):
         return Path(built)
@@ -47,9 +49,11 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
         target = tmp_path_factory.getbasetemp().parent / "web" / "course"
     target.parent.mkdir(exist_ok=True)
     fcntl = pytest.importorskip("fcntl")  # the quick tests of this folder run on Windows, too
-    with open(target.with_suffix(".lock"), "w") as lock:
+    with open(target.with_suffix(".lock"), "w") as lock, pytest.MonkeyPatch.context() as patch:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not target.exists():
+            if not pytestconfig.getoption("--soak"):
+                patch.setattr("consensus_lab.site.build.zensical", zensical_in_english)
             installed = importlib.util.find_spec("zensical") is not None
             build(target, addresses=PUBLISHED, successor=zensical_folder(target) if installed else None)
     return target
@@ -62,6 +66,15 @@ def successor(site: Path) -> Path:
     if not folder.exists():
         missing("needs zensical: pip install -e '.[test]'")
     return folder
+
+
+def zensical_in_english(config: Path, target: Path) -> None:
+    """Only `make soak` has zensical make the Chinese pages, too. An English page asks for their sitemap."""
+    if target.name == CHINESE:
+        target.mkdir()
+        shutil.copy(target.parent / "sitemap.xml", target)
+    else:
+        zensical(config, target)
 
 
 def zensical_folder(site: Path) -> Path:

@@ -19,19 +19,26 @@ from tests.site.conftest import PUBLISHED
 
 pytestmark = pytest.mark.long
 
+LOADS = dict.fromkeys(("script", "img", "iframe", "source", "embed"), "src") | {"object": "data", "use": "href"}
+ELSEWHERE = re.compile(r"^\s*(\w+:)?//")
+
 
 class Head(HTMLParser):
-    """The canonical link, the description and the edit link of a page, and everything that it links to."""
+    """The canonical link, the description and the edit link of a page, all that it links to, and all that it loads."""
 
     def __init__(self, page: Path) -> None:
         super().__init__()
         self.canonical = self.description = self.edit = ""
         self.links: set[str] = set()
+        self.loads: set[str] = set()
         self.feed(page.read_text("utf-8"))
 
     def handle_starttag(self, tag: str, attributes: list[tuple[str, str | None]]) -> None:
         values = {name: value or "" for name, value in attributes}
         url = values.get("href") or values.get("src") or ""
+        loaded = values.get("href" if tag == "link" else LOADS.get(tag, ""))
+        if loaded and values.get("rel") != "canonical":
+            self.loads.add(loaded)
         if values.get("rel") == "canonical":
             self.canonical = url
         elif values.get("rel") == "edit":
@@ -57,6 +64,21 @@ def fetch(url: str) -> tuple[int, bytes]:
     except urllib.error.HTTPError as error:
         with error:
             return error.code, error.read()
+
+
+def test_no_page_loads_anything_from_elsewhere(site):
+    loads = {(page.name, url) for page in site.rglob("*.html") for url in head_of(page).loads}
+    assert any(url.endswith("player/player.js") for _, url in loads)
+    assert {(page, url) for page, url in loads if ELSEWHERE.match(url)} == set()
+
+
+def test_no_stylesheet_loads_anything_from_elsewhere(site):
+    urls = [(sheet.name, url) for sheet in site.rglob("*.css") for url in css_urls(sheet.read_text("utf-8"))]
+    assert [(sheet, url) for sheet, url in urls if ELSEWHERE.match(url)] == []
+
+
+def css_urls(text: str) -> list[str]:
+    return re.findall(r"""url\(\s*["']?([^"')]+)""", text) + re.findall(r"""@import\s*["']([^"']+)""", text)
 
 
 def test_the_canonical_link_of_a_page_is_its_own_address(heads):

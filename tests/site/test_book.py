@@ -46,13 +46,20 @@ def test_answers_move_to_the_end_and_no_link_is_left_dangling(site):
 
 
 @pytest.mark.long
-def test_both_books_are_printed_with_true_page_numbers(site, tmp_path):
+@pytest.mark.parametrize("edition", ["", "zh"], ids=["en", "zh"])
+@pytest.mark.sample("zh")
+def test_both_books_are_linked_and_printed_with_true_page_numbers(site, tmp_path, monkeypatch, edition):
+    """A book takes two starts of Chromium, so each case prints only its own."""
     needs("chromium")
-    copy = shutil.copytree(site, tmp_path / "course", ignore=shutil.ignore_patterns("*.js", "*.json", "*.wasm"))
+    unused = shutil.ignore_patterns("*.js", "*.json", "*.wasm", "*.txt", "laboratory", "lesson-*")
+    copy = shutil.copytree(site, tmp_path / "course", ignore=unused)
+    book, wanted, really_print = copy / edition / "book.pdf", {}, printing._print_with_numbers
+    monkeypatch.setattr(printing, "_print_with_numbers", lambda html, file: wanted.update({file: html}))
     printing.add_books(copy, only=["consistency"])
-    for folder in (copy, copy / "zh"):
-        assert 'href="book.pdf"' in (folder / "index.html").read_text("utf-8")
-        pages = [unicodedata.normalize("NFKC", page.extract_text()) for page in PdfReader(folder / "book.pdf").pages]
-        footer, chapter, first, answers = map(int, re.findall(r"\d+", pages[1]))
-        assert (first, footer) == (3, 2)
-        assert [number for number, page in enumerate(pages, 1) if f"A{chapter}.1" in page][1:] == [answers]
+    assert set(wanted) == {copy / "book.pdf", copy / "zh" / "book.pdf"}
+    assert all('href="book.pdf"' in file.with_name("index.html").read_text("utf-8") for file in wanted)
+    really_print(wanted[book], book)
+    pages = [unicodedata.normalize("NFKC", page.extract_text()) for page in PdfReader(book).pages]
+    footer, chapter, first, answers = map(int, re.findall(r"\d+", pages[1]))
+    assert (first, footer) == (3, 2)
+    assert [number for number, page in enumerate(pages, 1) if f"A{chapter}.1" in page][1:] == [answers]

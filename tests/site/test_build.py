@@ -2,10 +2,10 @@
 
 import html
 import re
+import runpy
 import shutil
 import subprocess
 import sys
-from html.parser import HTMLParser
 from pathlib import Path
 
 import click
@@ -20,39 +20,6 @@ from consensus_lab.site.sources import BuildFailed, metadata_of
 from tests.conftest import REPO
 
 pytestmark = pytest.mark.long
-
-LOADS = dict.fromkeys(("script", "img", "iframe", "source", "embed"), "src") | {"object": "data", "use": "href"}
-ELSEWHERE = re.compile(r"^\s*(\w+:)?//")
-
-
-class Loads(HTMLParser):
-    """Every URL that a page makes a browser load, as against links that a reader may follow."""
-
-    def __init__(self, text: str) -> None:
-        super().__init__()
-        self.urls: list[str] = []
-        self.feed(text)
-
-    def handle_starttag(self, tag: str, attributes: list[tuple[str, str | None]]) -> None:
-        values = dict(attributes)
-        url = values.get("href" if tag == "link" else LOADS.get(tag, ""))
-        if url and values.get("rel") != "canonical":
-            self.urls.append(url)
-
-
-def test_no_page_loads_anything_from_elsewhere(site):
-    loads = {(page.name, url) for page in site.rglob("*.html") for url in Loads(page.read_text("utf-8")).urls}
-    assert any(url.endswith("player/player.js") for _, url in loads)
-    assert {(page, url) for page, url in loads if ELSEWHERE.match(url)} == set()
-
-
-def test_no_stylesheet_loads_anything_from_elsewhere(site):
-    urls = [(sheet.name, url) for sheet in site.rglob("*.css") for url in css_urls(sheet.read_text("utf-8"))]
-    assert [(sheet, url) for sheet, url in urls if ELSEWHERE.match(url)] == []
-
-
-def css_urls(text: str) -> list[str]:
-    return re.findall(r"""url\(\s*["']?([^"')]+)""", text) + re.findall(r"""@import\s*["']([^"']+)""", text)
 
 
 @pytest.mark.parametrize("lesson", [lesson.short for lesson in lessons()])
@@ -173,6 +140,7 @@ def test_a_warning_of_mkdocs_fails_the_build(tmp_path, monkeypatch):
     shutil.copytree(SOURCES, sources, ignore=shutil.ignore_patterns("zh"))
     for page in (sources / "pages").glob("*.md"):  # so that no figure has to be made
         page.write_text("# A page\n\n[A link](to-nowhere.md)\n", "utf-8")
+    monkeypatch.setattr("consensus_lab.site.build.write_lessons", lambda *_: None)
     monkeypatch.setattr("consensus_lab.site.build.handout_pages", dict)
     monkeypatch.setattr("consensus_lab.site.lectures.lecture_files", dict)
     with pytest.raises(BuildFailed, match=r"to-nowhere\.md"):
@@ -198,15 +166,9 @@ def test_a_build_leaves_its_mark(site):
     assert (site / MARK).is_file()
 
 
-def command(*arguments: str) -> subprocess.CompletedProcess[str]:
-    line = [sys.executable, "-m", "consensus_lab.site", *arguments]
-    return subprocess.run(line, cwd=REPO, capture_output=True, text=True, timeout=120, check=False)
-
-
 @pytest.mark.parametrize(
     ("arguments", "sentence"),
     [
-        ((), "usage: python -m consensus_lab.site OUTDIR"),
         (
             ("out", "--url", "example.org/course"),
             "'example.org/course' is no address of a folder; write it like https://",
@@ -218,12 +180,22 @@ def command(*arguments: str) -> subprocess.CompletedProcess[str]:
         ((sys.executable,), "is a file; name a folder"),
     ],
 )
-@pytest.mark.sample(every=3)
-def test_the_command_refuses_with_a_sentence_and_exit_code_2(arguments, sentence):
-    done = command(*arguments)
+def test_the_command_refuses_with_a_sentence_and_exit_code_2(arguments, sentence, monkeypatch, capsys):
+    monkeypatch.delitem(sys.modules, "consensus_lab.site.__main__", raising=False)  # or runpy would warn
+    monkeypatch.setattr(sys, "argv", ["site", *arguments])
+    with pytest.raises(SystemExit) as ended:
+        runpy.run_module("consensus_lab.site", run_name="__main__")
+    said = capsys.readouterr().err
+    assert ended.value.code == 2
+    assert sentence in said
+    assert "Traceback" not in said
+
+
+def test_the_command_starts_in_a_new_process_and_asks_for_a_folder():
+    line = [sys.executable, "-m", "consensus_lab.site"]
+    done = subprocess.run(line, cwd=REPO, capture_output=True, text=True, timeout=120, check=False)
     assert done.returncode == 2
-    assert sentence in done.stderr
-    assert "Traceback" not in done.stderr
+    assert done.stderr.startswith("usage: python -m consensus_lab.site OUTDIR")
 
 
 def test_without_its_sources_the_command_says_where_they_are(tmp_path):
