@@ -17,7 +17,8 @@ from tests.site.conftest import look
 
 pytestmark = pytest.mark.long
 
-ALWAYS = ("index.html",)  # it has the colours of both paths
+ALWAYS = {"light": ("index.html", "time-and-order.html"), "dark": ("index.html", "zh/time-and-order.html")}
+"""The pages that CI looks at: the home page, which has the colours of both paths, and a chapter with figures."""
 SETTLE = """
     const done = arguments[arguments.length - 1], style = document.createElement("style");
     style.textContent = ".md-content__inner > * { content-visibility: visible !important; }";
@@ -76,7 +77,8 @@ def anew(browser) -> Iterator[None]:
 def test_no_page_has_a_violation(browser, anew, address, axe, width, scheme, amount):
     look(browser, width=width, prefers_color_scheme=scheme, prefers_reduced_motion="reduce")
     found = {}
-    for page in (*ALWAYS, *visits()[width, scheme][:: amount(25, soak=1)]):  # CI looks at every 25th
+    others = [page for page in visits()[width, scheme] if page not in ALWAYS[scheme]]
+    for page in (*ALWAYS[scheme], *others[: amount(0, soak=len(others))]):
         browser.get(address + page)
         body = browser.find_element(By.TAG_NAME, "body")
         assert body.get_attribute("data-md-color-scheme") == {"light": "default", "dark": "slate"}[scheme], page

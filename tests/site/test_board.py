@@ -59,29 +59,29 @@ def page(browser, address):
 @pytest.mark.parametrize("name", PAGES)
 @pytest.mark.parametrize("folder", ["", "zh/"], ids=["en", "zh"])
 @pytest.mark.parametrize(("width", "height"), [(1440, 900), (390, 844)])
-@pytest.mark.sample(every=26)
+@pytest.mark.sample("1440-900-en-contrast", "390-844-zh-zab")
 def test_a_figure_fits_the_window_in_every_round_with_all_text_whole(
     browser, address, name, folder, width, height, amount
 ):
     look(browser, width=width, height=height)
     browser.get(f"{address}{folder}{name}.html")
-    stories = [figure.get_attribute("id") for figure in browser.find_elements(By.CSS_SELECTOR, "figure.story")]
-    players = (Player(browser, story.removeprefix("story-"), "cover") for story in stories[1 :: amount(6, soak=1)])
+    stories = browser.execute_script("return [...document.querySelectorAll('figure.story')].map((each) => each.id)")
+    players = (Player(browser, story.removeprefix("story-"), "cover") for story in stories[1 :: amount(10, soak=1)])
     assert stories
     assert [fault for player in players for fault in player.run(MEASURE)] == []
 
 
-def test_a_figure_opens_with_its_decisive_round_and_then_goes_round_by_round(page):
+def test_a_figure_opens_with_its_decisive_round_and_then_goes_round_by_round(page, amount):
     deck, player = deck_of(performed(COMMITS)), Player(page, "commits", "cover")
     assert (player.round, player.text(".tp-caption")) == (deck.decisive, performed(COMMITS).scenario.summary)
     player.press("Replay")
     player.press("Previous round")
     assert player.round == 0
-    for at in range(1, deck.last + 1):
+    for at in range(1, deck.last + 1)[: amount(2, soak=deck.last)]:
         player.press("Next round")
         assert player.text(".tp-caption") == f"{deck.sentence(at)}\n{deck.narration(at)}".strip()
         assert player.find(".tp-board svg").get_attribute("aria-label") == deck.sentence(at)
-    player.keys(Keys.ARROW_RIGHT, Keys.ARROW_LEFT)
+    player.keys(Keys.END, Keys.ARROW_RIGHT, Keys.ARROW_LEFT)
     assert player.text(".tp-count") == f"{deck.last - 1} / {deck.last}"
     assert player.find(".tp-scrub").get_attribute("aria-valuetext").startswith(f"{deck.last - 1} of {deck.last}: ")
 
@@ -98,13 +98,6 @@ def test_one_click_changes_to_the_steps_at_the_same_moment_and_one_key_back(page
     assert page.switch_to.active_element == player.find(".tp-board")
 
 
-def test_a_link_to_a_step_opens_the_board_at_its_round(browser, address):
-    browser.get(address + "two-phase-commit.html?step=6#story-commits")
-    player = Player(browser, "commits", "cover")
-    player.until(lambda: player.position == 6)
-    assert (player.root.get_attribute("data-view"), player.round) == ("board", deck_of(performed(COMMITS)).round_of(6))
-
-
 def test_the_board_plays_to_its_end(page):
     look(page, prefers_reduced_motion="no-preference")
     player = Player(page, "commits", "board")
@@ -114,16 +107,24 @@ def test_the_board_plays_to_its_end(page):
     assert player.find('button[aria-label="Play"]')
 
 
-@pytest.mark.parametrize("wish", ["reduce", "no-preference"])
-def test_messages_move_along_their_arrows_unless_the_reader_asks_for_less_motion(page, wish):
-    look(page, prefers_reduced_motion=wish)
+def test_messages_move_along_their_arrows_unless_the_reader_asks_for_less_motion(page):
     moving = """player.goRound(1); player.goRound(2);
       const moved = player.board.field.getAnimations({ subtree: true }).map(({ effect }) => effect.target);
       const dots = moved.filter((each) => each.style.offsetPath);
       return [moved.length, dots.length, player.querySelectorAll(".arrow .way").length]"""
-    animations, messages, arrows = Player(page, "commits", "board").run(moving)
-    assert arrows > 0
-    assert animations == 0 if wish == "reduce" else messages == arrows
+    player = Player(page, "commits", "board")
+    animations, _, arrows = player.run(moving)
+    assert animations == 0 < arrows
+    look(page, prefers_reduced_motion="no-preference")
+    _, messages, arrows = player.run(moving)
+    assert messages == arrows > 0
+
+
+def test_a_link_to_a_step_opens_the_board_at_its_round(browser, address):
+    browser.get(address + "two-phase-commit.html?step=6#story-commits")
+    player = Player(browser, "commits", "cover")
+    player.until(lambda: player.position == 6)
+    assert (player.root.get_attribute("data-view"), player.round) == ("board", deck_of(performed(COMMITS)).round_of(6))
 
 
 def test_an_element_that_is_reported_twice_at_once_is_opened_once(browser, site):

@@ -51,12 +51,12 @@ def test_on_paper_each_figure_has_its_title_and_its_decisive_round_on_one_page(b
         from pypdf import PdfReader
     except ImportError:
         missing("needs pypdf: pip install -e '.[test]'")
-    browser.get(address + "two-phase-commit.html")
-    Player(browser, "commits")
+    browser.get(address + "time-and-order.html")
+    Player(browser, "on-arrival")  # the last figure has never been in sight
     printed = browser.execute_cdp_cmd("Page.printToPDF", {"printBackground": True})["data"]
     pages = [letters(page.extract_text()) for page in PdfReader(io.BytesIO(base64.b64decode(printed))).pages]
-    for story in ("commits", "only-informed-lost"):
-        deck = deck_of(performed(f"two-phase-commit/{story}"))
+    for story in ("on-arrival", "happens-before", "by-stamp"):
+        deck = deck_of(performed(f"clocks/{story}"))
         slide = deck.slide(cover_of(deck).shown)
         drawn = [text.words for text in texts_of(ElementTree.fromstring(svg(slide)))]
         wanted = [letters(text) for text in (slide.title, cover_of(deck).narration, *drawn)]

@@ -40,7 +40,9 @@ def cover(name: str = STORY):
     return cover_of(deck_of(performed(name)))
 
 
-@pytest.mark.parametrize(("width", "height", "motion"), [(1440, 900, "no-preference"), (390, 780, "reduce")])
+@pytest.mark.parametrize("motion", ["no-preference", "reduce"])
+@pytest.mark.parametrize(("width", "height"), [(1440, 900), (390, 780)])
+@pytest.mark.sample("390-780-no-preference")
 def test_scrolling_shows_the_question_and_then_the_answer_wholly_in_sight(browser, address, width, height, motion):
     look(browser, width=width, height=height, prefers_reduced_motion=motion)
     player = opened(browser, address)

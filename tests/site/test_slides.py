@@ -34,7 +34,7 @@ def press(browser, *keys):
     ActionChains(browser).send_keys(*keys).perform()
 
 
-@pytest.mark.sample(every=11)
+@pytest.mark.sample("lecture/multi-paxos-zh")
 @pytest.mark.parametrize("edition", ["", "zh/"])
 @pytest.mark.parametrize("name", lecture_files())
 def test_one_key_leads_to_the_end_and_all_words_are_large(browser, address, edition, name):
@@ -47,6 +47,7 @@ def test_one_key_leads_to_the_end_and_all_words_are_large(browser, address, edit
 
 
 def test_a_chapter_leads_to_slides_that_ask_before_they_answer_and_survive_a_reload(browser, address):
+    look(browser, width=1280, height=720)
     browser.get(address + "distribution.html")
     browser.find_element(By.CSS_SELECTOR, ".course-slides").click()
     shown(browser)
@@ -58,6 +59,7 @@ def test_a_chapter_leads_to_slides_that_ask_before_they_answer_and_survive_a_rel
     assert "both are possible" in shown(browser, ".slide-right")
     press(browser, Keys.PAGE_UP)
     assert shown(browser, ".slide-question") == question
+    assert browser.execute_script(UNREADABLE) == []
     press(browser, Keys.ESCAPE)
     assert not browser.find_elements(By.CSS_SELECTOR, ".hall[open]")
 

@@ -14,6 +14,7 @@ pytestmark = pytest.mark.long
 
 
 @pytest.mark.parametrize(("language", "folder", "width"), [("en", "", 1280), ("zh", "zh/", 390)])
+@pytest.mark.sample("zh")
 def test_the_controls_pick_the_run(browser, address, language, folder, width):
     look(browser, width=width)
     browser.get(f"{address}{folder}sessions.html#dial-outage")

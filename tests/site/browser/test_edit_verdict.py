@@ -23,11 +23,8 @@ def edit(story, rule, old="", new=""):
     return Edit(story, rule, new, source(story, rule).replace(old, new))
 
 
-def test_a_harmless_edit_is_green_and_the_verdict_says_what_was_searched():
-    found = verdict_on(edit("paxos/one-proposer", "Acceptor.accept", "accept.ballot >=", "not accept.ballot <"))
-    assert found.ruling == "proved"
-    assert "2 proposers" in found.details[0]
-    assert "1 crash" in found.details[0]
+def test_a_harmless_edit_is_green():
+    assert verdict_on(edit(PING, "Caller.conclude", "if self", "if True and self")).ruling == "proved"
 
 
 def test_a_changed_line_that_never_runs_is_named():
@@ -67,9 +64,12 @@ def test_an_old_mistake_is_not_blamed_on_the_edit_and_hides_no_new_one():
     assert (found.ruling, found.inherited) == ("falsified", False)
 
 
-def test_a_figure_that_is_wrong_on_purpose_can_be_fixed():
+def test_a_figure_that_is_wrong_on_purpose_can_be_fixed_and_the_verdict_says_what_was_searched():
     text = "def accept(self, accept, ctx):\n    super().accept(accept, ctx)"
-    assert verdict_on(Edit("paxos/without-p1a", "NoPromiseCheck.accept", "", text)).ruling == "proved"
+    found = verdict_on(Edit("paxos/without-p1a", "NoPromiseCheck.accept", "", text))
+    assert found.ruling == "proved"
+    assert "2 proposers" in found.details[0]
+    assert "1 crash" in found.details[0]
 
 
 def test_a_dropped_send_is_refuted_by_a_run_without_progress_whose_cast_can_be_made_again():
@@ -145,7 +145,7 @@ def test_the_oracle_tells_a_wrong_edit_from_none():
 
 
 @pytest.mark.parametrize("protocol", protocols())
-@pytest.mark.sample("ping", "paxos")
+@pytest.mark.sample("ping")
 def test_a_sample_of_wrong_edits_is_never_green(protocol):
     """`python -m tests.site.browser.edit_proof` tries all of them."""
     for wrong in list(ours(protocol))[:2]:
