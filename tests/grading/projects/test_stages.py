@@ -3,6 +3,7 @@
 import json
 import shutil
 import zipfile
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
@@ -15,8 +16,9 @@ from consensus_lab.cli.learn_session import LearnSession
 from consensus_lab.grading.autograder import results
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
+from consensus_lab.grading.projects import project_check
 from consensus_lab.grading.reports import gradescope, junit
-from consensus_lab.grading.runner.warm_process import warm_start
+from consensus_lab.grading.runner.child_process import started
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.sweep.kinds import grade_submission
 from consensus_lab.sweep.submissions import submissions
@@ -83,12 +85,13 @@ def small(tickets: Lesson) -> Workbook:
 
 
 @long
-def test_a_new_project_passes_its_check_until_a_bug_is_no_bug(tickets: Lesson):
+def test_a_new_project_passes_its_check_until_a_bug_is_no_bug(tickets: Lesson, monkeypatch: pytest.MonkeyPatch):
     checked = invoke("lesson", "check", "01_tickets", "--workers", "1")
     assert checked.exit_code == 0, checked.output
     assert "✓ 2 Retries: 2 wrong answers refuted" in checked.output
     bank = tickets.folder / "wrong_answers.py"
     bank.write_text(bank.read_text("utf-8").replace("ctx.append(", "ctx.force("), "utf-8")
+    monkeypatch.setattr(project_check, "warm_start", lambda *_: nullcontext(started))  # the one that all tests share
     checked = invoke("lesson", "check", "01_tickets", "Crashes", "--workers", "1")
     assert checked.exit_code == 1
     assert "this known bug passes the stage: RepliesBeforeItWrites does not wait for its disk" in checked.output
@@ -138,20 +141,19 @@ def press(session: LearnSession, key: str) -> str:
 
 @long
 def test_learn_grades_one_stage_at_a_time_and_all_of_them_at_the_end(small: Workbook):
-    with warm_start(small.lesson.folder / "test_exercise.py", 1) as warm:
-        session = LearnSession(small, small.next, start=warm)
-        assert "Passed. Press n for stage 2: Is the other file there?" in press(session, "\n")
-        assert list(session.report.exercises) == ["First"]
-        assert "You can see our solution when all stages have passed." in press(session, "s")
-        small.exercise.with_name("helper.py").write_text("ONE = 2\n", "utf-8")
-        assert session.is_saved
-        assert "Your code has changed since the other stages passed." in press(session, "n")
-        assert "stage 1 of 3" in press(session, "n")
-        assert small.passed == {"Second"}
-        small.exercise.with_name("helper.py").write_text("ONE = 1\n", "utf-8")
-        assert "Your code has changed" in press(session, "\n")
-        assert "Press 3 for an extra stage: Is there more?" in press(session, "n")
-        assert small.is_finished
+    session = LearnSession(small, small.next)
+    assert "Passed. Press n for stage 2: Is the other file there?" in press(session, "\n")
+    assert list(session.report.exercises) == ["First"]
+    assert "You can see our solution when all stages have passed." in press(session, "s")
+    small.exercise.with_name("helper.py").write_text("ONE = 2\n", "utf-8")
+    assert session.is_saved
+    assert "Your code has changed since the other stages passed." in press(session, "n")
+    assert "stage 1 of 3" in press(session, "n")
+    assert small.passed == {"Second"}
+    small.exercise.with_name("helper.py").write_text("ONE = 1\n", "utf-8")
+    assert "Your code has changed" in press(session, "\n")
+    assert "Press 3 for an extra stage: Is there more?" in press(session, "n")
+    assert small.is_finished
 
 
 @long

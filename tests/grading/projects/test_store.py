@@ -72,7 +72,7 @@ def test_a_solution_passes_on_other_logs(log: str, module: str, tmp_path: Path):
 
 
 @pytest.mark.parametrize(("name", "stage"), [("CountsARetryTwice", "NoFaults"), ("ReadsAtADeposedLeader", "FastReads")])
-@pytest.mark.sample(every=2)
+@pytest.mark.soak
 def test_a_stage_does_not_ask_for_what_the_next_one_teaches(name: str, stage: str):
     assert failures(graded(STORE, BUGS[name], only=stage)) == []
 

@@ -75,8 +75,8 @@ def warm():
 @pytest.mark.long
 @pytest.mark.timeout(1200)
 @pytest.mark.parametrize("design", [REFERENCE, pytest.param(INBOXES, marks=pytest.mark.soak)], ids=["one", "other"])
-def test_a_right_design_gets_all_points_and_is_told_what_it_has_survived(design):
-    report = graded(WORKERS, design)
+def test_a_right_design_gets_all_points_and_is_told_what_it_has_survived(design, warm):
+    report = graded(WORKERS, design, start=warm)
     assert [(result.status, result.message) for result in report.results] == [("pass", "")] * 7
     assert (report.score, report.max_score, report.borrowed) == (100, 100, ())
     told = survived(summed(report.judged.values()))
@@ -85,7 +85,7 @@ def test_a_right_design_gets_all_points_and_is_told_what_it_has_survived(design)
 
 
 @pytest.mark.long
-@pytest.mark.sample(every=6)
+@pytest.mark.soak
 @pytest.mark.parametrize("stage", SIMULATED)
 def test_a_design_with_another_tree_passes(stage: str, warm):
     (result,) = graded(WORKERS, INBOXES, only=stage, start=warm).results
