@@ -24,16 +24,16 @@ from consensus_lab.grading.lessons import CHINESE, FILES, find_lesson, lessons
 from consensus_lab.grading.reports import Report, Result, classroom
 from consensus_lab.scenarios.user_files import BadInput
 
-LESSON = find_lesson("05")
+LESSON = find_lesson("00")
 HIDDEN = '''
 import pytest
 
-class TestJudgingPeer:
-    """When is one vote better than another?"""
+class TestSendingCaller:
+    """How do you ask for a seat?"""
 
     @pytest.mark.points(3)
     def test_it_is_there(self, exercise):
-        assert exercise.JudgingPeer
+        assert exercise.SendingCaller
 '''
 
 
@@ -42,7 +42,7 @@ def home(tmp_path: Path) -> Path:
     """The folder /autograder, after Gradescope has unpacked the kit there."""
     (tmp_path / "hidden.py").write_text(HIDDEN, "utf-8")
     kit = tmp_path / "kit.zip"
-    made = CliRunner().invoke(main, ["kit", "gradescope", "05", str(kit), "--tests", str(tmp_path / "hidden.py")])
+    made = CliRunner().invoke(main, ["kit", "gradescope", "00", str(kit), "--tests", str(tmp_path / "hidden.py")])
     assert made.exit_code == 0, made.output
     home = tmp_path / "autograder"
     with zipfile.ZipFile(kit) as files:
@@ -87,7 +87,7 @@ def test_gradescope_gets_a_message_for_an_invalid_submission(home: Path):
 @pytest.mark.long
 def test_the_github_kit_has_a_workflow_that_grades_each_push(tmp_path: Path):
     repository = tmp_path / "assignment"
-    made = CliRunner().invoke(main, ["kit", "github", "05", str(repository), "--package", "consensus-lab @ file:///x"])
+    made = CliRunner().invoke(main, ["kit", "github", "00", str(repository), "--package", "consensus-lab @ file:///x"])
     assert made.exit_code == 0, made.output
     given = {path.name for path in repository.iterdir()} - {*CHINESE}
     assert given == {*FILES, ".github", ".gitignore"}, "and no solutions"
@@ -153,7 +153,7 @@ def test_the_github_kit_brings_this_package_and_a_lesson_of_ones_own(tmp_path: P
 
 def test_a_folder_with_files_in_it_is_left_alone(tmp_path: Path):
     (tmp_path / "mine.txt").touch()
-    refused = CliRunner().invoke(main, ["kit", "github", "05", str(tmp_path)])
+    refused = CliRunner().invoke(main, ["kit", "github", "00", str(tmp_path)])
     assert refused.exit_code == 2
     assert "is not empty; choose a new folder" in refused.stderr
 

@@ -43,7 +43,10 @@ def checked(lesson: Lesson, **equivalent: str) -> LessonReport:
         return check_lesson(lesson, only="CountingServer")
 
 
-def test_an_accepted_wrong_answer_is_found_unless_there_is_a_reason(lesson: Lesson):
+def test_an_accepted_wrong_answer_is_found_unless_there_is_a_reason(lesson: Lesson, amount, monkeypatch):
+    answers = [answer for answer in wrong_answers(lesson) if answer.exercise == "CountingServer"]
+    tried = sorted(answers, key=lambda answer: answer.what != WRONG)[: amount(3, soak=len(answers))]
+    monkeypatch.setattr(lesson_check, "wrong_answers", lambda _: tried)
     report = check_lesson(lesson, only="CountingServer", workers=2)
     assert [answer.what for answer in report.accepted] == [WRONG]
     assert checked(lesson, **{WRONG: "There are always four servers."}).is_good

@@ -48,7 +48,7 @@ def test_any_name_and_encoding_will_do(name: str, encoding: str) -> None:
         ("@pytest.mark.points(2)\ndef test_more(): ...", "mine.py, line 4: NameError: name 'pytest' is not defined"),
     ],
 )
-@pytest.mark.sample(every=2)
+@pytest.mark.sample(every=4)
 def test_a_mistake_in_the_file_is_named_with_its_line(words: str, mistake: str, told: str) -> None:
     Path("mine.py").write_text(f"{TESTS}{mistake}\n", "utf-8")
     shown = invoke(words, "mine.py")
