@@ -41,13 +41,21 @@ def test_the_whole_bank_gets_the_marks_and_first_sentences_of_the_command_line(t
     assert counts["points left out"] == LEFT_OUT.get(name[:2], 0)
 
 
-@pytest.mark.parametrize(("name", "number"), [("03", 2), ("20", 2), ("00", 3)])
-@pytest.mark.sample("00", "20")
-def test_a_sample_gets_the_marks_and_first_sentences_of_the_command_line(tab, name, number):
+@pytest.mark.parametrize(("name", "number"), [("03", 2), ("20", 2), ("00", 3), ("24", 1)])
+@pytest.mark.sample("24")
+def test_a_sample_gets_the_marks_and_first_sentences_of_the_command_line(tab, name, number, amount):
+    """CI takes a project here, because the tests below compare a lesson."""
     lesson = find_lesson(name)
-    counts, differences = compare(tab, lesson, only=lesson.exercise(number).name, part=slice(2))
+    counts, differences = compare(tab, lesson, only=lesson.exercise(number).name, part=slice(amount(1, soak=2)))
     assert not differences
     assert counts["pass"] > 0 < counts["fail"]
+
+
+def test_points_that_need_servers_count_in_the_maximum(tab):
+    project = find_lesson("workers")
+    verdict = tab.at(project.name).grade(solved(project)[0], only="RealEnsemble")
+    assert verdict["points"] == "0 of 10 points; 10 points need the installed program"
+    assert not verdict["exercises"]["RealEnsemble"]["passed"]
 
 
 @pytest.fixture(scope="module")
@@ -88,7 +96,7 @@ AWKWARD = {
 }
 
 
-@pytest.mark.sample("loop", "memory", "recursion", "exit")
+@pytest.mark.sample("memory", "recursion", "exit")
 @pytest.mark.parametrize("kind", AWKWARD)
 def test_awkward_code_costs_the_same_tests_and_gets_the_same_sentence(tab, installed, kind):
     text = sending(AWKWARD[kind])
@@ -183,13 +191,6 @@ def test_a_download_opens_again(tab):
     folder, pack = tab.at(PING.name).run(script, files=files, passed=["SendingCaller"])
     assert folder["files"] == pack["files"] == files
     assert folder["passed"] == ["SendingCaller"]
-
-
-def test_points_that_need_servers_count_in_the_maximum(tab):
-    lesson = find_lesson("ensemble")
-    verdict = tab.at(lesson.name).grade(lesson.read("solution.py"), only="MyEnsemble")
-    assert verdict["points"] == "0 of 7 points; 7 points need the installed program"
-    assert not verdict["exercises"]["MyEnsemble"]["passed"]
 
 
 @pytest.mark.soak
