@@ -19,16 +19,17 @@ from tests.site.workbench.student import RIGHT, Student, answered
 
 pytestmark = pytest.mark.long
 SCRIPTS = ("player/words.js", "player/offline-copy.js", "player/offline.js")
-FEWER_FIGURES = r"""
+FEWER_FILES = r"""
   const [every] = arguments, { json } = Response.prototype;
-  const isFigure = (file) => /figures\/(?!board.css|paxos.duel.)/.test(file);
-  const isKept = ([file], place) => !isFigure(file) || place % every === 0;
+  const ALIKE = /figures\/|\.html$|work\/|laboratory\/lesson-|search\/|lunr\//;
+  const OPENED = /index.html|zh\/distribution.html|partition-consistent|board.css|lesson-ping|00_ping/;
+  const isKept = ([file], place) => !ALIKE.test(file) || OPENED.test(file) || place % every === 0;
   Response.prototype.json = async function () {
     const list = await json.call(this);
     return { ...list, files: Object.fromEntries(Object.entries(list.files).filter(isKept)) };
   };
 """
-"""Shortens the list that the page reads. Of the course's files most belong to figures, and those are all alike."""
+"""Shortens the list that the page reads. Most of its files are alike: figures, pages, lessons and the search's data."""
 
 
 @contextmanager
@@ -180,7 +181,7 @@ def gone_offline(reader, web_server, address, amount):
     try:
         command("Network.disable", {})  # it would log and copy each file
         reader.browser.get(address + "index.html")
-        reader.browser.execute_script(FEWER_FIGURES, amount(25, soak=1))
+        reader.browser.execute_script(FEWER_FILES, amount(100, soak=1))
         assert "works offline" in reader.keep()
         command("Network.enable", {})
         command("Network.clearBrowserCache", {})
@@ -196,8 +197,8 @@ def gone_offline(reader, web_server, address, amount):
 
 def test_the_whole_course_works_without_its_server(reader, address, gone_offline):
     assert reader.fetch("sitemap.xml") is None, "it is not in the copy"
-    reader.browser.get(address + "zh/paxos.html")
-    Player(reader.browser, "duel", "board")
+    reader.browser.get(address + "zh/distribution.html")
+    Player(reader.browser, "partition-consistent", "board")
     student = Student(reader.browser, address)
     student.visit()
     student.paste(answered(RIGHT))
