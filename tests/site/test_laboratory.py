@@ -7,8 +7,11 @@ from selenium.webdriver.support.ui import Select
 
 from tests.site.conftest import look
 from tests.site.player import Figure
+from tests.site.test_playground import packed
 
 pytestmark = pytest.mark.long
+
+VOTE = "def vote(self, request, ctx):\n    self.refuse(request.tx, ctx)  # <b>no</b>"
 
 
 @pytest.fixture(scope="module")
@@ -80,7 +83,7 @@ def test_a_changed_rule_sends_the_same_steps_another_way(story):
     story.until(lambda: story.do("deck.rounds.filter((round) => round.narration)"))
 
 
-def test_every_schedule_is_checked_and_a_counterexample_plays_on_the_board(story):
+def test_every_schedule_is_checked_and_a_counterexample_plays_on_the_board_and_from_a_link(story):
     story.find(".lab-check").click()
     story.said(".lab-verdict", "proved within this bound")
     story.edit("Coordinator.give_up", "def give_up(self, overdue, ctx):\n    self.conclude(Commit(overdue.tx), ctx)")
@@ -91,33 +94,46 @@ def test_every_schedule_is_checked_and_a_counterexample_plays_on_the_board(story
     story.find(".tp-do-last").click()
     assert story.do("view") == "board"
     assert story.do("deck.rounds.at(-1).alarm")
+    a_link_shows_the_changed_rule_and_runs_it_once_the_reader_agrees(story)
 
 
-def test_a_link_shows_a_changed_rule_and_runs_nothing_before_the_reader_agrees(taken):
-    link = taken.link()
-    choices = taken.choices
-    taken.browser.get("about:blank")
-    taken.browser.get(link)
-    linked = Figure(taken.browser, "commits")
-    linked.said(".lab-consent", "It has not run yet")
-    assert "Commit(overdue.tx)" in linked.find(".lab-linked").text
-    assert not linked.browser.execute_script("return ConsensusLab.python.life")
-    linked.find(".lab-agree").click()
-    assert linked.started().choices == choices
-    assert linked.do("deck.rounds.at(-1).alarm")
+def a_link_shows_the_changed_rule_and_runs_it_once_the_reader_agrees(figure):
+    link, choices = figure.link(), figure.choices
+    a_link_of_the_first_version_opens_and_its_code_can_be_declined(figure)
+    figure.browser.execute_script("location.hash = arguments[0]", link.partition("#")[2])
+    figure.said(".lab-linked", "Commit(overdue.tx)")
+    assert figure.do("laboratory.edits") == {}
+    figure.find(".lab-agree").click()
+    figure.until(lambda: figure.choices == choices)
+    assert figure.do("deck.rounds.at(-1).alarm")
+
+
+def a_link_of_the_first_version_opens_and_its_code_can_be_declined(figure):
+    taken = ["submit coordinator Begin(T1)", "deliver coordinator -> p1 VoteRequest(T1)", "crash p2"]
+    run = packed(version=1, story="two-phase-commit/commits", edits={"Participant.vote": VOTE}, taken=taken)
+    figure.browser.execute_script("location.hash = arguments[0]", f"story-commits&run={run}")
+    figure.said(".lab-linked", "<b>no</b>")
+    figure.find(".lab-decline").click()
+    figure.until(lambda: figure.choices == taken)
+    assert figure.do("laboratory.edits") == {}
 
 
 def test_a_page_that_was_opened_as_a_file_says_how_to_get_more(browser, site):
-    browser.get((site / "two-phase-commit.html").as_uri())
-    figure = Figure(browser, "commits")
+    browser.get((site / "distribution.html").as_uri())
+    figure = Figure(browser, "partition-consistent")
     figure.find(".lab-take").click()
     figure.said(".lab-note", "python -m http.server")
-    assert "consensus-lab play two-phase-commit/commits" in figure.find(".lab-note").text
+    assert "consensus-lab play copies/partition-consistent" in figure.find(".lab-note").text
 
 
-def test_a_rule_that_was_typed_and_not_replayed_is_the_one_that_is_checked(browser, address):
-    browser.get(address + "distribution.html")
-    figure = Figure(browser, "partition-consistent").take_over()
+def test_a_link_with_code_starts_no_python_and_a_rule_that_was_only_typed_is_the_one_that_is_checked(browser, address):
+    run = packed(edits={"ConsistentCopy.refuse": "def refuse(self, overdue, ctx):\n    pass"})
+    browser.get(f"{address}distribution.html#story-partition-consistent&run={run}")
+    figure = Figure(browser, "partition-consistent")
+    figure.said(".lab-consent", "It has not run yet")
+    assert not browser.execute_script("return ConsensusLab.python.life")
+
+    figure.take_over()
     Select(figure.find(".lab-rule")).select_by_value("ConsistentCopy.refuse")
     figure.until(lambda: figure.find(".lab-text").get_attribute("data-rule") == "ConsistentCopy.refuse")
     for answer, verdict in (("(", "has an error"), ("Found(self.version)", "a write is answered as a write")):

@@ -19,7 +19,13 @@ from tests.site.test_access import RUN, SETTLE, axe  # noqa: F401
 
 pytestmark = pytest.mark.long
 
-VOTE = "def vote(self, request, ctx):\n    self.refuse(request.tx, ctx)  # <b>no</b>"
+FOLLOW = """
+  const [page, run] = arguments, branch = document.querySelector("#board trace-player")?.laboratory?.branch;
+  if (location.origin + location.pathname !== page || location.hash === `#${run}` || !branch) return false;
+  branch.isLeft = true;
+  location.hash = run;
+  return true;
+"""
 
 
 def packed(**run) -> str:
@@ -27,10 +33,20 @@ def packed(**run) -> str:
     return base64.urlsafe_b64encode(data).decode().rstrip("=")
 
 
-def visit(browser, link: str, story: str = "") -> Figure:
+def visit(browser, link: str) -> Figure:
     browser.get("about:blank")
     browser.get(link)
-    return Figure(browser, story)
+    return Figure(browser)
+
+
+def follow(browser, link: str) -> Figure:
+    """Open a link, and wait for its run. If the page is open already, it stays, and so does its Python."""
+    page, _, run = link.partition("#")
+    if not browser.execute_script(FOLLOW, page, run):
+        return visit(browser, link).started()
+    board = Figure(browser)
+    board.until(lambda: not board.do("laboratory.branch.isLeft"))
+    return board.started()
 
 
 def switch_to(board: Figure, name: str) -> None:
@@ -93,10 +109,15 @@ def test_a_typed_value_stays_text_and_the_run_is_downloaded(browser, address, tm
 
 @pytest.mark.parametrize(("folder", "width", "scheme"), [("", 1440, "light"), ("zh/", 360, "dark")])
 @pytest.mark.sample(every=2)
-def test_axe_finds_nothing_on_the_running_board_or_in_the_legend(browser, address, axe, folder, width, scheme):  # noqa: F811
+def test_a_released_link_opens_and_axe_finds_nothing_on_the_board(browser, address, axe, folder, width, scheme):  # noqa: F811
     look(browser, width=width, prefers_color_scheme=scheme, prefers_reduced_motion="no-preference")
+    board = follow(browser, address + folder + (FOURTH / "playground.link").read_text().strip())
+    assert "crash n3" in board.choices
+    if not folder:
+        board.said("[data-node=n2]", "leader")
+
     run = packed(origin={"fresh": True, "variants": ["window=1"]}, taken=[["crash n1", 0]])
-    board = visit(browser, f"{address}{folder}playground.html#board&run={run}").started()
+    board = follow(browser, f"{address}{folder}playground.html#board&run={run}")
     board.find(".lab-rules summary").click()
     browser.execute_script(axe)
     browser.execute_async_script(SETTLE)
@@ -108,22 +129,6 @@ def test_axe_finds_nothing_on_the_running_board_or_in_the_legend(browser, addres
     assert browser.execute_async_script(RUN) == []
     ActionChains(browser).send_keys(Keys.ESCAPE).perform()
     assert browser.switch_to.active_element == board.find(".tp-explain")
-
-
-def test_a_link_that_was_made_with_a_release_opens(browser, address):
-    board = visit(browser, address + (FOURTH / "playground.link").read_text().strip()).started()
-    assert "crash n3" in board.choices
-    board.said("[data-node=n2]", "leader")
-
-
-def test_a_link_of_the_first_version_opens_and_its_code_can_be_declined(browser, address):
-    taken = ["submit coordinator Begin(T1)", "deliver coordinator -> p1 VoteRequest(T1)", "crash p2"]
-    run = packed(version=1, story="two-phase-commit/commits", edits={"Participant.vote": VOTE}, taken=taken)
-    figure = visit(browser, f"{address}two-phase-commit.html#story-commits&run={run}", "commits")
-    figure.said(".lab-linked", "<b>no</b>")
-    figure.find(".lab-decline").click()
-    assert figure.started().choices == taken
-    assert figure.do("laboratory.edits") == {}
 
 
 def test_a_bad_link_gets_a_sentence_and_starts_no_python(browser, address):
