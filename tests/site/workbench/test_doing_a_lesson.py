@@ -34,7 +34,19 @@ def command(folder, *words: str) -> str:
     return done.stdout
 
 
-def test_an_exercise_from_the_first_key_to_the_solution(student, violations):
+def test_a_lesson_from_the_first_key_to_the_commands(student, violations, tmp_path):
+    """One walk, because each page starts Python anew, and each step needs the marks of the one before."""
+    the_first_keys_get_help_and_a_verdict(student, violations)
+    a_run_is_stopped_and_the_right_answer_opens_the_solution(student)
+    a_failure_shows_its_run_as_text_and_the_version_that_passed_comes_back(student, violations)
+    what_is_downloaded_goes_to_the_commands_and_comes_back(student, tmp_path)
+    points = student.read(".work-points")
+    student.browser.get(f"{student.address}index.html")
+    assert student.find(".course-path .course-points").get_attribute("textContent") == points
+    assert not points.startswith("0")
+
+
+def the_first_keys_get_help_and_a_verdict(student, violations):
     browser = student.browser
     look(browser, prefers_reduced_motion="no-preference")
     browser.get(f"{student.address}lesson-ping.html")
@@ -49,6 +61,7 @@ def test_an_exercise_from_the_first_key_to_the_solution(student, violations):
     student.press("server, Requets(seat))", Keys.ESCAPE, Keys.TAB, Keys.ENTER)
     assert "Did you mean Request?" in student.read(".work-verdict")
     assert "Requets" in student.read(".code-wrong")
+    look(browser)
     student.paste(answered("breakpoint()"))
     assert student.run().count("Use print() instead") == 1
     student.find("#panel-board svg.board")
@@ -57,21 +70,21 @@ def test_an_exercise_from_the_first_key_to_the_solution(student, violations):
     assert "has no method send_request" in student.run()
     assert not student.all(".work-solve, .work-other")
 
+
+def a_run_is_stopped_and_the_right_answer_opens_the_solution(student):
+    student.paste(answered("import itertools; sum(itertools.repeat(0))"))  # no time limit comes before the click
+    student.click(".work-run")
+    assert student.run() == "Stopped"
     student.paste(answered(RIGHT))
-    ActionChains(browser).key_down(Keys.CONTROL).send_keys(Keys.ENTER).key_up(Keys.CONTROL).perform()
+    ActionChains(student.browser).key_down(Keys.CONTROL).send_keys(Keys.ENTER).key_up(Keys.CONTROL).perform()
+    student.until(lambda: student.read(".work-verdict") != "Stopped")
     assert "Passed" in student.read(".work-verdict")
     student.click(".work-verdict .work-solve")
     assert "def send_request" in student.read(".work-solution")
 
 
-def test_a_failure_shows_its_run_as_text_and_the_version_that_passed_comes_back(student, violations):
+def a_failure_shows_its_run_as_text_and_the_version_that_passed_comes_back(student, violations):
     browser = student.browser
-    student.visit()
-    student.paste(answered("while True: pass"))
-    student.click(".work-run")
-    assert student.run() == "Stopped"
-    student.paste(answered(RIGHT))
-    assert "Passed" in student.run()
     student.paste(answered(f"print('seen', {MARKUP!r}); ctx.send(self.server, Request({MARKUP!r}))"))
     assert student.find(".work-step").get_attribute("data-mark") == "changed"
     assert "Not yet" in student.run()
@@ -88,16 +101,10 @@ def test_a_failure_shows_its_run_as_text_and_the_version_that_passed_comes_back(
     student.click(".work-passed")
     student.click(".work-restore")
     assert student.text == answered(RIGHT)
-    assert "Passed" in student.run()
-    points = student.read(".work-points")
-    browser.get(f"{student.address}index.html")
-    assert student.find(".course-path .course-points").get_attribute("textContent") == points
-    assert not points.startswith("0")
 
 
-def test_what_is_downloaded_goes_to_the_commands_and_comes_back(student, tmp_path):
+def what_is_downloaded_goes_to_the_commands_and_comes_back(student, tmp_path):
     solved = f'"""Lesson {PING.name}: café"""\n' + PING.read("solution.py")
-    student.visit()
     student.paste(solved)
     assert "finished" in student.run("all")
     assert student.find(".work-onward").get_attribute("href").endswith("/time-and-order.html")

@@ -33,7 +33,7 @@ def test_each_exercise_has_its_task_and_hints_and_no_command_is_in_sight(languag
             assert all([exercise["task"], exercise["hints"]]), (lesson.name, exercise["name"])
             texts += [exercise["task"], *(hint["html"] for hint in exercise["hints"])]
         in_sight = re.sub(r"<details.*?</details>", "", "".join(texts), flags=re.DOTALL)
-        assert re.findall(r".*(?:consensus-lab|```|\.md\").*", in_sight) == [], lesson.name
+        assert re.findall(r"(?m)^.*(?:consensus-lab|```|\.md\").*", in_sight) == [], lesson.name
 
 
 def test_the_project_with_real_servers_says_why_it_has_no_editor():

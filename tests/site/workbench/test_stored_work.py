@@ -29,9 +29,8 @@ def before_each_page(browser, source: str):
 
 
 @pytest.fixture(autouse=True)
-def at_lesson(student):
+def without_python(student):
     with before_each_page(student.browser, NO_PYTHON):
-        student.visit()
         yield
 
 
@@ -44,35 +43,38 @@ def store(student, text: str) -> None:
     student.browser.execute_script("localStorage[arguments[0]] = arguments[1]", KEY, text)
 
 
+def visit_with(student, text: str) -> None:
+    """Open the lesson with this in its storage."""
+    with before_each_page(student.browser, f"if (location.hash) localStorage[{KEY!r}] = {json.dumps(text)}"):
+        student.visit()
+
+
 def earlier(student) -> list[str]:
     return [version["files"]["exercise.py"] for version in stored(student)["earlier"]]
 
 
-def test_each_key_is_saved_while_python_loads_and_both_languages_share_the_text(student):
+def test_each_key_is_saved_while_python_loads_and_two_tabs_in_two_languages_share_the_text(student):
+    browser, first = student.browser, student.browser.current_window_handle
+    student.visit()
     student.type("x")
     assert student.all(".work-state progress")
     assert student.read(".work-saved") == "Saved in this browser only"
     assert stored(student)["version"] == 1
-    student.visit("zh/lesson-ping")
-    assert (student.text, student.read(".work-run")) == (answered("x"), "运行")
-
-
-def test_two_tabs_show_the_same_text(student):
-    browser, first = student.browser, student.browser.current_window_handle
-    student.paste("# first")
     browser.switch_to.new_window("tab")
     try:
         with before_each_page(browser, NO_PYTHON):
-            student.visit()
-        student.paste(student.text + " second")
+            student.visit("zh/lesson-ping")
+        assert (student.text, student.read(".work-run")) == (answered("x"), "运行")
+        student.paste("# second")
     finally:
         browser.close()
         browser.switch_to.window(first)
-    student.until(lambda: student.text == "# first second")
+    student.until(lambda: student.text == "# second")
     assert earlier(student) == []
 
 
 def test_of_two_texts_that_were_written_at_once_both_are_kept(student):
+    student.visit()
     theirs = json.dumps(stored(student) | {"files": {"exercise.py": "# theirs"}, "writes": {"other": 1}})
     store(student, theirs)
     student.paste("# mine")
@@ -84,6 +86,7 @@ def test_of_two_texts_that_were_written_at_once_both_are_kept(student):
 
 
 def test_a_full_storage_is_reported_at_the_first_key_and_the_text_can_be_rescued(student, tmp_path):
+    student.visit()
     student.browser.execute_script(FILL)
     student.paste(SHIPPED + "#")
     assert "storage is full" in student.read(".work-warning")
@@ -103,8 +106,7 @@ def test_a_forbidden_storage_is_reported_before_the_first_key(student):
 
 
 def test_a_damaged_record_is_kept_and_a_newer_one_is_not_touched(student):
-    store(student, '{"version": 1, "files": "my wo')
-    student.visit()
+    visit_with(student, '{"version": 1, "files": "my wo')
     assert (student.text, earlier(student)) == (SHIPPED, ['{"version": 1, "files": "my wo'])
     store(student, '{"version": 2}')
     student.type("x")
@@ -113,6 +115,7 @@ def test_a_damaged_record_is_kept_and_a_newer_one_is_not_touched(student):
 
 
 def test_all_progress_moves_as_one_file(student, tmp_path):
+    student.visit()
     student.paste(answered(RIGHT) + "# 座位")
     student.click("#tab-task")
     student.click(".work-more")
@@ -134,6 +137,7 @@ def test_all_progress_moves_as_one_file(student, tmp_path):
 
 
 def test_code_in_a_link_is_shown_first_and_never_stored(student):
+    student.visit()
     code = "print('<img src=x onerror=alert(1)>')"
     student.paste(code)
     student.menu("share")
@@ -151,8 +155,7 @@ def test_code_in_a_link_is_shown_first_and_never_stored(student):
 
 
 def test_work_that_was_stored_exported_or_shared_with_a_release_opens(student, address):
-    store(student, (FOURTH / "browser_storage.json").read_text("utf-8"))
-    student.visit()
+    visit_with(student, (FOURTH / "browser_storage.json").read_text("utf-8"))
     assert student.text == "# 座位"
     student.paste("# later")
     student.menu("import")
