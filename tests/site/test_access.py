@@ -90,3 +90,12 @@ def test_no_page_has_a_violation(browser, anew, address, axe, width, scheme, amo
         if violations:
             found[page] = violations
     assert found == {}
+
+
+def test_code_stays_within_reach_of_the_keyboard(browser, address):
+    """The theme takes a block's tabindex away while its text fits, and does not notice when the text grows wider."""
+    look(browser, width=390)
+    browser.get(address + "lesson-store.html")
+    browser.execute_script("document.querySelector('.md-code__content').removeAttribute('tabindex')")
+    browser.execute_async_script(SETTLE)
+    assert browser.find_elements(By.CSS_SELECTOR, ".md-typeset pre > code:not([tabindex])") == []

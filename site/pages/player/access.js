@@ -28,8 +28,8 @@
       }
     }
     const article = document.querySelector(".md-content");
-    // The theme adds its own parts later. What a figure changes needs no repair.
+    // The theme adds its own parts later, and takes the tabindex from code that fits for the moment. What a figure changes needs no repair.
     const others = ({ target }) => !target.closest("trace-player");
-    if (article) new MutationObserver((changes) => { if (changes.some(others)) repair(); }).observe(article, { childList: true, subtree: true });
+    if (article) new MutationObserver((changes) => { if (changes.some(others)) repair(); }).observe(article, { childList: true, subtree: true, attributeFilter: ["tabindex"] });
   });
 })(window.ConsensusLab);
