@@ -121,8 +121,9 @@ def test_its_solution_passes_every_test(lesson: Lesson, warm: Start):
 
 
 @pytest.mark.sample("00")
-@LESSONS
+@pytest.mark.parametrize("lesson", rule_lessons()[:16], ids=lambda lesson: lesson.name)
 def test_a_rule_taken_from_the_library_passes_but_is_reported(lesson: Lesson, tmp_path: Path):
+    """The last exercise of lesson 16 must name the student's own classes, so the library has no answer to it."""
     book = started(lesson, tmp_path)
     answer(book)
     report = grade(book)
