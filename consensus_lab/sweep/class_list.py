@@ -91,7 +91,8 @@ def _student(row: dict[str, str]) -> Student:
         halves = (last or name, "", first or name) if (first or last) not in name else name.partition(", ")
         name, first, last = "", halves[2], halves[0]
     name = name or (last + first if re.fullmatch("[一-鿿]+", last + first) else f"{first} {last}".strip())
-    account = fields["account"].rpartition(" ")[2] if "student" in row or "id" not in row else ""
+    is_canvas = "student" in row or list(row)[:3] == ["lastname", "firstname", "id"]
+    account = fields["account"].rpartition(" ")[2] if is_canvas or "id" not in row else ""
     return Student(name or fields["id"] or fields["email"], fields["id"], fields["email"], first, last, account)
 
 
@@ -115,8 +116,9 @@ def identify(rows: list[Row], students: list[Student]) -> list[Row]:
     spellings = [student.spellings for student in students]
     for row in rows:
         name, _, account = author(row["student"]).removesuffix(")").partition("(")
-        fitting = [at for at, student in enumerate(students) if account and student.account == account]
-        fitting = fitting or [at for at, known in enumerate(spellings) if letters(name) in known]
+        named = [at for at, known in enumerate(spellings) if letters(name) in known]
+        # The number only tells namesakes apart: in a group assignment of Moodle it is that of the group.
+        fitting = [at for at in named if account and students[at].account == account] or named
         if len(fitting) == 1:
             rows_of[fitting[0]].append(row)
     left = []

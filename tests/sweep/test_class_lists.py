@@ -75,3 +75,16 @@ def test_two_versions_of_one_lesson_are_not_reported_as_no_result():
         "no result for Ada",
         "several graded submissions fit José Müller: keep the one that counts, and grade again",
     ]
+
+
+def test_the_number_of_a_group_is_not_taken_for_that_of_a_student():
+    rows = [{"student": "Team Red (7)"}]
+    identify(rows, [Student("Cy Tarn", "a", account="7")])
+    assert "id" not in rows[0]
+
+
+def test_canvas_may_give_last_and_first_names_a_column_each(read):
+    students = read("LastName,FirstName,ID,SIS User ID\nQuill,Ada,101,S1\nQuill,Ada,102,S2\n")
+    rows = [{"student": "quillada (102)"}, {"student": "quillada (101)"}]
+    identify(rows, students)
+    assert [row["id"] for row in rows] == ["S2", "S1"]
