@@ -51,7 +51,7 @@ def test_a_lecture_is_played_for_its_notes():
     assert "Let the hall choose the faults." in shown.output
 
 
-@pytest.mark.parametrize("path", sorted(STORED.glob("journals/*.journal")), ids=named)
+@pytest.mark.parametrize("path", sorted(STORED.parent.glob("*/journals/*.journal")), ids=named)
 def test_a_journal_holds_what_was_written(tmp_path: Path, path: Path):
     protocol = path.stem.partition("-")[0].replace("_", "-")
     journal = Journal(Path(shutil.copy(path, tmp_path)), Codec(words_of(protocol)))

@@ -18,6 +18,7 @@ pytestmark = pytest.mark.long
 STORED = Path(__file__).parent / "0.1.0"
 SECOND = STORED.with_name("0.2.0")
 THIRD = STORED.with_name("0.3.0")
+FIFTH = STORED.with_name("0.5.0")
 
 
 def run(*words: str, folder: Path) -> subprocess.CompletedProcess[str]:
@@ -81,8 +82,12 @@ def test_a_project_knows_its_progress_and_is_graded(tmp_path: Path):
 
 @pytest.mark.parametrize(
     ("stored", "options"),
-    [(SECOND / "ensemble", ()), (THIRD / "log_ensemble", ("--log", "multi-paxos"))],
-    ids=["0.2.0", "0.3.0 on a log"],
+    [
+        (SECOND / "ensemble", ()),
+        (THIRD / "log_ensemble", ("--log", "multi-paxos")),
+        (FIFTH / "raft_ensemble", ("--log", "raft")),
+    ],
+    ids=["0.2.0", "0.3.0 on a log", "0.5.0 on Raft"],
 )
 def test_an_ensemble_starts_from_its_folder_in_another_place(tmp_path: Path, stored: Path, options: tuple[str, ...]):
     """The logs are stored without most of the zeros at their ends."""
