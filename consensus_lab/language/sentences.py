@@ -13,6 +13,7 @@ from functools import lru_cache
 
 _translations: dict[str, str] = {}
 _language = ["en", ""]
+_added: dict[str, dict[str, str]] = {}  # by language; see `add_translations`
 CLAIM = re.compile(r"([\w-]+) \((.+)\)", re.DOTALL)
 """An invariant as a text: its name and its sentence."""
 VIOLATION = re.compile(r"(.+)\. This violates (.+)\.", re.DOTALL)
@@ -35,8 +36,16 @@ def speak(translations: Mapping[str, str], code: str = "en", option: str = "") -
     _language[:] = [code, option]
     _translations.clear()
     _translations.update(translations)
+    for sentence, translation in _added.get(code, {}).items():
+        _translations.setdefault(sentence, translation)
     _templates.cache_clear()
     translated.cache_clear()
+
+
+def add_translations(code: str, translations: Mapping[str, str]) -> None:
+    """Know these sentences whenever this language is spoken. Where the catalogues have a sentence, too, they win."""
+    _added.setdefault(code, {}).update(translations)
+    speak(dict(_translations), *_language)
 
 
 @contextmanager

@@ -18,10 +18,25 @@ from consensus_lab.kernel.failure import is_users_file
 from consensus_lab.kernel.notation import Vocabulary
 from consensus_lab.kernel.python_errors import explained
 from consensus_lab.kernel.trace import Header, header_for
+from consensus_lab.language.sentences import tr
 from consensus_lab.language.typed_text import version_in
-from consensus_lab.scenarios.catalogue import make_cast, refuse_unrepeatable, scenario_name, scenario_path, words_of
+from consensus_lab.scenarios.catalogue import (
+    recast,
+    refuse_unrepeatable,
+    scenario_name,
+    scenario_path,
+    words_of,
+)
 from consensus_lab.scenarios.claims import BadClaim
 from consensus_lab.scenarios.narration import Fold, Poll
+from consensus_lab.scenarios.releases import (
+    LAST_WITH_LATE_LOCK,
+    THREE_PHASE_COMMIT,
+    current_release,
+    defaults_in,
+    likely_release,
+    read_release,
+)
 from consensus_lab.scenarios.script import ScriptError, read_script
 from consensus_lab.scenarios.script_runner import MOST_STEPS, Stage, Unmet
 from consensus_lab.scenarios.time_limit import rule_limit
@@ -63,40 +78,56 @@ class Scenario:
     name: str = ""
     path: Path | None = None
     board: str = ""  # the name of one of the protocol's boards; its first by default
+    release: str = ""  # the release whose meaning it has, such as "0.4.0"; empty if it does not say
+    warning: str = ""  # for the user, if that release is a guess
+    still: str = ""  # for a story from an archive, which has no files: the text of its still's file
 
     @property
     def words(self) -> Vocabulary:
         """The messages that its client may submit."""
         return words_of(self.cast)
 
+    def as_in(self, release: str) -> Scenario:
+        """The story with the defaults that its cast had in a release. Raises BadInput."""
+        defaults = defaults_in(release, self.cast.protocol)
+        unsaid = {word: value for word, value in defaults.items() if word not in self.cast.parameters}
+        if not unsaid or self.cast.source:
+            return replace(self, release=release)
+        cast = replace(recast(self.cast, unsaid), invariants=self.cast.invariants, requests=self.cast.requests)
+        return replace(self, cast=cast, release=release)
+
     def picker(self, seed: int | None = None) -> Picker:
         """The picker for what the script leaves open, and for the time after its end."""
         return Seeded(self.seed if seed is None else seed, self.conditions)
 
-    def perform(self, seed: int | None = None, *, most: int = MOST_STEPS) -> Performance:
+    def perform(self, seed: int | None = None, *, most: int = MOST_STEPS, may_guess: bool = False) -> Performance:
         """Run it from the beginning. `most`: the most steps of a `run` without a count.
 
         A rule that never ends is stopped. Raises CannotStart, and Interrupted after Ctrl-C.
+
+        A script that names no release may hold only with the late lock of 0.4.0. With `may_guess` it then runs that
+        way, and the caller must show the `warning` of the performance's scenario: the script could as well be a new
+        one that wrongly expects free data after a yes.
         """
         with rule_limit():
             performance = self._perform(Stage(self.cast, self.picker(seed), self.words, most))
-            if isinstance(performance.error, AssertionError) and self._needs_the_late_lock(seed, most):
-                return replace(performance, failure=f"{performance.failure}. {LATE_LOCK}")
+            late = self._with_the_late_lock(seed, most) if isinstance(performance.error, AssertionError) else None
+        if late is None:
             return performance
+        if may_guess and not self.release:
+            return late
+        return replace(performance, failure=f"{performance.failure}. {LATE_LOCK}")
 
-    def _needs_the_late_lock(self, seed: int | None, most: int) -> bool:
-        """Whether the script holds with three-phase commit as 0.4.0 had it.
-
-        A scenario names no version, so we only give advice: if that run took the place of the failed one, a new script
-        could expect free data after a yes, and pass.
-        """
-        if self.cast.protocol != "three-phase-commit":
-            return False
+    def _with_the_late_lock(self, seed: int | None, most: int) -> Performance | None:
+        """The run with three-phase commit as 0.4.0 had it, if the script holds there."""
+        if self.cast.protocol != THREE_PHASE_COMMIT:
+            return None
         try:
-            late = make_cast(self.cast.protocol, (), {**self.cast.parameters, "late_lock": True})
-            return self._perform(Stage(late, self.picker(seed), self.words, most)).failure is None
+            late = replace(self.as_in(LAST_WITH_LATE_LOCK), warning=_guess_warning(self.path or self.title))
+            performance = late._perform(Stage(late.cast, self.picker(seed), self.words, most))
         except BadInput:
-            return False
+            return None
+        return None if performance.failure else performance
 
     def _perform(self, stage: Stage) -> Performance:
         try:
@@ -186,10 +217,25 @@ class Performance:
 
 
 def scenario(
-    title: str, cast: Cast, *, summary: str = "", seed: int = 1, conditions: Conditions = CALM, board: str = ""
+    title: str,
+    cast: Cast,
+    *,
+    summary: str = "",
+    seed: int = 1,
+    conditions: Conditions = CALM,
+    board: str = "",
+    release: str = "",
 ) -> Callable[[Script], Scenario]:
-    """Make a function ``story(stage)`` a scenario. It is named after its file."""
-    return lambda script: Scenario(title, cast, script, summary, seed, conditions, board=board)
+    """Make a function ``story(stage)`` a scenario. It is named after its file.
+
+    `release` is the one that it is written for, such as "0.6.0". Later releases then give it the same defaults.
+    """
+
+    def made(script: Script) -> Scenario:
+        story = Scenario(title, cast, script, summary, seed, conditions, board=board)
+        return story.as_in(read_release(release)) if release else story
+
+    return made
 
 
 def load_scenario(name: str) -> Scenario:
@@ -201,7 +247,13 @@ def load_scenario(name: str) -> Scenario:
     path = scenario_path(file)
     if path.suffix.lower() == ".trace":
         raise BadInput(f"{name} is a trace: 'consensus-lab replay' follows it, and 'consensus-lab play' shows it")
-    scenario = _from_module(path, wanted) if path.suffix.lower() == ".py" else from_text(read_text(path), str(path))
+    is_shipped = path != Path(file)  # it was found by its name
+    if path.suffix.lower() == ".py":
+        scenario = _from_module(path, wanted)
+    elif is_shipped:
+        scenario = from_text(read_text(path), str(path), current_release())
+    else:
+        scenario = from_stored_text(read_text(path), str(path))
     return replace(scenario, name=f"{scenario.cast.protocol}/{scenario_name(path)}", path=path)
 
 
@@ -225,9 +277,39 @@ def _from_module(path: Path, wanted: str) -> Scenario:
     return next(iter(found.values()))
 
 
-def from_text(text: str, where: str) -> Scenario:
-    """The scenario that a text describes. Files that it names are looked for beside `where`. Raises BadInput."""
+def from_text(text: str, where: str, release: str = "") -> Scenario:
+    """The scenario that a text describes. Files that it names are looked for beside `where`. Raises BadInput.
+
+    `release` is the one that the text was written for, if the caller knows that.
+    """
     if version_in(text, "history") is not None:
         raise BadInput(f"{where} is a history: 'consensus-lab linearizable' judges it")
-    read = read_script(text, where)
-    return Scenario(read.title, read.cast, read.perform, read.summary, read.seed, read.conditions, board=read.board)
+    read = read_script(text, where, release)
+    story = Scenario(read.title, read.cast, read.perform, read.summary, read.seed, read.conditions, board=read.board)
+    return replace(story, release=read.release)
+
+
+def from_stored_text(text: str, where: str) -> Scenario:
+    """As `from_text`, for a user's file, which may be older than the line that names a release."""
+    story = from_text(text, where)
+    if story.release or story.cast.protocol != THREE_PHASE_COMMIT:
+        return story
+    release = likely_release(text)
+    if release != LAST_WITH_LATE_LOCK:
+        return replace(story, release=release)
+    old = story.as_in(release)
+    if list(map(type, old.cast.processes.values())) == list(map(type, story.cast.processes.values())):
+        return story  # its participants lock late anyway
+    if old.perform().failure and not story.perform().failure:
+        return story  # somebody has adapted its steps or claims to the lock at the vote
+    return replace(old, warning=_guess_warning(where))
+
+
+def _guess_warning(where: Path | str) -> str:
+    return tr(
+        "{where} names no release and seems to be written for {old}, so its participants lock only at PreCommit, as "
+        "they did then. Add 'release: {old}' to its head to confirm this, or 'release: {own}' to lock at the vote.",
+        where=where,
+        old=LAST_WITH_LATE_LOCK,
+        own=current_release(),
+    )

@@ -30,6 +30,7 @@ from consensus_lab.scenarios import narration
 from consensus_lab.scenarios.catalogue import make_cast, protocol_with
 from consensus_lab.scenarios.claims import BadClaim, read_claim, read_cost_limit
 from consensus_lab.scenarios.narration import FORM, BadPoll, read_poll
+from consensus_lab.scenarios.releases import defaults_in, read_release
 from consensus_lab.scenarios.script_runner import Stage, Unmet
 from consensus_lab.scenarios.user_files import BadCast, BadInput, nearest, whole_number
 from consensus_lab.scenarios.user_modules import located
@@ -37,7 +38,7 @@ from consensus_lab.sim import Impossible, RuleFailed
 from consensus_lab.sim.conditions import CALM, BadConditions, Conditions, read_conditions
 from consensus_lab.sim.reading import USAGE, BadChoice
 
-HEADER = ("title", "protocol", "cast", "seed", "conditions", "invariants", "summary", "board")
+HEADER = ("title", "protocol", "cast", "seed", "conditions", "invariants", "summary", "board", "release")
 PROSE = ("title", "summary")
 POLL_SIGNS = str.maketrans("｜＊", "|*")
 UNITS = {"ms": 0.001, "s": 1, "sec": 1, "second": 1, "seconds": 1, "min": 60, "minute": 60, "minutes": 60}
@@ -85,6 +86,7 @@ class TextScript:
     conditions: Conditions = CALM
     beats: tuple[Beat, ...] = ()
     board: str = ""
+    release: str = ""
 
     def perform(self, stage: Stage) -> None:
         """Take every step. Raises ScriptError at the first that cannot happen."""
@@ -110,10 +112,13 @@ def _play(text: str, stage: Stage) -> None:
         stage.take(text)
 
 
-def read_script(text: str, where: str) -> TextScript:
-    """Read a text scenario. Raises ScriptError for the first line that is wrong."""
+def read_script(text: str, where: str, release: str = "") -> TextScript:
+    """Read a text scenario. Raises ScriptError for the first line that is wrong.
+
+    `release` counts only if the header names none.
+    """
     header, steps = header_of(text)
-    read = _interpret(_read_header(header, where), _beats(steps), where)
+    read = _interpret(_read_header(header, where), _beats(steps), where, release)
     for beat in read.beats:
         try:
             _check(beat.text)
@@ -197,15 +202,20 @@ def _read_header(numbered: list[tuple[int, str]], where: str) -> dict[str, tuple
     return words
 
 
-def _interpret(words: dict[str, tuple[int, str]], beats: tuple[Beat, ...], where: str) -> TextScript:
+def _interpret(words: dict[str, tuple[int, str]], beats: tuple[Beat, ...], where: str, release: str) -> TextScript:
     def value(key: str, default: str = "") -> str:
         return words.get(key, (0, default))[1]
 
     try:
+        release = read_release(value("release")) if "release" in words else release
+    except BadInput as error:
+        raise ScriptError(where, words["release"][0], str(error)) from None
+    try:
         folder = Path(where).absolute().parent
         cast_words = [(word, located(text, folder)) for word, text in read_parameters(value("cast"))]
         name, own = protocol_with(located(value("protocol"), folder))
-        cast = make_cast(name, [*cast_words, *own])
+        unsaid = [pair for pair in defaults_in(release, name).items() if pair[0] not in dict(cast_words)]
+        cast = make_cast(name, [*cast_words, *own, *unsaid])
     except BadInput as error:
         known = "cast" if isinstance(error, BadCast | BadText) else "protocol"
         raise ScriptError(where, words.get(known, words["protocol"])[0], str(error)) from None
@@ -217,7 +227,8 @@ def _interpret(words: dict[str, tuple[int, str]], beats: tuple[Beat, ...], where
         cast = claiming(cast, value(key := "invariants", "all"))
     except (BadInput, BadConditions) as error:
         raise ScriptError(where, words[key][0], str(error)) from None
-    return TextScript(where, value("title"), cast, value("summary"), seed, conditions, beats, value("board").lower())
+    board = value("board").lower()
+    return TextScript(where, value("title"), cast, value("summary"), seed, conditions, beats, board, release)
 
 
 def claiming(cast: Cast, names: str) -> Cast:

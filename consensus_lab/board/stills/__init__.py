@@ -74,8 +74,12 @@ def still_file(story: Path | None) -> Path | None:
 
 def read_plan(file: Path) -> Plan:
     """Raises BadInput."""
+    return _plan_in(read_text(file), str(file))
+
+
+def _plan_in(text: str, file: str) -> Plan:
     try:
-        table: dict[str, Any] = tomllib.loads(read_text(file))
+        table: dict[str, Any] = tomllib.loads(text)
         readings = {kind: table.get(kind, {}) for kind in ("values", "spans")}
         given = [(table, Plan._fields), *((each, Reading._fields) for of in readings.values() for each in of.values())]
         for keys, known in given:
@@ -89,7 +93,7 @@ def read_plan(file: Path) -> Plan:
 def still_of(run: Performance, plan: Plan | None = None) -> Still:
     """The still of a story's run, by default after the plan in its file. Raises BadInput if they do not agree."""
     file = still_file(run.scenario.path)
-    plan = plan or (read_plan(file) if file else Plan())
+    plan = plan or (read_plan(file) if file else _plan_in(run.scenario.still, run.scenario.name))
     try:
         return _still(run, plan)
     except BadInput as error:

@@ -1,0 +1,105 @@
+"""Stories as earlier releases had them, for the lectures and links of those releases. `releases` says why.
+
+Only the scripts are old: they run on today's protocols, and today's board draws them. Users name such a story as
+``voting/one-acceptor@0.4.0``.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Callable
+from dataclasses import replace
+from types import ModuleType
+
+from consensus_lab.installation import PROTOCOLS, offered
+from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.catalogue import NoScenario, make_cast, scenario_files
+from consensus_lab.scenarios.descriptor import is_ours
+from consensus_lab.scenarios.free.boards import free_board, free_boards, without_script
+from consensus_lab.scenarios.releases import ARCHIVES as ARCHIVES
+from consensus_lab.scenarios.releases import archive_file as archive_file
+from consensus_lab.scenarios.releases import archive_of, current_release, defaults_in, read_release
+from consensus_lab.scenarios.scenario import Scenario, from_text, load_scenario, scenarios_in
+from consensus_lab.scenarios.script import claiming
+from consensus_lab.scenarios.targets import Parameters, scenario_of
+from consensus_lab.scenarios.user_files import suggest
+
+STORY_NAME = re.compile(r"[\w-]+/[\w-]+")
+"""The form of a story's name. The path of a file has a dot, too."""
+WITH_RELEASE = re.compile(rf"({STORY_NAME.pattern})@([\w.]+)")
+
+
+def is_current(release: str) -> bool:
+    """Whether this release has today's stories, so that it needs no archive."""
+    return release == current_release()
+
+
+def is_archived(name: str, release: str) -> bool:
+    """Whether a story or a free board of this release is to be taken from its archive.
+
+    Those of other installed packages do not change with our releases, so they are always loaded as they are now.
+    """
+    home = re.split("[/:]", name)[0]
+    is_of_another_package = not is_ours(home) and home in offered(PROTOCOLS)
+    return not is_current(release) and not is_of_another_package
+
+
+def released_scenario(name: str, release: str) -> Scenario:
+    """A story as it was in a release such as "0.4.0". Raises BadInput, and NoScenario if the release lacked it."""
+    if not is_archived(name, release):
+        return load_scenario(name)
+    stories = archive_of(release)["stories"]
+    if name not in stories:
+        missing = tr("there is no story {name} in release {release}", name=repr(name), release=release)
+        if name in scenario_files():
+            raise NoScenario(f"{missing}; {tr('release {own} has it', own=current_release())}")
+        raise NoScenario(f"{missing}; {suggest(name, tuple(stories), tr('check its name'))}")
+    story = stories[name]
+    if story["file"].endswith(".py"):
+        scenario = _from_python(story["text"], name).as_in(release)
+    else:
+        scenario = from_text(story["text"], name, release)
+    # A protocol may have gained invariants since, and a story that claimed all of them did not mean those.
+    cast = claiming(scenario.cast, ", ".join(story["invariants"]))
+    return replace(scenario, cast=cast, name=name, still=story["still"])
+
+
+def _from_python(text: str, name: str) -> Scenario:
+    module = ModuleType(name)
+    exec(compile(text, name, "exec"), vars(module))
+    (scenario,) = scenarios_in(module).values()
+    return scenario
+
+
+def released_board_names(release: str) -> list[str]:
+    """The names of a release's free boards, and those of other installed packages. Raises BadInput."""
+    archived = [] if is_current(release) else list(archive_of(release)["boards"])
+    return [*archived, *(name for name in free_boards() if not is_archived(name, release))]
+
+
+def released_board(name: str, release: str, parameters: Parameters = ()) -> Scenario:
+    """A free board with the cast that its name meant in a release. Raises BadInput.
+
+    Any other name, such as that of a user's file, is opened as it is today.
+    """
+    boards = archive_of(release)["boards"] if is_archived(name, release) else {}
+    if name not in boards:
+        return free_board(name, None, parameters)
+    board = boards[name]
+    words = defaults_in(release, board["protocol"]) | board["cast"] | dict(parameters)
+    return without_script(make_cast(board["protocol"], words.items()))
+
+
+def name_and_release(target: str) -> tuple[str, str] | None:
+    """The two parts of ``STORY@RELEASE``; None for any other name. Raises BadInput for a wrong release."""
+    found = WITH_RELEASE.fullmatch(target)
+    if found is None or os.path.exists(target):
+        return None
+    return found[1], read_release(found[2])
+
+
+def named_scenario(target: str, load: Callable[[str], Scenario] = scenario_of) -> Scenario:
+    """The story ``STORY@RELEASE``, or else what `load` makes of the target. Raises BadInput."""
+    released = name_and_release(target)
+    return released_scenario(*released) if released else load(target)

@@ -1,0 +1,143 @@
+"""What earlier releases had: the archives of their stories and free boards, and the defaults of their casts.
+
+A lecture or a link names a story, and counts its rounds or steps. It would lose its meaning whenever the story is
+edited or renamed, so it plays the story of the release that it was made with. Each earlier release has an archive in
+`old_versions/stories/`, which `tests/released/story_archives.py` writes from git history. `released_stories` makes
+scenarios of it.
+"""
+
+from __future__ import annotations
+
+import gzip
+import json
+import re
+from functools import cache
+from pathlib import Path
+from typing import TypedDict
+
+import consensus_lab
+from consensus_lab.language.bad_input import BadInput, cited
+from consensus_lab.language.sentences import add_translations, tr
+
+ARCHIVES = Path(__file__).parents[1] / "old_versions" / "stories"
+
+EARLIER_DEFAULTS = {
+    "0.4.0": {"three-phase-commit": {"late_lock": "yes"}},
+}
+"""The parameters with which today's cast behaves as it did by default up to a release. The oldest release is first."""
+
+
+class ArchivedStory(TypedDict):
+    file: str  # its name, which says whether the text is Python
+    text: str
+    still: str  # the text of its still's file, if it had one
+    invariants: list[str]
+    steps: list[str]  # what the release did when it played the story
+    rounds: list[list[int]]  # the numbers of the steps in each round
+
+
+class ArchivedBoard(TypedDict):
+    title: str
+    protocol: str
+    cast: dict[str, str]
+
+
+class Archive(TypedDict):
+    commit: str
+    stories: dict[str, ArchivedStory]
+    boards: dict[str, ArchivedBoard]
+    defaults: dict[str, dict[str, str]]  # of the parameters of each protocol's cast
+    translations: dict[str, dict[str, str]]  # by language, of all that the stories say
+
+
+def current_release() -> str:
+    return consensus_lab.__version__
+
+
+def release_number(release: str) -> tuple[int, ...]:
+    """A release in a form that can be compared: 0.10.0 comes after 0.9.0."""
+    return tuple(map(int, release.split(".")))
+
+
+def read_release(text: str) -> str:
+    """The release that a user has written. Raises BadInput for another text, and for a release after this one."""
+    own = current_release()
+    found = re.fullmatch(r"v?([0-9]{1,4})\.([0-9]{1,4})(?:\.([0-9]{1,4}))?", text.strip(), re.IGNORECASE)
+    if found is None:
+        raise BadInput(tr("a release is written like {example}, not {text}", example=own, text=cited(text)))
+    release = ".".join(str(int(part)) for part in found.groups(default="0"))
+    if release_number(release) > release_number(own):
+        raise BadInput(
+            tr("this needs release {release}, but {own} is installed: update consensus-lab", release=release, own=own)
+        )
+    return release
+
+
+def defaults_in(release: str, protocol: str) -> dict[str, str]:
+    """The parameters that a story of this release implies without naming them. An empty release implies none."""
+    defaults: dict[str, str] = {}
+    for last_release, by_protocol in reversed(EARLIER_DEFAULTS.items()):
+        if release and release_number(release) <= release_number(last_release):
+            defaults.update(by_protocol.get(protocol, {}))
+    return defaults
+
+
+def archive_file(release: str) -> Path:
+    """Where the archive of a release belongs. A browser has the file only after the page has fetched it."""
+    return ARCHIVES / f"{release}.json.gz"
+
+
+def archive_of(release: str) -> Archive:
+    """Raises BadInput if there is none."""
+    file = archive_file(release)
+    if file not in ARCHIVES.glob("*.json.gz"):  # the release may come from a link, so it must not lead to other files
+        raise BadInput(tr("this installation does not have the stories of release {release}", release=release))
+    return _read(file)
+
+
+@cache
+def _read(file: Path) -> Archive:
+    archive: Archive = json.loads(gzip.decompress(file.read_bytes()))
+    for code, translations in archive["translations"].items():
+        add_translations(code, translations)
+    return archive
+
+
+# -- story files that name no release ----------------------------------------------------------------------------------
+# Files could not name their release before 0.6.0. That matters only for three-phase commit, whose participants locked
+# at PreCommit up to 0.4.0, and have locked at the vote since.
+
+LAST_WITH_LATE_LOCK = "0.4.0"
+LAST_WITHOUT_RELEASE = "0.5.0"
+THREE_PHASE_COMMIT = "three-phase-commit"
+PROSE = (">", "title:", "summary:", "ask ", "fold ")
+OLDER_NAME = re.compile(r"(invariants:|expect violated).*\bNB\b", re.IGNORECASE)
+NEWER_NAME = re.compile(r"(cast:|invariants:|expect violated).*\b(late_lock|withdrawal|NONBLOCKING)\b", re.IGNORECASE)
+
+
+def likely_release(text: str) -> str:
+    """The release that a story of three-phase commit was written for, if its text shows that. Else empty.
+
+    The signs are the names and the narration that only one of the two releases had. A single sign of the later
+    release decides, because it proves that somebody has worked on the file with that release.
+    """
+    lines = _lines_of(text)
+    older, newer = _prose_in(LAST_WITH_LATE_LOCK), _prose_in(LAST_WITHOUT_RELEASE)
+    if lines & (newer - older) or any(map(NEWER_NAME.match, lines)):
+        return LAST_WITHOUT_RELEASE
+    if lines & (older - newer) or any(map(OLDER_NAME.match, lines)):
+        return LAST_WITH_LATE_LOCK
+    return ""
+
+
+def _lines_of(text: str) -> set[str]:
+    return {" ".join(line.split()) for line in text.splitlines()}
+
+
+def _prose_in(release: str) -> set[str]:
+    """All that a release's stories of three-phase commit say in words."""
+    if not archive_file(release).is_file():  # as in a browser
+        return set()
+    stories = archive_of(release)["stories"]
+    text = "\n".join(story["text"] for name, story in stories.items() if name.startswith(f"{THREE_PHASE_COMMIT}/"))
+    return {line for line in _lines_of(text) if line.startswith(PROSE)}

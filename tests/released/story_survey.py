@@ -1,0 +1,101 @@
+"""Prints, as JSON, what the stories and free boards of an earlier release were. `story_archives` starts it.
+
+It runs with that release on its path instead of today's code, so it may only use names that every release has had.
+"""
+
+import importlib
+import inspect
+import json
+import sys
+import tomllib
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+from consensus_lab.board.deck import deck_of
+from consensus_lab.kernel.cast import cast_words
+from consensus_lab.language.catalogue import languages, speaking
+from consensus_lab.language.sentences import translated
+from consensus_lab.scenarios.catalogue import protocol, protocols, scenario_files, scenario_name
+from consensus_lab.scenarios.free.boards import free_board
+from consensus_lab.scenarios.scenario import Performance, load_scenario
+
+
+def survey() -> dict[str, Any]:
+    stories = {}
+    sentences: set[str] = set()
+    for name, path in scenario_files().items():
+        performance = load_scenario(name).perform()
+        stories[name] = story(path, performance)
+        sentences.update(narration(performance))
+        sentences.update(texts_in(tomllib.loads(stories[name]["still"])))
+    boards = {name: board(name) for name in board_names()}
+    sentences.update(each["title"] for each in boards.values())
+    return {
+        "stories": stories,
+        "boards": boards,
+        "defaults": {name: defaults(name) for name in protocols()},
+        "translations": {code: translations(sentences, code) for code in languages() if code != "en"},
+    }
+
+
+def story(path: Path, performance: Performance) -> dict[str, Any]:
+    still = path.parent.parent / "stills" / f"{scenario_name(path)}.toml"
+    return {
+        "file": path.name,
+        "text": path.read_text("utf-8"),
+        "still": still.read_text("utf-8") if still.is_file() else "",
+        "invariants": [invariant.name for invariant in performance.scenario.cast.invariants],
+        "rounds": [list(one.numbers) for one in deck_of(performance).rounds],
+        "steps": [str(step.choice) for step in performance.trace],
+    }
+
+
+def narration(performance: Performance) -> Iterator[str]:
+    yield performance.scenario.title
+    yield performance.scenario.summary
+    for sentences in performance.captions.values():
+        yield from sentences
+    for fold in performance.folds.values():
+        yield fold.sentence
+    for poll in performance.polls.values():
+        yield poll.question
+        yield from poll.answers
+
+
+def texts_in(value: object) -> Iterator[str]:
+    """The keys and texts in the file of a still, at any depth."""
+    if isinstance(value, str):
+        yield value
+    elif isinstance(value, dict):
+        for part in (*value, *value.values()):
+            yield from texts_in(part)
+
+
+def board_names() -> list[str]:
+    boards = importlib.import_module(free_board.__module__)
+    return list(boards.free_boards() if hasattr(boards, "free_boards") else boards.FREE_BOARDS)  # 0.4.0 had a table
+
+
+def board(name: str) -> dict[str, Any]:
+    scenario = free_board(name)
+    return {
+        "title": scenario.title,
+        "protocol": scenario.cast.protocol,
+        "cast": dict(cast_words(scenario.cast.parameters)),
+    }
+
+
+def defaults(name: str) -> dict[str, str]:
+    parameters = inspect.signature(protocol(name).cast).parameters
+    return dict(cast_words({word: parameter.default for word, parameter in parameters.items()}))
+
+
+def translations(sentences: set[str], code: str) -> dict[str, str]:
+    with speaking(code):
+        found = {sentence: translated(sentence) for sentence in sorted(sentences)}
+    return {sentence: translation for sentence, translation in found.items() if translation != sentence}
+
+
+if __name__ == "__main__":
+    json.dump(survey(), sys.stdout)

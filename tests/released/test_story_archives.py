@@ -1,0 +1,95 @@
+"""The stories of earlier releases still play as they did, whatever has happened to today's stories."""
+
+from pathlib import Path
+
+import pytest
+
+import consensus_lab
+from consensus_lab.board.deck import deck_of
+from consensus_lab.board.stills import still_of
+from consensus_lab.kernel.cast import cast_words
+from consensus_lab.kernel.introspection import signature_of
+from consensus_lab.language.catalogue import speaking
+from consensus_lab.language.sentences import translated
+from consensus_lab.scenarios.catalogue import NoScenario, protocol, scenario_path, settings_of
+from consensus_lab.scenarios.released_stories import released_board, released_scenario
+from consensus_lab.scenarios.releases import ARCHIVES, archive_of, defaults_in, release_number
+from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.sim.reading import read_choice
+from tests.released.story_archives import stored, surveyed
+
+RELEASES = sorted(file.name.removesuffix(".json.gz") for file in ARCHIVES.glob("*.json.gz"))
+FIRST_WITH_LECTURES = "0.4.0"
+
+
+def test_every_earlier_release_with_lectures_has_an_archive():
+    recorded = [folder.name for folder in Path(__file__).parent.glob("[0-9]*")]
+    first, today = release_number(FIRST_WITH_LECTURES), release_number(consensus_lab.__version__)
+    wanted = {release for release in recorded if first <= release_number(release) < today}
+    assert FIRST_WITH_LECTURES in wanted
+    assert wanted <= set(RELEASES), "run: python -m tests.released.story_archives RELEASE COMMIT"
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("release", RELEASES)
+def test_an_archive_holds_what_the_release_in_git_says(release: str):
+    assert stored(release) == surveyed(stored(release)["commit"])
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("release", "home"), [(it, home) for it in RELEASES for home in stored(it)["defaults"]])
+def test_each_round_of_an_old_story_covers_the_steps_that_it_did(release: str, home: str):
+    """If this fails, stored lectures and links have changed their meaning. Never write the archive again for it."""
+    stories = {name: story for name, story in archive_of(release)["stories"].items() if name.startswith(f"{home}/")}
+    assert stories
+    for name, story in stories.items():
+        scenario = released_scenario(name, release)
+        performance = scenario.perform()
+        assert performance.succeeded, (name, performance.failure)
+        world = performance.start
+        for line, step in zip(story["steps"], performance.trace, strict=True):
+            # A message may have gained a field, so a line that differs can still mean the same step.
+            assert line == str(step.choice) or read_choice(line, world, scenario.words) == step.choice, name
+            world = step.world
+        assert [list(one.numbers) for one in deck_of(performance).rounds] == story["rounds"], name
+        if story["still"]:
+            assert still_of(performance).events, name  # it raises if a pattern of the still matches nothing
+
+
+@pytest.mark.parametrize("release", RELEASES)
+def test_a_default_that_has_changed_is_listed_with_its_old_value(release: str):
+    for home, old_defaults in archive_of(release)["defaults"].items():
+        parameters = signature_of(protocol(home).cast).parameters
+        today = dict(cast_words({word: parameter.default for word, parameter in parameters.items()}))
+        restored = today | defaults_in(release, home)
+        assert {word: restored[word] for word in old_defaults} == old_defaults, "see EARLIER_DEFAULTS"
+
+
+def test_a_free_board_keeps_the_cast_that_its_name_meant():
+    old = settings_of(released_board("three-phase-commit", "0.4.0").cast)
+    newer = settings_of(released_board("three-phase-commit", "0.5.0").cast)
+    assert (old["variant"], old["late_lock"]) == ("skeen", True)
+    assert (newer["variant"], newer["late_lock"]) == ("termination", False)
+
+
+def test_the_current_release_has_the_stories_of_today():
+    assert released_scenario("paxos/duel", consensus_lab.__version__).path == scenario_path("paxos/duel")
+
+
+def test_narration_that_has_been_rewritten_since_is_still_translated():
+    with speaking("zh"):
+        captions = released_scenario("voting/one-acceptor", "0.4.0").perform().captions
+        sentences = [sentence for lines in captions.values() for sentence in lines]
+        assert sentences
+        assert [sentence for sentence in sentences if translated(sentence) == sentence] == []
+
+
+def test_a_story_that_the_release_lacked_is_refused():
+    with pytest.raises(NoScenario, match=r"no story 'raft/election' in release 0\.4\.0"):
+        released_scenario("raft/election", "0.4.0")
+
+
+@pytest.mark.parametrize("release", ["0.3.0", "99.0.0", "../stories/0.4.0", ""])
+def test_an_unknown_release_is_refused(release: str):
+    with pytest.raises(BadInput, match="does not have the stories of release"):
+        released_scenario("paxos/duel", release)
