@@ -2,6 +2,7 @@
 
 A claim is a function of what it reads. So it is asked once more, about the first state, and what it reads is noted. If
 none of that ever changed in the search, it read the same in every state, and the search has told nothing about it.
+The exception is a claim that says just this, that something never happens; `forbidden_values` recognizes it.
 The source of a user's claim gives weaker signs, such as a value that no node ever held. They only add a warning,
 because a right claim may well say that this value never occurs.
 
@@ -12,13 +13,15 @@ from __future__ import annotations
 
 import ast
 import inspect
+import io
 import os
 import re
 import textwrap
 from collections.abc import Callable, Hashable, Iterator, Sequence
+from contextlib import redirect_stdout
 from dataclasses import is_dataclass
 from enum import EnumType
-from functools import cache, cached_property
+from functools import cache, cached_property, partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -27,8 +30,9 @@ from consensus_lab.check.engine.bounds import FAULTS
 from consensus_lab.check.engine.freeze import freeze
 from consensus_lab.check.engine.local_states import LocalState
 from consensus_lab.check.engine.state_space import Space
+from consensus_lab.check.forbidden_values import Answer, Changes, Inquiry, Outcome, Read
 from consensus_lab.kernel import Address, Cast, Invariant, Process
-from consensus_lab.kernel.invariant import CHECK_FAILED
+from consensus_lab.kernel.invariant import CHECK_FAILED, Unseen
 from consensus_lab.kernel.process import constants
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim.names_used import REVEALING, names_used
@@ -44,8 +48,8 @@ NEVER = {
 GO_ON = "to judge it, let a run get that far: allow more faults or timeouts, or add a request"
 AS_CLAIMED = "if that is what it claims, it holds"
 CLASS = re.compile(r"<class '.*?(\w+)'>")
-Read = tuple[str, Address]
-"""A word of `NEVER`, or a field after a dot, with its node."""
+MOST_READS = 100_000
+"""A claim that reads more in one imagined state is taken to be in an endless loop, such as along a cycle of nodes."""
 
 
 class Doubt(NamedTuple):
@@ -60,18 +64,29 @@ class Doubt(NamedTuple):
 
 
 class FirstView:
-    """The first state as a `View` that notes what a claim reads. One node may be `down`, or one read `flipped`.
+    """The first state as a `View` that notes what a claim reads.
 
-    A flipped flag is set. Flipped decisions or records are one blank object, so a claim that looks into it fails.
+    It can also show an imagined state, in which one node is `down`, or some reads have `changes`.
     """
 
-    def __init__(self, space: Space, claim: Invariant, down: Address = "", flipped: Read = ("", "")) -> None:
+    def __init__(self, space: Space, claim: Invariant, down: Address = "", changes: Changes | None = None) -> None:
         self.cast = space.cast
         self.reads: set[Read] = set()
         self._first = {me: known[0] for me, known in space.locals.known.items()}
-        self._down, self._flipped = down, flipped
+        self._down = down
+        self._changes = changes or {}
+        self._reads_left = MOST_READS
         self._checks_class = bool(REVEALING & names_used(claim.check))  # then it must not see a subclass
         self.violation = claim.refute(self)
+
+    @property
+    def outcome(self) -> Outcome:
+        """What the claim says about this state. A failed `assert` refutes it, but another exception does not."""
+        if self.violation is None:
+            return Outcome.HOLDS
+        witness = str(self.violation.witness)
+        has_raised = CHECK_FAILED in witness and f"{CHECK_FAILED} with AssertionError" not in witness
+        return Outcome.RAISES if has_raised else Outcome.REFUTED
 
     @cached_property
     def processes(self) -> dict[Address, Process]:
@@ -80,10 +95,12 @@ class FirstView:
 
     def _recording(self, me: Address, process: Process) -> Process:
         kind, memory = type(process), dict(vars(process))
-        if self._flipped[1] == me and (name := self._flipped[0][1:]) in memory:
-            memory[name] = False if memory[name] is True else memory[name] or True
+        memory |= {name: self._changes[f".{name}", me] for name in memory if (f".{name}", me) in self._changes}
 
         def read(shown: Process, name: str) -> Any:
+            self._reads_left -= 1
+            if self._changes and self._reads_left < 0:
+                raise RuntimeError("the claim does not end in this imagined state")
             self.reads.update((f".{field}", me) for field in (memory if name == "__dict__" else [name]))
             return kind if name == "__class__" else object.__getattribute__(shown, name)
 
@@ -96,7 +113,8 @@ class FirstView:
 
     def journal(self, address: Address) -> Sequence[Any]:
         self.reads.add(("journal", address))
-        return (object(),) if self._flipped == ("journal", address) else self._first[address].machine.disk.records
+        records: Sequence[Any] = self._changes.get(("journal", address), self._first[address].machine.disk.records)
+        return records
 
     def chronicle_up_to(self, commute: object) -> Any:
         return self.decisions
@@ -106,7 +124,7 @@ class FirstView:
 
     def __getattr__(self, name: str) -> Any:
         self.reads.add(({"chronicle": "decisions", "undisturbed": "faults"}.get(name, name), ""))
-        decided = (object(),) if self._flipped[0] == "decisions" else ()
+        decided = self._changes.get(("decisions", ""), ())
         return {"decisions": decided, "chronicle": decided, "undisturbed": True}.get(name, 0)
 
 
@@ -157,13 +175,55 @@ class Searched:
             whys = {NEVER.get(what, f"{what[1:]} never changed") for what, _ in reads if self._can_change(what)}
             why = "; ".join(sorted(whys)) or "it reads nothing that a rule changes"
             is_own = not is_shipped(claim.check)
-            flips = (read for read in reads if is_own or read[0][0] == ".")
-            flipped = (FirstView(self.space, claim, flipped=read).violation for read in flips)
-            if not any(each and CHECK_FAILED not in each.witness for each in flipped):
+            if not (self._forbids_a_flag(claim, reads) or (is_own and self._forbids_a_value(claim))):
                 yield Doubt(claim, f"{why}; {GO_ON}" if is_own and whys else why)
-            elif is_own:  # it forbids a flag or any decision, so "never" may be just what it claims
+            elif is_own:  # "never" may be just what it claims
                 yield Doubt(claim, f"{why}; {AS_CLAIMED}", is_idle=False)
         yield from self._signs_in_source(claim)
+
+    @cached_property
+    def _first_values(self) -> dict[Read, Any]:
+        """The fields of all nodes in the first state."""
+        first = {me: known[0].process for me, known in self.space.locals.known.items()}
+        memories = {me: vars(process) for me, process in first.items() if process}
+        return {(f".{name}", me): value for me, memory in memories.items() for name, value in memory.items()}
+
+    @property
+    def _down_in_turn(self) -> list[Address]:
+        """No node, and then each node that was ever down."""
+        return ["", *(me for me, known in self.locals.items() if not all(local.process for local in known))]
+
+    def _forbids_a_flag(self, claim: Invariant, reads: set[Read]) -> bool:
+        """Whether the claim fails as soon as one field is switched on or off. A user's may also forbid any event."""
+        for read in reads:
+            other: object
+            if read in self._first_values:
+                value = self._first_values[read]
+                other = False if value is True else value or True
+            elif is_shipped(claim.check):
+                continue
+            else:
+                other = (object(),)  # a blank decision or record: a claim that looks into it raises
+            if FirstView(self.space, claim, changes={read: other}).outcome is Outcome.REFUTED:
+                return True
+        return False
+
+    def _forbids_a_value(self, claim: Invariant) -> bool:
+        """Whether the claim says that a field, a decision or a record never has a certain value."""
+
+        def ask(down: Address, changes: Changes) -> Answer:
+            try:
+                view = FirstView(self.space, claim, down, changes)
+            except Unseen:
+                return Answer(Outcome.RAISES, set())
+            return Answer(view.outcome, {read for read in view.reads if self._can_change(read[0])})
+
+        state = {read: value for read, value in self._first_values.items() if self._can_change(read[0])}
+        inquiries = (
+            Inquiry(claim, self.space.cast, partial(ask, down), state, self.changed) for down in self._down_in_turn
+        )
+        with redirect_stdout(io.StringIO()):  # what a claim prints about imagined states would only confuse
+            return any(inquiry.finds_a_forbidden_change() for inquiry in inquiries)
 
     def _signs_in_source(self, claim: Invariant) -> Iterator[Doubt]:
         for name in dict.fromkeys(node.attr for node in _code_of(claim.check) if isinstance(node, ast.Attribute)):
@@ -196,7 +256,7 @@ class Searched:
     def _unchanged_reads(self, claim: Invariant) -> set[Read] | None:
         """All that the claim reads, if none of it ever changed. It may read more while a node is down."""
         reads: set[Read] = set()
-        for down in ("", *(me for me, known in self.locals.items() if not all(local.process for local in known))):
+        for down in self._down_in_turn:
             view = FirstView(self.space, claim, down)
             if view.violation or any(self.changed(*read) for read in view.reads):
                 return None
