@@ -18,6 +18,7 @@ from consensus_lab.kernel.notation import Vocabulary, means, parse, render, same
 from consensus_lab.sim import faults
 from consensus_lab.sim.choice import Choice, Impossible
 from consensus_lab.sim.moves import Deliver, Fire, Heard, Recorded, StartHeartbeats, Submit, Sync, not_running
+from consensus_lab.sim.request_reading import request_reader
 from consensus_lab.sim.world import World
 
 OF_ENVELOPE = {kind.verb: kind for kind in (Deliver, faults.Drop, faults.Duplicate, faults.Delay)}
@@ -119,11 +120,19 @@ class _Reader:
         listed = [request for to, request in self.world.requests if to == node]
         if self.words is not None and not any(means(wanted, request) for request in listed):
             try:
-                return Submit(node, _request(wanted, self.words))
+                return Submit(node, self.unlisted_request(node, wanted, self.words))
             except BadChoice:  # its fields may have changed: then its name is enough
                 if not self.matching(listed, wanted):
                     raise
         return Submit(node, self.one_of(listed, wanted, f"submit {node} {wanted}", f"to be submitted to {node}"))
+
+    def unlisted_request(self, node: Address, wanted: str, words: Vocabulary) -> Any:
+        """A request that the cast does not list. Only a service makes those whose classes `words` may lack."""
+        if self.world.cast.service is None:
+            return _request(wanted, words)
+        reader = request_reader(self.world.cast)
+        request = reader.read(node, wanted.strip())
+        return _request(wanted, reader.words_for(node, words)) if request is None else request
 
     def one_of(self, messages: Iterable[Any], wanted: str, choice: str, where: str) -> Any:
         matching = self.matching(messages, wanted)
