@@ -18,7 +18,9 @@ How it works, from the bottom up:
 - `symmetry`, `engine.partial_order`: search fewer states, on request.
 - `liveness`: whether every fair run reaches a goal.
 - `idle_claims`: whether an invariant could have failed in a search. If not, it is not proved.
-- `watched_claims`: whether a user's invariant came near to failing. If not, its proof gets a warning.
+- `forbidden_values`: whether an invariant that read no change says just that: something never happens.
+- `watched_claims`, `watched_comparisons`: whether a user's invariant came near to failing.
+  If not, its proof gets a warning.
 - `claims`, `explore`, `verdict`, `story`: the question, the answer, and the run that shows it, repeated in a `World`.
 
 Besides: `fuzz` tries random runs of large casts, `linearizability` judges what clients saw, `lint` finds rules that

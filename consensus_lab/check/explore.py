@@ -285,7 +285,8 @@ class Exploration:
             return within._told(Sometimes(missed.stage.goal), missed.search, earlier)
         judge = partial(StateEvaluator, space, claim, aspects, self.prune, self.sees, learns=not self.reduction)
         doubtable = claim.invariants if isinstance(claim, Always) else ()
-        with watched(doubtable, unites=self.reduction is not search_up_to_symmetry) as weak:
+        goals = doubtable if claim.when_quiescent else ()
+        with watched(doubtable, unites=self.reduction is not search_up_to_symmetry, goals=goals) as weak:
             search, found_out = self._run(space, judge, tell, roots)
         verdict = self._told(claim, search, earlier)
         growing = suspects(space.locals) if verdict.stopped else ()

@@ -32,6 +32,7 @@ from consensus_lab.check.engine.state_space import CachedMove, Space, possible
 from consensus_lab.check.story import Disagreement, Story
 from consensus_lab.kernel import Address, Cast, Invariant, Process, Recurrence, View, Violation
 from consensus_lab.kernel.invariant import Unseen
+from consensus_lab.kernel.trace import Failed
 from consensus_lab.narrator.steps import choice_text
 from consensus_lab.sim import Choice, Deliver, Duplicate, Fire, Impossible, Submit, Sync, World, WorldStep, WorldTrace
 from consensus_lab.sim.machine import Machine, booted
@@ -478,7 +479,7 @@ def tell_run(cast: Cast, claim: Eventually, bad_run: BadRun, bound: Bound, *, na
     shown = WorldTrace((*way, *laps[: 2 * len(bad_run.loop)]))
     if bad_run.broken:
         raised = f"{bad_run.broken.failure} (on '{choice_text(bad_run.broken.choice)}', the next step)"
-        return Story(cast, shown, raised, native)
+        return Story(cast, shown, raised, native, failed=Failed.by_raising(bad_run.broken.choice, None))
     missed = [claim.missed_by(world) for world in (World.of(cast), *(step.world for step in (*way, *laps)))]
     if None in missed:
         raise Disagreement(f"the search found a run that never reaches the goal, but a World reaches it: {claim.goal}")

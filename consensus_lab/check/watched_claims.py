@@ -6,7 +6,8 @@ count could not have reached its limit, the claim would hold for a wrong model, 
 for a while as copies that report their tests and counts. A right claim can look alike, so this only warns.
 
 A count is compared with a whole number, as in ``len(leaders) > 1``. It is in reach of that limit if it has come within
-one of it, and, for a set, if all states together had enough different members.
+one of it, and, for a set, if all states together had enough different members. A comparison of two values,
+as in ``one.value != other.value``, is watched by `watched_comparisons`.
 """
 
 from __future__ import annotations
@@ -21,9 +22,10 @@ from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from functools import lru_cache
 from types import CodeType, FunctionType
-from typing import Any
+from typing import Any, NamedTuple
 
 from consensus_lab.check.idle_claims import CLASS, Doubt
+from consensus_lab.check.watched_comparisons import Compared, Comparison, comparisons_in, doubtful
 from consensus_lab.kernel import Invariant
 from consensus_lab.kernel.failure import is_users_file
 from consensus_lab.language.escaping import shortened
@@ -99,7 +101,10 @@ def _operands(test: Any) -> list[ast.expr]:
 
 
 class Reporting(ast.NodeTransformer):
-    """Makes a function report its tests. `spots` has the parts of each `Spot`, by the constant that stands for it."""
+    """Makes a function report its tests and its comparisons.
+
+    `spots` has the parts of each `Spot`, and `compared` those of each `Comparison`, by the constant that stands for it.
+    """
 
     def __init__(self, function: ast.AST) -> None:
         assigned = (node for node in ast.walk(function) if isinstance(node, ast.Assign))
@@ -116,13 +121,34 @@ class Reporting(ast.NodeTransformer):
                     self.spots[f"<{id(counted)}>"] = ast.unparse(test), test.lineno, limit, is_distinct
                 case _:
                     self.spots[f"<{id(test)}>"] = ast.unparse(test), test.lineno, 0, False
+        self.compared = {f"<compare {id(node)}>": source for node, source in comparisons_in(function).items()}
         self.visit(function)
 
     def visit(self, node: ast.AST) -> ast.AST:
         self.generic_visit(node)
-        if isinstance(node, ast.expr) and (name := f"<{id(node)}>") in self.spots:
-            return ast.copy_location(ast.Call(ast.Attribute(ast.Constant(name), "note", ast.Load()), [node], []), node)
-        return node
+        if not isinstance(node, ast.expr):
+            return node
+        comparison, spot = f"<compare {id(node)}>", f"<{id(node)}>"
+        reporting = node
+        if isinstance(node, ast.Compare) and comparison in self.compared:
+            reporting = _call(comparison, "compare", [node.left, *node.comparators], node)
+        if spot in self.spots:
+            reporting = _call(spot, "note", [reporting], node)
+        return reporting
+
+
+def _call(constant: str, method: str, arguments: list[ast.expr], place: ast.expr) -> ast.expr:
+    """A call of a method of the object that will replace this constant."""
+    function = ast.Attribute(ast.Constant(constant), method, ast.Load())
+    return ast.copy_location(ast.Call(function, arguments, []), place)
+
+
+class Copy(NamedTuple):
+    """The code of a function that reports, with the `spots` and `compared` of `Reporting`."""
+
+    code: CodeType
+    spots: dict[str, tuple[str, int, int, bool]]
+    compared: dict[str, Compared]
 
 
 def _compiled(tree: ast.Module, like: CodeType) -> CodeType:
@@ -134,46 +160,56 @@ def _compiled(tree: ast.Module, like: CodeType) -> CodeType:
 
 
 @lru_cache(maxsize=100)
-def _copy_of(code: CodeType, file: str) -> tuple[CodeType, dict[str, tuple[str, int, int, bool]]]:
-    """The copy that reports, and its spots. There are none if the file has changed since it ran."""
+def _copy_of(code: CodeType, file: str) -> Copy:
+    """The copy that reports. It reports nothing if the file has changed since it ran."""
     with suppress(SyntaxError, StopIteration, ValueError):
         tree = ast.parse("".join(linecache.getlines(file)))
         functions = (node for node in ast.walk(tree) if isinstance(node, ast.FunctionDef | ast.Lambda))
         own = min((node for node in functions if node.lineno >= code.co_firstlineno), key=lambda node: node.lineno)
         if getattr(own, "name", "<lambda>") == code.co_name and _compiled(tree, code) == code:
-            spots = Reporting(own).spots
-            return _compiled(tree, code), spots
-    return code, {}
+            reporting = Reporting(own)
+            return Copy(_compiled(tree, code), reporting.spots, reporting.compared)
+    return Copy(code, {}, {})
 
 
-def _filled(value: Any, spots: Mapping[str, Spot]) -> Any:
+def _filled(value: Any, spots: Mapping[str, Spot | Comparison]) -> Any:
     if isinstance(value, CodeType):
         return value.replace(co_consts=tuple(_filled(each, spots) for each in value.co_consts))
     return spots.get(value, value) if isinstance(value, str) else value
 
 
 @contextmanager
-def watched(claims: Iterable[Invariant], *, unites: bool = True) -> Iterator[Callable[[], list[Doubt]]]:
+def watched(
+    claims: Iterable[Invariant], *, unites: bool = True, goals: Collection[Invariant] = ()
+) -> Iterator[Callable[[], list[Doubt]]]:
     """A function that gives the first doubt about each of these claims so far.
 
     `unites` is False for a search by symmetry, whose states may all have the same one of several equal nodes.
+    `goals` are the claims that are asked only at the end of a run, where one value is often the only right one.
     """
     functions = [(claim, _functions_of(claim.check)) for claim in claims]
     spots: dict[FunctionType, dict[str, Spot]] = {}
+    comparisons: dict[FunctionType, dict[str, Comparison]] = {}
 
     def doubts() -> Iterator[Doubt]:
         for claim, own in functions:
             # Of a helper only the counts matter: its other tests may be meant for a violation, or for another caller.
             mine = (spot for each in own for spot in spots[each].values() if each is claim.check or spot.most >= 0)
-            if first := next((spot for spot in mine if not spot.passed[0]), None):
-                yield Doubt(claim, str(first), is_idle=False)
+            compared = [comparison for each in own for comparison in comparisons[each].values()]
+            signs: list[Spot | Comparison] = [spot for spot in mine if not spot.passed[0]]
+            has_count = any(spot.limit for each in own for spot in spots[each].values())
+            signs += doubtful(compared, expects_variety=unites and claim not in goals, has_count=has_count)
+            if signs:
+                yield Doubt(claim, str(signs[0]), is_idle=False)
 
     with ExitStack() as undo:
         for function in dict.fromkeys(each for _, own in functions for each in own):
-            copy, parts = _copy_of(code := function.__code__, code.co_filename)
-            spots[function] = {name: Spot(*each, unites) for name, each in parts.items()}
+            code = function.__code__
+            copy = _copy_of(code, code.co_filename)
+            spots[function] = {name: Spot(*each, unites) for name, each in copy.spots.items()}
+            comparisons[function] = {name: Comparison(source) for name, source in copy.compared.items()}
             undo.callback(setattr, function, "__code__", code)
-            function.__code__ = _filled(copy, spots[function])
+            function.__code__ = _filled(copy.code, {**spots[function], **comparisons[function]})
         yield lambda: list(doubts())
 
 

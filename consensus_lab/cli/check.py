@@ -17,6 +17,7 @@ from consensus_lab.check.engine.select_engine import ENGINES
 from consensus_lab.check.fuzz.counterexample import in_few_lines
 from consensus_lab.check.idle_claims import unlisted
 from consensus_lab.check.liveness import FAIRNESS, Eventually, Fairness, everyone_decides
+from consensus_lab.check.saved_traces import tried_out
 from consensus_lab.check.unused_rules import unused_rules, warning
 from consensus_lab.cli import begun, refusing, verb, was_given
 from consensus_lab.cli.arguments import COUNT, POSITIVE, SCENARIO, SECONDS, Finite, coverage_option, target_with_cast
@@ -131,6 +132,10 @@ def command(
 
     TARGET is a protocol, a story, or a class or recipe of your own as FILE.py:NAME.
 
+    A line that begins with "weak:" warns that a proof may say less than it seems to. For example, a rule never ran,
+    a field that an invariant reads never changed, or a comparison never saw two different values. A correct model can
+    get this warning, too, so it does not change the exit code. Plant a bug, and see whether the invariant catches it.
+
     Exit code 0: proved within this bound. 1: falsified, or a rule raised an exception; the run that leads there is
     printed and saved as a trace. 2: invalid input. 3: inconclusive: a limit or Ctrl-C ended the search, or a claim
     was not judged because it reads something that this search cannot keep, or because it could not have failed.
@@ -160,7 +165,7 @@ def command(
     if story := verdict.story:  # the first difference between the user's class and the library's precedes the command
         *steps, look = (in_few_lines(story) if story.cast.service else in_clauses(story.told())).split("\n")
         found = first_difference(story.cast, story.trace) if story.native else None
-        click.echo("\n".join([*steps, *(found.lines() if found else ()), look]))
+        click.echo("\n".join([*steps, *(found.lines() if found else ()), tried_out(story, look)]))
     sys.exit(code)
 
 

@@ -22,6 +22,7 @@ from consensus_lab.check.fuzz.report import Finding, investigate, more_failures,
 from consensus_lab.check.fuzz.schedules import SCHEDULES, Schedule, usual_schedule
 from consensus_lab.check.idle_claims import ONLY_NONE, Doubt, only_returns_none, unlisted
 from consensus_lab.check.incremental import InvariantViolated
+from consensus_lab.check.saved_traces import tried_out
 from consensus_lab.check.unused_rules import unused_rules, warning
 from consensus_lab.check.watched_claims import watched
 from consensus_lab.cli import begun, fail, verb, was_given
@@ -125,7 +126,8 @@ def command(
     numbers: Sequence[int] = range(1, seeds + 1) if seed is None else [seed]
     campaigns: list[AnyCampaign] = []
     covering, claims = watching() if coverage else nullcontext(), (*cast.invariants, *cast.eventually)
-    with covering as reached, unused_rules(cast) as unused, watched(claims) as doubts, deterministic():
+    watching_claims = watched(claims, goals=[goal for goal in cast.eventually if goal not in cast.invariants])
+    with covering as reached, unused_rules(cast) as unused, watching_claims as doubts, deterministic():
         for name, batch in (planned := batches(cast, numbers, schedule, faults)).items():
             campaigns.append(here := prepared(cast, faults, steps, name, minority_down))
             if not coverage and workers != 1 and (workers or len(batch) >= MANY):
@@ -267,6 +269,7 @@ def tell(finding: Finding, survived: int, schedule: str | None) -> None:
     """Print what failed and how, the options that repeat this seed, and at last the command that opens the run."""
     with filed_as(finding.name):
         heading, *rest, look = finding.report(LINES - 1 - bool(survived)).split("\n")
+        look = tried_out(finding.story, look)
     click.secho(heading, fg="red", bold=True)
     if survived:
         rest.append(tr("The first seed that failed came after {count} that did not.", count=f"{survived:,}"))
@@ -293,7 +296,8 @@ def tell_shortest(cast: Cast, failure: Failure, finding: Finding) -> None:
     click.secho(in_clauses(verdict.finding), bold=True)
     if verdict.story:
         with filed_as(f"{finding.name}-shortest"):
-            click.echo(in_clauses(verdict.story.told()))
+            *steps, look = in_clauses(verdict.story.told()).split("\n")
+            click.echo("\n".join([*steps, tried_out(verdict.story, look)]))
 
 
 def tell_coverage(reached: Coverage, campaigns: Sequence[AnyCampaign]) -> None:

@@ -43,6 +43,8 @@ VERDICTS_OF_SEARCHES = (
     "the test `{code}` in line {line} was never reached",
     "the count in `{code}` in line {line} was never above {count}",
     "`{code}` in line {line} never had more to count than {members}",
+    "`{code}` in line {line} never saw two different values, only {value}",
+    "`{code}` in line {line} has the same expression on both sides",
     "a `return` at the end of a loop's body cuts the loop short",
     "`{name}` is emptied in each turn of a loop, so it never counts two",
     "seeds watched: {count}",
