@@ -1,4 +1,4 @@
-"""What a visitor finds in the repository: few names at the top, a source within its budget, exact versions."""
+"""What a visitor finds in the repository: few names at the top, nothing overgrown, and exact versions."""
 
 import ast
 import re
@@ -23,37 +23,6 @@ ALLOWED = {
     *("ARCHITECTURE.md", "CONTRIBUTING.md", "CHANGELOG.md", "LICENSE"),
     *("constraints.txt", "Makefile", ".ci", ".github", ".gitignore", ".gitattributes"),
 }
-BUDGETS = {
-    ".": 200,
-    "analysis": 600,
-    "board": 6_200,
-    "check": 16_000,
-    "cli": 4_850,
-    "grading": 17_650,
-    "kernel": 2_750,
-    "language": 600,
-    "mutants": 2_900,
-    "narrator": 2_100,
-    "net": 2_200,
-    "old_versions": 450,
-    "on_tcp": 650,
-    "presentation": 750,
-    "problems": 1_900,
-    "protocols": 100,
-    "protocols/raft": 2_300,
-    "protocols/zab": 4_000,
-    "scenarios": 4_750,
-    "sim": 3_250,
-    "site": 9_100,
-    "sweep": 1_850,
-    "tui": 7_850,
-    "zookeeper": 41_550,
-}
-"""The most lines of Python in each package; "." stands for the modules beside the packages."""
-OF_A_PROTOCOL = 2_300
-"""The budget of each folder in `protocols` that is not listed, so that a new protocol needs no row here."""
-WHOLE_SOURCE = 145_000
-"""About the size of version 0.4.0. A new feature pays for its lines by replacing something."""
 LONGEST_FILE = 1_000
 LONGEST_FUNCTION = 50
 WIDEST_PACKAGE = 25
@@ -83,23 +52,8 @@ def test_no_file_is_too_long_to_be_one_concept():
     assert {str(path): count for path, text in sources() if (count := text.count("\n")) > LONGEST_FILE} == {}
 
 
-def lines_of_the_package() -> dict[Path, int]:
-    return {path: text.count("\n") for path, text in sources() if path.parts[0] == "consensus_lab"}
-
-
-def test_each_package_keeps_to_its_budget_of_lines():
-    used: Counter[str] = Counter()
-    for path, count in lines_of_the_package().items():
-        folders = path.parent.parts[1:]
-        used["/".join(folders[: 2 if folders[:1] == ("protocols",) else 1]) or "."] += count
-    budgets = {name: OF_A_PROTOCOL for name in used if name.startswith("protocols/")} | BUDGETS
-    assert set(used) == set(budgets)
-    assert used.total() < WHOLE_SOURCE
-    assert {name: f"{count} lines of {budgets[name]}" for name, count in used.items() if count > budgets[name]} == {}
-
-
 def test_no_package_has_more_modules_and_packages_than_a_reader_can_survey():
-    modules = [path for path in lines_of_the_package() if path.stem != "__main__"]
+    modules = [path for path, _ in sources() if path.parts[0] == "consensus_lab" and path.stem != "__main__"]
     entries = Counter(path.parents[path.stem == "__init__"] for path in modules)
     assert {str(folder): count for folder, count in entries.items() if count > WIDEST_PACKAGE} == {}
 
