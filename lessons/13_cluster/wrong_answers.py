@@ -57,6 +57,7 @@ class WatchesLater(AttentiveParty):
 
 class AllHaveJoined(AttentiveParty):
     """says that all members have joined"""
+
     async def changes(self, known):
         while True:
             changed = Watcher()
@@ -121,6 +122,7 @@ class TheNextNumber(DiligentWorker):
 
 class NoText(DiligentWorker):
     """passes the name of the command instead of its text"""
+
     async def do_next(self, do):
         name = await self.next_command()
         await do(number(name), name.encode())
@@ -184,6 +186,7 @@ class ComparesText(RelievedWorker):
 
 class EphemeralProgress(RelievedWorker):
     """keeps the progress in a node that ends with its session"""
+
     async def note(self, done):
         while True:
             try:

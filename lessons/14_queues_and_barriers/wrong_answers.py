@@ -106,6 +106,7 @@ class DeletesFirst(SafeQueue):
 
 class ConsumesAnyway(SafeQueue):
     """deletes the element also when the work has failed"""
+
     async def work(self, do):
         element = await self.get()
         try:
@@ -228,6 +229,7 @@ class OneEvent(MeetingPoint):
 
 class EphemeralReady(MeetingPoint):
     """creates `ready` as an ephemeral node"""
+
     async def enter(self):
         await create_once(self.zk, f"{self.path}/{self.mine}", ephemeral=True)
         ready = Watcher()
