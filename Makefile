@@ -17,11 +17,12 @@ help:
 	@echo "make lab       play with a protocol, one step at a time (ARGS: a scenario or a trace)"
 	@echo "make test      run the quick tests, in under 2 minutes  (ARGS: options for pytest)"
 	@echo "make test-all  run all tests, with real programs and long searches"
-	@echo "make soak      look for new bugs: new seeds, random keys, long rounds of kills (SEED: repeat a run)"
+	@echo "make soak      look for new bugs: new seeds, random keys, long rounds of kills (PARTS: which parts;"
+	@echo "                                                        SEED: resume that run; AGAIN=1: also repeat what has passed)"
 	@echo "make test-ensemble  kill ZooKeeper servers in turn under load, for half an hour (ARGS: faults, and faults on each mix)"
 	@echo "make test-macos     run the quick tests on a simulated macOS"
 	@echo "make test-windows   run real servers and grade all solutions with a Python for Windows, under Wine"
-	@echo "make check     lint, types, import layers, and the budgets of lines"
+	@echo "make check     lint, formatting, types, import layers, and the size of files, functions and packages"
 	@echo "make sentences  list the sentences that lack a translation  (ARGS: a file, such as paxos)"
 	@echo "make site      build the course site                    (SITE_DIR: where, outside this folder;"
 	@echo "                                                        SITE_URL: its public address; SITE_EDIT: where to edit)"
@@ -33,8 +34,9 @@ lab: $(VENV)/.installed
 	@$(BIN)/consensus-lab play $(ARGS)
 
 # Many tests start processes that write no compiled modules, and start faster if they find them.
-PYTEST := $(BIN)/python -m compileall -q consensus_lab $(VENV)/lib/*/site-packages/hypothesis && \
-          $(BIN)/python -m pytest -q --dist loadfile --no-loadscope-reorder --timeout=1200
+COMPILE        := $(BIN)/python -m compileall -q consensus_lab $(VENV)/lib/*/site-packages/hypothesis
+PYTEST_OPTIONS := -q --dist loadfile --no-loadscope-reorder --timeout=1200
+PYTEST         := $(COMPILE) && $(BIN)/python -m pytest $(PYTEST_OPTIONS)
 # Tests of real servers mostly wait for them, so the long tests get one worker more than there are cores.
 WORKERS ?= $(shell $(PYTHON) -c 'import os; print(min(os.cpu_count() or 1, 10) + 1)')
 
@@ -45,8 +47,8 @@ test-all: $(VENV)/.installed-test
 	@$(PYTEST) -n $(WORKERS) $(ARGS)
 
 soak: $(VENV)/.installed-test
-	@seed=$(or $(SEED),$$($(BIN)/python -c 'import random; print(random.randrange(1, 10**9))')); \
-	  echo "To repeat this run: make soak SEED=$$seed"; $(PYTEST) -n auto --soak --first-seed=$$seed $(ARGS)
+	@$(COMPILE) && $(BIN)/python -m tests.soak $(PARTS:%=--part=%) $(SEED:%=--seed=%) $(if $(AGAIN),--again) \
+	  $(PYTEST_OPTIONS) -n auto $(ARGS)
 
 test-ensemble: $(VENV)/.installed-test
 	@$(BIN)/python -m tests.ensemble $(ARGS)
@@ -61,6 +63,7 @@ test-windows: $(VENV)/.installed-test
 
 check: $(VENV)/.installed-test
 	$(BIN)/ruff check .
+	$(BIN)/ruff format --check .
 	$(BIN)/mypy --strict
 	$(BIN)/lint-imports --no-logo
 	$(BIN)/python -m tests.javascript
