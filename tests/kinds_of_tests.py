@@ -4,8 +4,8 @@ A test without a mark is quick and needs no program but Python. One marked `long
 runs. Both commands always play the same seeds, so the same code gets the same result.
 
 `make soak` looks for new bugs instead. It runs the property tests and those that take the fixture `first_seed` or
-`amount`, from a new seed and with the larger amount. It also runs the tests marked `soak`, which no other command runs,
-and all cases of the tests marked `sample`, of which the other commands run a fixed few.
+`amount`, from a new seed and with the larger amount. It also runs all cases of the tests marked `sample`, of which the
+other commands run a fixed few, and the cases marked `soak`. CI runs at least one case of every test.
 """
 
 import gc

@@ -77,7 +77,6 @@ def test_paxos_has_the_states_and_steps_of_its_specification():
     assert counts_of_paxos() == (3_921, 9_442)
 
 
-@pytest.mark.soak
 def test_a_wrong_proposer_has_others():
     assert counts_of_paxos(proposer=OwnValue) != (3_921, 9_442)
 
@@ -178,6 +177,5 @@ def test_the_coordinator_answers_abort_for_a_commit_that_it_has_forgotten():
         assert {word for _, word in old[0]} == {"Commit"}  # so it does no harm
 
 
-@pytest.mark.soak
 def test_a_participant_that_votes_before_it_writes_takes_other_steps():
     assert forbidden(steps_of_two_phase(late_answers=False, participant=SaysYesBeforeItWrites))

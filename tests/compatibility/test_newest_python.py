@@ -48,7 +48,6 @@ def run(python: str, folder: Path, *words: str) -> subprocess.CompletedProcess[s
     return subprocess.run(command, cwd=folder, env=surroundings_with({}), capture_output=True, text=True, check=False)
 
 
-@pytest.mark.soak
 def test_a_recipe_without_a_lock_is_refuted(newest: str, tmp_path: Path):
     (tmp_path / "mine.py").write_text(NO_LOCK, "utf-8")
     checked = run(newest, tmp_path, "check", "mine.py:recipe", "--cast", "expiries=0")

@@ -29,7 +29,6 @@ def installed(*command: str | Path) -> None:
         missing(f"needs {command[-1]}, which could not be installed; is there a network? {done.stderr[-1000:]}")
 
 
-@pytest.mark.soak  # CI has the newest Python, and runs Pyodide in the tests of the site
 def test_python_3_14_runs_the_tests_of_kernel_protocols_and_lint(tmp_path: Path):
     node = needs("node")
     installed(needs("npm"), "install", "--silent", "--no-audit", "--no-fund", "--prefix", tmp_path, PYODIDE)

@@ -1,5 +1,5 @@
 """Each supported Python runs a short set of tests: one with the lowest versions that pyproject.toml allows, others with
-the tested ones. CI runs a part of the set with the lowest versions, and `make soak` the rest.
+the tested ones.
 """
 
 import json
@@ -45,7 +45,6 @@ def with_the_lowest(tmp_path_factory: pytest.TempPathFactory) -> str:
     return environment(tmp_path_factory.mktemp("lowest"), "3.12", *map(lowest, requirements(*EXTRAS)), *TOOLS)
 
 
-@pytest.mark.soak
 def test_the_lowest_versions_work(with_the_lowest: str):
     run_tests(with_the_lowest, {}, *ONE_OF_EACH_USE, *OF_THE_EXTRAS, "-m", "not long")
 
@@ -63,12 +62,10 @@ def test_a_solution_gets_all_points_with_pytest_8(with_the_lowest: str, tmp_path
     assert told["score"] == told["max_score"] > 0
 
 
-@pytest.mark.soak
 def test_the_whole_short_set_passes_with_the_lowest_versions(with_the_lowest: str):
     run_short_set(with_the_lowest, {}, *OF_THE_INTERPRETER)
 
 
-@pytest.mark.soak
 def test_a_wrong_answer_gets_the_same_marks_with_the_lowest_versions(with_the_lowest: str, tmp_path: Path):
     wrong = tmp_path / "work" / "exercise.py"
     wrong.parent.mkdir()
@@ -79,7 +76,6 @@ def test_a_wrong_answer_gets_the_same_marks_with_the_lowest_versions(with_the_lo
     assert 0 < told["score"] < told["max_score"]
 
 
-@pytest.mark.soak
 def test_the_tested_versions_work_with_python_3_13(tmp_path: Path):
     tested = ("--constraint", str(REPO / "constraints.txt"))
     python = environment(tmp_path, "3.13", *tested, *requirements(*EXTRAS))

@@ -28,7 +28,6 @@ def run(*words: str, folder: Path) -> subprocess.CompletedProcess[str]:
     )
 
 
-@pytest.mark.soak
 def test_the_commands_and_the_checker_work():
     run_short_set(sys.executable, WITHOUT_UNIX)
 

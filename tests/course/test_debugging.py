@@ -178,7 +178,6 @@ def test_a_field_that_a_helper_spoils_shows_at_its_step(tmp_path):
 
 
 @pytest.mark.long
-@pytest.mark.soak
 def test_the_debugger_stops_at_the_lagging_server_by_either_command_and_in_either_language(tmp_path, monkeypatch):
     file, right = begun("21_log", tmp_path)
     learn = "def learn(self, commit, ctx):\n"

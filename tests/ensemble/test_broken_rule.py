@@ -51,7 +51,6 @@ def test_a_lone_leader_answers_writes_if_the_rule_is_broken(tmp_path: Path, writ
         servers.stop()
 
 
-@pytest.mark.soak
 def test_it_answers_none_with_the_rule_intact(tmp_path: Path) -> None:
     servers = Ensemble(tmp_path, 3 * OURS)
     try:

@@ -58,7 +58,6 @@ def test_a_member_with_a_new_disk_gets_the_tree_from_the_leader(tmp_path: Path, 
             zk.create("/with-its-vote")
 
 
-@pytest.mark.soak
 def test_a_member_whose_epoch_is_ahead_waits_and_joins_when_the_leader_restarts(tmp_path: Path) -> None:
     with ensemble(tmp_path, "ooo") as servers:
         servers.end(1)

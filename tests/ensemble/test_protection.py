@@ -99,7 +99,6 @@ MIXED = [pytest.param(kinds, marks=pytest.mark.soak) for kinds in ("aoo", "ooa")
 
 
 @pytest.mark.parametrize("kinds", ["ooo", *MIXED])
-@pytest.mark.soak
 def test_an_ensemble_goes_over_to_tls_one_server_after_the_other(tmp_path: Path, kinds: str) -> None:
     """As Apache's guide says: first take both, then call with TLS, then take only TLS.
 
@@ -115,7 +114,7 @@ def test_an_ensemble_goes_over_to_tls_one_server_after_the_other(tmp_path: Path,
             refused(servers, 2, "", "wrong version number")
 
 
-@pytest.mark.parametrize("kinds", [pytest.param("ooo", marks=pytest.mark.soak), *MIXED])
+@pytest.mark.parametrize("kinds", ["ooo", *MIXED])
 def test_an_ensemble_goes_over_to_sasl_one_server_after_the_other(tmp_path: Path, kinds: str) -> None:
     """First check the passwords that are offered, then offer one, then demand one."""
     need(kinds)

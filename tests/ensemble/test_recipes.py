@@ -22,10 +22,9 @@ def done_twice_more(work: Work, before: Counter[str]) -> bool:
     return all(work.has_done(job, before[job] + 2) for job in JOBS)
 
 
-@pytest.mark.soak
 @pytest.mark.parametrize("kinds", ["oao", "aoa"])
+@pytest.mark.sample("oao")
 def test_recipes_go_on_while_servers_are_killed(tmp_path: Path, kinds: str) -> None:
-    """In CI the last lesson does this with our servers alone, and test_rounds.py kills the servers of a mix."""
     needs("java")
     if not JAR.exists():
         missing("needs Apache ZooKeeper: apt install zookeeper")

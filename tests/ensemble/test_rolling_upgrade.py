@@ -23,7 +23,7 @@ def replace(servers: Ensemble, sid: int, kind: str) -> None:
     servers.settle()
 
 
-@pytest.mark.parametrize("old", [APACHE, pytest.param(RELEASED, marks=pytest.mark.soak)], ids=["Apache", "released"])
+@pytest.mark.parametrize("old", [APACHE, RELEASED], ids=["Apache", "released"])
 def test_a_client_stays_connected_and_nothing_is_lost(tmp_path: Path, amount, old: str) -> None:
     need(old)
     written = {}

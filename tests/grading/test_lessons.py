@@ -67,7 +67,7 @@ def shipped(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
     return book, grade(book)
 
 
-@pytest.mark.sample("01", "12")  # `lesson check`, below, sees three more lessons as shipped
+@pytest.mark.sample("01", "12")  # `lesson check`, below, sees all lessons as shipped
 def test_as_shipped_every_exercise_fails_with_its_question(shipped: tuple[Workbook, Report]):
     book, report = shipped
     assert (report.status, report.score) == ("fail", 0.0)
@@ -116,7 +116,6 @@ def warm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Start]:
 
 
 @LESSONS
-@pytest.mark.sample("0", "10", "11", "12", "13", "14", "15", "17")
 def test_its_solution_passes_every_test(lesson: Lesson, warm: Start):
     assert [*lesson_check.incomplete(lesson), *lesson_check.with_solution(lesson, warm)] == []
 
@@ -135,7 +134,6 @@ def test_a_rule_taken_from_the_library_passes_but_is_reported(lesson: Lesson, tm
 # -- wrong answers -----------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.sample("06", "09", "14")  # a protocol, a part of the server, and recipes
 @LESSONS
 def test_its_authors_check_finds_nothing_wrong(lesson: Lesson, warm: Start, amount, monkeypatch: pytest.MonkeyPatch):
     """No test passes as shipped. Each wrong answer is refuted, or listed in equivalent.md with the reason.

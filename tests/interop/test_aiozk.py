@@ -150,7 +150,6 @@ def test_a_client_keeps_its_session_and_watches_when_the_server_restarts(tmp_pat
         asyncio.run(run())
 
 
-@pytest.mark.soak  # CI kills kazoo and the Java client, and the server sees the same
 def test_ephemeral_nodes_are_deleted_after_their_client_is_killed(tmp_path: Path) -> None:
     holding = (
         "import asyncio, sys; from aiozk import ZKClient\n"

@@ -76,7 +76,6 @@ def test_its_watches_are_restored_after_a_restart_of_the_server(tmp_path: Path) 
         assert "Error -101 for /mine" not in after
 
 
-@pytest.mark.soak  # CI kills kazoo and the Java client, and the server sees the same
 def test_its_ephemeral_nodes_are_deleted_after_it_is_killed(tmp_path: Path) -> None:
     with (
         server_process(tmp_path, "tickTime=200", "maxSessionTimeout=2000") as server,

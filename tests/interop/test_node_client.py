@@ -52,7 +52,6 @@ def test_it_keeps_its_session_and_watches_when_the_server_restarts(tmp_path: Pat
         assert "event NODE_DATA_CHANGED /t" in told
 
 
-@pytest.mark.soak  # CI kills kazoo and the Java client, and the server sees the same
 def test_its_ephemeral_nodes_are_deleted_after_it_is_killed(tmp_path: Path, module: str) -> None:
     with (
         server_process(tmp_path, "tickTime=200", "maxSessionTimeout=2000") as server,

@@ -34,13 +34,29 @@ def test_named(case):
 def test_unsteady():
     pass
 """
+WITH_OUR_PLUGIN = ("--disable-plugin-autoload", "-p", "tests.kinds_of_tests")
+
+
+def write_tests(folder: Path, tests: str) -> None:
+    (folder / "test_a.py").write_text(tests, "utf-8")
+    (folder / "pytest.ini").write_text(f"[pytest]\nmarkers = soak\n  sample\npythonpath = {REPO}\n", "utf-8")
 
 
 def run(folder: Path, *words: str) -> list[str]:
-    (folder / "test_a.py").write_text(TESTS, "utf-8")
-    (folder / "pytest.ini").write_text(f"[pytest]\nmarkers = soak\n  sample\npythonpath = {REPO}\n", "utf-8")
-    command = [sys.executable, "-m", "pytest", "--disable-plugin-autoload", "-p", "tests.kinds_of_tests", "-rA", *words]
+    write_tests(folder, TESTS)
+    command = [sys.executable, "-m", "pytest", *WITH_OUR_PLUGIN, "-rA", *words]
     return subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False).stdout.splitlines()
+
+
+def collected_functions(folder: Path, *options: str) -> set[str]:
+    """The test functions of which a run with these options has at least one case."""
+    command = [sys.executable, "-m", "pytest", "--collect-only", "-q", "-p", "no:cacheprovider", *options]
+    listed = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=True)
+    return {line.partition("[")[0] for line in listed.stdout.splitlines() if "::" in line}
+
+
+def only_in_the_soak(folder: Path, *options: str) -> set[str]:
+    return collected_functions(folder, *options, "--soak") - collected_functions(folder, *options)
 
 
 def ended(lines: list[str], how: str) -> list[str]:
@@ -62,3 +78,14 @@ def test_the_command_that_a_soak_prints_repeats_its_failure(tmp_path: Path):
     again = run(tmp_path, *shlex.split(command)[1:])
     assert (ended(again, "FAILED"), ended(again, "PASSED")) == (["test_seeded"], [])
     assert any("assert (8, 20) in" in line for line in again)
+
+
+def test_a_test_that_only_the_soak_runs_is_noticed(tmp_path: Path):
+    with_an_empty_sample = TESTS.replace('sample("b")', 'sample("c")')
+    write_tests(tmp_path, with_an_empty_sample)
+    assert only_in_the_soak(tmp_path, *WITH_OUR_PLUGIN) == {"test_a.py::test_named", "test_a.py::test_unsteady"}
+
+
+def test_ci_runs_at_least_one_case_of_every_test():
+    """Only more seeds and more cases of the same kind belong in the soak."""
+    assert only_in_the_soak(REPO) == set()

@@ -23,9 +23,7 @@ CHAPTERS, KINDS = kinds_by_chapter(), all_kinds()
 GOES_AT_ONCE = "An ephemeral node goes as soon as its owner crashes."
 
 
-def every_kind(test):
-    """CI takes every second kind, and the soak all."""
-    return pytest.mark.sample(every=2)(pytest.mark.parametrize("name", KINDS)(test))
+every_kind = pytest.mark.parametrize("name", KINDS)
 
 
 @cache

@@ -38,7 +38,7 @@ PUBLISHED = Addresses("http://127.0.0.1/course/", "http://127.0.0.1/consensus_la
 
 
 @pytest.fixture(scope="session")
-def site(tmp_path_factory: pytest.TempPathFactory, pytestconfig: pytest.Config) -> Path:
+def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The folder of the built site. `CONSENSUS_LAB_SITE` may name one that is built already, and is called course."""
     if built := os.environ.get("CONSENSUS_LAB_SITE"):
         return Path(built)
@@ -52,15 +52,15 @@ def site(tmp_path_factory: pytest.TempPathFactory, pytestconfig: pytest.Config) 
     with open(target.with_suffix(".lock"), "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not target.exists():
-            is_wanted = pytestconfig.getoption("--soak") and importlib.util.find_spec("zensical")
-            with also_by_zensical(zensical_folder(target)) if is_wanted else nullcontext():
+            has_zensical = importlib.util.find_spec("zensical") is not None
+            with also_by_zensical(zensical_folder(target)) if has_zensical else nullcontext():
                 build(target, addresses=PUBLISHED)
     return target
 
 
 @pytest.fixture(scope="session")
 def successor(site: Path) -> Path:
-    """The folder of the same pages as zensical makes them. Only the soak builds them."""
+    """The folder of the same pages as zensical makes them."""
     folder = zensical_folder(site)
     if not folder.exists():
         missing("needs zensical: pip install -e '.[test]'")

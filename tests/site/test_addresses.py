@@ -115,8 +115,6 @@ def test_each_page_links_to_its_source(site):
     assert [source for source in (*english.values(), *chinese.values()) if not (REPO / source).is_file()] == []
 
 
-@pytest.mark.soak
-@pytest.mark.soak
 def test_so_does_each_page_of_the_successor(site, successor):
     assert sources(successor) == sources(site)
     assert sources(successor / "zh") == sources(site / "zh")

@@ -28,7 +28,6 @@ def test_steps_scripts_and_the_simulator_are_there_once(site):
     assert own == {".rounds.js", ".svg", ".narrow.svg"}, "only the boards have words of their own"
 
 
-@pytest.mark.soak
 def test_on_a_phone_a_figure_speaks_chinese_and_so_does_the_search_behind_a_cut_link(browser, address):
     """A browser keeps the snapshot of Python for one language, so this comes before the English figures."""
     look(browser, width=390, height=844)

@@ -51,7 +51,6 @@ class Reader:
         return [each.text for each in self.box.find_elements(By.CLASS_NAME, "practise-verdict")]
 
 
-@pytest.mark.soak
 def test_right_and_wrong_answers_are_told_apart_and_the_run_is_shown(browser, address):
     reader = Reader(browser, address)
     parts = reader.next()

@@ -31,12 +31,10 @@ def config(tmp_path: Path) -> Path:
     return tmp_path / "mkdocs.yml"
 
 
-@pytest.mark.soak
 def test_it_makes_the_same_pages(site, successor):
     assert {page.name for page in successor.glob("*.html")} == {page.name for page in site.glob("*.html")}
 
 
-@pytest.mark.soak
 def test_its_figures_can_be_stepped(browser, address, successor):
     browser.get(f"{address.removesuffix('course/')}{successor.name}/two-phase-commit.html")
     player = Player(browser, "commits", "board")

@@ -43,14 +43,20 @@ async def stay() -> None:
 
 
 async def walk(
-    session: Session, seed: int, steps: int, size: tuple[int, int] = (120, 40), view: str = "steps"
+    session: Session, seed: int, steps: int, size: tuple[int, int] = (120, 40), view: str = "steps", *, overlap: bool
 ) -> SteppingApp:
-    """Send so many random events. `run_test` raises whatever the app raises."""
+    """Send so many random events. `run_test` raises whatever the app raises.
+
+    With `overlap`, an event may arrive while the app still handles the one before. Without it, the app comes to rest
+    after each event and plays nothing by itself, so a seed always gives the same walk.
+    """
     chance = Random(seed)
     app = SteppingApp(session, view=view)
     app.action_quit = stay
     async with app.run_test(size=size) as pilot:
         await settled(app, pilot)
+        if not overlap:
+            stop_playing(app)
         for _ in range(steps):
             for event in random_input(chance, *size):
                 app.post_message(event)
@@ -58,12 +64,19 @@ async def walk(
                 await asyncio.sleep(0)
             if not app.is_running:
                 break
-        app.playback.play(False)
-        app.playback.play = lambda playing: None  # a key may still be on its way, and some runs never end
+            if not overlap:
+                await settled(app, pilot)
+        stop_playing(app)
         await settled(app, pilot)
         assert app.return_code is None, "nothing that was pressed leaves the app"
         assert screen_text(app).strip()
     return app
+
+
+def stop_playing(app: SteppingApp) -> None:
+    """Stop for good, because a key may still be on its way, and some runs never end."""
+    app.playback.play(False)
+    app.playback.play = lambda playing: None
 
 
 def random_input(chance: Random, width: int, height: int) -> list[events.Event]:

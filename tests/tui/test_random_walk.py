@@ -1,6 +1,7 @@
 """Whatever is pressed or clicked, in whatever order, the app goes on.
 
-The events overlap on purpose, so even the same seed does not always give the same walk: only `make soak` runs these.
+In `make soak` the events overlap on purpose, so even the same seed does not always give the same walk. CI takes short
+walks in which the app comes to rest after each event.
 """
 
 from __future__ import annotations
@@ -13,7 +14,7 @@ from consensus_lab.tui.opening import open_session
 from tests.tui.random_walk import walk
 from tests.tui.screens import SIZES, on_screen, toy_session
 
-pytestmark = pytest.mark.soak
+pytestmark = pytest.mark.long
 
 SCENARIOS = ("paxos/duel", "zab/normal", "two-phase-commit/storm")
 
@@ -23,15 +24,26 @@ def aside(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.chdir(tmp_path)  # some keys save files
 
 
+@pytest.fixture
+def take_a_walk(first_seed: int, amount, pytestconfig: pytest.Config):
+    def take(session, steps_in_the_soak: int, *display) -> None:
+        steps = amount(40, soak=steps_in_the_soak)
+        on_screen(walk)(session, first_seed, steps, *display, overlap=pytestconfig.getoption("--soak"))
+
+    return take
+
+
+@pytest.mark.sample(every=3)
 @pytest.mark.parametrize(("scenario", "size"), list(zip(SCENARIOS, SIZES, strict=True)))
-def test_a_thousand_random_keys_and_clicks(scenario: str, size: str, first_seed: int) -> None:
-    on_screen(walk)(open_session(scenario), first_seed, 1000, SIZES[size])
+def test_random_keys_and_clicks(scenario: str, size: str, take_a_walk) -> None:
+    take_a_walk(open_session(scenario), 1000, SIZES[size])
 
 
+@pytest.mark.sample(every=2)
 @pytest.mark.parametrize("scenario", ["paxos/value-adopted", "zookeeper/herd-effect", "paxos", "zookeeper:lock"])
-def test_so_from_the_board(scenario: str, first_seed: int) -> None:
-    on_screen(walk)(open_session(scenario), first_seed, 500, SIZES["narrow"], "board")
+def test_so_from_the_board(scenario: str, take_a_walk) -> None:
+    take_a_walk(open_session(scenario), 500, SIZES["narrow"], "board")
 
 
-def test_so_with_a_protocol_that_the_screen_has_never_seen(first_seed: int) -> None:
-    on_screen(walk)(toy_session(), first_seed, 300)
+def test_so_with_a_protocol_that_the_screen_has_never_seen(take_a_walk) -> None:
+    take_a_walk(toy_session(), 300)

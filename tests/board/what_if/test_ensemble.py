@@ -18,7 +18,6 @@ def drawn(reader: Reader, path: str) -> dict[str, str]:
 
 
 @pytest.mark.long
-@pytest.mark.soak
 def test_a_session_outlives_the_leader_and_ends_with_its_client():
     reader = Reader("zookeeper:ensemble").wait().send("c1", "create -e /a hi").wait().send("c2", "get -w /a").wait()
     session = reader.world.processes["c1"].session
@@ -33,7 +32,6 @@ def test_a_session_outlives_the_leader_and_ends_with_its_client():
 
 
 @pytest.mark.long
-@pytest.mark.soak
 def test_a_client_beside_a_cut_off_leader_writes_nothing_and_loses_its_session():
     reader = Reader("zookeeper:ensemble").wait()
     assert (reader.world.processes["n3"].leads, reader.world.processes["c2"].server) == (True, "n3")

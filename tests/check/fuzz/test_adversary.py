@@ -169,7 +169,7 @@ def test_only_a_sign_makes_the_search_last_longer(rule: str, times: int, tmp_pat
     assert search.steps // 3_000 == times
 
 
-@pytest.mark.soak
+@pytest.mark.long
 def test_it_lets_elections_overlap_until_a_cleared_vote_is_given_again(tmp_path: Path):
     search = Search(edited("pre_vote", FOLLOWS, CLEARS_ITS_VOTE, tmp_path), ask, 1)
     assert any(not each.is_stall for each in search.suspects(300_000))

@@ -36,7 +36,6 @@ class Server(Process):
 '''
 
 
-@pytest.mark.sample(every=3)
 @pytest.mark.parametrize("design", solutions(COMMIT), ids=lambda design: design.module)
 def test_a_right_design_passes_every_required_stage(design: Answer):
     report = graded(COMMIT, design)
@@ -44,7 +43,7 @@ def test_a_right_design_passes_every_required_stage(design: Answer):
     assert report.score == (110 if design.module == "solution" else 100)
 
 
-@pytest.mark.sample(every=12)
+@pytest.mark.sample(every=4)
 @pytest.mark.parametrize("bug", known_bugs(COMMIT), ids=lambda bug: bug.name)
 def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(bug: Answer, tmp_path: Path):
     report = grade(hand_in(COMMIT, bug, tmp_path), only=bug.stage, briefly=True)

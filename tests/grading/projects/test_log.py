@@ -28,7 +28,6 @@ def test_the_solution_passes_every_stage():
     assert (report.status, report.score, report.max_score, report.borrowed) == ("pass", 110, 100, ())
 
 
-@pytest.mark.soak
 def test_the_raft_of_the_library_passes_every_stage_and_earns_nothing():
     report = graded(LOG, Answer("solution_raft"))
     assert [result.message for result in report.results if result.status != "pass"] == []
@@ -62,12 +61,11 @@ def refute(bug: Answer, folder: Path) -> None:
 
 
 @pytest.mark.parametrize("name", ALWAYS)
-@pytest.mark.sample(every=3)
 def test_aimed_faults_refute_what_random_ones_do_not(name: str, tmp_path: Path):
     refute(BUGS[name], tmp_path)
 
 
-@pytest.mark.sample("SkipsTheHole")
+@pytest.mark.sample(every=10)
 @pytest.mark.parametrize("name", [name for name in BUGS if name not in ALWAYS])
 def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(name: str, tmp_path: Path):
     refute(BUGS[name], tmp_path)

@@ -65,9 +65,9 @@ def test_a_known_bug_is_refuted_by_its_stage_with_its_cause(name: str) -> None:
 
 
 @pytest.mark.long
-@pytest.mark.soak
 @pytest.mark.timeout(1200)
 @pytest.mark.parametrize("log", ["multi-paxos", "raft", f"{find_lesson('21_log').folder / 'solution_raft.py'}:Server"])
+@pytest.mark.sample("raft")
 def test_other_designs_pass_too(log: str) -> None:
     files = [str(lesson.folder / "solution.py") for lesson in (PROJECT, find_lesson("12_locks"))]
     assert outcome_of(PROGRAM, [log, *files]).wrong == ""

@@ -57,22 +57,21 @@ def test_other_commands_are_no_requests(command):
     assert request_in(command) is None
 
 
-@pytest.mark.parametrize("module", ["solution", pytest.param("solution_quorum", marks=pytest.mark.soak)])
+@pytest.mark.parametrize("module", ["solution", "solution_quorum"])
 def test_a_solution_passes_every_stage(module: str):
     report = graded(STORE, Answer(module))
     assert (failures(report), report.score, report.max_score) == ([], 100, 100)
 
 
-@pytest.mark.soak
 @pytest.mark.parametrize("module", ["solution", "solution_quorum"])
 @pytest.mark.parametrize("log", LOGS)
+@pytest.mark.sample("raft-solution_quorum")
 def test_a_solution_passes_on_other_logs(log: str, module: str, tmp_path: Path):
     report = grade(on_log(log, module, tmp_path), briefly=True)
     assert (failures(report), report.score) == ([], 100)
 
 
 @pytest.mark.parametrize(("name", "stage"), [("CountsARetryTwice", "NoFaults"), ("ReadsAtADeposedLeader", "FastReads")])
-@pytest.mark.soak
 def test_a_stage_does_not_ask_for_what_the_next_one_teaches(name: str, stage: str):
     assert failures(graded(STORE, BUGS[name], only=stage)) == []
 
@@ -118,8 +117,8 @@ def test_each_way_to_judge_refutes_a_bug(name: str, tmp_path: Path):
     refute(BUGS[name], tmp_path)
 
 
-@pytest.mark.soak
 @pytest.mark.parametrize("name", [name for name in BUGS if name not in ALWAYS])
+@pytest.mark.sample(every=2)
 def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(name: str, tmp_path: Path):
     refute(BUGS[name], tmp_path)
 
@@ -128,7 +127,7 @@ def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(name: str, tmp_path:
     ("ignored", "stage"),
     [
         ("request.operation == Put('x', 1)", "NoFaults"),  # before every plot
-        pytest.param("request.operation == Add('x', 100)", "Retries", marks=pytest.mark.soak),  # while links are cut
+        ("request.operation == Add('x', 100)", "Retries"),  # while links are cut
     ],
 )
 def test_a_stall_in_the_middle_of_a_plot_is_reported_as_the_broken_promise(ignored, stage, tmp_path: Path):

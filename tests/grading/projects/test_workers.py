@@ -74,7 +74,6 @@ def warm():
 @pytest.mark.long
 @pytest.mark.timeout(1200)
 @pytest.mark.parametrize("design", [REFERENCE, INBOXES], ids=["one", "other"])
-@pytest.mark.soak
 def test_a_right_design_gets_all_points_and_is_told_what_it_has_survived(design, warm):
     report = graded(WORKERS, design, start=warm)
     assert [(result.status, result.message) for result in report.results] == [("pass", "")] * 7
@@ -85,7 +84,6 @@ def test_a_right_design_gets_all_points_and_is_told_what_it_has_survived(design,
 
 
 @pytest.mark.long
-@pytest.mark.soak
 @pytest.mark.parametrize("stage", SIMULATED)
 def test_a_design_with_another_tree_passes(stage: str, warm):
     (result,) = graded(WORKERS, INBOXES, only=stage, start=warm).results
@@ -97,7 +95,7 @@ def test_every_known_bug_has_a_cause_here():
 
 
 @pytest.mark.long
-@pytest.mark.sample(every=20)
+@pytest.mark.sample(every=5)
 @pytest.mark.parametrize("name", CAUSES)
 def test_a_known_bug_is_refuted_with_its_cause_by_a_run_that_can_be_opened(name: str, warm, tmp_path: Path):
     book = hand_in(WORKERS, BUGS[name], tmp_path)
@@ -110,7 +108,6 @@ def test_a_known_bug_is_refuted_with_its_cause_by_a_run_that_can_be_opened(name:
 
 
 @pytest.mark.long
-@pytest.mark.soak
 @pytest.mark.timeout(1200)
 @pytest.mark.parametrize(
     ("name", "cause"),
@@ -120,6 +117,7 @@ def test_a_known_bug_is_refuted_with_its_cause_by_a_run_that_can_be_opened(name:
         ("MasterForLife", "(?s)nothing happens any more.*and so is the master"),
     ],
 )
+@pytest.mark.sample("NeedsNoMaster")
 def test_real_servers_refute_a_known_bug_without_the_simulator(name: str, cause: str, tmp_path: Path):
     with pytest.raises(Refuted, match=cause):
         works_for_real(hand_in(WORKERS, BUGS[name], tmp_path).exercise)

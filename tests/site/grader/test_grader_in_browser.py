@@ -32,9 +32,9 @@ def sending(code: str) -> str:
 # -- the same marks --------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.soak
 @pytest.mark.timeout(7200)
 @pytest.mark.parametrize("name", WITH_A_PAGE)
+@pytest.mark.sample("00")
 def test_the_whole_bank_gets_the_marks_and_first_sentences_of_the_command_line(tab, name, capsys):
     counts, differences = compare(tab, find_lesson(name))
     with capsys.disabled():
@@ -45,9 +45,7 @@ def test_the_whole_bank_gets_the_marks_and_first_sentences_of_the_command_line(t
 
 
 @pytest.mark.parametrize(("name", "number"), [("03", 2), ("20", 2), ("00", 3), ("24", 1)])
-@pytest.mark.soak
 def test_a_sample_gets_the_marks_and_first_sentences_of_the_command_line(tab, name, number, amount):
-    """In CI, the tests below compare a lesson."""
     lesson = find_lesson(name)
     counts, differences = compare(tab, lesson, only=lesson.exercise(number).name, part=slice(amount(1, soak=2)))
     assert not differences
@@ -126,7 +124,6 @@ def test_awkward_code_costs_the_same_tests_and_gets_the_same_sentence(tab, insta
     assert verdict["exercises"]["BookingServer"]["passed"] == (kind != "syntax")
 
 
-@pytest.mark.soak
 @pytest.mark.parametrize(
     ("code", "said"),
     [
@@ -214,7 +211,6 @@ def test_a_download_opens_again(tab):
     assert folder["passed"] == ["SendingCaller"]
 
 
-@pytest.mark.soak
 def test_a_project_says_where_the_file_of_a_used_lesson_comes_from(tab):
     store = find_lesson("store")
     verdict = tab.at(store.name).grade(solved(store)[0]["exercise.py"], only=store.exercises[-1].name)
@@ -241,13 +237,11 @@ def test_a_later_visit_starts_from_the_stored_snapshot(tab):
     assert tab.visit(PING.name).run(STORED, damage=False)
 
 
-@pytest.mark.soak
 def test_a_damaged_snapshot_is_replaced(tab):
     tab.at(PING.name).run(STORED, damage=True)
     assert not tab.visit(PING.name).run(STORED, damage=False)
 
 
-@pytest.mark.soak
 def test_a_new_build_with_a_teachers_lesson_replaces_the_snapshot(tab, tmp_path):
     own = lesson_in(shutil.copytree(PING.folder, tmp_path / "30_mine"))
     with pytest.raises(Refused, match="built without the grader for this lesson"):

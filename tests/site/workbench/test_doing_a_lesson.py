@@ -184,7 +184,6 @@ def test_a_newer_lesson_adds_its_exercises_to_the_stored_file(student):
     student.until(lambda: student.text == SHIPPED)
 
 
-@pytest.mark.soak
 def test_a_prediction_and_a_game_are_answered_by_clicks(student, violations):
     student.visit("lesson-two-phase-commit")
     student.click(".work-step:nth-child(6)")

@@ -97,19 +97,19 @@ def test_the_same_search_refutes_a_wrong_variant(trial: type[Trial], kind: type,
         search(trial(kind), SMALL[trial])
 
 
-@pytest.mark.soak
 @pytest.mark.parametrize(("trial", "bound"), LARGE, ids=named)
+@pytest.mark.sample(every=100)
 def test_it_keeps_its_promise_within_larger_bounds(trial: type[Trial], bound: Bound) -> None:
     verdict = search(trial(), bound)
     print(trial.__name__, named(bound), next(line for line in str(verdict).splitlines() if "searched:" in line))
     assert verdict.proved
 
 
-@pytest.mark.soak
 @pytest.mark.parametrize(
     ("kind", "expiries"),
     [(waiting.WaitsForAllNodes, 0), (waiting.NeverComesLate, 1), (waiting.SOLUTION.MeetingPoint, 1)],
 )
+@pytest.mark.sample(every=3)
 def test_a_double_barrier_needs_all_three_rules(kind: type, expiries: int) -> None:
     """The solution of lesson 14 lacks the third, and says so."""
     with pytest.raises(Falsified, match=r"This violates (DONE|PROMISE) "):

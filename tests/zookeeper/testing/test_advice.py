@@ -239,7 +239,6 @@ def test_a_connection_is_dropped_once_its_client_can_have_one(zookeeper):
         zookeeper.expire_session(client)
 
 
-@pytest.mark.soak  # it starts three more servers
 def test_an_ensemble_comes_back_as_advised(zookeeper, zookeeper_ensemble):
     with told("use the fixture zookeeper_ensemble", AttributeError):
         _ = zookeeper.followers
@@ -275,7 +274,6 @@ def test_the_advised_timeout_outlasts_an_absence_that_ends_a_shorter_session(zoo
     asyncio.run(absent())
 
 
-@pytest.mark.soak  # it starts two more servers
 def test_an_ensemble_starts_as_advised():
     with told("ensemble(size=2)", (TypeError, ValueError)):
         server(size=2)

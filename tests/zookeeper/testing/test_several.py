@@ -128,7 +128,6 @@ def test_a_wrong_server_gets_a_sentence(three):
         three.heal(1)
 
 
-@pytest.mark.soak  # it starts three more servers, whose tick is too short for a busy machine
 @pytest.mark.zookeeper(tickTime=20, localSessionsEnabled=True, localSessionsUpgradingEnabled=True)
 def test_other_settings_reach_every_server(three):
     assert all("tickTime=20\n" in ask(three, server, "conf") for server in three.servers)

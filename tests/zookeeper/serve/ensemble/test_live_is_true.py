@@ -239,10 +239,9 @@ def check_the_whole_run(watched: Watched, tmp_path: Path) -> None:
     assert (replayed.diverged, replayed.change) == (None, None)
 
 
-@pytest.mark.soak
 @pytest.mark.parametrize("log", ["multi-paxos", "raft"])
-def test_so_does_the_board_of_an_ensemble_on_a_log(log: str, first_seed: int, tmp_path: Path) -> None:
+def test_so_does_the_board_of_an_ensemble_on_a_log(log: str, first_seed: int, amount, tmp_path: Path) -> None:
     with ExitStack() as ending:
         watched = Watched(LogEnsemble(tmp_path, 3, options=[log]), ending)
-        for seed in range(first_seed, first_seed + 10):
+        for seed in range(first_seed, first_seed + amount(1, soak=10)):
             watched.play(Random(seed), has_long_pause=seed % 4 == first_seed % 4)

@@ -229,7 +229,6 @@ def test_a_server_that_was_not_asked_does_not_even_load_the_recorder():
     assert "serve.requests" not in loaded
 
 
-@pytest.mark.soak
 def test_a_write_that_only_a_fallen_leader_had_is_durable_nowhere_after_its_return(tmp_path):
     with recording(tmp_path) as ensemble:
         *followers, leader = roles(ensemble)
