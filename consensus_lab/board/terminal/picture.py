@@ -5,6 +5,7 @@ Grids and trees have modules of their own. The third kind of body, bytes, is dra
 
 from __future__ import annotations
 
+import re
 import sys
 from collections.abc import Sequence
 from dataclasses import replace
@@ -27,6 +28,9 @@ FOOTNOTES_FROM = (None, 32, 24, 16, 10, 4)
 """If a picture is too wide, texts from these widths on become footnotes, until it fits."""
 LONG, SHORT = 16, 10
 """Texts wider than the first give way to keep all columns in sight, and than the second for columns that change."""
+FEWEST_ITEMS = 4
+"""A tree keeps so many lines, however low the window is."""
+WORD = re.compile(r"[^\s,;，；、。：]+")
 
 
 class Layout(NamedTuple):
@@ -80,15 +84,16 @@ def _layout(whole: Frame, width: int, height: int, aside: int) -> Layout:
     fitting: list[tuple[int, Layout]] = []
     kinds = {type(scene.board.body) for scene in whole.scenes}
     least = max(len(whole.rows) + 3, len({*whole.nodes} - {*whole.rows}))
+    below_the_body = height - _least_height(whole)
     for widest in FOOTNOTES_FROM:
         noted = [with_footnotes(scene, widest) if widest else (scene, "") for scene in whole.scenes]
-        remarks = [_remarks(scene, notes, width) for scene, notes in noted]
+        remarks = [_remarks(scene, notes, width, below_the_body) for scene, notes in noted]
         if widest and height - max(map(len, remarks)) < max(least, height // 2):
             noted = [with_footnotes(scene, widest, shorten=True) for scene in whole.scenes]
-            remarks = [_remarks(scene, "", width) for scene, _ in noted]
+            remarks = [_remarks(scene, "", width, below_the_body) for scene, _ in noted]
         left = max(height - max(map(len, remarks)), 1)
         left -= Bytes not in kinds and _spares_a_line(whole, left)
-        frame = Frame(tuple(with_fewer_items(scene, max(left, 4)) for scene, _ in noted))
+        frame = Frame(tuple(with_fewer_items(scene, max(left, FEWEST_ITEMS)) for scene, _ in noted))
         plans = {kind: plan(frame, width - aside, left) for kind, plan in PLANS.items() if kind in kinds}
         layout = Layout(frame, remarks, left, plans)
         if all(plan.fits for plan in plans.values()):
@@ -99,9 +104,19 @@ def _layout(whole: Frame, width: int, height: int, aside: int) -> Layout:
     return min(fitting, key=lambda each: each[0])[1] if fitting else layout
 
 
-def _remarks(scene: Scene, footnotes: str, width: int) -> list[Chip]:
-    note = scene.board.note._replace(look="plain")
-    chips = (Chip(footnotes, "grey"), note, Chip(cuts_in_words(scene), "red"), Chip(scene.alarm, "red", "solid"))
+def _least_height(frame: Frame) -> int:
+    """The lines that the body needs if each node gets only one."""
+    has_feet = any(column.foot.text for grid in frame.grids for column in grid.columns.values())
+    grid = 1 + len(frame.rows) + has_feet
+    return max(grid, len({*frame.nodes} - {*frame.rows}), FEWEST_ITEMS)
+
+
+def _remarks(scene: Scene, footnotes: str, width: int, room: int) -> list[Chip]:
+    """The lines below the body. The note gets what the cut links and the alarm leave of `room`."""
+    warnings = (Chip(cuts_in_words(scene), "red"), Chip(scene.alarm, "red", "solid"))
+    room_for_note = room - sum(len(wrapped(chip.text, width)) for chip in warnings)
+    note = scene.board.note._replace(text=abridged(scene.board.note.text, width, room_for_note), look="plain")
+    chips = (Chip(footnotes, "grey"), note, *warnings)
     return [chip._replace(text=line) for chip in chips for line in wrapped(chip.text, width)]
 
 
@@ -168,6 +183,34 @@ def with_footnotes(scene: Scene, widest: int, shorten: bool = False) -> tuple[Sc
     cards = tuple(it._replace(badge=chip(it.badge), role=it.role * (width_of(it.role) <= widest)) for it in scene.cards)
     footnotes = "   ".join(f"{mark} {words}" for words, mark in notes.items())
     return replace(scene, board=scene.board._replace(body=body), cards=cards), footnotes
+
+
+def abridged(note: str, width: int, most_lines: int) -> str:
+    """A note in at most so many lines. It may list users' values, such as the whole store of each server.
+
+    First the long values lose their middle, which keeps every statement. If that is not enough, the end is left out,
+    and the note says so. In a window without room even for that, the note stays whole.
+    """
+
+    def fits(text: str) -> bool:
+        return len(wrapped(text, width)) <= most_lines
+
+    def shorter(word: re.Match[str]) -> str:
+        return shortened(word[0], SHORT) if width_of(word[0]) > LONG else word[0]
+
+    if not note or fits(note):
+        return note
+    with_short_values = WORD.sub(shorter, note)
+    if fits(with_short_values):
+        return with_short_values
+    ending = " … " + tr("(the rest needs a larger window)")
+    best = note
+    for word in WORD.finditer(with_short_values):
+        beginning = with_short_values[: word.end()] + ending
+        if not fits(beginning):
+            break
+        best = beginning
+    return best
 
 
 def with_fewer_items(scene: Scene, most: int) -> Scene:
