@@ -7,8 +7,12 @@ from random import Random
 
 import pytest
 
+from consensus_lab.kernel import upon
 from consensus_lab.kernel.failure import leads
 from consensus_lab.kernel.notation import render
+from consensus_lab.protocols import two_phase_commit
+from consensus_lab.protocols.two_phase_commit.messages import State, VoteRequest
+from consensus_lab.protocols.two_phase_commit.participant import Participant
 from consensus_lab.scenarios.catalogue import protocols, scenario_files
 from consensus_lab.scenarios.descriptor import descriptors
 from consensus_lab.scenarios.free.boards import anew, free_board, free_boards, size_of, variants
@@ -17,7 +21,16 @@ from consensus_lab.scenarios.free.typed import examples, receivers
 from consensus_lab.scenarios.saved_scenario import scenario_text, story
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.sim import World
 from consensus_lab.sim.pickers import Seeded, steps_of
+
+
+class VotesByAnotherName(Participant):
+    vote = None
+
+    @upon(VoteRequest, when=State.INIT)
+    def answer(self, request, ctx):
+        Participant.vote(self, request, ctx)
 
 
 class Run:
@@ -125,6 +138,39 @@ def test_a_vote_that_was_cast_is_changed_by_going_back(name):
     assert run.offered("vote p2").refusal == "p2 has voted already."
     assert run.do(run.offered("vote p2")).on().decided == {"Abort(T1)"}
     assert run.is_saved()
+
+
+def test_without_a_vote_the_menu_offers_none_and_tells_a_commit_from_an_abort():
+    run = Run("two-phase-commit/one-phase")
+    assert [run.offered(f"vote {node}").text for node in ("p1", "p2")] == ["p1 can commit", "p2 cannot commit"]
+    assert run.offered("vote p1").refusal == "p1 has aborted already."
+    assert run.offered("vote p2").refusal == "p2 has committed already."
+    assert run.do(run.offered("vote p2")).on().world.processes["p2"].value == "old"
+
+
+def test_an_order_to_commit_settles_the_matter_before_it_is_on_disk():
+    run = Run("two-phase-commit/one-phase")
+    arrival = next(at for at, step in enumerate(run.steps) if step.choice.actor == "p2")
+    del run.steps[arrival + 1 :]
+    offer = run.offered("vote p2")
+    assert (offer.refusal, offer.keep) == ("p2 has been told to commit already.", arrival)
+    assert not run.offered("vote p1").refusal
+    assert run.type("crash p2").type("recover p2").type("sync p2").offered("vote p2").refusal == (
+        "p2 has aborted already."
+    )
+
+
+def test_a_vote_is_noticed_whatever_its_rule_is_called():
+    run = Run("two-phase-commit/commits")
+    vote = run.offered("vote p2").keep
+    start = World.of(two_phase_commit.cast(participant=VotesByAnotherName))
+    world, steps = start, []
+    for step in run.steps:
+        steps.append(world.step(step.choice))
+        world = steps[-1].world
+    assert steps[vote].rule == "answer"
+    run.start, run.steps = start, steps
+    assert (run.offered("vote p2").refusal, run.offered("vote p2").keep) == ("p2 has voted already.", vote)
 
 
 def test_a_late_client_gets_a_session_and_sees_what_was_written():

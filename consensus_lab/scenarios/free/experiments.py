@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from itertools import product
 from typing import NamedTuple
 
@@ -23,7 +24,7 @@ from consensus_lab.scenarios.free.typed import cleaned, request_of, submits
 from consensus_lab.scenarios.script_runner import switched_on
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.sim import Deliver, Impossible, Partition, Resume, RuleFailed, Submit, World, WorldStep
+from consensus_lab.sim import Impossible, Partition, Resume, RuleFailed, Submit, World, WorldStep
 from consensus_lab.sim.reading import USAGE, BadChoice, read_choice
 
 COLOURS = ("red", "blue", "green", "pink", "gold", "grey", "teal", "lime", "plum", "white")
@@ -160,26 +161,80 @@ def in_vain(world: World, node: Address) -> str:
 
 
 def _votes(world: World, steps: Sequence[WorldStep]) -> Iterator[Experiment]:
-    """Each participant can vote the other way, until the request for its vote has reached it."""
+    """Each participant can be made willing or unwilling, until it has acted on that or has decided."""
     unwilling = settings_of(world.cast).get("unwilling")
     for node, process in world.cast.processes.items():
         if unwilling is None or not hasattr(process, "willing"):
             continue
-        is_yes = node in unwilling
-        note = "{node} will vote yes when it is asked." if is_yes else "{node} will vote no when it is asked."
-        vote = Experiment(
-            tr("{node} votes yes" if is_yes else "{node} votes no", node=node),
-            note=tr(note, node=node),
-            name=f"vote {node}",
-            parameters=(("unwilling", "+".join(sorted({*unwilling} ^ {node}))),),
-        )
-        for at, step in enumerate(steps):
-            has_voted = isinstance(step.choice, Deliver) and step.choice.to == node and step.rule == "vote"
-            if has_voted or any(decision.node == node for decision in step.world.decisions):
-                late = "{node} has voted already." if has_voted else "{node} has aborted already."
-                vote = vote._replace(refusal=tr(late, node=node), keep=at)
+        text, note = _words_for_vote(world.cast, node, becomes_willing=node in unwilling)
+        others = "+".join(sorted({*unwilling} ^ {node}))
+        vote = Experiment(text, f"vote {node}", parameters=(("unwilling", others),), note=note)
+        try:
+            changed = recast(world.cast, dict(vote.parameters))
+        except BadInput as error:
+            yield vote._replace(refusal=str(error))
+        else:
+            yield _unless_too_late(vote, node, changed, steps)
+
+
+def _takes_votes(cast: Cast) -> bool:
+    """In commit with one phase nobody is asked, so nobody votes."""
+    return all(getattr(process, "takes_votes", True) for process in cast.processes.values())
+
+
+def _words_for_vote(cast: Cast, node: Address, *, becomes_willing: bool) -> tuple[str, str]:
+    """The entry of the menu, and the note that follows it."""
+    if _takes_votes(cast) and becomes_willing:
+        return tr("{node} votes yes", node=node), tr("{node} will vote yes when it is asked.", node=node)
+    if _takes_votes(cast):
+        return tr("{node} votes no", node=node), tr("{node} will vote no when it is asked.", node=node)
+    if becomes_willing:
+        return tr("{node} can commit", node=node), tr("{node} will commit when it is told to.", node=node)
+    return tr("{node} cannot commit", node=node), tr("{node} will abort when it is told to commit.", node=node)
+
+
+def _unless_too_late(vote: Experiment, node: Address, changed: Cast, steps: Sequence[WorldStep]) -> Experiment:
+    """The experiment, with a refusal if one of these steps has settled the participant's vote.
+
+    The rule that reads `willing` can have any name. So the steps are taken again in the `changed` cast, and the first
+    one that turns out differently is the one in which the participant has acted on it.
+    """
+    if not steps:
+        return vote
+    unchanged = _steps_in_common(changed, steps)
+    for at, step in enumerate(steps):
+        has_acted = at == unchanged or (step.choice.actor == node and step.rule == "vote")
+        if has_acted and _takes_votes(changed):
+            return vote._replace(refusal=tr("{node} has voted already.", node=node), keep=at)
+        if has_acted or any(decision.node == node for decision in step.world.decisions):
+            return vote._replace(refusal=_has_decided(node, steps[-1].world), keep=at)
+    return vote
+
+
+def _steps_in_common(cast: Cast, steps: Sequence[WorldStep]) -> int:
+    """How many of these steps, from the first on, have the same effects in another cast of the same nodes."""
+    count = 0
+    with suppress(Impossible, RuleFailed, TimeLimit), rule_limit():
+        world = switched_on(cast)
+        for step in steps:
+            again = world.step(step.choice, step.now)
+            if again.outcome != step.outcome:
                 break
-        yield vote
+            world = again.world
+            count += 1
+    return count
+
+
+def _has_decided(node: Address, world: World) -> str:
+    """What a participant has made of the transaction. A decision that still waits for the disk may yet be lost."""
+    verdicts = [type(decision.value).__name__ for decision in world.decisions if decision.node == node]
+    if not verdicts:
+        return tr("{node} has been told to commit already.", node=node)
+    if verdicts[-1] == "Commit":
+        return tr("{node} has committed already.", node=node)
+    if verdicts[-1] == "Abort":
+        return tr("{node} has aborted already.", node=node)
+    return tr("{node} has decided already.", node=node)
 
 
 def _proposers(cast: Cast) -> list[Address]:
