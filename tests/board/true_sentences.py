@@ -121,9 +121,27 @@ class Listener:
         takes_part = own or any(node in self.named(str(each)) for each in self.choices)
         return bool(takes_part) and all(value in self.known_to(node, own) for value in VALUE.findall(clause))
 
+    def writes_in_vain(self, writer, store):
+        """Whether the writer sends a write in this round, and the store is down each time that it does."""
+        worlds_at_writes = [
+            step.world
+            for step in self.steps
+            for effect in step.asked
+            if step.choice.actor == writer
+            and isinstance(effect, Send)
+            and (type(effect.message).__name__, effect.to) == ("Write", store)
+        ]
+        is_answered = any((each.sender, each.to) == (store, writer) for each in self.arrived)
+        is_store_up = any(world.machines[store].up for world in worlds_at_writes)
+        return bool(worlds_at_writes) and not is_store_up and not is_answered
+
     def has_advanced(self, node, clause):
         """For the verbs that speak of a node's state after the round. None for any other."""
         old, new = (world.processes.get(node) for world in (self.before, self.after))
+        if clause in ("is down", "are down"):
+            return not self.after.machines[node].up
+        if unanswered := re.fullmatch(rf"the write of ({self.node}) gets no answer", clause):
+            return self.writes_in_vain(unanswered[1], node)
         if applies := re.match(r"(appl(?:y|ies)|skips?) .*?slot (\d+)", clause):
             return self.has_applied(node, int(applies[2]), is_skipped=applies[1].startswith("skip"))
         if commits := re.match(r"(?:commits? the log up to|learns? that) index (\d+)", clause):

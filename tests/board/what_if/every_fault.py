@@ -76,6 +76,7 @@ class Proof:
         self.name, self.literal = name, literal
         self.performance = self.perform()
         self.story = deck_of(self.performance)
+        self.is_stuck_on_purpose = promises.is_stuck_on_purpose(self.performance)
         self.counts, self.failures = Counter(stories=1), []
         self.ahead = {}  # for each world: how many rounds after it have been judged
         self.drawn, self.states = set(), {}
@@ -127,7 +128,8 @@ class Proof:
             for client in promises.expired_in_health(deck.steps[number - 1].world if number else deck.start, step):
                 yield f"session: that of {client} expires in round {deck.round_of(number + 1)}"
         is_broken = self.may_violate(deck, deck.last) and end.violations()  # logs that have forked need never meet
-        if how != "met another" and promises.owes_progress(self.name, fault) and not is_broken:
+        is_excused = is_broken or self.is_stuck_on_purpose or promises.loses_a_write(end, fault)
+        if how != "met another" and not is_excused:
             yield from self.of_progress(end, deck.picker, fault)
 
     def go_on(self, deck):

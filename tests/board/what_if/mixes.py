@@ -70,7 +70,7 @@ class Mixes(Proof):
         """Progress must come once all is repaired. Typed commands may ruin a recipe, so ZooKeeper owes none."""
         world, faults = self.model.world, [step.choice for step in self.model.deck.steps if step.choice.fault]
         is_in_model = all(each.verb != "wipe" and promises.withstands(world, (each,)) for each in faults)
-        owes = self.is_right and world.cast.protocol != "zookeeper" and promises.owes_progress(self.name, ())
+        owes = self.is_right and world.cast.protocol != "zookeeper" and not self.is_stuck_on_purpose
         if owes and is_in_model and not self.model.in_the_story:
             self.counts["owed progress after the repair"] += 1
             if stall := promises.stall(promises.repaired(world), self.model.deck.picker, promises.open_goal):

@@ -3,10 +3,11 @@
 import re
 from dataclasses import replace
 
-from consensus_lab.board.branches import next_pick
+from consensus_lab.board.branches import leave_story, next_pick
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.protocols.election.invariants import leaders
 from consensus_lab.protocols.paxos.proposer import Proposer
+from consensus_lab.scenarios.descriptor import descriptor_of
 from consensus_lab.scenarios.progress import reaches
 from consensus_lab.sim import Fire
 from consensus_lab.sim.faults import HealAll, Recover, Resume
@@ -14,10 +15,6 @@ from consensus_lab.zookeeper.simulation.invariants import clients_of, sessions_t
 
 PATIENCE = 200 * MICROSECOND
 """An election's longest timeout is a minute."""
-NO_PROGRESS = {
-    "paxos/duel-without-end": "eager proposers may duel for ever",
-    "paxos/without-p1": "its acceptors refuse every proposal",
-}
 TAKING_TURNS = ("locks", "election")
 """These recipes go on without a client that is gone. A barrier or a queue rightly waits for it."""
 
@@ -26,10 +23,30 @@ def recipe_of(world):
     return getattr(world.cast.parameters.get("recipe"), "__module__", "").rpartition(".")[2]
 
 
-def owes_progress(story, fault):
+def is_stuck_on_purpose(performance):
+    """Whether a story puts other rules in the place of the protocol's own, and shows that they make no progress.
+
+    The stall alone is no excuse, or a bug that stalls a right protocol would switch off the check that should find it.
+    """
+    scenario, world = performance.scenario, performance.end
+    is_story = scenario.path is not None  # a free board has shown nothing yet
+    if not (is_story and replaces_rules(scenario.cast) and open_goal(world)):
+        return False
+    for pick in leave_story(world):
+        world = world.take(*pick)
+    return bool(stall(repaired(world), scenario.picker(), open_goal))
+
+
+def replaces_rules(cast):
+    """Whether a parameter of the cast names a class of its own, or chooses among the protocol's variants."""
+    variants = descriptor_of(cast).rules
+    return any(word in variants or isinstance(value, type) for word, value in cast.parameters.items())
+
+
+def loses_a_write(world, fault):
     """The store beside ZooKeeper is no part of any protocol: nobody repeats a write that it has lost."""
-    loses_a_write = story.startswith("zookeeper/") and re.match(r"(crash|reset) .*store", str(fault and fault[0]))
-    return story not in NO_PROGRESS and not loses_a_write
+    hits_the_store = re.match(r"(crash|reset) .*store", str(fault and fault[0]))
+    return world.cast.protocol == "zookeeper" and bool(hits_the_store)
 
 
 def repaired(world):

@@ -1,9 +1,14 @@
 """Every single fault at every round of every story gives a true branch. CI plays a fixed sample, and the soak all."""
 
+from dataclasses import replace
+
 import pytest
 
 from consensus_lab.scenarios.catalogue import scenario_files
-from tests.board.what_if import every_fault
+from consensus_lab.scenarios.scenario import load_scenario
+from consensus_lab.sim.faults import Crash
+from tests.board.true_sentences import untruths
+from tests.board.what_if import every_fault, promises
 from tests.board.what_if.every_fault import Proof, summary
 
 pytestmark = pytest.mark.long
@@ -41,3 +46,44 @@ def test_it_refutes_branches_that_stay_as_trimmed_as_their_story(story, finding,
     for fault in every_fault.faults_in(proof.story.world(last))[-2:]:
         proof.try_out(every_fault.branch_at(proof.story, last), last, fault)
     assert any(failure.startswith(finding) for failure in proof.failures)
+
+
+@pytest.mark.parametrize(
+    ("story", "is_excused"),
+    [
+        ("ping/stuck", True),
+        ("paxos/duel-without-end", True),
+        ("paxos/without-p1", True),
+        ("ping/booked-once", False),  # it replaces a rule, too, but comes to an end
+        ("paxos/majority-lost", False),  # it ends in a wait, but one that a repair ends
+    ],
+)
+def test_only_a_story_that_shows_a_stall_owes_no_progress(story, is_excused):
+    assert promises.is_stuck_on_purpose(load_scenario(story).perform()) == is_excused
+
+
+def test_a_stall_of_the_protocols_own_rules_is_no_excuse():
+    performance = load_scenario("ping/stuck").perform()
+    as_if_its_own = replace(performance.scenario.cast, parameters={})
+    scenario = replace(performance.scenario, cast=as_if_its_own)
+    assert not promises.is_stuck_on_purpose(replace(performance, scenario=scenario))
+
+
+def test_every_branch_of_a_story_that_is_stuck_on_purpose_is_true():
+    assert not Proof("ping/stuck").run().failures
+
+
+def test_a_write_gets_no_answer_only_if_it_is_sent_to_a_store_that_is_down():
+    said = "The store is down, so the write of c1 gets no answer."
+    proof = Proof("zookeeper/holder-paused")
+    deck = every_fault.branch_at(proof.story, 2)
+    assert not list(proof.findings(deck, (Crash("store"),)))
+    [at] = (at for at in range(deck.last + 1) if said in deck.sentence(at))
+    assert untruths(deck, at, said.replace("c1", "c2")), "c2 does not write in this round"
+    assert untruths(deck, at - 1, said), "c1 has not written yet"
+    assert untruths(deck, at, "c1 is down.")
+
+    healthy = proof.story
+    writes = (number for number, step in enumerate(healthy.steps, 1) if "Write(" in step.outcome)
+    objections = untruths(healthy, healthy.round_of(next(writes)), said.replace("c1", "c2"))
+    assert len(objections) == 2, "the store is up, and will answer"

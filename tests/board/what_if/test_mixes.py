@@ -22,6 +22,13 @@ def test_a_mix_of_actions_gives_a_true_board(board, first_seed, amount):
     assert not mixes.failures, "\n".join(mixes.failures)
 
 
+def test_a_mix_demands_no_progress_of_a_story_that_is_stuck_on_purpose():
+    mixes = Mixes("ping/stuck")
+    mixes.play(10)
+    assert mixes.counts["actions"]
+    assert not mixes.failures
+
+
 @pytest.mark.parametrize(
     ("finding", "owner", "name", "lie"),
     [
