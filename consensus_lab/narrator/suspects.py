@@ -382,6 +382,7 @@ def _of_stall(run: Origins, stall: Violation) -> Clues:
     waiting = next((word for word in re.findall(r"[\w-]+", stall.witness, re.ASCII) if word in end.machines), "")
     ruled = [at for at in reversed(run.numbers) if run.step(at).rule]
     yield from _unannounced(run, waiting)
+    yield from _given_up(run, waiting)
     for me in [waiting] if waiting in run.servers else run.servers:
         if end.machines[me].up and not end.machines[me].timers:
             own = [at for at in ruled if run.actor(at) == me]
@@ -410,6 +411,22 @@ def _unannounced(run: Origins, me: Address) -> Clues:
             for answer in (written(each.value, run.service) for _, each in node.held if isinstance(each, Decide)):
                 lost = "Its decision {answer} waited for the disk at the crash in step {step}, and is never announced."
                 yield Suspect(restart, tr(lost, answer=answer, step=crash))
+
+
+def _given_up(run: Origins, me: Address) -> Clues:
+    """A server that lags behind once had an entry that it lacks now. Its leader has no reason to send that again."""
+    end = len(run.steps)
+    if me not in run.servers:
+        return
+    entries = (each for each in run.answers if place_of(each.value) is not None)
+    missing = next((each for each in entries if not run.has(end, me, each) and run.is_visible(each)), None)
+    if missing is None:
+        return
+    # Before its delivery an entry may rightly give way to another, so only the later steps count.
+    for at in run.numbers[missing.out :]:
+        is_own_write = run.actor(at) == me and writes(run.step(at))
+        if is_own_write and run.has(at - 1, me, missing) and not run.has(at, me, missing):
+            yield Suspect(at, tr("It gives up an entry that was delivered."))
 
 
 def _fruitless(run: Origins) -> Clues:

@@ -55,7 +55,7 @@ def mark_of(lesson, name):
         ("22", "ReadsAtAnyServer", "without asking any other server"),
     ],
 )
-@pytest.mark.sample("20", "21-Vote", "21-Forgets", "21-Commits", "21-LeadsOn", "22")
+@pytest.mark.sample("20", "21-Vote", "21-Forgets", "21-Commits", "21-LeadsOn", "21-Truncates", "22")
 def test_the_marked_step_runs_the_faulty_rule_and_is_called_a_guess(lesson, name, reason):
     report, suspect, is_right = mark_of(lesson, name)
     assert is_right
@@ -78,6 +78,15 @@ def test_a_lost_entry_is_followed_from_its_delivery_to_the_step_that_overwrites_
     assert int(delivered) < suspect.number < int(elected) < int(overwritten)
     assert re.search(rf"\b{elected}\. {leader} .* becomes the leader", report)
     assert re.search(rf"\b{overwritten}\. {loser} .* LogRecord", report)
+
+
+@pytest.mark.long
+def test_a_stall_that_comes_from_a_lost_entry_is_traced_to_the_loss(monkeypatch):
+    monkeypatch.setattr("consensus_lab.grading.projects.runs._is_stall", lambda failure: False)  # tell it at once
+    report, suspect, is_right = mark_of("21", "TruncatesAlways")
+    assert "This violates CaughtUp" in report
+    assert "gives up an entry" in suspect.reason
+    assert is_right
 
 
 def in_raft(right, wrong):

@@ -108,6 +108,21 @@ def survives(
     repeat, but no rule is run twice to see whether it is deterministic.
     """
     __tracebackhide__ = True
+    _play(casts, schedule, seeds, events=events, shrinks=shrinks, cached=cached)
+
+
+def _play(
+    casts: Cast | Sequence[Cast],
+    schedule: Schedule | str,
+    seeds: int | Iterable[int],
+    *,
+    events: float = inf,
+    shrinks: bool = True,
+    cached: bool,
+    stalls: list[Callable[[], NoReturn]] | None = None,
+) -> None:
+    """See `survives`. If `stalls` is a list, a stall only ends the runs, and adds a function that raises it."""
+    __tracebackhide__ = True
     schedule = SCHEDULES[schedule] if isinstance(schedule, str) else schedule
     numbers = [seed + seed_offset() for seed in (range(1, seeds + 1) if isinstance(seeds, int) else seeds)]
     with _judging(), uncollected():  # once: to switch the collector on after each seed would cost more than the seed
@@ -122,7 +137,10 @@ def survives(
             if failure := campaign.run([seed]):
                 tell = partial(refute, campaign, failure, numbers[turn + 1 :], shrinks=shrinks)
                 if (put_off := PUT_OFF.get(None)) is None or not _can_wait(failure):
-                    tell()
+                    if stalls is None or not _is_stall(failure):
+                        tell()
+                    stalls.append(tell)
+                    return
                 put_off.append(tell)
                 if len(put_off) >= MOST_PUT_OFF:
                     put_off[0]()
@@ -140,26 +158,40 @@ def _can_wait(failure: Failure) -> bool:
     return not is_slow and (isinstance(error, RuleRaised) or error.repaired is not None)
 
 
+def _is_stall(failure: Failure) -> bool:
+    """Whether a run has failed only because it makes no progress."""
+    error = failure.error
+    return isinstance(error, InvariantViolated) and error.repaired is not None and not GUARDS.get().broken
+
+
 def survives_search(cast: Cast, ask: Ask, steps: int, *, seed: int = 1, kind: type[Search] = Search) -> None:
     """Let the adversary search for so many steps, with the requests that `ask` makes. Raises Refuted.
 
     The search only raises suspicions. Each is played again as an ordinary run, with the guards and the usual deadline.
+
+    A bug that loses an entry often causes a stall, too, and chance decides which of the two the search meets first.
+    The loss is the graver failure and the shorter story, so a stall is told only if the search finds nothing else.
     """
     __tracebackhide__ = True
     seed += seed_offset()
     with _judging(), uncollected():
         survives(cast, "calm", [seed], cached=False)  # the search needs a cast that can at least begin
         search = kind(cast, ask, seed)
-        suspects, stalls = search.suspects(steps), 0
+        suspects, suspected_stalls = search.suspects(steps), 0
+        stalls: list[Callable[[], NoReturn]] = []
         while True:
             with GUARDS.get().resting():
                 suspect = next(suspects, None)
             if suspect is None:
                 break
-            stalls += suspect.is_stall
-            if stalls <= MOST_STALLS or not suspect.is_stall:
-                plot = partial(Director.follow, picks=suspect.picks, down=suspect.down)
-                survives(cast, Directed("", "", (Mix(),), minority_down=False, plot=plot), [seed], cached=False)
+            suspected_stalls += suspect.is_stall
+            if suspect.is_stall and (stalls or suspected_stalls > MOST_STALLS):
+                continue
+            plot = partial(Director.follow, picks=suspect.picks, down=suspect.down)
+            schedule = Directed("", "", (Mix(),), minority_down=False, plot=plot)
+            _play(cast, schedule, [seed], cached=False, stalls=stalls)
+        if stalls:
+            stalls[0]()
     tally.update(games=search.runs, crashes=search.crashes)
 
 
