@@ -11,13 +11,15 @@ from pathlib import Path
 
 import click
 
-from consensus_lab.board.lectures.reading import load_lecture
+from consensus_lab.board.lectures.reading import in_present_format, load_lecture
+from consensus_lab.board.lectures.runs import runs_of
 from consensus_lab.cli import verb_group
 from consensus_lab.grading.lessons import FILES, is_secret
 from consensus_lab.grading.workbook import writing
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import protocols
-from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.scenarios.releases import current_release
+from consensus_lab.scenarios.user_files import BadInput
 
 TEMPLATES = Path(__file__).parent / "templates"
 TO_EDIT = {
@@ -104,12 +106,22 @@ def lecture(name: str, model: str | None) -> None:
     title = name.strip().removesuffix(".lecture")
     if not re.fullmatch(r"\w[\w -]{0,59}", title):
         raise BadInput(tr("a lecture's name has up to 60 letters, digits, blanks and '-'"))
-    text = read_text(load_lecture(model).path) if model else filled("lecture.txt", {"My lecture": title})
+    text = copy_of_lecture(model) if model else filled("lecture.txt", {"My lecture": title})
     path = Path(f"{title.replace(' ', '-')}.lecture")
     with writing(path), path.open("x", encoding="utf-8") as file:
         file.write(text)
     click.echo(tr("Edit {path} in any text editor. These commands play it, and print its notes:", path=path))
     click.echo(f"\n  consensus-lab play {path}\n  consensus-lab play {path} --notes")
+
+
+def copy_of_lecture(name: str) -> str:
+    """The text of a lecture. The copy names its release, even if the original is too old for that."""
+    original = load_lecture(name)
+    if not original.release:
+        runs_of(original)  # finds out whose stories fit it
+    if original.warning:
+        click.echo(original.warning, err=True)
+    return in_present_format(original)
 
 
 def create_numbered(name: str, kind: str, more: Mapping[str, str]) -> tuple[Path, list[str]]:
@@ -132,7 +144,7 @@ def say_next(*commands: str) -> None:
 
 def filled(template: str, words: Mapping[str, str]) -> str:
     """The text of a template with these words replaced."""
-    text = (TEMPLATES / template).read_text("utf-8")
+    text = (TEMPLATES / template).read_text("utf-8").replace("THIS_RELEASE", current_release())
     for word, own in words.items():
         text = text.replace(word, own)
     return text

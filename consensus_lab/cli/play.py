@@ -22,6 +22,7 @@ from consensus_lab.language.command_lines import shell_line
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.debugging import breakpoints
 from consensus_lab.scenarios.free.boards import free_board, free_boards, is_free
+from consensus_lab.scenarios.released_stories import name_and_release, released_scenario
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.targets import refuse_unknown
 
@@ -138,10 +139,12 @@ def chosen_talk(target: str | None, prints_notes: bool, has_options: bool) -> Ta
         return None
     if has_options:
         raise BadInput(tr("a lecture takes none of --step, --view, --nodes and --cast"))
-    from consensus_lab.board.lectures.runs import notes
+    from consensus_lab.board.lectures.runs import notes, warnings_of
     from consensus_lab.tui.board.lecture import Talk
 
     talk = Talk(target)
+    for warning in warnings_of(talk.lecture, talk.runs):
+        click.echo(warning, err=True)
     if prints_notes:
         click.echo("\n\n".join(notes(talk.lecture, talk.runs)))
         click.get_current_context().exit()
@@ -154,7 +157,9 @@ def chosen_board(target: str | None, nodes: int | None, parameters: str, step: i
         return free_board(target, nodes, read_parameters(parameters))
     if target in free_boards():
         raise BadInput("a free board has no steps yet: leave out --step")
-    if target is not None:
+    if target is not None and (released := name_and_release(target)):
+        released_scenario(*released)  # refuses a story that the release did not have
+    elif target is not None:
         refuse_unknown(target)
     if nodes is not None or parameters:
         raise BadInput("--nodes and --cast are for a free board, as in 'consensus-lab play zab --nodes 5'")

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 import json
 import re
+import sys
 from collections.abc import Collection, Iterable
 from functools import cache
+from html import escape
 from pathlib import Path
 from typing import Any
 
 from consensus_lab.board.lectures import lecture_files
 from consensus_lab.board.lectures.reading import Segment, load_lecture
-from consensus_lab.board.lectures.runs import Run, notes, request_of, runs_of
+from consensus_lab.board.lectures.runs import Run, notes, played, request_of, runs_of, warnings_of
 from consensus_lab.board.rules_card import table_html
 from consensus_lab.board.slide import Frame, Scene, Slide
 from consensus_lab.board.svg.export import export_deck, export_round
@@ -21,8 +23,11 @@ from consensus_lab.presentation.journey import Journey
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.descriptor import PACKAGE
 from consensus_lab.scenarios.free.boards import free_boards, size_of
+from consensus_lab.scenarios.released_stories import is_archived, name_and_release
+from consensus_lab.scenarios.releases import archive_of
+from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.spacetime import export
-from consensus_lab.site.figures import FOLDER, figure, figure_files, file_stem, performed, playground, shared
+from consensus_lab.site.figures import FOLDER, anchor, figure, figure_files, file_stem, performed, playground, shared
 from consensus_lab.site.sources import BuildFailed, described, with_entry
 
 
@@ -61,8 +66,11 @@ def add_lectures(folder: Path, only: Collection[str], own: Iterable[str]) -> Non
             raise BuildFailed(f"two lectures would have the page {page.name}: rename {name}")
         text = f"# {page.stem}\n"
         if not only or page.stem in only:
-            runs, file = runs_of(lecture, performed), f"{FOLDER}/{page.stem}.js"
-            slides = [_slide(folder, part, shown) for part, shown in zip(lecture.parts, runs, strict=True)]
+            runs, file = runs_of(lecture, _performed), f"{FOLDER}/{page.stem}.js"
+            for warning in warnings_of(lecture, runs):
+                print(warning, file=sys.stderr)
+            parts = zip(lecture.parts, runs, strict=True)
+            slides = [_slide(folder, lecture.release, part, shown) for part, shown in parts]
             (folder / file).write_text(f'ConsensusLab.receive("lecture",{json.dumps(slides)});\n', encoding="utf-8")
             title, point, *rest = notes(lecture, runs, quoted)
             command = f"consensus-lab play {name if name in lecture_files() else quoted(lecture.path.name)}"
@@ -75,8 +83,20 @@ def add_lectures(folder: Path, only: Collection[str], own: Iterable[str]) -> Non
         page.write_text(with_entry(text, "search", {"exclude": True}), encoding="utf-8")
 
 
-def _slide(folder: Path, part: Segment, runs: list[Run]) -> dict[str, Any]:
-    shown = [{"title": run.title, "places": list(run.rounds), **_pictures(folder, part, run)} for run in runs]
+@cache
+def _performed(source: str) -> Performance:
+    """Today's stories have been played for their figures already. Raises BuildFailed as `performed` does."""
+    if source in scenario_files():
+        return performed(source)
+    performance = played(source)
+    if not performance.succeeded:
+        refuted = "; ".join(str(violation) for _, violation in performance.unexpected)
+        raise BuildFailed(f"the scenario {source} does not do what it says: {performance.failure or refuted}")
+    return performance
+
+
+def _slide(folder: Path, release: str, part: Segment, runs: list[Run]) -> dict[str, Any]:
+    shown = [{"title": run.title, "places": list(run.rounds), **_pictures(folder, release, part, run)} for run in runs]
     shown += [_steps(part.heading, request)] if (request := request_of(part)) else []
     words: dict[str, Any] = {"heading": part.heading, "lines": part.lines, "poll": part.poll and vars(part.poll)}
     words["flow"] = part.still and still_svg(part.still)
@@ -92,16 +112,34 @@ def _steps(title: str, request: Journey) -> dict[str, Any]:
     return {"title": title, "places": [at + 1 for at in places], "deck": {"rounds": rounds}}
 
 
-def _pictures(folder: Path, part: Segment, run: Run) -> dict[str, Any]:
+def _pictures(folder: Path, release: str, part: Segment, run: Run) -> dict[str, Any]:
     """`figure` is for branching off. The browser's Python has none of the teacher's files, so their runs get none."""
     name, file = run.source, f"{FOLDER}/{file_stem(run.source)}.rounds.js"
     if name in scenario_files():
         for path, text in () if (folder / file).exists() else figure_files(name).items():
             (folder / path).write_text(text, encoding="utf-8")
         return {"story": name, "file": file, "figure": figure(name)}
-    if name not in free_boards():
+    if released := name_and_release(name):
+        story, story_release = released
+        return _given(run, _bare_figure(story, run), {"story": story, "edition": {"story_release": story_release}})
+    is_old_board = is_archived(name, release) and name in archive_of(release)["boards"]
+    if not is_old_board and name not in free_boards():
         return {"deck": export_deck(run.deck)}
     word, nodes, *_ = size_of(run.deck.start.cast) or ("", None)
     variants = ["=".join(pair) for pair in part.stretches[0].parameters if pair[0] != word]
-    start = {"story": name, "origin": {"fresh": True, "nodes": nodes, "variants": variants}}
-    return {"deck": export_deck(run.deck), "data": export(run.performance), "figure": playground(name), "start": start}
+    start: dict[str, Any] = {"story": name, "origin": {"fresh": True, "nodes": nodes, "variants": variants}}
+    if is_old_board:
+        start["edition"] = {"story_release": release}
+    return _given(run, playground(name) if name in free_boards() else _bare_figure(name, run), start)
+
+
+def _given(run: Run, html: str, start: dict[str, Any]) -> dict[str, Any]:
+    """A run for which the site has no files. `start` tells the browser's Python how to make it again."""
+    return {"deck": export_deck(run.deck), "data": export(run.performance), "figure": html, "start": start}
+
+
+def _bare_figure(name: str, run: Run) -> str:
+    """A player for a story that no chapter shows. It gets its steps and rounds from the slide."""
+    title = f'<h6 role="presentation">{escape(run.title)}</h6><span class="story-summary"></span>'
+    player = f'<trace-player data-story="{name}" data-held=""></trace-player>'
+    return f'<figure class="story" id="{anchor(name)}"><figcaption>{title}</figcaption>{player}</figure>'

@@ -28,8 +28,12 @@ def notes_of(text, encoding="utf-8", file="a.lecture"):
 
 
 MISTAKES = {
-    "line 1: this line must read 'consensus-lab lecture 2'": "",
-    "line 1: this lecture has a newer format": "consensus-lab lecture 3\nvideo x",
+    "line 1: this line must read 'consensus-lab lecture 3'": "",
+    "line 1: this lecture has a newer format": "consensus-lab lecture 4\nvideo x",
+    "line 2: a lecture must say whose stories it plays": "consensus-lab lecture 3\ntitle: A",
+    "line 2: a release is written like": "consensus-lab lecture 3\nrelease: newest",
+    "line 2: this needs release 99.0.0": "consensus-lab lecture 3\nrelease: 99.0.0",
+    "line 3: 'release:' needs the first line 'consensus-lab lecture 3'": NEW + "release: 0.5.0",
     "line 2: this line must read 'title: TEXT'": "consensus-lab lecture 1\ncard A",
     "line 5: a line cannot begin with 'crad'": HEAD + "\n# a comment\ncrad A",
     "line 3: the text is missing": HEAD + "card",
@@ -46,7 +50,7 @@ MISTAKES = {
     "line 8: too many lines": HEAD + "- a\n" * 6,
     "line 3: too many columns": HEAD + "card " + "字" * 66,
     "line 102: too many slides": HEAD + "card A\n" * 100,
-    "line 3: this kind of slide needs the first line 'consensus-lab lecture 2'": HEAD + "rules paxos",
+    "line 3: this kind of slide needs the first line 'consensus-lab lecture 3'": HEAD + "rules paxos",
     "line 3: ping has no rules card": NEW + "rules ping",
     "line 3: the card of paxos has the parts 1-5": NEW + "rules paxos 6",
     "line 3: this line must read 'flow HEADING | STORY'": NEW + "flow ping/answered",
@@ -74,7 +78,7 @@ def test_a_file_from_windows_and_a_chinese_keyboard_reads_like_a_clean_one(encod
     assert "line 3" in notes_of(clean, "gbk").output
 
 
-def test_a_file_of_version_1_means_the_same_in_version_2():
+def test_a_file_of_version_1_has_the_same_slides_in_version_2():
     old = (Path(__file__).parents[1] / "released" / "0.4.0" / "my.lecture").read_text("utf-8")
     assert old.startswith("consensus-lab lecture 1")
     new = old.replace("lecture 1", "lecture 2", 1)

@@ -10,7 +10,7 @@ from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
 from consensus_lab.board.lectures.reading import read_lecture
-from consensus_lab.cli.new import TEMPLATES
+from consensus_lab.cli.new import filled
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.protocols.zab.messages import ACK, PING, REQUEST, Zxid
 from consensus_lab.scenarios.user_files import decoded
@@ -204,7 +204,7 @@ READERS = {
         ],
         read_class,
     ),
-    "lecture": Reader([(TEMPLATES / "lecture.txt").read_bytes()], read_slides),
+    "lecture": Reader([filled("lecture.txt", {}).encode()], read_slides),
     "requests.jsonl": Reader([RECORDED], read_requests),
     "recorded-frame": Reader([GREETING, *REQUESTS[::4]], record_frame),
     "server": Reader([framed(request) for request in REQUESTS], serve),

@@ -16,13 +16,16 @@ from consensus_lab.board.text import printable, width_of
 from consensus_lab.kernel.trace import BadText, read_parameters
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.narration import BadPoll, Poll, read_poll
+from consensus_lab.scenarios.releases import current_release, read_release
 from consensus_lab.scenarios.user_files import BadInput, read_text, suggest, whole_number
 
-FIRST_LINE = "consensus-lab lecture 2"
-OLD_FIRST_LINE = "consensus-lab lecture 1"
-NEW_KINDS = ("rules", "flow", "costs", "table")  # version 2 has added these, and changed nothing else
+FORMAT = 3
+FIRST_LINE = f"consensus-lab lecture {FORMAT}"
+RELEASES_OF_OLD_FORMATS = {1: ("0.4.0", "0.5.0"), 2: ("0.5.0",)}
+"""The releases that a lecture may have been written for. From format 3 on, it names its release itself."""
+NEW_KINDS = ("rules", "flow", "costs", "table")  # format 2 has added these, and changed nothing else
 KINDS = ("card", "story", "beside", "ask", "free", "request", *NEW_KINDS)
-KEY = re.compile(r"(title|point|chapters|minutes|note|what if) ?[:：] ?(.*)", re.IGNORECASE)
+KEY = re.compile(r"(title|release|point|chapters|minutes|note|what if) ?[:：] ?(.*)", re.IGNORECASE)
 STRETCH = re.compile(r"(.+?)(?: ([0-9]{1,6})(?: ?[-–] ?([0-9]{1,6}))?)?")
 MOST_CHARACTERS, MOST_SLIDES, MOST_LINES, WIDEST = 100_000, 100, 5, 130
 MOST_ROWS, MOST_CELLS = 8, 5
@@ -72,6 +75,9 @@ class Lecture:
     parts: list[Segment]
     point: str = ""
     chapters: list[str] = field(default_factory=list)
+    format: int = FORMAT
+    release: str = ""  # whose stories it plays. Format 1 leaves that open, until `runs_of` has tried the stories
+    warning: str = ""  # says so if the release is a guess, and another one would show other rounds
 
     @property
     def title(self) -> str:
@@ -102,17 +108,15 @@ def read_lecture(text: str, path: Path) -> Lecture:
     _at_most(MOST_CHARACTERS, len(text), tr("characters in a lecture"))
     tidy = (printable(" ".join(line.split())).replace("｜", "|") for line in text.split("\n"))
     lines = [(number, line) for number, line in enumerate(tidy, 1) if line and not line.startswith("#")]
-    first, version = lines[0] if lines else (1, "")
+    first, first_line = lines[0] if lines else (1, "")
     with at_line(path, first):
-        if re.fullmatch(r"consensus-lab lecture ([3-9]|[1-9][0-9]+)", version):
-            raise BadInput(tr("this lecture has a newer format: update consensus-lab"))
-        if version not in (FIRST_LINE, OLD_FIRST_LINE):
-            raise _expected(FIRST_LINE)
-    lecture = Lecture(path, [Segment("card", first)])
+        lecture = Lecture(path, [Segment("card", first)], format=_format_in(first_line))
+    if lecture.format == 2:
+        (lecture.release,) = RELEASES_OF_OLD_FORMATS[2]
     for number, line in lines[1:]:
         with at_line(path, number):
             _add(lecture, number, line)
-            if version == OLD_FIRST_LINE and lecture.parts[-1].kind in NEW_KINDS:  # an old release would not say why
+            if lecture.format == 1 and lecture.parts[-1].kind in NEW_KINDS:  # an old release would not say why
                 raise BadInput(tr("this kind of slide needs the first line '{line}'", line=FIRST_LINE))
     for part in lecture.parts:
         with at_line(path, part.line):
@@ -121,7 +125,27 @@ def read_lecture(text: str, path: Path) -> Lecture:
     with at_line(path, first + 1):
         if not lecture.title:
             raise _expected("title: TEXT")
+        if lecture.format not in RELEASES_OF_OLD_FORMATS and not lecture.release:
+            line = f"release: {current_release()}"
+            raise BadInput(tr("a lecture must say whose stories it plays: add the line '{line}'", line=line))
     return lecture
+
+
+def _format_in(first_line: str) -> int:
+    found = re.fullmatch(r"consensus-lab lecture ([1-9][0-9]{0,8})", first_line)
+    if found is None:
+        raise _expected(FIRST_LINE)
+    if int(found[1]) > FORMAT:
+        raise BadInput(tr("this lecture has a newer format: update consensus-lab"))
+    return int(found[1])
+
+
+def in_present_format(lecture: Lecture) -> str:
+    """The text of a lecture's file, with a head that names its release. Raises BadInput."""
+    lines = read_text(lecture.path).split("\n")
+    if lecture.format < FORMAT:
+        lines[lecture.parts[0].line - 1] = f"{FIRST_LINE}\nrelease: {lecture.release}"
+    return "\n".join(lines)
 
 
 def _add(lecture: Lecture, number: int, line: str) -> None:
@@ -140,7 +164,8 @@ def _add(lecture: Lecture, number: int, line: str) -> None:
         lecture.parts.append(_part(word.lower(), number, rest))
         _at_most(MOST_SLIDES, len(lecture.parts), tr("slides in a lecture"))
     else:
-        allowed = suggest(word[:40], (*KINDS, "-", "minutes:", "note:", "what if:", "title:", "point:", "chapters:"))
+        keys = ("minutes:", "note:", "what if:", "title:", "release:", "point:", "chapters:")
+        allowed = suggest(word[:40], (*KINDS, "-", *keys))
         raise BadInput(tr("a line cannot begin with '{word}'; {allowed}", word=word[:40], allowed=allowed))
 
 
@@ -172,6 +197,10 @@ def _set(lecture: Lecture, key: str, text: str) -> None:
         raise BadInput(tr("'{key}:' belongs before the first slide", key=key))
     elif key == "title":
         part.heading = _short(text)
+    elif key == "release":
+        if lecture.format in RELEASES_OF_OLD_FORMATS:
+            raise BadInput(tr("'release:' needs the first line '{line}'", line=FIRST_LINE))
+        lecture.release = read_release(text)
     elif key == "point":
         lecture.point = text
     else:

@@ -8,24 +8,31 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache
+from pathlib import Path
 from typing import NamedTuple
 
 from consensus_lab.board.costs import cost_slide
 from consensus_lab.board.deck import Deck, deck_of
-from consensus_lab.board.lectures.reading import Lecture, Segment, Stretch, at_line
+from consensus_lab.board.lectures.reading import FIRST_LINE, RELEASES_OF_OLD_FORMATS, Lecture, Segment, Stretch, at_line
 from consensus_lab.board.rules_card import plain
 from consensus_lab.board.stills import still_of
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.journey import Journey
-from consensus_lab.scenarios.free.boards import free_board
 from consensus_lab.scenarios.narration import Poll
+from consensus_lab.scenarios.released_stories import STORY_NAME, is_archived, named_scenario, released_board
+from consensus_lab.scenarios.releases import archive_of
 from consensus_lab.scenarios.scenario import Performance, load_scenario
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput
 
+Play = Callable[[str], Performance]
+
 
 class Run(NamedTuple):
-    """A stretch as it plays today. `source` is the name of its story or board, or the path of a file."""
+    """A stretch with its rounds. `source` is the name of its story or board, or the path of a file.
+
+    A story of an earlier release is named ``STORY@RELEASE``.
+    """
 
     source: str
     title: str
@@ -34,27 +41,103 @@ class Run(NamedTuple):
     rounds: range
 
 
-def runs_of(lecture: Lecture, perform: Callable[[str], Performance] | None = None) -> list[list[Run]]:
+def played(source: str) -> Performance:
+    """The run of a slide's story. `warnings_of` tells of a file whose release had to be guessed."""
+    return named_scenario(source, load_scenario).perform(may_guess=True)
+
+
+def warnings_of(lecture: Lecture, runs: Sequence[Sequence[Run]]) -> list[str]:
+    """What has been guessed about the lecture and about the story files that it names."""
+    of_stories = [run.performance.scenario.warning for shown in runs for run in shown]
+    return [warning for warning in dict.fromkeys([lecture.warning, *of_stories]) if warning]
+
+
+def runs_of(lecture: Lecture, perform: Play | None = None) -> list[list[Run]]:
     """The runs of each part. `perform` may know stories that were played already. Raises BadInput.
 
-    A flow gets its still here, and a slide of costs its table, because those are made of runs, too.
+    A flow gets its still here, and a slide of costs its table, because those are made of runs, too. A lecture that
+    does not say its release gets one.
     """
-    play = perform or cache(lambda name: load_scenario(name).perform())
+    play = perform or cache(played)
+    if lecture.release:
+        return _runs_in(lecture, lecture.release, play)
+    fitting: dict[str, list[list[Run]]] = {}
+    errors = []
+    for release in _possible_releases(lecture):
+        try:
+            fitting[release] = _runs_in(lecture, release, play)
+        except BadInput as error:
+            errors.append(error)
+    if not fitting:
+        raise errors[0]
+    # If several fit, the oldest is the likeliest: it is the one whose `new lecture` wrote this format.
+    lecture.release, *others = fitting
+    for other in others:
+        lecture.warning = _doubt(lecture, fitting[lecture.release], other, fitting[other])
+    return fitting[lecture.release]
+
+
+def _possible_releases(lecture: Lecture) -> list[str]:
+    """Those that read the lecture's format, from the oldest that has all of its stories and boards."""
+    releases = list(RELEASES_OF_OLD_FORMATS[lecture.format])
+    names = {stretch.name for part in lecture.parts for stretch in part.stretches}
+    known = {release: names & {*archive_of(release)["stories"], *archive_of(release)["boards"]} for release in releases}
+    most = max(map(len, known.values()))
+    possible = [release for release in releases if len(known[release]) == most]
+    # Other packages could not offer stories before the last of these releases.
+    has_foreign_story = any(STORY_NAME.fullmatch(name) and not is_archived(name, releases[0]) for name in names)
+    return possible[-1:] if has_foreign_story else possible
+
+
+def _doubt(lecture: Lecture, runs: Sequence[Sequence[Run]], other: str, other_runs: Sequence[Sequence[Run]]) -> str:
+    """A warning if a slide would show something else with the stories of the other release."""
+    for part, chosen, rejected in zip(lecture.parts, runs, other_runs, strict=True):
+        if list(map(_shown, chosen)) != list(map(_shown, rejected)):
+            return tr(
+                "{path} does not say which release it was written for, so it plays the stories of {release}. With "
+                "those of {other}, the slide in line {line} would differ. To choose, replace its first line with "
+                "'{first_line}' and add the line 'release: {release}' or 'release: {other}'.",
+                path=lecture.path,
+                release=lecture.release,
+                other=other,
+                line=part.line,
+                first_line=FIRST_LINE,
+            )
+    return ""
+
+
+def _shown(run: Run) -> tuple[object, ...]:
+    """The cast of a run, and what happens in each round up to the end of its stretch."""
+    rounds = run.deck.rounds[: run.rounds[-1] + 1]
+    choices = [[run.deck.steps[number].choice for number in one.numbers] for one in rounds]
+    return run.deck.start.cast.parameters, choices
+
+
+def _runs_in(lecture: Lecture, release: str, play: Play) -> list[list[Run]]:
     runs = []
     for part in lecture.parts:
         with at_line(lecture.path, part.line), rule_limit():
-            runs.append([_run(lecture, part, stretch, play) for stretch in part.stretches])
+            runs.append([_run(lecture, release, part, stretch, play) for stretch in part.stretches])
             if part.kind == "costs":
                 part.tables = [cost_slide(part.subject[0], part.subject[1:])]
             elif part.kind == "flow":
-                part.still = still_of(_run(lecture, part, Stretch(part.subject[0]), play).performance)
+                part.still = still_of(_run(lecture, release, part, Stretch(part.subject[0]), play).performance)
     return runs
 
 
-def _run(lecture: Lecture, part: Segment, stretch: Stretch, play: Callable[[str], Performance]) -> Run:
-    name, folder, is_free = stretch.name, lecture.path.parent, part.kind == "free"
-    source = str(folder / name) if os.path.isfile(folder / name.partition(":")[0]) else name
-    performance = free_board(source, None, stretch.parameters).perform() if is_free else play(source)
+def _source(name: str, folder: Path, release: str) -> str:
+    """What a slide's name stands for: a file beside the lecture, or a story or board of its release."""
+    if os.path.isfile(folder / name.partition(":")[0]):
+        return str(folder / name)
+    if STORY_NAME.fullmatch(name) and is_archived(name, release):
+        return f"{name}@{release}"
+    return name
+
+
+def _run(lecture: Lecture, release: str, part: Segment, stretch: Stretch, play: Play) -> Run:
+    name, is_free = stretch.name, part.kind == "free"
+    source = _source(name, lecture.path.parent, release)
+    performance = released_board(source, release, stretch.parameters).perform() if is_free else play(source)
     if performance.failure:
         raise BadInput(f"{name}: {performance.failure}")
     deck, title = deck_of(performance), translated(performance.scenario.title)

@@ -115,9 +115,11 @@
     setDetour(player);
     await player.ready;
     if (detour !== player) return;
-    player.goRound(run.places[clicks[click].index]);
+    const round = run.places[clicks[click].index];
+    player.goRound(round);
     player.focusPicture();
-    player.laboratory.take(run.start);
+    // A story that is opened by its name, as one of an earlier release is, opens at its end.
+    if (await player.laboratory.take(run.start) && run.start && round) player.goRound(round);
   }
 
   function fullScreen() {
