@@ -18,10 +18,10 @@ from consensus_lab.language.sentences import translated
 from consensus_lab.scenarios.catalogue import refuse_unrepeatable, with_nodes
 from consensus_lab.scenarios.claims import FORM, FORMS, BadClaim
 from consensus_lab.scenarios.free.typed import note_on_defaults
+from consensus_lab.scenarios.released_stories import named_scenario
 from consensus_lab.scenarios.scenario import Interrupted, Performance, Scenario
 from consensus_lab.scenarios.script import BEATS, ScriptError
 from consensus_lab.scenarios.script_runner import MOST_STEPS, CannotStart, Stage, Unmet
-from consensus_lab.scenarios.targets import scenario_of
 from consensus_lab.sim import Impossible
 from consensus_lab.sim.adversary import Adversary
 from consensus_lab.sim.coverage import watched, watching
@@ -35,6 +35,7 @@ ONLY_SIMULATED = (
 EXAMPLES = example(
     "run two-phase-commit/commits",
     "run paxos/value-adopted --rounds",
+    "run paxos/value-adopted@0.4.0 --rounds",
     "run my_story.txt --seed 7 --trace my_story.trace",
     "run two-phase-commit/commits --on tcp",
     "run multi-paxos/normal --on tcp --nodes 5",
@@ -86,14 +87,15 @@ def command(
 ) -> None:
     """Run SCENARIO, which is a name or a .txt or .py file, and print every step and the result.
 
-    It can also be a recipe for ZooKeeper's clients, as FILE.py:RECIPE.
+    It can also be a recipe for ZooKeeper's clients, as FILE.py:RECIPE, or a story as an earlier release had it, as
+    STORY@RELEASE.
 
     Exit code 0: the script ran to its end and every invariant that was judged held. 1: it failed. 2: invalid input.
 
     A simulated run judges every invariant after every step. With --on tcp they are judged once, at the end, and those
     that need more than decisions and journals are not judged. The last lines name them; the exit code can still be 0.
     """
-    original = scenario_of(scenario)
+    original = named_scenario(scenario)
     resized = original if nodes is None else replace(original, cast=with_nodes(original.cast, nodes))
     if bus == "tcp":
         if trace_file or json_file or picker or coverage or rounds or seed is not None or steps is not None:
@@ -157,6 +159,8 @@ def run_on_tcp(scenario: Scenario, resized: Scenario) -> None:
         fail(simulated.failure)
     from consensus_lab.cli import on_tcp
 
+    if simulated.scenario.warning:  # the simulator has had to guess the release, and the processes must follow it
+        resized = resized.as_in(simulated.scenario.release)
     on_tcp.perform(resized, simulated)
 
 
@@ -196,9 +200,11 @@ def perform(scenario: Scenario, seed: int | None = None, most: int = MOST_STEPS)
     """Run the scenario. After Ctrl-C, return what was run until then, and a sentence that says where it stopped."""
     try:
         with failing(CannotStart):
-            performance = scenario.perform(seed, most=most)
+            performance = scenario.perform(seed, most=most, may_guess=True)
     except Interrupted as stop:
         return stop.performance, str(stop)
+    if performance.scenario.warning:
+        click.echo(performance.scenario.warning, err=True)
     for _, violation in performance.violations:
         refuse_a_bool(str(violation))
     return performance, None

@@ -10,7 +10,8 @@ from consensus_lab.kernel.trace import header_for, write_parameters
 from consensus_lab.language.escaping import one_line
 from consensus_lab.scenarios.catalogue import refuse_unrepeatable
 from consensus_lab.scenarios.narration import Fold
-from consensus_lab.scenarios.scenario import Scenario, from_text
+from consensus_lab.scenarios.releases import current_release
+from consensus_lab.scenarios.scenario import Scenario, from_stored_text
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import World, WorldStep
 from consensus_lab.sim.invariant_checker import InvariantChecker
@@ -39,7 +40,7 @@ def {function}() -> None:
 
 def story(text: str, file: str) -> Scenario:
     """What a saved Python file calls with its text."""
-    return from_text(text.strip(), file)
+    return from_stored_text(text.strip(), file)
 
 
 def scenario_text(
@@ -79,6 +80,7 @@ def python_text(
 def _head(title: str, start: World, folder: Path, board: str) -> Iterator[str]:
     header = portable(header_for(start.cast), folder)
     yield f"title: {' '.join(title.split())}"
+    yield f"release: {current_release()}"
     yield f"protocol: {header.protocol}"
     if header.cast:
         yield f"cast: {write_parameters(header.cast)}"

@@ -18,10 +18,10 @@ from consensus_lab.narrator.steps import effect_texts
 from consensus_lab.scenarios.catalogue import make_cast, scenario_files, words_of
 from consensus_lab.scenarios.free.boards import free_board, free_boards, without_script
 from consensus_lab.scenarios.free.typed import note_on_defaults, picker_after
+from consensus_lab.scenarios.released_stories import named_scenario
 from consensus_lab.scenarios.replay import load_trace
 from consensus_lab.scenarios.scenario import Performance, Scenario, load_scenario
 from consensus_lab.scenarios.script_runner import switched_on
-from consensus_lab.scenarios.targets import scenario_of
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim.conditions import CALM
@@ -109,7 +109,7 @@ def _open(name: str) -> Session:
         return of_record(*load_trace(path), name=path.name)
     if name in free_boards():
         return free_session(free_board(name))
-    return of_performance(scenario_of(name).perform())
+    return of_performance(named_scenario(name).perform(may_guess=True))
 
 
 def of_performance(performance: Performance) -> Session:
@@ -125,7 +125,7 @@ def of_performance(performance: Performance) -> Session:
         failure=performance.failure,
     )
     session.polls, session.telling = dict(performance.polls), telling_of(performance)
-    session.notice = note_on_defaults(performance)
+    session.notice = scenario.warning or note_on_defaults(performance)
     return session
 
 
