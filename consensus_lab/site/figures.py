@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Sequence
 from functools import cache, partial
 from html import escape
 from typing import Any, NamedTuple
@@ -95,12 +96,13 @@ def cover_of(deck: Deck) -> Cover:
     return Cover(asked, answered, deck.sentence(answered), deck.narration(answered))
 
 
-def figure(name: str, held: str = "") -> str:
+def figure(name: str, held: str = "", *, on_page: Sequence[str] = ()) -> str:
     """A player of one scenario. While the field `held` of a node is set, its lane of steps is drawn as a band.
 
     The title is marked up as a heading so that the site's search lists it. It is none in the outline of the page.
     The page holds the title, the narration and links; the player loads the story itself when it comes into sight.
     If the story asks a question, its summary may have the answer, so the player leaves that out.
+    `on_page` has the stories of all figures of the page, in their order.
     """
     performance = performed(name)
     if held and not any(held in process.facts() for process in performance.start.processes.values()):
@@ -111,8 +113,8 @@ def figure(name: str, held: str = "") -> str:
     narration = [sentence for frame in story(name)["frames"] for sentence in frame["captions"]] + story(name)["closing"]
     told = "".join(f"<li>{escape(translated(sentence))}</li>" for sentence in narration)
     sources = f'data-story="{name}" data-file="{file}.js" data-rounds="{own}.rounds.js"'
-    return f"""<figure class="story{" story-asks" * asks}" id="{anchor(name)}">
-<figcaption><h6 role="presentation" id="title-{name.rpartition("/")[2]}">{title}</h6>
+    return f"""<figure class="story{" story-asks" * asks}" id="{anchor(name, on_page)}">
+<figcaption><h6 role="presentation" id="title-{_in_ids(name, on_page)}">{title}</h6>
 <span class="story-summary">{summary}</span></figcaption>
 <trace-player {sources} data-held="{held}" data-search-exclude>
 {_poster(name, own)}
@@ -243,16 +245,23 @@ def file_stem(name: str) -> str:
     return name.replace("/", ".")
 
 
-def anchor(name: str) -> str:
-    """Where a page's link finds the figure: ``two-phase-commit/commits`` is #story-commits."""
-    return f"story-{name.rpartition('/')[2]}"
+def anchor(name: str, on_page: Sequence[str] = ()) -> str:
+    """Where a link finds the figure on a page with these stories: ``two-phase-commit/commits`` is #story-commits."""
+    return f"story-{_in_ids(name, on_page)}"
 
 
-def scenario_list(name: str) -> str:
+def _in_ids(name: str, on_page: Sequence[str]) -> str:
+    """If two protocols have a story of one name, the later figure has its protocol, too: ``zab-primary-order``."""
+    short = name.rpartition("/")[2]
+    namesakes = [each for each in on_page if each.rpartition("/")[2] == short]
+    return name.replace("/", "-") if namesakes and namesakes[0] != name else short
+
+
+def scenario_list(name: str, *, on_page: Sequence[str] = ()) -> str:
     """Every scenario of a protocol with its title, as a table that links to the figures."""
     protocol(name)
     rows = [
-        f"| [{translated(performed(each).scenario.title)}](#{anchor(each)}) | `{each}` |"
+        f"| [{translated(performed(each).scenario.title)}](#{anchor(each, on_page)}) | `{each}` |"
         for each in scenario_files()
         if each.startswith(f"{name}/")
     ]

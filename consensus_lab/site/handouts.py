@@ -115,7 +115,7 @@ def with_story_links(text: str, beside: str) -> str:
     before = metadata_of(beside).get("before", [])
     chapters = sorted((SOURCES / "pages").glob("*.md"), key=lambda file: (file.stem in before, file.name))
     figures = {file.name: _figures_of(file) for file in chapters} | {"": FIGURE.findall(beside)}
-    links = {name: f"[`{name}`]({file}#{anchor(name)})" for file, names in figures.items() for name in names}
+    links = {name: f"[`{name}`]({file}#{anchor(name, names)})" for file, names in figures.items() for name in names}
 
     def listed(block: str) -> str:
         stories = "".join(f"▶ {links[name]}\n\n" for name in PLAYED_STORY.findall(block) if name in links)

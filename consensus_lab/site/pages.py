@@ -5,6 +5,7 @@ from __future__ import annotations
 import inspect
 import re
 from collections.abc import Callable, Mapping
+from functools import partial
 from pathlib import Path
 
 from consensus_lab.board.costs import cost_table
@@ -24,6 +25,7 @@ from consensus_lab.site.tables import concurrency_table, contrast_table, history
 from consensus_lab.site.widgets._figures import widget_figure, widget_files
 
 MARKER = re.compile(r"^<!--\s*(?P<kind>[\w-]+):\s*(?P<arguments>.*?)\s*-->$", re.MULTILINE)
+FIGURE_ID = re.compile(r'<figure [^>]*\bid="([^"]+)"')
 
 
 def shell_figure(name: str) -> str:
@@ -68,10 +70,13 @@ KINDS: Mapping[str, Callable[..., str]] = {
 
 def expand(text: str, page: str) -> str:
     """The page with every marker replaced. Raises BuildFailed naming the page and the line."""
+    stories = stories_of(text)
+    kinds = {**KINDS, "trace": partial(figure, on_page=stories), "scenarios": partial(scenario_list, on_page=stories)}
+    ids = set(FIGURE_ID.findall(text))  # of the figures that the page has as HTML, and of those that are made so far
 
     def made(found: re.Match[str]) -> str:
         where = f"{page}, line {text.count(chr(10), 0, found.start()) + 1}"
-        make = KINDS.get(found["kind"])
+        make = kinds.get(found["kind"])
         if make is None:
             raise BuildFailed(f"{where}: a marker is one of {', '.join(KINDS)}; not {found['kind']!r}")
         arguments = found["arguments"].split()
@@ -80,9 +85,14 @@ def expand(text: str, page: str) -> str:
         except TypeError:
             raise BuildFailed(f"{where}: the marker '{found['kind']}' cannot take {found['arguments']!r}") from None
         try:
-            return make(*arguments)
+            html = make(*arguments)
         except BadInput as error:
             raise BuildFailed(f"{where}: {error}") from error
+        for each in FIGURE_ID.findall(html):
+            if each in ids:  # a link names its figure by the id, and so does the page when it asks the simulator
+                raise BuildFailed(f"{where}: another figure of this page has the id {each!r}; link to that one instead")
+            ids.add(each)
+        return html
 
     return MARKER.sub(made, text)
 
@@ -130,5 +140,10 @@ def files_for(text: str) -> dict[str, str]:
 def stories_in(folder: Path) -> list[str]:
     """The scenarios that the pages of a folder show as figures."""
     texts = [page.read_text(encoding="utf-8") for page in sorted(folder.glob("*.md"))]
-    markers = [found for text in texts for found in MARKER.finditer(text) if found["kind"] == "trace"]
-    return list(dict.fromkeys(found["arguments"].split()[0] for found in markers))
+    return list(dict.fromkeys(story for text in texts for story in stories_of(text)))
+
+
+def stories_of(text: str) -> list[str]:
+    """The scenarios that one page shows as figures, in their order."""
+    markers = [found for found in MARKER.finditer(text) if found["kind"] == "trace" and found["arguments"]]
+    return [found["arguments"].split()[0] for found in markers]

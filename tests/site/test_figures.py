@@ -18,6 +18,8 @@ from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.excerpts import excerpt
 from consensus_lab.site.figures import figure, figure_files, file_stem, scenario_list
+from consensus_lab.site.pages import expand
+from consensus_lab.site.sources import BuildFailed
 from consensus_lab.site.statechart import behaviour, class_named, statechart, transition_table, unreached
 from consensus_lab.site.tables import invariant_list
 
@@ -30,6 +32,20 @@ def story(name: str) -> dict:
     """What the player of this scenario receives."""
     script = figure_files(name)[f"figures/{file_stem(name)}.js"]
     return json.loads(script.removeprefix(f'ConsensusLab.receive("{name}",').removesuffix(");\n"))
+
+
+def test_stories_of_one_name_get_different_ids_and_the_first_keeps_the_short_one():
+    markers = ["trace: multi-paxos/primary-order", "trace: zab/primary-order", "scenarios: zab"]
+    page = expand("\n".join(f"<!-- {marker} -->" for marker in markers), "page.md")
+    ids = re.findall(r'id="((?:story|title)-[^"]+)"', page)
+    assert ids == ["story-primary-order", "title-primary-order", "story-zab-primary-order", "title-zab-primary-order"]
+    assert "(#story-zab-primary-order) | `zab/primary-order`" in page
+
+
+@pytest.mark.parametrize("marker", [f"trace: {NAME}/commits", "shell: tree"])
+def test_the_build_refuses_two_figures_with_one_id(marker):
+    with pytest.raises(BuildFailed, match=r"^page\.md, line 2: another figure of this page has the id"):
+        expand(f"<!-- {marker} -->\n<!-- {marker} -->\n", "page.md")
 
 
 def test_a_figure_holds_the_trace_that_the_scenario_has_when_performed():
