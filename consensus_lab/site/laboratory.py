@@ -28,6 +28,9 @@ from consensus_lab.grading.promises import HYPOTHESIS
 from consensus_lab.installation import IN_BROWSER, PROTOCOLS, file_of, offered
 from consensus_lab.language.catalogue import ENGLISH, languages, of_protocols, translations
 from consensus_lab.scenarios.descriptor import FILE, descriptor, is_ours
+from consensus_lab.scenarios.releases import ARCHIVES
+from consensus_lab.site.browser.archived_simulators import SIMULATORS
+from consensus_lab.site.browser.links import simulator_of, stories_of
 from consensus_lab.site.browser.worker import SENTENCES
 from consensus_lab.site.package_cache import cached
 
@@ -46,7 +49,7 @@ NEEDED = (
     *("__init__.py", "old_versions", "language", "kernel", "protocols", "sim", "check", "scenarios", "mutants"),
     *("zookeeper", "board", "problems", "site/__init__.py", "site/browser"),
     *("analysis/__init__.py", "analysis/store_cast.py", "presentation", "narrator", "installation.py"),
-    "exit_codes.py",
+    *("exit_codes.py", "site/sources.py"),
 )
 """What runs in the reader's browser."""
 FOR_LESSONS = (
@@ -67,6 +70,7 @@ def add_laboratory(site: Path, lessons: Iterable[Lesson] | None = None) -> str |
         cache_folder() / f"libraries-{checksum([repr((LIBRARIES, PLATFORM, UNUSED)).encode()])}", _libraries
     )
     files = {f"{name}.tgz": archive(held) for name, held in _own_parts(course() if lessons is None else lessons)}
+    files |= {f"{name}.tgz": archive(held) for name, held in _for_old_links()}
     for fetched in (pyodide, libraries):
         if isinstance(fetched, Path):
             files |= {file.name: file.read_bytes() for file in sorted(fetched.glob("[!.]*"))}
@@ -92,6 +96,17 @@ def _own_parts(lessons: Iterable[Lesson]) -> Iterator[tuple[str, dict[str, bytes
         for part, sentences in (("simulator", sentences_in(code)), ("grader", translations(code))):
             text = json.dumps(sentences, ensure_ascii=False)
             yield f"{part}-{code}", {f"consensus_lab/site/browser/{SENTENCES}": text.encode()}
+
+
+def _for_old_links() -> Iterator[tuple[str, dict[str, bytes]]]:
+    """The archives that a page fetches only to open a link of an earlier release, each with its one file."""
+    for file in sorted(ARCHIVES.glob("*.json.gz")):
+        stories = stories_of(file.name.removesuffix(".json.gz"))
+        yield stories.name, {file.relative_to(PACKAGE.parent).as_posix(): file.read_bytes()}
+    for file in sorted(SIMULATORS.glob("*.tar.xz")):
+        simulator = simulator_of(file.name.removesuffix(".tar.xz"))
+        # The browser's package has no folder `_site`, so it looks for the site's sources where a checkout has them.
+        yield simulator.name, {f"site/{SIMULATORS.name}/{file.name}": file.read_bytes()}
 
 
 def _sources(parts: Iterable[str], root: Path = PACKAGE, top: Path = PACKAGE.parent) -> dict[str, bytes]:

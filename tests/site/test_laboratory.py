@@ -126,7 +126,8 @@ def test_a_page_that_was_opened_as_a_file_says_how_to_get_more(browser, site):
 
 
 def test_a_link_with_code_starts_no_python_and_a_rule_that_was_only_typed_is_the_one_that_is_checked(browser, address):
-    run = packed(edits={"ConsistentCopy.refuse": "def refuse(self, overdue, ctx):\n    pass"})
+    edits = {"ConsistentCopy.refuse": "def refuse(self, overdue, ctx):\n    pass"}
+    run = packed(story="copies/partition-consistent", edits=edits)
     browser.get(f"{address}distribution.html#story-partition-consistent&run={run}")
     figure = Figure(browser, "partition-consistent")
     figure.said(".lab-consent", "It has not run yet")

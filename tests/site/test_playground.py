@@ -146,7 +146,7 @@ def an_old_link_keeps_three_phase_commit_without_termination(browser, address):
 def test_a_bad_link_gets_a_sentence_and_starts_no_python(browser, address):
     board = visit(browser, f"{address}playground.html#board&run=")
     for run, sentence in [
-        (packed(version=4), "newer version"),
+        (packed(version=5), "newer version"),
         (packed()[:-9], "damaged"),
         (packed(padding=" " * 20_000_000), "too long"),
         (packed(story="mine.py"), "damaged"),

@@ -12,6 +12,7 @@ from dataclasses import replace
 from functools import cache
 from typing import Any, NamedTuple
 
+from consensus_lab import __version__
 from consensus_lab.board.branches import leave_story, next_pick, next_round, why_nothing
 from consensus_lab.board.deck import Deck, Telling, telling_of
 from consensus_lab.board.slide import Frame
@@ -27,11 +28,12 @@ from consensus_lab.narrator.steps import sentence
 from consensus_lab.presentation.labels import key_values
 from consensus_lab.scenarios.catalogue import protocol, recast
 from consensus_lab.scenarios.descriptor import descriptor_of
-from consensus_lab.scenarios.free.boards import anew, free_board, free_boards, variants
+from consensus_lab.scenarios.free.boards import anew, variants
 from consensus_lab.scenarios.free.experiments import Experiment, carry_out, experiments, submitted, typed
 from consensus_lab.scenarios.free.typed import picker_after, requests_for
+from consensus_lab.scenarios.released_stories import released_board, released_board_names, released_scenario
 from consensus_lab.scenarios.saved_scenario import scenario_text
-from consensus_lab.scenarios.scenario import Performance, Scenario, load_scenario
+from consensus_lab.scenarios.scenario import Performance, Scenario
 from consensus_lab.scenarios.script_runner import switched_on
 from consensus_lab.scenarios.spacetime import export
 from consensus_lab.scenarios.targets import free_run
@@ -50,23 +52,30 @@ RECENT = 5
 """A new round is laid out with so many before it."""
 
 
+def as_written(name: str, release: str = __version__) -> tuple[Performance, dict[str, Editable]]:
+    """A story or a free board of a release, and those of today's rules that may be edited in it.
+
+    Raises BadInput for an unknown name.
+    """
+    return _as_written(name, release)  # its cache would tell a call with the default release from one that names it
+
+
 @cache
-def as_written(name: str) -> tuple[Performance, dict[str, Editable]]:
-    """A story or a free board, and those of its rules that may be edited. Raises BadInput for an unknown name."""
-    if name in free_boards():
-        board = free_board(name)
+def _as_written(name: str, release: str) -> tuple[Performance, dict[str, Editable]]:
+    if name in released_board_names(release):
+        board = released_board(name, release)
         can_be_tried = descriptor_of(board.cast).edits.events
         return board.perform(), editable_rules(free_run(name, board.cast).perform()) if can_be_tried else {}
-    performance = load_scenario(name).perform()
+    performance = released_scenario(name, release).perform()
     return performance, editable_rules(performance)
 
 
 class LiveStory:
     """One story of the catalogue, with the rules that the reader has edited. Use it while `edits` are in force."""
 
-    def __init__(self, name: str, edits: Mapping[str, str] | None = None) -> None:
-        """Raises BadInput for an unknown story, and BadRule for a rule that cannot be read."""
-        self.story, self._rules = as_written(name)
+    def __init__(self, name: str, edits: Mapping[str, str] | None = None, release: str = __version__) -> None:
+        """`release` is that of the story. Raises BadInput for an unknown one, and BadRule for an unreadable rule."""
+        self.story, self._rules = as_written(name, release)
         self.words = self.story.scenario.words
         self.edits = Edits(self._rules, edits or {})
         self.runs: list[Run] = []

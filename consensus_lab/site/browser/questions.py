@@ -4,20 +4,24 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any
 
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.python_errors import explained
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import in_clauses, language, tr
+from consensus_lab.scenarios.released_stories import is_current
 from consensus_lab.sim import Impossible, RuleFailed
 from consensus_lab.sim.reading import BadChoice
+from consensus_lab.site.browser.archived_simulators import ArchivedSimulator, archived_simulator
 from consensus_lab.site.browser.cluster import after_clicks
 from consensus_lab.site.browser.edited_rules import BadRule, failure_text, line_in_rule
-from consensus_lab.site.browser.live_story import LiveStory
+from consensus_lab.site.browser.links import Edition, NotFetched, edition_of, simulator_of, stories_of
+from consensus_lab.site.browser.live_story import Json, LiveStory
 
-_stories: dict[str, LiveStory] = {}
-"""The stories that were taken over, by the id of their figure."""
+_stories: dict[str, LiveStory | ArchivedSimulator] = {}
+"""The stories that were taken over, by the id of their figure. For an old link it may be the simulator that has it."""
 SENTENCES = {"captions", "closing", "violations", "why"}
 """The parts of a run's steps that the page shows as they are. They are in the reader's language."""
 
@@ -29,6 +33,8 @@ def answer(question: str, tell: Callable[[str], None]) -> str:
         if isinstance(found, dict) and "data" in found:
             found["data"] = translated_in(found["data"])
         return json.dumps(found)
+    except NotFetched as missing:
+        return json.dumps({"needs": missing.name, "wrong": str(missing), "line": None})
     except (Exception, SystemExit, TimeLimit) as error:
         line = error.line if isinstance(error, BadRule) else line_in_rule(error)
         return json.dumps({"wrong": _sentence(error, theirs=line is not None), "line": line})
@@ -69,19 +75,54 @@ def _answer(question: dict[str, Any], tell: Callable[[dict[str, Any]], None]) ->
         from consensus_lab.site.browser.practise import practise
 
         return practise(**question["about"])
-    figure = question["figure"]
-    story = LiveStory(question["story"], question.get("edits")) if question["ask"] == "open" else _stories[figure]
+    if question["ask"] == "open":
+        return _open(question, tell)
+    story = _stories[question["figure"]]
+    if isinstance(story, ArchivedSimulator):
+        return story.answer(question, tell)
     if question["ask"] == "source":
         return story.source(question["rule"])
     with story.edits.in_force():
-        match question["ask"]:
-            case "open":
-                followed = story.follow(question, tell) | story.about(question.get("taught", ()))
-                _stories[figure] = story  # only now: if a rule has a mistake, the last story continues
-                return followed
-            case "follow":
-                return story.follow(question, tell)
+        if question["ask"] == "follow":
+            return story.follow(question, tell)
         return _at_a_place(story, question, tell)
+
+
+def _open(question: Json, tell: Callable[[Json], None]) -> Json:
+    """Take a figure over, or open a link in it. If that fails, the story that the figure had before continues."""
+    edition = edition_of(question)
+    if edition.is_old and (edition.archived or question.get("edits")):
+        return _open_in_archive(question, edition, tell)
+    if not is_current(edition.story_release):
+        stories_of(edition.story_release).require()
+    if not edition.is_old:
+        _stories[question["figure"]], opened = _on_todays_rules(question, edition, tell)
+        return opened
+    # Without an edited rule, an old link gets today's board and all that has been corrected since. But if today's
+    # rules cannot take its steps, that is our change and not the reader's mistake, so its own release takes them.
+    with suppress(Exception):
+        story, opened = _on_todays_rules(question, edition, tell)
+        if not opened["stopped"]:
+            _stories[question["figure"]] = story
+            return opened
+    return _open_in_archive(question, edition, tell)
+
+
+def _on_todays_rules(question: Json, edition: Edition, tell: Callable[[Json], None]) -> tuple[LiveStory, Json]:
+    story = LiveStory(question["story"], question.get("edits"), edition.story_release)
+    with story.edits.in_force():
+        opened = story.follow(question, tell) | story.about(question.get("taught", ()))
+    return story, opened | {"edition": edition.on_todays_rules()._asdict()}
+
+
+def _open_in_archive(question: Json, edition: Edition, tell: Callable[[Json], None]) -> Json:
+    simulator_of(edition.release).require()
+    simulator = archived_simulator(edition.release)
+    opened: Json = simulator.answer(question, tell)
+    if "wrong" in opened:
+        return opened
+    _stories[question["figure"]] = simulator
+    return opened | {"edition": edition._replace(archived=True)._asdict(), "style": simulator.style}
 
 
 def _at_a_place(story: LiveStory, question: dict[str, Any], tell: Callable[[dict[str, Any]], None]) -> Any:

@@ -13,6 +13,7 @@
       this.story = player.dataset.story;
       this.free = this.figure.classList.contains("playground");
       this.edits = {}; // the reader's rules: {"Acceptor.promise": source}
+      this.edition = {}; // whose rules and story these are: `Edition` in consensus_lab/site/browser/links.py
       this.button = lab.action("lab-take", TAKE, () => this.take());
       this.button.title = lab.tr("Runs the simulator in your browser. The first time 7 MB are loaded.");
       this.note = lab.element("div", "lab-note");
@@ -35,14 +36,15 @@
       return this.pressed || Boolean(this.figure.querySelector(".lab-menu, svg :focus-visible, .lab-handles :focus-visible"));
     }
 
-    // Starts Python with the story in sight, or with a run {story, edits, origin, taken, left}. Promises whether it has.
+    // Starts Python with the story in sight, or with a run {story, edits, edition, origin, taken, left}. Promises whether it has.
     async take(run) {
-      const { story = this.story, edits = {}, ...saved } = run || {}, done = lab.showLoading(this.note);
+      const { story = this.story, edits = {}, edition = {}, ...saved } = run || {}, done = lab.showLoading(this.note);
       this.player.stop();
       this.button.disabled = true;
       try {
-        await this.open(saved, edits, run ? null : this.place, story);
+        await this.open(saved, edits, run ? null : this.place, story, edition);
         done();
+        if (this.edition.archived) this.note.textContent = lab.tr("This link was made with release {release} of the course, so it runs on the simulator of that release.", this.edition);
         this.button.remove();
         if (!this.free) this.player.focusPicture();
         return true;
@@ -66,7 +68,7 @@
     async remind(branch) {
       await lab.python.start();
       const { life } = lab.python;
-      if (this.life !== life) await this.send({ ask: "open", edits: this.edits, taken: [] });
+      if (this.life !== life) await this.send({ ...this.edition, ask: "open", edits: this.edits, taken: [] });
       this.life = life;
       if (branch.life === life) return;
       const step = this.player.position;
@@ -97,14 +99,16 @@
     }
 
     // Takes the steps of a saved run, or the story's, by these rules.
-    open(saved, edits, place, story = this.story) {
+    open(saved, edits, place, story = this.story, edition = this.edition) {
       return this.inTurn(async () => {
-        const answer = await this.send({ ...saved, ask: "open", story, edits, taught: lab.taught(this.figure) });
-        const { stopped, differs } = answer, edited = Object.keys(edits).length > 0, other = story !== this.story || !this.panel;
+        const answer = await this.send({ ...saved, ...edition, ask: "open", story, edits, taught: lab.taught(this.figure) });
+        const { stopped, differs } = answer, edited = Object.keys(edits).length > 0;
+        const other = story !== this.story || JSON.stringify(answer.edition) !== JSON.stringify(this.edition);
         const own = this.free ? lab.tr("first run") : saved.taken ? lab.tr("your run") : lab.tr("the story");
         this.player.stop();
         this.wanted = stopped ? saved : null; // tried again after the next change of a rule
-        Object.assign(this, { story, edits, life: lab.python.life, on: 0, branches: [keep({ name: edited ? lab.tr("with your rules") : own, isStory: !saved.taken }, answer)] });
+        Object.assign(this, { story, edits, edition: answer.edition, life: lab.python.life, on: 0, branches: [keep({ name: edited ? lab.tr("with your rules") : own, isStory: !saved.taken }, answer)] });
+        this.restyle(answer.style);
         this.handles ||= new lab.Handles(this);
         this.panel ||= new lab.Panel(this);
         if (other) this.panel.fill(answer);
@@ -118,6 +122,12 @@
         else if (edited) this.say(lab.tr("Your rule is in force. Step through the run, or check every schedule."));
         else this.say(saved.taken?.length && !place ? lab.tr("The saved run ends here. Step back to see what happened, or go on from here.") : "");
       });
+    }
+
+    // An archived simulator draws its pictures as its release did, so it brings that release's style for this figure.
+    restyle(style) {
+      this.sheet?.remove();
+      if (style) this.sheet = this.player.appendChild(lab.element("style", "", `:where(#${CSS.escape(this.figure.id)} .tp-board) { ${style} }`));
     }
 
     // Shows a branch at a place, or at its end.

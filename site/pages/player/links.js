@@ -1,13 +1,13 @@
 // A link holds a run: the story, its cast, its choices and the edited rules, compressed, behind the # that no server is sent.
 // Rules are somebody else's code, so none runs until the reader has seen it and agreed.
 // Version 1 has only the texts of the choices. Version 2 has what `Run.saved` in consensus_lab/site/browser/live_story.py gives.
-// Version 3 differs only in the name of a free board.
+// Version 3 differs only in the name of a free board. Version 4 names the release of its rules and that of its story.
+// consensus_lab/site/browser/links.py knows the releases of the earlier versions.
 (function (lab) {
   "use strict";
 
-  const FORM = /^#([\w-]+)&run=(.*)$/, VERSION = 3;
-  // Up to version 2 this name meant another board.
-  const RENAMED = new Map([["three-phase-commit", "three-phase-commit:first-attempt"]]);
+  const FORM = /^#([\w-]+)&run=(.*)$/, VERSION = 4;
+  const STORY = /^[\w-]+([/:][\w-]+)?$/; // or a free board, but no file
   const MOST = { letters: 500000, bytes: 5000000, steps: 20000, choice: 20000, code: 20000 };
   // With these, Python could read other code than the reader sees: controls, other line ends, and changes of direction.
   const UNSEEN = /(?![\n\t])[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/u;
@@ -30,11 +30,14 @@
 
   async function linkTo(laboratory) {
     const { figure, story, edits } = laboratory, saved = await laboratory.ask({ ask: "way" });
-    const packed = await through(new CompressionStream("deflate-raw"), new TextEncoder().encode(JSON.stringify({ version: VERSION, story, edits, ...saved })));
+    const edition = editionOf(laboratory.edition);
+    const packed = await through(new CompressionStream("deflate-raw"), new TextEncoder().encode(JSON.stringify({ ...edition, story, edits, ...saved })));
     const text = btoa(Array.from(packed, (byte) => String.fromCharCode(byte)).join("")).replace(/\+/g, "-").replace(/\//g, "_").replace(/=+$/, "");
     await read(text); // its maker should hear of a link that nobody could open
     return `${location.href.split(/[?#]/)[0]}#${figure.id}&run=${text}`;
   }
+
+  function editionOf({ version, release, story_release }) { return { version, release, story_release }; }
 
   // Throws BadLink with a sentence, and any other error for a link that is damaged.
   async function read(text) {
@@ -42,14 +45,13 @@
     const packed = Uint8Array.from(atob(text.replace(/-/g, "+").replace(/_/g, "/")), (letter) => letter.charCodeAt(0));
     const run = JSON.parse(new TextDecoder().decode(await through(new DecompressionStream("deflate-raw"), packed)));
     if (run.version > VERSION) throw new BadLink(lab.tr("It was made by a newer version of the site."));
-    const story = (run.version < 3 && RENAMED.get(run.story)) || run.story;
-    const { origin, left } = run, rules = Object.entries(run.edits), code = rules.flat();
+    const { story, origin, left } = run, rules = Object.entries(run.edits), code = rules.flat();
     const taken = run.taken.map((each) => (run.version === 1 ? [each, null] : each));
     const isTaken = (each) => each === null || (typeof each[0] === "string" && each[0].length <= MOST.choice && each[1] >= 0 && each[1] < 1e9);
     if (taken.length > MOST.steps || code.join("").length > MOST.code) throw tooLong();
-    if (!taken.every(isTaken) || code.some((part) => typeof part !== "string")) throw new TypeError();
+    if (typeof story !== "string" || !STORY.test(story) || !taken.every(isTaken) || code.some((part) => typeof part !== "string")) throw new TypeError();
     if (UNSEEN.test(code.join(""))) throw new BadLink(lab.tr("Its code has characters that cannot be seen."));
-    return { story, origin, left, taken, edits: Object.fromEntries(rules) };
+    return { story, edition: editionOf(run), origin, left, taken, edits: Object.fromEntries(rules) };
   }
 
   // The buttons come after the code, so that nobody reaches them without passing all of it.
@@ -64,19 +66,33 @@
     return box;
   }
 
+  // The story tells which figure is meant, because the id may have gone to another one since the link was made.
+  // A link that cannot be read has no story, and is refused in the figure that has its id.
+  function figureFor(id, story) {
+    const named = document.getElementById(id)?.closest("figure.story");
+    if (named && (!story || named.matches(".playground"))) return named;
+    return [...document.querySelectorAll("figure.story trace-player")].find((player) => player.dataset.story === story)?.closest("figure");
+  }
+
+  // The page no longer has the link's figure. The playground can show any run.
+  function openInPlayground(text) {
+    const address = new URL(`playground.html#board&run=${text}`, location.href).href;
+    if (address !== location.href) location.replace(address);
+  }
+
   async function openLinked() {
     const [, id, text] = FORM.exec(location.hash) || [];
-    const figure = id && document.getElementById(id), player = figure?.querySelector("trace-player");
-    if (!player) return;
+    if (!id) return;
+    const reading = read(text), story = await reading.then((run) => run.story, () => null);
+    const figure = figureFor(id, story), player = figure?.querySelector("trace-player");
+    if (!player) return openInPlayground(text);
     figure.closest("details")?.setAttribute("open", "");
     figure.scrollIntoView();
     await player.ready;
     const { laboratory } = player;
     figure.querySelector(".lab-consent")?.remove();
     try {
-      const run = await read(text);
-      if (!laboratory.free) run.story = laboratory.story;
-      else if (!lab.hasBoard(figure, run.story)) throw new TypeError();
+      const run = await reading;
       if (Object.keys(run.edits).length) player.prepend(consent(laboratory, run));
       else if (await laboratory.take(run)) laboratory.panel.editor.show();
     } catch (error) {

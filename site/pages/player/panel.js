@@ -62,8 +62,12 @@
       this.rules.replaceChildren(this.editor.box, this.schedules.box);
       this.start.replaceChildren(this.anew.box);
       if (!laboratory.free) return;
-      figure.querySelector(".lab-boards").value = story;
-      figure.querySelector(".story-command code").textContent = `consensus-lab play ${story}`;
+      const boards = figure.querySelector(".lab-boards"), command = figure.querySelector(".story-command");
+      boards.value = story;
+      // After a link of an earlier release, the name may mean another board today, or none.
+      const { release, story_release: told, archived } = laboratory.edition;
+      command.style.display = boards.value && release === told && !archived ? "" : "none";
+      command.querySelector("code").textContent = `consensus-lab play ${story}`;
       this.requests.line.value = "";
     }
 

@@ -51,8 +51,8 @@
     await player.ready;
     const { laboratory } = player;
     async function open(story) {
-      const { branch, edits } = laboratory;
-      if (branch) left.set(laboratory.story, { ...branch.saved, edits });
+      const { branch, edits, edition } = laboratory;
+      if (branch) left.set(laboratory.story, { ...branch.saved, edits, edition });
       const opened = await laboratory.take({ story, ...left.get(story) });
       if (opened && matchMedia("(prefers-reduced-motion: no-preference)").matches) player.play();
     }
@@ -63,12 +63,12 @@
       open(boards.value);
     });
     const asked = new URLSearchParams(location.search).get("board");
-    if (lab.hasBoard(figure, asked)) boards.value = asked;
+    if (hasBoard(figure, asked)) boards.value = asked;
     if (!location.hash.includes("&run=")) await open(boards.value);
   }
 
   function hasBoard(figure, name) { return [...figure.querySelectorAll(".lab-boards option")].some(({ value }) => value === name); }
 
-  Object.assign(lab, { Switches, hasBoard });
+  Object.assign(lab, { Switches });
   document.querySelectorAll("figure.playground").forEach(begin);
 })(window.ConsensusLab = window.ConsensusLab || {});

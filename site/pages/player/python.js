@@ -37,7 +37,7 @@
     let loaded = 0;
     const [library, ...archives] = await Promise.all(names.map((name) => download(name, (more) => show(Math.min(loaded += more, total - 1)))));
     show(total);
-    return { build, library, archives };
+    return { build, sizes, library, archives };
   }
 
   // A snapshot of Python's memory spares later visits all imports. Storage that is full or forbidden only costs time.
@@ -86,7 +86,7 @@
       if (location.protocol === "file:")
         throw new Error(lab.tr("a browser starts no Python for a page that was opened as a file; `python -m http.server` in its folder serves it"));
       const { lesson } = this, kind = lesson ? "grader" : "simulator", language = document.documentElement.lang;
-      const { build, ...files } = this.#files ??= await downloadAll(kind, lesson, language);
+      const { build, sizes: _, ...files } = this.#files ??= await downloadAll(kind, lesson, language);
       const key = BASE + kind, version = `${build} ${language}`;
       const from = (snapshot) => {
         this.#worker = new Worker(WORKER, { type: "module" });
@@ -135,12 +135,26 @@
       const answered = this.#turn.then(async () => {
         do await this.start(); while (!this.#ready);
         signal?.throwIfAborted();
-        const answer = await this.#send({ question, fresh }, { late, ...options });
+        const answer = await this.#supplied(question, await this.#send({ question, fresh }, { late, ...options }), options);
         if (answer?.wrong) throw Object.assign(new Error(answer.wrong), { line: answer.line });
         return answer;
       });
       this.#turn = answered.catch(() => {});
       return answered;
+    }
+
+    // To open a link of an earlier release, Python may answer that it `needs` an archive. It gets each one once, and is
+    // asked again. That may start a second simulator, which takes as long as the first did.
+    async #supplied(question, answer, options) {
+      const worker = this.#worker, left = new Set(Object.keys(this.#files.sizes));
+      const slowly = { ...options, patience: BOOT, late: lab.tr("Python did not start within five minutes.") };
+      while (left.delete(`${answer?.needs}.tgz`)) {
+        const archive = await download(`${answer.needs}.tgz`);
+        if (!this.#ready || worker !== this.#worker) throw new DOMException("", "AbortError"); // it was ended meanwhile
+        await this.#send({ archive }, slowly);
+        answer = await this.#send({ question }, slowly);
+      }
+      return answer;
     }
 
     // Ends whatever runs. A Python that was never asked stays, for the next one would be just the same.

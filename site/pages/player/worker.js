@@ -154,7 +154,13 @@ function reply({ question, fresh }) {
   postMessage({ answer: found, bloated: clean && runtime.HEAP8.length > clean.length + BLOATED });
 }
 
+// More files for a Python that is running: what a link of an earlier release needs.
+async function add(archive) {
+  install(runtime, await untar(archive));
+  postMessage({ answer: null });
+}
+
 addEventListener("message", async ({ data }) => {
-  try { await (data.boot ? boot(data.boot) : reply(data)); }
+  try { await (data.boot ? boot(data.boot) : data.archive ? add(data.archive) : reply(data)); }
   catch (error) { postMessage({ broken: String(error).trim().split("\n").pop() }); } // Python itself has failed
 });

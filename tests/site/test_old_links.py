@@ -1,0 +1,70 @@
+"""Links of earlier releases in a real browser."""
+
+import pytest
+
+from tests.site.browser.test_old_links import COMMITS, HASTY, TIMEOUT, link
+from tests.site.conftest import drain, look
+from tests.site.player import Figure
+from tests.site.test_playground import packed
+from tests.site.waiting import until
+
+pytestmark = pytest.mark.long
+
+
+def archives_fetched(browser) -> list[str]:
+    """The archives for old links that the page has asked for since the last call."""
+    complaints, requests = drain(browser)
+    assert complaints == []
+    names = [url.rpartition("/")[2] for url in requests]
+    return [name for name in names if name.startswith(("simulator-0", "stories-"))]
+
+
+def go_to(browser, figure_id: str, run: str) -> None:
+    """Follow a link to the page that is open, which keeps its Python."""
+    browser.execute_script("location.hash = arguments[0]", f"{figure_id}&run={run}")
+
+
+def test_an_old_link_with_an_edited_rule_is_a_whole_figure_on_the_simulator_of_its_release(browser, address):
+    look(browser, width=1440)
+    browser.get(f"{address}two-phase-commit.html")
+    other = Figure(browser, "peers-help").take_over()
+    assert archives_fetched(browser) == []
+
+    go_to(browser, "story-commits", packed(**link(2, TIMEOUT, HASTY)))
+    figure = Figure(browser, "commits")
+    figure.until(lambda: figure.find(".lab-agree"))
+    figure.find(".lab-agree").click()
+    figure.started().said(".lab-note", "release 0.4.0")
+    assert archives_fetched(browser) == ["simulator-0.4.0.tgz"]
+    assert figure.choices == TIMEOUT
+    assert figure.do("deck.rounds.at(-1).alarm")
+    assert figure.do("querySelector('style').sheet.cssRules[0].cssRules.length"), "the style of its pictures"
+
+    assert figure.choose("[data-node=p1]", "crash").startswith("crash p1")
+    new_link, choices = figure.link(), figure.choices
+    figure.find(".lab-check").click()
+    figure.until(lambda: "counterexample" in figure.texts(".lab-branch"))
+    figure.edit("Coordinator.give_up", "def give_up(self, overdue, ctx):\n    while True:\n        pass")
+    figure.said(".lab-status", "a loop that never ends")
+
+    assert other.choose(".lab-network", "")
+    assert not other.do("laboratory.edition.archived")
+
+    browser.execute_script("ConsensusLab.python.end()")  # the next Python must get the archive again
+    browser.execute_script("location.hash = arguments[0]", new_link.partition("#")[2])
+    figure.until(lambda: figure.find(".lab-agree"))
+    figure.find(".lab-agree").click()
+    figure.until(lambda: figure.do("laboratory.edits") == HASTY)
+    assert figure.choices == choices
+    assert figure.do("laboratory.edition.release") == "0.4.0"
+
+
+def test_a_link_finds_its_figure_by_the_story_or_else_opens_in_the_playground(browser, address):
+    run = packed(**link(3, ["crash n1"], story="zab/primary-order"))
+    browser.get(f"{address}contrast.html#story-primary-order&run={run}")
+    assert Figure(browser, "zab-primary-order").started().choices == ["crash n1"]
+    assert archives_fetched(browser) == ["stories-0.5.0.tgz"]
+
+    go_to(browser, "story-commits", packed(**link(3, TIMEOUT, story=COMMITS)))
+    until(lambda: "playground.html#board&run=" in browser.current_url)
+    assert Figure(browser).started().choices == TIMEOUT
