@@ -131,7 +131,8 @@ class Listener:
             and isinstance(effect, Send)
             and (type(effect.message).__name__, effect.to) == ("Write", store)
         ]
-        is_answered = any((each.sender, each.to) == (store, writer) for each in self.arrived)
+        heard = [type(each.message).__name__ for each in self.arrived if (each.sender, each.to) == (store, writer)]
+        is_answered = "Written" in heard  # the news that the connection has broken is no answer
         is_store_up = any(world.machines[store].up for world in worlds_at_writes)
         return bool(worlds_at_writes) and not is_store_up and not is_answered
 

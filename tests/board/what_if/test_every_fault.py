@@ -73,10 +73,11 @@ def test_every_branch_of_a_story_that_is_stuck_on_purpose_is_true():
     assert not Proof("ping/stuck").run().failures
 
 
-def test_a_write_gets_no_answer_only_if_it_is_sent_to_a_store_that_is_down():
+@pytest.mark.parametrize("crash_at", [0, 2])
+def test_a_write_gets_no_answer_only_if_it_is_sent_to_a_store_that_is_down(crash_at):
     said = "The store is down, so the write of c1 gets no answer."
     proof = Proof("zookeeper/holder-paused")
-    deck = every_fault.branch_at(proof.story, 2)
+    deck = every_fault.branch_at(proof.story, crash_at)
     assert not list(proof.findings(deck, (Crash("store"),)))
     [at] = (at for at in range(deck.last + 1) if said in deck.sentence(at))
     assert untruths(deck, at, said.replace("c1", "c2")), "c2 does not write in this round"
