@@ -51,7 +51,7 @@ def command(
             chapters = ", ".join(chapter for chapter, served in kinds_by_chapter().items() if kind in served)
             click.echo(f"{name_of(kind):{width}}{tr(kind.__doc__ or '')}\n{'':{width}}({chapters})")
         return
-    students = read_class_list(roll) if roll else [Student("")]
+    students = read_class_list(roll, lambda note: click.echo(note, err=True)) if roll else [Student("")]
     with writing(out):
         if (out / "sheets").exists() or (out / "key").exists():  # it may be the only key to sheets that are handed out
             raise BadInput(tr("{folder} has sheets or a key already. Name another folder with --out.", folder=out))
@@ -82,7 +82,11 @@ def _file_name(stem: str) -> str:
 
 
 def _who(student: Student, edition: int) -> str:
-    """Release 0.4.0 took a spreadsheet's ID 17.0 as it was written, and a sheet's seed depends on it."""
+    """A sheet's seed depends on this text, so it stays as it was released.
+
+    Release 0.4.0 took a spreadsheet's ID 17.0 as it was written. Up to 0.5.0, a worksheet was read by headings alone.
+    """
+    student = student.by_headings or student
     own_id = student.written_id if edition == 1 else student.id
     return " ".join(f"{own_id if student.name == student.id else student.name} {own_id or student.email}".split())
 

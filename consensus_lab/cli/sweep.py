@@ -188,7 +188,8 @@ def submissions(
     """
     common = {"patience": options["timeout"], "strict": options["strict"], "memory": options["memory"]}
     common |= {"tests": read_text(tests, errors="replace"), "tests_file": str(tests.resolve())} if tests else {}
-    students, gradebook = read_class_list(class_list) if class_list else [], options["gradebook"]
+    students = read_class_list(class_list, lambda note: click.echo(one_line(note), err=True)) if class_list else []
+    gradebook = options["gradebook"]
     if (gradebook and not class_list) or (assignment and not gradebook):
         raise BadInput(tr("--assignment needs --gradebook, and --gradebook needs --class"))
     form = Gradebook.of(class_list, assignment) if class_list and gradebook else None

@@ -9,15 +9,19 @@ import csv
 import io
 import re
 import unicodedata
+from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass, field
-from functools import cached_property, lru_cache
+from dataclasses import dataclass, field, replace
+from functools import cached_property
 from pathlib import Path
 
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import BadInput, decoded, read_whole
+from consensus_lab.sweep.cells import letters
 from consensus_lab.sweep.submissions import author, name_and_number
+from consensus_lab.sweep.summary_rows import ListedRow, summary_rows
 from consensus_lab.sweep.work import Row
+from consensus_lab.sweep.worksheet import Worksheet
 
 MOST_BYTES, MOST_TITLE_ROWS = 5_000_000, 10
 COLUMNS = {
@@ -36,6 +40,7 @@ PARTICIPANT = re.compile(r"(?P<alias>\D{3,}?) ?(?P<number>\d+)")
 WHOLE_NUMBER, ROUNDED = re.compile(r"\A(\d+)[.,]0+\Z"), re.compile(r"\d(?:[.,]\d+)?E\+\d+")
 """What a spreadsheet makes of an ID that it takes for a number."""
 LOST_DIGITS = "{path} has the ID {id}: a spreadsheet has cut off its digits. Use the list as it was downloaded"
+LEFT_OUT = 'The row "{label}" at the end of {path} is not a student, so it is left out.'
 OTHER_NUMBER = "the list gives {student} the number {account}. Is the list of another assignment?"
 OTHER_NAME = "its number is that of {student}, but its name is not. If it is a group's, the list needs a column Group"
 ANONYMOUS = "Canvas hides the names, and its gradebook cannot tell them. Download again once the grades are posted"
@@ -52,6 +57,7 @@ class Student:
     """`account` is the number that Moodle or Canvas puts into the names of the student's files.
 
     `alias` is what Moodle calls every student in blind marking. `written_id` is the ID as the list spells it.
+    `by_headings` is what the headings alone say of a student in a translated worksheet, if they say anything.
     """
 
     name: str
@@ -63,6 +69,7 @@ class Student:
     group: str = ""
     alias: str = ""
     written_id: str = field(default="", compare=False)
+    by_headings: Student | None = field(default=None, compare=False)
 
     @cached_property
     def names(self) -> set[str]:
@@ -102,34 +109,44 @@ class Student:
         return {"id": self.id, **names, "email": self.email} | ({"account": self.account} if self.account else {})
 
 
-@lru_cache(maxsize=4096)  # each submission is compared with each student
-def letters(text: str) -> str:
-    """A name without case, accents, spaces and punctuation. In Moodle's files a group's & has become ``amp;``."""
-    return "".join(filter(str.isalnum, unicodedata.normalize("NFKD", text.replace("amp;", "")).casefold()))
-
-
-def read_class_list(path: Path) -> list[Student]:
-    """The students, in the order of the file. Raises BadInput."""
+def read_class_list(path: Path, tell: Callable[[str], object] = lambda sentence: None) -> list[Student]:
+    """The students, in the order of the file. `tell` hears of each row such as "Total". Raises BadInput."""
     headings, *rows = read_table(path)
-    students = [student_of(headings, row) for row in rows]
+    worksheet = Worksheet.of(headings, rows)
+    listed: list[Student] = []
+    described: list[ListedRow] = []
+    for row in rows:
+        student = participant_of(worksheet, row) if worksheet else student_of(headings, row)
+        if letters(student.name) not in NOBODY:
+            listed.append(student)
+            described.append(
+                ListedRow(row, student.name, student.id or student.account, (student.email, student.alias))
+            )
+    labels = summary_rows(described)
+    students = [student for position, student in enumerate(listed) if letters(student.name) and position not in labels]
     if rounded := next((student.id for student in students if ROUNDED.fullmatch(student.id)), None):
         raise BadInput(tr(LOST_DIGITS, path=path, id=rounded))
-    if found := [student for student in students if letters(student.name) not in ("", *NOBODY)]:
-        return found
-    raise BadInput(tr("{path} names no student: it needs a heading such as Name, and quotes in pairs", path=path))
+    if not students:
+        raise BadInput(tr("{path} names no student: it needs a heading such as Name, and quotes in pairs", path=path))
+    for label in labels.values():
+        tell(tr(LEFT_OUT, label=label, path=path))
+    return students
 
 
 def read_table(path: Path) -> list[list[str]]:
     """The row of headings, and the rows below it. Raises BadInput."""
     text = _text(path)
+    csv.field_size_limit(max(csv.field_size_limit(), MOST_BYTES))  # a worksheet has each online text in one cell
     tables = []
     for separator in ",;\t|":
         with suppress(csv.Error):
             tables.append(list(csv.reader(io.StringIO(text), delimiter=separator, skipinitialspace=True, strict=True)))
     headed = [table[row:] for table in tables for row in range(min(len(table), MOST_TITLE_ROWS))]
-    table = max([[[""]], *headed], key=lambda rows: _known(rows[0]))
-    if not _known(table[0]):  # then only a single column is clear
-        table = [[]] if re.search(r'[,;\t|"]', text) else [["name"], *([line] for line in text.split("\n"))]
+    table = next((rows for rows in headed if Worksheet.of(rows[0], rows[1:])), None)
+    if table is None:
+        table = max([[[""]], *headed], key=lambda rows: _known(rows[0]))
+        if not _known(table[0]):  # then only a single column is clear
+            table = [[]] if re.search(r'[,;\t|"]', text) else [["name"], *([line] for line in text.split("\n"))]
     return [table[0], *(row for row in table[1:] if row != table[0])]
 
 
@@ -151,6 +168,22 @@ def student_of(headings: list[str], row: list[str]) -> Student:
     own_id, email, (alias, account) = WHOLE_NUMBER.sub(r"\1", fields["id"]), fields["email"], _account(cells, fields)
     name = name or own_id or email or (alias and fields["account"])
     return Student(name, own_id, email, first, last, account, fields["group"], alias, fields["id"])
+
+
+def participant_of(worksheet: Worksheet, row: list[str]) -> Student:
+    """The student in one row of Moodle's grading worksheet. In blind marking, the identifier serves as the name."""
+    student = student_of(worksheet.english_headings, row)
+    identifier = worksheet.identifier(row)
+    if identifier is None:
+        return replace(student, account="", alias="")
+    by_headings = student_of(worksheet.table.headings, row)
+    return replace(
+        student,
+        name=student.name or row[worksheet.columns.identifier].strip(),
+        account=identifier.number,
+        alias=identifier.alias,
+        by_headings=by_headings if by_headings.name else None,
+    )
 
 
 def _account(cells: dict[str, str], fields: dict[str, str]) -> tuple[str, str]:

@@ -10,22 +10,26 @@ import csv
 import io
 import re
 from collections import Counter
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 from consensus_lab.language.escaping import spreadsheet_cell
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.sweep.class_list import Student, for_each_student, letters, read_table, student_of
+from consensus_lab.sweep.cells import letters, number_in
+from consensus_lab.sweep.class_list import Student, for_each_student, participant_of, read_table, student_of
 from consensus_lab.sweep.work import Row
+from consensus_lab.sweep.worksheet import Worksheet
 
-MAXIMUM = ("maximumgrade", "bestwertung", "最高成绩")
-MODIFIED = ("lastmodifiedgrade", "zuletztgeandertbewertung", "最后修改教师")
-"""Headings of Moodle's worksheet. Moodle looks for them in the teacher's language, so they go back as they came."""
 ASSIGNMENT = re.compile(r"(?P<title>.*) \((?P<number>\d+)\)")
 NO_FORM = (
-    "{path} cannot be uploaded again. Give Canvas's export of the gradebook, or Moodle's grading worksheet in English, "
-    "German or Chinese, of an assignment that is graded in points and not on a scale"
+    "{path} cannot be uploaded again, because it is not clear which column takes the marks. Give Canvas's export of "
+    "the gradebook, or Moodle's grading worksheet with its columns as you downloaded them. If that fails, "
+    "download it in English. The assignment must be graded in points and not on a scale"
+)
+NO_MAXIMUM = (
+    '{path} needs the same number of points in every row under "{heading}". The assignment must be graded in points '
+    "and not on a scale"
 )
 WHICH = "name one assignment of {path} with --assignment, by its title or its number: {assignments}"
 
@@ -38,26 +42,39 @@ class Gradebook:
     cells: dict[str, list[str]]
     maximum: float  # of the assignment; 0 if it has none
     has_extra: bool  # whether it takes more than the maximum. Moodle skips such a mark without a word
+    worksheet: Worksheet | None = None
+    participants: dict[str, tuple[str, list[str]]] = field(default_factory=dict)  # name and worksheet row, by account
 
     @classmethod
     def of(cls, path: Path, assignment: str = "") -> Gradebook:
         """Read a class list as a form to fill in. Raises BadInput."""
         headings, *rows = read_table(path)
+        if worksheet := Worksheet.of(headings, rows):
+            return cls._of_worksheet(path, worksheet)
         rows = [row + [""] * (len(headings) - len(row)) for row in rows]
         listed = [(student, row) for row in rows if (student := student_of(headings, row)).account]
         known = list(map(letters, headings))
-        most, modified = ([at for at, name in enumerate(known) if name in names] for names in (MAXIMUM, MODIFIED))
-        if listed and listed[0][0].alias and most and modified:
-            cells = {student.account: [row[0], student.name, row[modified[0]]] for student, row in listed}
-            kept = [headings[0], "Name", headings[modified[0]], headings[most[0] - 1]]  # the grade precedes its maximum
-            return cls(kept, cells, _number(listed[0][1][most[0]]), has_extra=False)
         if listed and "section" in known and (known[:2] == ["student", "id"] or known[1:3] == ["firstname", "id"]):
             column = _column(path, headings, assignment)
             possible = next((row[column] for row in rows if letters(row[0]) == "pointspossible"), "")
             listed = [(each, row) for each, row in listed if letters(row[column]) != "ex"]  # a mark would end an excuse
             cells = {each.account: [_sortable(each), each.account, row[known.index("section")]] for each, row in listed}
-            return cls(["Student", "ID", "Section", headings[column]], cells, _number(possible), has_extra=True)
+            return cls(["Student", "ID", "Section", headings[column]], cells, number_in(possible) or 0, has_extra=True)
         raise BadInput(tr(NO_FORM, path=path))
+
+    @classmethod
+    def _of_worksheet(cls, path: Path, worksheet: Worksheet) -> Gradebook:
+        """Moodle looks for its headings in the teacher's language, so they go back as they came."""
+        headings, columns, maximum = worksheet.table.headings, worksheet.columns, worksheet.maximum
+        if not maximum:
+            raise BadInput(tr(NO_MAXIMUM, path=path, heading=headings[columns.maximum]))
+        cells, participants = {}, {}
+        for row in worksheet.table.rows:
+            student = participant_of(worksheet, row)
+            cells[student.account] = [row[columns.identifier], student.name, row[columns.modified]]
+            participants[student.account] = (student.name, row)
+        kept = [headings[columns.identifier], "Name", headings[columns.modified], headings[columns.grade]]
+        return cls(kept, cells, maximum, has_extra=False, worksheet=worksheet, participants=participants)
 
     def filled(self, rows: list[Row]) -> tuple[str, list[str]]:
         """The file for the rows that `identify` has seen, and sentences on what it has and lacks.
@@ -66,19 +83,24 @@ class Gradebook:
         """
         lessons = Counter(sorted(row["lesson"] for row in rows if row["max_score"]))
         lesson = max(lessons, key=lessons.__getitem__, default=None)
-        writer, lacking, count = csv.writer(text := io.StringIO(), lineterminator="\n"), [], 0
+        text = io.StringIO()
+        writer = csv.writer(text, lineterminator="\n")
+        marked: list[str] = []
+        lacking: list[str] = []
         writer.writerow(map(spreadsheet_cell, self.headings))
         for row in sorted(for_each_student(rows), key=lambda row: row["student"]):
             is_final = row["lesson"] == lesson and row["max_score"] and row["status"] != "unjudged"
             if is_final and row.get("account") in self.cells:
                 writer.writerow(map(spreadsheet_cell, [*self.cells[row["account"]], self._mark(row)]))
-                count += 1
+                marked.append(row["account"])
             else:
                 lacking.append(tr("not in the gradebook: {student}", student=row["student"]))
-        facts = {"column": self.headings[-1], "count": count, "lesson": lesson or "-"}
+        facts = {"column": self.headings[-1], "count": len(marked), "lesson": lesson or "-"}
         lines = [tr('marks of {lesson} in the column "{column}": {count}', **facts)]
         if self.maximum:
             lines.append(tr("full points are {maximum:g} there", maximum=self.maximum))
+        if self.worksheet:
+            lines += self.worksheet.warnings([self.participants[account] for account in marked])
         return text.getvalue(), [*lines, *lacking]
 
     def _mark(self, row: Row) -> str:
@@ -100,9 +122,3 @@ def _column(path: Path, headings: list[str], wanted: str) -> int:
 
 def _sortable(student: Student) -> str:
     return ", ".join(filter(None, (student.last, student.first))) or student.name
-
-
-def _number(text: str) -> float:
-    """``1,000.00`` and ``1.000,00`` are both a thousand, as both systems write decimals. 0 if it is no number."""
-    found = re.fullmatch(r"([\d.,]{1,12}?)(?:[.,](\d{1,5}))?", "".join(text.split()))
-    return float(f"0{re.sub('[.,]', '', found[1])}.{found[2] or 0}") if found else 0.0

@@ -5,6 +5,7 @@ import pytest
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sweep.class_list import Student, identify, read_class_list
 from consensus_lab.sweep.report import unmatched
+from tests.cli.test_commands import invoke
 
 MOODLE = '"First name","Last name","ID number","Email address"\nJosé,Müller,007,jm@example.org\n'
 CANVAS = 'Student,ID,SIS User ID\n    Points Possible,,\n"Müller, José",17,007\n"Student, Test",99,\n'
@@ -100,3 +101,70 @@ def test_a_spreadsheet_may_have_taken_an_id_for_a_number(read, written):
 def test_an_id_that_a_spreadsheet_has_rounded_is_refused(read, written):
     with pytest.raises(BadInput, match="cut off its digits"):
         read(f"Name,ID\nAda,{written}\n")
+
+
+# -- rows such as "Total" ----------------------------------------------------------------------------------------------
+
+WITH_IDS = "No.,Name,ID,Score\n1,Ada Li,2024001,80\n2,Cy Tarn,2024002,90\n"
+ONLY_NAMES = "Ada Li\nCy Tarn\n"
+
+
+def names_and_notes(tmp_path, text):
+    (tmp_path / "class.csv").write_text(text, encoding="utf-8")
+    notes = []
+    return [student.name for student in read_class_list(tmp_path / "class.csv", notes.append)], notes
+
+
+@pytest.mark.parametrize(
+    ("text", "labels"),
+    [
+        (WITH_IDS + ",Total,,170\n", ["Total"]),
+        (WITH_IDS + ",TOTALS:,2,170\n,,,\n", ["TOTALS:"]),
+        (WITH_IDS + ",Total,4048003,170\n", ["Total"]),
+        (WITH_IDS + ",,Average,85\n", ["Average"]),
+        (WITH_IDS + "合计,2人,,\n", ["合计"]),
+        (WITH_IDS + "总 计,,,170\n", ["总 计"]),
+        (WITH_IDS + ",Sum,,170\n", ["Sum"]),
+        (WITH_IDS + ",Total,,170\n\n,Average,,85\n,Max,,90\n", ["Total", "Average", "Max"]),
+        (ONLY_NAMES + "Total: 2 students\n", ["Total: 2 students"]),
+        (ONLY_NAMES + "共 2 人\n", ["共 2 人"]),
+        ("First name,Last name\nAda,Li\nCy,Tarn\nTotal,2\n", ["Total 2"]),
+        ('Student,ID,Section\n"Li, Ada",7,A\n"Tarn, Cy",8,A\n"Student, Test",9,A\nAverage,,\n', ["Average"]),
+    ],
+)
+def test_summary_rows_at_the_end_are_left_out_and_named(tmp_path, text, labels):
+    names, notes = names_and_notes(tmp_path, text)
+    assert names == ["Ada Li", "Cy Tarn"]
+    assert [note.split('"')[1] for note in notes] == labels
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        WITH_IDS + "3,Total,2024017,70\n",
+        WITH_IDS + "3,Total,S17,70\n",
+        WITH_IDS + "3,Ann Total,,70\n",
+        WITH_IDS + "3,Max,,70\n",
+        WITH_IDS + "3,Dee Fenn,,Average\n",
+        ONLY_NAMES + "Sum\n",
+        "Ada Li\nTotal\nCy Tarn\n",
+        "Name,ID\nAda,1\nCy,2\nTotal,3\n",
+        "Name,Email\nAda,\nCy,\nTotal,total@example.org\n",
+    ],
+)
+def test_a_row_that_may_be_a_student_stays(tmp_path, text):
+    names, notes = names_and_notes(tmp_path, text)
+    assert (len(names), notes) == (3, [])
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("command", ["problems who-wins --out out", "sweep submissions ada_li.py --workers 1"])
+def test_both_commands_say_that_the_total_is_no_student(tmp_path, monkeypatch, command):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "class.csv").write_text(WITH_IDS + ",Total,,170\n", encoding="utf-8")
+    (tmp_path / "ada_li.py").write_text("", encoding="utf-8")
+    told = invoke(*command.split(), "--class", "class.csv").output
+    assert [line for line in told.splitlines() if "Total" in line] == [
+        'The row "Total" at the end of class.csv is not a student, so it is left out.'
+    ]
+    assert not list(tmp_path.rglob("total*"))
