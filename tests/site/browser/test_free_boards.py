@@ -73,6 +73,19 @@ def assert_link_and_file_repeat(reader: Reader) -> None:
 
 
 @pytest.mark.long
+def test_the_page_learns_both_limits_of_the_number_of_nodes() -> None:
+    """The playground's menu lists the numbers from `least` to `most`, and is empty if either is missing."""
+    reader = Reader("raft")
+    size = reader.told["settings"]["size"]
+    assert size["least"] <= size["count"] <= size["most"]
+    smallest = reader.ask("follow", origin={"fresh": True, "nodes": size["least"]}, taken=[])
+    assert "run" in smallest
+    too_few = {"fresh": True, "nodes": size["least"] - 1}
+    refusal = ask("follow", run=smallest["run"], origin=too_few, taken=[])["wrong"]
+    assert f"{size['least']} to {size['most']}" in refusal
+
+
+@pytest.mark.long
 @pytest.mark.sample(every=32)
 @pytest.mark.parametrize("name", [*free_boards(), *scenario_files()])
 def test_whatever_the_page_offers_gives_a_run_that_a_link_and_a_file_repeat(name: str) -> None:

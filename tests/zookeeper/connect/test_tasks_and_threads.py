@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import gc
 import threading
 from typing import Any
 
 import pytest
 
 from consensus_lab.zookeeper.client import KeeperState, NoNodeError, SessionExpiredError
-from consensus_lab.zookeeper.connect import Client, kazoo_recipes
+from consensus_lab.zookeeper.connect import Client, connect, kazoo_recipes
 from consensus_lab.zookeeper.recipes import locks, queues
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from tests.zookeeper.connect.stories import Stage, without_server
@@ -145,3 +146,27 @@ def test_a_lock_that_times_out_without_a_server_says_so(stage: Stage, monkeypatc
 
     monkeypatch.setattr(kazoo_recipes, "FIRST_LOOK", 0.01)
     stage.play(story)
+
+
+@pytest.mark.long
+def test_closing_a_client_does_not_hide_the_error_that_ended_its_task(monkeypatch: pytest.MonkeyPatch) -> None:
+    """asyncio logs an error that nobody has retrieved, unless somebody has called `cancel` on the failed task."""
+    logged: list[str] = []
+
+    async def open_and_close() -> None:
+        asyncio.get_running_loop().set_exception_handler(lambda _, context: logged.append(str(context["exception"])))
+        has_failed = asyncio.Event()
+
+        async def fail(*_: object) -> None:
+            has_failed.set()
+            raise RuntimeError("a bug in the client")
+
+        connection = connect("127.0.0.1:1").connection  # nothing is sent, because `fail` replaces all that would
+        monkeypatch.setattr(type(connection), "_run", fail)
+        connection.begin()
+        await has_failed.wait()
+        await connection.stop(asyncio.current_task())
+
+    asyncio.run(open_and_close())
+    gc.collect()  # asyncio logs the error when the task is freed
+    assert logged == ["a bug in the client"]

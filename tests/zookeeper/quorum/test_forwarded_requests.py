@@ -2,6 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from typing import Any
+
+from consensus_lab.protocols.zab.messages import REQUEST
 from consensus_lab.sim import Submit
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
 from consensus_lab.zookeeper.core.database import Database
@@ -102,3 +106,40 @@ def test_a_follower_logs_its_clients_writes_as_a_single_server_does() -> None:
     assert three.own == expected
     assert three.leaders == three.others == expected[-1:]
     assert "operation=ephemeralZNodeDeletionOnSessionCloseOrExpire" in expected[-1]
+
+
+# -- the work for a batch ----------------------------------------------------------------------------------------------
+
+
+class CountedWrites(Sequence[REQUEST]):
+    """A batch that counts how many writes are taken from it, one by one or in slices."""
+
+    def __init__(self, writes: Sequence[REQUEST]) -> None:
+        self.writes = writes
+        self.taken = 0
+
+    def __len__(self) -> int:
+        return len(self.writes)
+
+    def __getitem__(self, index: Any) -> Any:
+        found = self.writes[index]
+        self.taken += len(found) if isinstance(index, slice) else 1
+        return found
+
+
+def writes_taken_from_a_batch(client_count: int) -> int:
+    """The leader's work for a batch that has one write of each client."""
+    three = ThreeServers()
+    # Only a leader without an audit log takes the fast path, which packs the writes of each client together.
+    three.leader = LeadingServer(Database(), three.settings, three.now, 1, lambda request: True)
+    clients = [three.client() for _ in range(client_count)]
+    for number, client in enumerate(clients):
+        three.follower.receive(client.connection, create(1, f"/node-{number}"), three.now)
+    batch = CountedWrites(three.follower.take_batch())
+    three.leader.take_forwarded_writes("n1", batch, three.now)
+    assert len(three.leader.take_records()) == len(batch) == client_count
+    return batch.taken
+
+
+def test_the_leaders_work_for_a_batch_grows_only_linearly_with_its_clients() -> None:
+    assert writes_taken_from_a_batch(50) < 6 * writes_taken_from_a_batch(10)

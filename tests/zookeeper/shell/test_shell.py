@@ -9,13 +9,14 @@ import sys
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from pathlib import Path
-from unittest.mock import Mock
+from unittest.mock import AsyncMock, Mock
 
 import pytest
 from prompt_toolkit.completion import CompleteEvent
 from prompt_toolkit.document import Document
 
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.zookeeper.client import ConnectionLoss
 from consensus_lab.zookeeper.connect import NoServer
 from consensus_lab.zookeeper.shell.commands import COMMANDS
 from consensus_lab.zookeeper.shell.prompt import ShellCompleter
@@ -86,6 +87,20 @@ def test_quotas_are_set_listed_and_deleted(shell: Told) -> None:
     shell.say("create /q x", "setquota -n 5 -B 100 /q", "delquota -n /q")
     assert "Output quota for /q count=-1,bytes=-1=;byteHardLimit=100" in shell.say("listquota /q")
     assert "does not exist" in shell.say("delquota /q", "listquota /q")
+
+
+def test_setquota_reports_a_lost_connection_instead_of_reading_again(
+    shell: Told, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A read that is repeated until it succeeds would never return while the servers are down."""
+    shell.say("create /unread x")
+    read = AsyncMock(side_effect=[ConnectionLoss(), (b"count=1,bytes=-1", None)])
+    with monkeypatch.context() as patched:
+        patched.setattr(type(shell.context.zk), "get", read)
+        told = shell.say("setquota -n 5 /unread")
+    assert read.call_count == 1
+    assert "connection" in told.lower()
+    assert "does not exist" in shell.say("listquota /unread")
 
 
 def test_everything_below_a_node_gets_its_rights_and_is_deleted(shell: Told) -> None:
