@@ -94,7 +94,7 @@ class Guesses:
 
     def __init__(self, claim: Invariant, cast: Cast) -> None:
         mentioned = [*_mentioned_by(claim, cast), *cast.addresses]
-        numbers = [each for each in mentioned if type(each) in (int, float)]
+        numbers = [each for each in mentioned if isinstance(each, int | float) and not isinstance(each, bool | Enum)]
         near = [number + step for number in (0, *numbers) for step in (1, 0, -1)]
         words = [each for each in mentioned if isinstance(each, str | bytes | Enum)]
         self.plain: list[Any] = [*dict.fromkeys([*words, *near, FAR]), True, False, None]

@@ -6,7 +6,7 @@ import sys
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager, nullcontext
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import replace
 from itertools import takewhile
 
@@ -125,9 +125,8 @@ def command(
     refuse_nondeterministic(target, cast)
     numbers: Sequence[int] = range(1, seeds + 1) if seed is None else [seed]
     campaigns: list[AnyCampaign] = []
-    covering, claims = watching() if coverage else nullcontext(), (*cast.invariants, *cast.eventually)
-    watching_claims = watched(claims, goals=[goal for goal in cast.eventually if goal not in cast.invariants])
-    with covering as reached, unused_rules(cast) as unused, watching_claims as doubts, deterministic():
+    covering = watching() if coverage else nullcontext()
+    with covering as reached, unused_rules(cast) as unused, watching_claims(cast) as doubts, deterministic():
         for name, batch in (planned := batches(cast, numbers, schedule, faults)).items():
             campaigns.append(here := prepared(cast, faults, steps, name, minority_down))
             if not coverage and workers != 1 and (workers or len(batch) >= MANY):
@@ -145,6 +144,12 @@ def command(
     later, runs = batch[batch.index(failure.seed) + 1 :], sum(each.statistics.runs for each in campaigns)
     tell_failure(here, failure, later, runs, name, shrink=shrink, shortest=shortest)
     sys.exit(ExitCode.FAILED)
+
+
+def watching_claims(cast: Cast) -> AbstractContextManager[Callable[[], list[Doubt]]]:
+    """Watch the invariants and the goals of a cast, to tell how near they come to failing."""
+    goals = [goal for goal in cast.eventually if goal not in cast.invariants]
+    return watched((*cast.invariants, *goals), goals=goals)
 
 
 def batches(

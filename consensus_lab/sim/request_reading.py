@@ -18,7 +18,7 @@ from functools import lru_cache
 from types import FunctionType, ModuleType
 from typing import Any
 
-from consensus_lab.kernel import Address, Cast, Process
+from consensus_lab.kernel import Address, Cast, Process, Service
 from consensus_lab.kernel.failure import is_users_file
 from consensus_lab.kernel.message import is_hashable
 from consensus_lab.kernel.notation import Vocabulary, has_fields, parse, parts_of, render
@@ -129,11 +129,11 @@ def _classes_in(value: Any) -> Iterator[type]:
 
 def _is_word(kind: type) -> bool:
     """Whether the text of a request can name this class."""
-    return (has_fields(kind) or isinstance(kind, EnumType)) and not issubclass(kind, Process)
+    return (has_fields(kind) or isinstance(kind, EnumType)) and not issubclass(kind, Process | Service)
 
 
 def _classes_near(starts: Iterable[object]) -> list[type]:
-    """The messages, records and enums that these objects lead to through the user's code."""
+    """The user's messages, records and enums that these objects lead to."""
     waiting = list(starts)
     seen: dict[int, object] = {}  # it keeps each object alive, so that no other gets its id
     while waiting:
@@ -141,7 +141,8 @@ def _classes_near(starts: Iterable[object]) -> list[type]:
         if id(found) not in seen:
             seen[id(found)] = found
             waiting += _referred_to_by(found)
-    return [found for found in seen.values() if isinstance(found, type) and _is_word(found)]
+    kinds = [found for found in seen.values() if isinstance(found, type) and _is_word(found)]
+    return [kind for kind in kinds if _is_users(sys.modules.get(kind.__module__))]
 
 
 def _referred_to_by(found: object) -> list[object]:

@@ -10,6 +10,7 @@ import pytest
 from click.testing import CliRunner
 
 from consensus_lab.cli import main
+from consensus_lab.language.command_lines import words_of
 from consensus_lab.tui.opening import open_session
 
 SHAPES = Path(__file__).parent / "shapes"
@@ -128,7 +129,7 @@ def failing_in_a_new_process(*words: str) -> str:
 
 def recommended_traces(output: str) -> list[str]:
     assert "cannot be replayed" not in output
-    traces = re.findall(r"consensus-lab play (\S+)", output)
+    traces = [words_of(command)[2] for command in re.findall(r"consensus-lab play .*", output)]
     assert traces, output
     return traces
 
