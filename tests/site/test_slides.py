@@ -27,6 +27,10 @@ UNREADABLE = """
   }
   return found;
 """
+SHOW_OTHER_SLIDES = """
+  const script = new Blob([arguments[0]], { type: "text/javascript" });
+  document.querySelector(".lecture").dataset.file = URL.createObjectURL(script);
+"""
 
 
 def shown(browser, selector=".hall[open]"):
@@ -76,6 +80,28 @@ def test_a_story_and_a_free_board_are_taken_over_and_escape_returns(browser, add
         assert words in shown(browser, ".hall .tp")
         press(browser, Keys.PAGE_DOWN, Keys.ESCAPE)
         assert shown(browser) == before
+
+
+def test_a_what_if_of_an_old_lecture_begins_in_the_old_story_and_on_the_old_board(browser, address, tmp_path):
+    file = tmp_path / "old.lecture"
+    file.write_text(
+        "consensus-lab lecture 1\ntitle: Old\nstory multi-paxos/normal 10\nfree three-phase-commit", "utf-8"
+    )
+    (tmp_path / "figures").mkdir()
+    add_lectures(tmp_path, ["lecture-own-old"], [str(file)])
+    slides = (tmp_path / "figures" / "lecture-own-old.js").read_text("utf-8")
+    # The site of the tests has no teacher's lecture, so the page of another one shows these slides.
+    browser.get(f"{address}lecture-two-phase-commit.html")
+    browser.execute_script(SHOW_OTHER_SLIDES, slides)
+    for slide, words in ((2, "c1 sends s1 the request y=red"), (3, "coordinator")):
+        browser.execute_script(f"location.hash = 'slide-{slide}'")
+        until(lambda slide=slide: shown(browser, ".slide-bar output").startswith(f"{slide} / 3"))
+        press(browser, "w")
+        shown(browser, ".hall .lab-download")
+        until(lambda words=words: words in shown(browser, ".hall .tp"))
+        edition = browser.execute_script("return document.querySelector('.hall trace-player').laboratory.edition")
+        assert edition["story_release"] == "0.4.0"
+        press(browser, Keys.ESCAPE)
 
 
 def test_the_speakers_window_stays_in_step_from_either_side_also_between_files(browser, site):
