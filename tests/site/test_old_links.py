@@ -27,7 +27,7 @@ def go_to(browser, figure_id: str, run: str) -> None:
 def test_an_old_link_with_an_edited_rule_is_a_whole_figure_on_the_simulator_of_its_release(browser, address):
     look(browser, width=1440)
     browser.get(f"{address}two-phase-commit.html")
-    other = Figure(browser, "peers-help").take_over()
+    other = Figure(browser, "one-phase").take_over()
     assert archives_fetched(browser) == []
 
     go_to(browser, "story-commits", packed(**link(2, TIMEOUT, HASTY)))
@@ -40,14 +40,14 @@ def test_an_old_link_with_an_edited_rule_is_a_whole_figure_on_the_simulator_of_i
     assert figure.do("deck.rounds.at(-1).alarm")
     assert figure.do("querySelector('style').sheet.cssRules[0].cssRules.length"), "the style of its pictures"
 
-    assert figure.choose("[data-node=p1]", "crash").startswith("crash p1")
+    assert figure.choose("[data-node=p1]", "crash it") == "crash p1"
     new_link, choices = figure.link(), figure.choices
     figure.find(".lab-check").click()
     figure.until(lambda: "counterexample" in figure.texts(".lab-branch"))
     figure.edit("Coordinator.give_up", "def give_up(self, overdue, ctx):\n    while True:\n        pass")
     figure.said(".lab-status", "a loop that never ends")
 
-    assert other.choose(".lab-network", "")
+    assert other.choose("[data-node=p2]", "pause") == "pause p2"
     assert not other.do("laboratory.edition.archived")
 
     browser.execute_script("ConsensusLab.python.end()")  # the next Python must get the archive again
@@ -67,4 +67,6 @@ def test_a_link_finds_its_figure_by_the_story_or_else_opens_in_the_playground(br
 
     go_to(browser, "story-commits", packed(**link(3, TIMEOUT, story=COMMITS)))
     until(lambda: "playground.html#board&run=" in browser.current_url)
-    assert Figure(browser).started().choices == TIMEOUT
+    board = Figure(browser).started()
+    assert board.choices == TIMEOUT
+    board.said(".lab-variant", "A branch of the story")  # its own title says that the transaction commits

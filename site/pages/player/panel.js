@@ -63,10 +63,11 @@
       this.start.replaceChildren(this.anew.box);
       if (!laboratory.free) return;
       const boards = figure.querySelector(".lab-boards"), command = figure.querySelector(".story-command");
+      if (![...boards.options].some(({ value }) => value === story)) boards.add(new Option(story, story)); // a link has brought it
       boards.value = story;
       // After a link of an earlier release, the name may mean another board today, or none.
       const { release, story_release: told, archived } = laboratory.edition;
-      command.style.display = boards.value && release === told && !archived ? "" : "none";
+      command.style.display = release === told && !archived ? "" : "none";
       command.querySelector("code").textContent = `consensus-lab play ${story}`;
       this.requests.line.value = "";
     }
@@ -99,7 +100,9 @@
       const isTold = branch.isStory && !Object.keys(laboratory.edits).length; // a title often says how its story ends
       this.heading.textContent = origin.fresh || origin.trial ? branch.title : isTold ? this.title : lab.tr("A branch of the story “{title}”", branch);
       // A free board's title names the variant that runs, unless it only repeats the choice of the protocol.
-      if (this.variant) this.variant.textContent = branch.title === laboratory.figure.querySelector(".lab-boards :checked")?.text ? "" : branch.title;
+      // The title of a story that a link has brought to the playground need not be true of this run.
+      const title = laboratory.story.includes("/") ? this.heading.textContent : branch.title;
+      if (this.variant) this.variant.textContent = title === laboratory.figure.querySelector(".lab-boards :checked")?.text ? "" : title;
       if (branch === this.branch) return;
       this.branch = branch;
       this.anew.show(origin);
