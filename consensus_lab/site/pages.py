@@ -71,7 +71,9 @@ KINDS: Mapping[str, Callable[..., str]] = {
 def expand(text: str, page: str) -> str:
     """The page with every marker replaced. Raises BuildFailed naming the page and the line."""
     stories = stories_of(text)
-    kinds = {**KINDS, "trace": partial(figure, on_page=stories), "scenarios": partial(scenario_list, on_page=stories)}
+    kinds = dict(KINDS)
+    kinds["trace"] = partial(figure, on_page=stories)
+    kinds["scenarios"] = partial(scenario_list, on_page=stories)
     ids = set(FIGURE_ID.findall(text))  # of the figures that the page has as HTML, and of those that are made so far
 
     def made(found: re.Match[str]) -> str:

@@ -104,6 +104,15 @@ def test_a_link_without_an_edit_plays_its_old_story_on_todays_rules_and_a_new_li
     assert violations_of(ask("open", **link_from(told, {}, story))) == violations_of(told)
 
 
+def test_a_rule_that_is_edited_after_an_old_link_has_opened_is_todays_and_can_be_checked():
+    edition = ask("open", **link(2, []))["edition"]
+    source = ask("source", rule="Coordinator.give_up")
+    assert "Abort(" in source
+    told = ask("open", **link(2, [], {"Coordinator.give_up": source.replace("Abort(", "Commit(")}) | edition)
+    assert told["edition"] == edition
+    assert searched(told, START)["ruling"] == "falsified"
+
+
 def test_steps_that_todays_rules_refuse_are_taken_by_the_release_of_the_link(monkeypatch: pytest.MonkeyPatch):
     follow = LiveStory.follow
 
