@@ -16,9 +16,9 @@ from pathlib import Path
 from statistics import harmonic_mean
 
 from tests.bench.workloads import WORK
-from tests.ensemble.servers import source_of
+from tests.released.history import COMMITS, source_of
 
-RELEASED = "8fc0a9f"
+RELEASED = COMMITS["0.1.0"]
 HERE = Path(__file__).parents[2]
 
 

@@ -11,39 +11,26 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from functools import cache
 from pathlib import Path
-from tempfile import TemporaryDirectory
 
 from consensus_lab.zookeeper.serve.layout import create_home, member_line, write_zoo_cfg
 from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble
 from tests.patience import PATIENCE
 from tests.ports import free_ports
+from tests.released.history import COMMITS, source_of
 from tests.zookeeper.serve.apache import JARS, QUICK
 from tests.zookeeper.serve.wire import four_letters
 
 OURS, APACHE, RELEASED = "o", "a", "r"
-RELEASE = "5483f6f9"  # the commit of version 0.4.0
+RELEASE = COMMITS["0.4.0"]
 LINES = LocalEnsemble.settings
 LOOK_EVERY = 0.2  # seconds
 LINES_TOLD = 40  # of a server's log, with a failure
 TICK = 2.0  # seconds, as in LINES
 
 
-@cache
-def source_of(commit: str) -> TemporaryDirectory[str]:
-    """A folder with an earlier version from the repository's history. It is deleted when this process ends."""
-    command = ["git", "-C", Path(__file__).parents[2], "archive", commit, "consensus_lab", "lessons"]
-    archive = subprocess.run(command, capture_output=True)
-    if archive.returncode:
-        raise LookupError(f"the history here lacks {commit}: git fetch --unshallow")
-    folder = TemporaryDirectory(prefix="released-")
-    subprocess.run(["tar", "-x", "-C", folder.name], input=archive.stdout, check=True)
-    return folder
-
-
 def released_command() -> list[str]:
-    """The command that starts a server of the last release. With -P, Python ignores the package in this folder."""
+    """The command that starts a server of that release. With -P, Python ignores the package in this folder."""
     return ["env", f"PYTHONPATH={source_of(RELEASE).name}", sys.executable, "-P", "-m", "consensus_lab", "zk", "serve"]
 
 

@@ -1,0 +1,31 @@
+"""What a stored trace, or a recording of requests, means to this version."""
+
+from pathlib import Path
+from typing import Any
+
+from consensus_lab.scenarios.replay import load_trace, replay
+
+
+def of_trace(file: str) -> dict[str, Any]:
+    """How far the trace can be followed, whether each step has the recorded effects, and how the run ends."""
+    record, cast = load_trace(Path(file))
+    replayed = replay(record, cast)
+    end = replayed.trace[-1].world if replayed.trace else replayed.start
+    decided: dict[str, list[str]] = {node: [] for node in cast.addresses}
+    for decision in end.decisions:
+        decided[decision.node].append(type(decision.value).__name__)
+    return {
+        "steps": len(replayed.trace),
+        "is followed": replayed.diverged is None,
+        "has its effects": replayed.changed is None,
+        "decided": decided,
+        "violated": sorted({violation.invariant.name for violation in end.violations()}),
+    }
+
+
+def of_requests(folder: str) -> list[dict[str, Any]]:
+    """The way of each recorded request through the servers."""
+    from consensus_lab.zookeeper.serve.requests.journeys import RecordedRequests  # 0.4.0 recorded none
+
+    requests = RecordedRequests(Path(folder)).open().all
+    return [{"zxid": each.life.zxid, "steps": [[step.server, step.kind] for step in each.steps]} for each in requests]

@@ -1,0 +1,43 @@
+"""The releases, their commits, and their files as git history has them."""
+
+import subprocess
+from functools import cache
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+REPO = Path(__file__).resolve().parents[2]
+
+COMMITS = {
+    "0.1.0": "8fc0a9f",
+    "0.2.0": "cf96bb7",
+    "0.3.0": "a12f333b",
+    "0.4.0": "5483f6f9",
+    "0.5.0": "7651d57f",
+}
+"""The oldest release is first. Add one here when its version is final; the comparison then moves on by itself."""
+
+
+def _git(commit: str, *words: str) -> bytes:
+    """Raises LookupError if git fails, which it does in a clone without this commit."""
+    done = subprocess.run(["git", "-C", REPO, *words], capture_output=True, check=False)
+    if done.returncode:
+        raise LookupError(f"the history here lacks {commit}: git fetch --unshallow")
+    return done.stdout
+
+
+@cache
+def files_of(commit: str) -> list[str]:
+    """The paths of all files of a commit. Raises LookupError."""
+    return _git(commit, "ls-tree", "-r", "--name-only", commit).decode().splitlines()
+
+
+@cache
+def source_of(commit: str) -> TemporaryDirectory[str]:
+    """A folder with the package, the lessons and the site of a commit. Raises LookupError.
+
+    The folder is deleted when this process ends.
+    """
+    archive = _git(commit, "archive", commit, "consensus_lab", "lessons", "site")
+    folder = TemporaryDirectory(prefix="released-")
+    subprocess.run(["tar", "-x", "-C", folder.name], input=archive, check=True)
+    return folder
