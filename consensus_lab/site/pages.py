@@ -90,13 +90,27 @@ def expand(text: str, page: str) -> str:
             html = make(*arguments)
         except BadInput as error:
             raise BuildFailed(f"{where}: {error}") from error
-        for each in FIGURE_ID.findall(html):
-            if each in ids:  # a link names its figure by the id, and so does the page when it asks the simulator
-                raise BuildFailed(f"{where}: another figure of this page has the id {each!r}; link to that one instead")
-            ids.add(each)
-        return html
+        return _with_unused_ids(html, ids)
 
     return MARKER.sub(made, text)
+
+
+def _with_unused_ids(html: str, used: set[str]) -> str:
+    """Number each figure whose id the page has used already, and add the ids of these figures to `used`.
+
+    A link names its figure by the id, and so does the page when it asks the simulator.
+    """
+
+    def numbered(tag: re.Match[str]) -> str:
+        wanted = tag[1]
+        unused, number = wanted, 1
+        while unused in used:
+            number += 1
+            unused = f"{wanted}-{number}"
+        used.add(unused)
+        return tag[0].replace(f'id="{wanted}"', f'id="{unused}"')
+
+    return FIGURE_ID.sub(numbered, html)
 
 
 def expand_pages(folder: Path) -> None:

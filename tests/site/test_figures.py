@@ -19,7 +19,6 @@ from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.excerpts import excerpt
 from consensus_lab.site.figures import figure, figure_files, file_stem, scenario_list
 from consensus_lab.site.pages import expand
-from consensus_lab.site.sources import BuildFailed
 from consensus_lab.site.statechart import behaviour, class_named, statechart, transition_table, unreached
 from consensus_lab.site.tables import invariant_list
 
@@ -43,9 +42,10 @@ def test_stories_of_one_name_get_different_ids_and_the_first_keeps_the_short_one
 
 
 @pytest.mark.parametrize("marker", [f"trace: {NAME}/commits", "shell: tree"])
-def test_the_build_refuses_two_figures_with_one_id(marker):
-    with pytest.raises(BuildFailed, match=r"^page\.md, line 2: another figure of this page has the id"):
-        expand(f"<!-- {marker} -->\n<!-- {marker} -->\n", "page.md")
+def test_a_figure_that_a_page_repeats_gets_a_number_in_its_id(marker):
+    page = expand(3 * f"<!-- {marker} -->\n", "page.md")
+    first, *repeats = re.findall(r'<figure [^>]*\bid="([^"]+)"', page)
+    assert repeats == [f"{first}-2", f"{first}-3"]
 
 
 def test_a_figure_holds_the_trace_that_the_scenario_has_when_performed():
