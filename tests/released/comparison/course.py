@@ -143,7 +143,10 @@ def _runs_in(version: Version, folder: Path) -> Json:
 
 # -- the site ----------------------------------------------------------------------------------------------------------
 
-PAGES = {"some-pages": ("contrast", "two-phase-commit", "commands", "lesson-ping"), "whole-site": ()}
+PAGES = {
+    "some-pages": ("contrast", "two-phase-commit", "commands", "lesson-ping", "lecture-paxos-1"),
+    "whole-site": (),
+}
 
 
 @cache

@@ -95,8 +95,9 @@ def compare_edited_rules(old: Version, today: Version, story: str, folder: Path)
     """
     figure = Figure(old)
     opened = figure.ask("open", story=story, edits={})
-    rules = [each["rule"] for each in opened["rules"] if "used" in each["group"].lower()]  # as the editor groups them
-    assert rules or not opened["rules"]
+    # The editor groups the rules by whether the story uses them. For a recipe it doesn't say so, and all are edited.
+    used = [each for each in opened["rules"] if "used" in each["group"].lower()]
+    rules = [each["rule"] for each in used or opened["rules"]]
     sources = {rule: figure.ask("source", rule=rule) for rule in rules}
     commented = {rule: f"{source}\n    # edited\n" for rule, source in sources.items()}
     links = {"commented": figure.link_to(story, opened, commented)}
