@@ -170,6 +170,13 @@ def test_both_paths_check_writes_alike_with_outstanding_changes(before: str) -> 
         alike(Settings(), [(0, [*BEFORE[before], request, request], 0)])
 
 
+@pytest.mark.parametrize("first", ["/new", "/a/b"])
+def test_a_create_is_checked_in_full_behind_another_one(first: str) -> None:
+    """The short way keeps the parent of the create before. The parent of "/new" is "", and so is that of "a"."""
+    for second in NODES + NO_NODES:
+        alike(Settings(), [(0, [set_data("/a")], 1), (0, [create(first), create(second)], 0)])
+
+
 OBSERVED = {  # who has to hear of new nodes below /a, or count them
     "nobody": [],
     "whoever waits for one": [(OpCode.exists, ExistsRequest("/a/2", True))],

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from hypothesis import given
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE, READ_ACL_UNSAFE
@@ -80,6 +80,7 @@ TURNS = st.lists(st.tuples(st.integers(0, 1), st.lists(ASKED, max_size=8), st.in
 
 @pytest.mark.long
 @given(TURNS)
+@example([(0, [(OpCode.create, CreateRequest(path, b"", OPEN_ACL_UNSAFE, 0)) for path in ("/a", "wrong")], 0)])
 def test_a_follower_answers_as_a_single_server_does(turns):
     """Each turn: which client, its requests in one packet, and how many transactions are committed then."""
     alone, following = Service(), Following()

@@ -137,8 +137,10 @@ class HotWrites:
             except (struct.error, UnicodeDecodeError):
                 break
             parent_path, slash, own_name = path.rpartition("/")
+            if not slash:
+                break  # The path is invalid, although its `parent_path` equals that of a child of the root.
             if parent_path != above:
-                above, parent = parent_path, self._open_parent(parent_path) if slash else None
+                above, parent = parent_path, self._open_parent(parent_path)
             if (
                 parent is None
                 or parent.cversion == MAX_INT
