@@ -19,6 +19,8 @@ from tests.released.history import COMMITS, files_of
 SOLUTION_FILE = re.compile(r"lessons/(\w+/solution\w*)\.py")
 USES = re.compile(r"^USES = (.*)", re.MULTILINE)
 """In the tests of a project: the lessons on whose answers it builds."""
+MADE_OF_THE_LIBRARY = {"21_log/solution_raft"}
+"""These only put the library's rules together, which earns points only with --lenient."""
 _graded: dict[tuple[object, ...], Json] = {}
 """By the grader and the texts of the answers. Many solutions are the same in both releases."""
 
@@ -32,14 +34,15 @@ def compare_solution(old: Version, today: Version, name: str, folder: Path) -> M
     """A student has started a lesson with the release, and has answered as its reference solution does."""
     lesson = name.partition("/")[0]
     answers = _answers(old, name)
+    options = ["--lenient"] if name in MADE_OF_THE_LIBRARY else []
     key = (today, *answers.values())
     if key not in _graded:
-        _graded[key] = _grade(today, _work_of_a_student(old, answers, folder / "now") / lesson)
+        _graded[key] = _grade(today, _work_of_a_student(old, answers, folder / "now") / lesson, *options)
     now = _graded[key]
     full_marks = {"exit code": 0, "points": _points_offered(old, lesson)}
     if not any(differences(full_marks, now)):
         return full_marks, now  # it can't have lost anything, which spares the release a slow grading
-    then = _grade(old, _work_of_a_student(old, answers, folder / "then") / lesson)
+    then = _grade(old, _work_of_a_student(old, answers, folder / "then") / lesson, *options)
     assert then["exit code"] == 0, "the release does not accept its own solution"
     return then, now
 
@@ -63,8 +66,8 @@ def _work_of_a_student(old: Version, answers: dict[str, str], folder: Path) -> P
     return folder
 
 
-def _grade(version: Version, folder: Path) -> Json:
-    done = version.command(folder, "grade", ".", "--json", "grade.json")
+def _grade(version: Version, folder: Path, *options: str) -> Json:
+    done = version.command(folder, "grade", ".", *options, "--json", "grade.json")
     assert (folder / "grade.json").exists(), done.stderr
     earned: Counter[str] = Counter()
     offered: Counter[str] = Counter()
