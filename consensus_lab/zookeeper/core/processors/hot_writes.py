@@ -137,12 +137,11 @@ class HotWrites:
             except (struct.error, UnicodeDecodeError):
                 break
             parent_path, slash, own_name = path.rpartition("/")
-            if not slash:
-                break  # The path is invalid, although its `parent_path` equals that of a child of the root.
             if parent_path != above:
                 above, parent = parent_path, self._open_parent(parent_path)
             if (
-                parent is None
+                not slash  # such a path is invalid, but has the same `parent_path` as a child of the root
+                or parent is None
                 or parent.cversion == MAX_INT
                 or (announced, ending) != (size, OPEN_AND_PERSISTENT)
                 or path in newest

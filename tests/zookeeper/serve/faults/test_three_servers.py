@@ -105,7 +105,9 @@ def test_a_paused_leader_is_replaced_and_follows_afterwards(control: Control) ->
     assert control.states()[old].mode == "follower"
 
 
-def test_after_any_faults_the_ensemble_comes_to_rest_with_all_its_writes(control: Control, first_seed: int, amount) -> None:
+def test_after_any_faults_the_ensemble_comes_to_rest_with_all_its_writes(
+    control: Control, first_seed: int, amount
+) -> None:
     """An old vote may elect a server that is paused or cut off. Only `lose_patience` ends that wait here."""
     dice, written = Random(first_seed), set[str]()
     for _ in range(amount(20, soak=150)):
