@@ -160,6 +160,7 @@ class SteppingApp(KeysInOrder):
         self.app_resume_signal.subscribe(self, lambda _: self.refresh(layout=True))  # the shell has used the terminal
         if self.view != "steps":
             self.action_change_view()
+            self.session.notice = self.session.warning
         if self.view == "start":
             self.action_start_page(returns=False)
         elif self.talk:

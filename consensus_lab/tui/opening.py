@@ -125,6 +125,7 @@ def of_performance(performance: Performance) -> Session:
         failure=performance.failure,
     )
     session.polls, session.telling = dict(performance.polls), telling_of(performance)
+    session.warning = scenario.warning
     session.notice = scenario.warning or note_on_defaults(performance)
     return session
 

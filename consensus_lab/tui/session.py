@@ -53,6 +53,7 @@ class Session:
         self.branch = self.branches[0]
         self.cursor = 0
         self.notice = ""  # the reason why something could not be done, or the last change of the history
+        self.warning = ""  # about the story's file; both views open with it as their notice
         self.polls: dict[int, Poll] = {}  # the questions, by the number of steps before them
         self.votes: dict[int, Votes] = {}  # on those that were asked
         self.telling = Telling(captions=self.captions)  # what the board knows of the story

@@ -15,6 +15,7 @@ from consensus_lab.scenarios.saved_scenario import scenario_text, story
 from consensus_lab.scenarios.scenario import Performance, load_scenario, scenario
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.tui.opening import open_session
+from tests.tui.screens import on_screen, running, screen_text
 
 STORED = Path(__file__).parent / "0.4.0" / "three_phase_commit"
 STORY = (STORED / "one_votes_no.txt").read_text("utf-8")
@@ -63,6 +64,16 @@ def test_run_and_play_guess_that_a_file_is_old_and_say_so(text: str, tmp_path: P
     assert GUESSED in result.stderr
     session = open_session(str(tmp_path / "story.txt"))
     assert (session.failure, GUESSED in session.notice) == (None, True)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("view", ["board", "steps"])
+@on_screen
+async def test_the_screen_opens_with_that_warning(view: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "story.txt").write_text(STORY, "utf-8")
+    async with running(open_session("story.txt"), view=view) as (app, _):
+        assert "story.txt names no release" in screen_text(app)
 
 
 @pytest.mark.parametrize(("release", "code"), [("0.3.0", 0), ("0.4.0", 0), ("0.5.0", 1), (__version__, 1), ("99.0", 2)])
