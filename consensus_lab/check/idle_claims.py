@@ -46,7 +46,7 @@ NEVER = {
     "timeouts": "the bound allows no timeout",
 }
 GO_ON = "to judge it, let a run get that far: allow more faults or timeouts, or add a request"
-AS_CLAIMED = "if that is what it claims, it holds"
+AS_CLAIMED = "that is fine if the invariant says that this never happens"
 CLASS = re.compile(r"<class '.*?(\w+)'>")
 MOST_READS = 100_000
 """A claim that reads more in one imagined state is taken to be in an endless loop, such as along a cycle of nodes."""

@@ -96,9 +96,9 @@ class Gradebook:
             else:
                 lacking.append(tr("not in the gradebook: {student}", student=row["student"]))
         facts = {"column": self.headings[-1], "count": len(marked), "lesson": lesson or "-"}
-        lines = [tr('marks of {lesson} in the column "{column}": {count}', **facts)]
+        lines = [tr('number of marks of {lesson} in the column "{column}": {count}', **facts)]
         if self.maximum:
-            lines.append(tr("full points are {maximum:g} there", maximum=self.maximum))
+            lines.append(tr("they are scaled to the assignment's maximum of {maximum:g}", maximum=self.maximum))
         if self.worksheet:
             lines += self.worksheet.warnings([self.participants[account] for account in marked])
         return text.getvalue(), [*lines, *lacking]

@@ -45,7 +45,8 @@ MISTAKES = {
     "line 3: the cast of ping takes": HEAD + "free ping servers=3",
     "line 3: a cast's parameter is written": HEAD + "free paxos 5",
     "line 3: minutes must be a whole number": HEAD + "minutes: 1.5",
-    "line 3: a 'what if:' names a round": HEAD + "story ping/answered 2\nwhat if: A | 1 | c | B",
+    "line 3: a 'what if:' names round 1, but this slide shows the rounds 2-": HEAD
+    + "story ping/answered 2\nwhat if: A | 1 | c | B",
     "line 4: 'title:' belongs before": HEAD + "card A\ntitle: B",
     "line 8: too many lines": HEAD + "- a\n" * 6,
     "line 3: too many columns": HEAD + "card " + "字" * 66,

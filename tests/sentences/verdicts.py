@@ -39,7 +39,7 @@ VERDICTS_OF_SEARCHES = (
     "it reads nothing that a rule changes",
     "it holds before the first step",
     "to judge it, let a run get that far: allow more faults or timeouts, or add a request",
-    "if that is what it claims, it holds",
+    "that is fine if the invariant says that this never happens",
     "the test `{code}` in line {line} was never reached",
     "the count in `{code}` in line {line} was never above {count}",
     "`{code}` in line {line} never had more to count than {members}",

@@ -127,7 +127,13 @@ def read_lecture(text: str, path: Path) -> Lecture:
             raise _expected("title: TEXT")
         if lecture.format not in RELEASES_OF_OLD_FORMATS and not lecture.release:
             line = f"release: {current_release()}"
-            raise BadInput(tr("a lecture must say whose stories it plays: add the line '{line}'", line=line))
+            raise BadInput(
+                tr(
+                    "a lecture must say whose stories it plays: add the line '{line}', or name the earlier release "
+                    "that it was written for",
+                    line=line,
+                )
+            )
     return lecture
 
 

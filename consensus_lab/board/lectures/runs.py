@@ -144,8 +144,16 @@ def _run(lecture: Lecture, release: str, part: Segment, stretch: Stretch, play: 
     rounds = range(stretch.first, (deck.last if stretch.last is None else stretch.last) + 1)
     if not rounds or rounds[-1] > deck.last:
         raise BadInput(tr("{name} has the rounds 0-{last}", name=name, last=deck.last))
-    if any(each.at not in rounds for each in part.what_ifs):
-        raise BadInput(tr("a 'what if:' names a round that this slide does not show"))
+    for what_if in part.what_ifs:
+        if what_if.at not in rounds:
+            raise BadInput(
+                tr(
+                    "a 'what if:' names round {at}, but this slide shows the rounds {first}-{last}",
+                    at=what_if.at,
+                    first=rounds[0],
+                    last=rounds[-1],
+                )
+            )
     return Run(source, tr("Free board: {title}", title=title) if is_free else title, performance, deck, rounds)
 
 

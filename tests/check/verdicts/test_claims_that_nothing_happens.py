@@ -141,7 +141,7 @@ def test_a_claim_that_a_planted_bug_refutes_is_proved(
     assert (refuted.exit_code, "This violates NEVER" in refuted.output) == (1, True), refuted.output
     proved = checked(tmp_path, first, test, wrong)
     assert proved.exit_code == 0, proved.output
-    assert "if that is what it claims, it holds" in proved.output
+    assert "that is fine if the invariant says that this never happens" in proved.output
 
 
 @pytest.mark.long

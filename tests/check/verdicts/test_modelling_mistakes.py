@@ -271,7 +271,7 @@ def test_a_claim_that_nothing_is_ever_decided_or_written_is_proved_with_a_warnin
     never = {"self.votes >= 1": "self.votes >= 2", LEADERS: reads, "len(leaders) > 1": "leaders"}
     result = checked(written(tmp_path, never))
     assert result.exit_code == 0
-    assert "if that is what it claims, it holds" in result.output
+    assert "that is fine if the invariant says that this never happens" in result.output
     assert checked(written(tmp_path, never | {"self.votes >= 1": "True"})).exit_code == 1
     assert "allow more faults" in checked(written(tmp_path, MISTAKES["nobody decides"][0])).output
 
