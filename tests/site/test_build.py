@@ -44,7 +44,7 @@ def test_every_command_on_a_page_is_one_that_the_command_line_has(tmp_path, monk
     (tmp_path / "requests.jsonl").touch()  # the page's previous command writes it
     pages = "\n".join(page.read_text("utf-8") for page in SOURCES.rglob("*.md"))
     lines = re.findall(r"^(?:\| `)?consensus-lab ([^`#\n]+)", pages, re.MULTILINE)
-    shown = [line.split() for line in lines if line not in ("history 1", "lecture 2")]  # first lines of files
+    shown = [line.split() for line in lines if line not in ("history 1", "lecture 2", "lecture 3")]  # first lines
     assert len(shown) >= 6
     for arguments in shown:
         understand(command_line.main, arguments)
@@ -152,7 +152,8 @@ def test_a_warning_of_mkdocs_fails_the_build(tmp_path, monkeypatch):
 def test_a_build_writes_nothing_among_its_sources(site):
     known = {".md", ".yml", ".js", ".css", ".svg", ".txt", ".mjs", ".py", ".pyc"}  # histories are text
     others = {path for path in SOURCES.rglob("*") if path.is_file() and path.suffix not in known}
-    assert {path.relative_to(SOURCES).parts[0] for path in others} == {"theme", "editor"}, "templates, and pins"
+    # These folders hold templates, pins, and the archives of earlier releases.
+    assert {path.relative_to(SOURCES).parts[0] for path in others} == {"theme", "editor", "simulators"}
     assert "<!-- trace: two-phase-commit/commits" in (SOURCES / "pages" / "two-phase-commit.md").read_text("utf-8")
 
 

@@ -47,7 +47,8 @@ def test_the_whole_bank_gets_the_marks_and_first_sentences_of_the_command_line(t
 @pytest.mark.parametrize(("name", "number"), [("03", 2), ("20", 2), ("00", 3), ("24", 1)])
 def test_a_sample_gets_the_marks_and_first_sentences_of_the_command_line(tab, name, number, amount):
     lesson = find_lesson(name)
-    counts, differences = compare(tab, lesson, only=lesson.exercise(number).name, part=slice(amount(1, soak=2)))
+    wrong_answers = slice(amount(2, soak=3))  # the first one of lesson 03 does no harm, and passes
+    counts, differences = compare(tab, lesson, only=lesson.exercise(number).name, part=wrong_answers)
     assert not differences
     assert counts["pass"] > 0 < counts["fail"]
 
@@ -129,7 +130,7 @@ def test_awkward_code_costs_the_same_tests_and_gets_the_same_sentence(tab, insta
     [
         ("again = lambda _: sorted([1], key=again)\nagain(1)", "RecursionError"),
         ("import itertools; sum(itertools.repeat(0))", "calls something that does not return"),
-        ("while True:\n try:\n  while True: seat.upper()\n except Exception: pass", "send_request (exercise.py, line"),
+        ("while True:\n try:\n  while True: seat.upper()\n except: pass", "send_request raised TimeLimit"),
     ],
     ids=["full stack", "loop in C", "caught limit"],
 )
