@@ -30,10 +30,10 @@ CAUSES = {
     "OneAtATime": "SIDE BY SIDE: t2 waits",
     "ForgetsWhatIsTaken": "NO WASTE",
     "CountsWithoutVersion": "A task is never counted",
-    "CountsAgain": "set is lost: COUNTED: /count is 2",
-    "AssignsAgain": "create is lost: NO WASTE",
-    "StumblesOverItself": "create is lost: it ended with NodeExistsError",
-    "WorksAgain": "transaction is lost on its way: NO WASTE",
+    "CountsAgain": "COUNTED: /count is 2",
+    "AssignsAgain": "NO WASTE",
+    "StumblesOverItself": "ended with NodeExistsError",
+    "WorksAgain": "NO WASTE",
     "PersistentWorker": "No master gives it out again",
     "DeletesTheTaskFirst": "No master gives it out again",
     "EndsWithItsSession": "it must go on with a new session",
@@ -62,6 +62,13 @@ CAUSES = {
     "SkipsItsOwnWord": "supervised has no result",
     "StoresInOrder": "SIDE BY SIDE",
 }
+LOSSES = {
+    "CountsAgain": "set is lost.",
+    "AssignsAgain": "create is lost.",
+    "StumblesOverItself": "create is lost.",
+    "WorksAgain": "transaction is lost on its way.",
+}
+"""These bugs show only after a loss. A report says what went wrong in its first line, and when in its second."""
 SIMULATED = [stage.name for stage in WORKERS.exercises[:-1]]
 
 
@@ -100,7 +107,10 @@ def test_every_known_bug_has_a_cause_here():
 def test_a_known_bug_is_refuted_with_its_cause_by_a_run_that_can_be_opened(name: str, warm, tmp_path: Path):
     book = hand_in(WORKERS, BUGS[name], tmp_path)
     (result,) = grade(book, only=BUGS[name].stage, briefly=True, start=warm).results
-    assert CAUSES[name] in result.message.splitlines()[0]
+    what, when, *_ = result.message.splitlines()
+    assert CAUSES[name] in what
+    if name in LOSSES:
+        assert when.endswith(LOSSES[name])
     assert len(result.message.splitlines()) <= 40
     record, cast = load_trace(Path(words_of(command_in(result.message))[1]))
     played = replay(record, cast)
