@@ -37,8 +37,12 @@ def order(view: View) -> str | None:
 def run(view: View) -> str | None:
     replicas = running(view, Replica)
     commands = sorted({each for replica in replicas.values() for _, each in replica.met}, key=lambda each: each.stamp)
-    behind = ((me, each) for me, replica in replicas.items() for each in commands if each not in replica.log)
-    return next((f"{me} has not run the command {in_short(each.command)}" for me, each in behind), None)
+    for me, replica in replicas.items():
+        done = set(replica.log)  # a wrong rule can flood the replicas with thousands of commands
+        for each in commands:
+            if each not in done:
+                return f"{me} has not run the command {in_short(each.command)}"
+    return None
 
 
 INVARIANTS = (clock, order)

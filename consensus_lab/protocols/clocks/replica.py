@@ -88,7 +88,8 @@ class OrderedReplica(Replica):
 
     def waiting(self) -> list[Stamped]:
         """The commands that have not run yet, in the order of their stamps."""
-        return sorted((each for _, each in self.met if each not in self.log), key=lambda each: each.stamp)
+        done = set(self.log)
+        return sorted((each for _, each in self.met if each not in done), key=lambda each: each.stamp)
 
     # -- for screens and checks, not for the rules ---------------------------------------------------------------------
 

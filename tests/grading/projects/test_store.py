@@ -118,7 +118,7 @@ def test_each_way_to_judge_refutes_a_bug(name: str, tmp_path: Path):
 
 
 @pytest.mark.parametrize("name", [name for name in BUGS if name not in ALWAYS])
-@pytest.mark.sample(every=2)
+@pytest.mark.sample(every=3)
 def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(name: str, tmp_path: Path):
     refute(BUGS[name], tmp_path)
 

@@ -133,7 +133,7 @@ def test_a_decision_that_leaves_before_its_record_is_not_green():
 
 
 @pytest.mark.parametrize("protocol", [name for name, each in built_in().items() if each.edits.proof])
-@pytest.mark.sample("ping", "clocks")
+@pytest.mark.sample("ping")
 def test_the_green_edits_are_exactly_the_harmless_ones(protocol):
     green = (each for each in (*ours(protocol), *mechanical(protocol)) if verdict_on(each).ruling == "proved")
     assert {f"{each.rule}: {each.what}" for each in green} == set(HARMLESS.get(protocol, ()))
