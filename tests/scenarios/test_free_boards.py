@@ -211,12 +211,12 @@ def test_a_parameter_has_the_same_limit():
         free_board("paxos", None, [("learners", "100")])
 
 
-@pytest.mark.soak
+@pytest.mark.long
 @pytest.mark.parametrize(
     "name", ["ping", "copies", "two-phase-commit", "paxos", "multi-paxos", "zab", "zookeeper", "zookeeper:lock"]
 )
-def test_no_mix_of_experiments_and_crashes_makes_a_sound_protocol_look_wrong(name, first_seed):
-    for seed in range(first_seed, first_seed + 12):
+def test_no_mix_of_experiments_and_crashes_makes_a_sound_protocol_look_wrong(name, first_seed, amount):
+    for seed in range(first_seed, first_seed + amount(1, soak=12)):
         run, chance = Run(name), Random(seed)
         for _ in range(12):
             node, kind = chance.choice(run.start.cast.addresses), chance.randrange(3)
