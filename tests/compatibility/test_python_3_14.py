@@ -17,7 +17,7 @@ pytestmark = pytest.mark.long
 
 PYODIDE = "pyodide@314.0.7"
 PLAIN_PYTHON = ("--only-binary=:all:", "--platform=any", "--python-version=3.14.2", "--implementation=py", "--abi=none")
-PACKAGES = ("pytest", "click", "hypothesis")
+PACKAGES = ("pytest", "click", "hypothesis", "polib")
 TESTS = ("tests/kernel", "tests/check/lint", "tests/protocols")
 OLDER_HYPOTHESIS = "ignore:Generating overly large repr"  # the last one in plain Python; newer ones say nothing
 LEFT_OUT = "not properties and not mutants and not crash and not storm and not hash_seed"

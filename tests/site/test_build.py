@@ -44,7 +44,8 @@ def test_every_command_on_a_page_is_one_that_the_command_line_has(tmp_path, monk
     (tmp_path / "requests.jsonl").touch()  # the page's previous command writes it
     pages = "\n".join(page.read_text("utf-8") for page in SOURCES.rglob("*.md"))
     lines = re.findall(r"^(?:\| `)?consensus-lab ([^`#\n]+)", pages, re.MULTILINE)
-    shown = [line.split() for line in lines if line not in ("history 1", "lecture 2", "lecture 3")]  # first lines
+    first_line_of_a_file = re.compile(r"(history|lecture) \d+")
+    shown = [line.split() for line in lines if not first_line_of_a_file.fullmatch(line)]
     assert len(shown) >= 6
     for arguments in shown:
         understand(command_line.main, arguments)
