@@ -155,7 +155,7 @@ def _entry(entry: dict[str, Any]) -> dict[str, Any]:
 def mkdocs(config: Path, target: Path, strict: bool = True) -> None:
     """Make HTML of the pages. Strict: a warning, such as a link to nowhere, fails the build.
 
-    Its theme is maintained until May 2027, and zensical is the successor of both. The soak makes the site with
+    Its theme is maintained until May 2027, and zensical is the successor of both. The tests make the site with
     zensical, too, so that pages and configuration stay fit for either.
     """
     generate("mkdocs", "build", *["--strict"] * strict, "-f", str(config), "-d", str(target))
