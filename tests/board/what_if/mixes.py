@@ -13,6 +13,7 @@ import random
 import re
 import time
 from collections import Counter
+from functools import cache
 
 from consensus_lab.board.branches import why_nothing
 from consensus_lab.narrator.events import is_heartbeat, sends
@@ -155,8 +156,23 @@ class Mixes(Proof):
 
 
 def is_right(performance):
-    """One story of the clocks plays their wrong variant, and ends before that does harm."""
-    return not performance.violations and performance.scenario.cast.parameters.get("variant") != "on-arrival"
+    """A story may play a wrong variant and end before that does harm. Then another story shows the harm."""
+    cast = performance.scenario.cast
+    return not performance.violations and variant_of(cast) not in refuted_variants(cast.protocol)
+
+
+def variant_of(cast):
+    """The parameters of a cast, without its numbers of nodes."""
+    return {word: value for word, value in cast.parameters.items() if type(value) is not int}
+
+
+@cache
+def refuted_variants(protocol):
+    """The variants that violate an invariant in one of the protocol's stories without any fault."""
+    stories = (load_scenario(name) for name in scenario_files() if name.startswith(f"{protocol}/"))
+    of_variants = (story.perform() for story in stories if promises.replaces_rules(story.cast))
+    undisturbed = (run for run in of_variants if not any(step.choice.fault for step in run.trace))
+    return [variant_of(run.scenario.cast) for run in undisturbed if run.violations]
 
 
 def untrue_rest(deck):

@@ -5,10 +5,11 @@ import pytest
 from consensus_lab.board.branches import next_round, why_nothing
 from consensus_lab.board.deck import Deck
 from consensus_lab.kernel.display import Awaited
+from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.tui.board import what_if
 from tests.board.what_if import every_fault
 from tests.board.what_if.every_fault import Proof, branch_at, inject
-from tests.board.what_if.mixes import BOARDS, Mixes
+from tests.board.what_if.mixes import BOARDS, Mixes, is_right
 
 pytestmark = pytest.mark.long
 
@@ -20,6 +21,13 @@ def test_a_mix_of_actions_gives_a_true_board(board, first_seed, amount):
     for seed in range(first_seed, first_seed + amount(1, soak=10)):
         mixes.play(seed)
     assert not mixes.failures, "\n".join(mixes.failures)
+
+
+@pytest.mark.parametrize(
+    ("story", "right"), [("voting/one-report", False), ("paxos/one-proposer", True), ("transactions/deadlock", True)]
+)
+def test_a_variant_is_wrong_if_another_story_refutes_it(story, right):
+    assert is_right(load_scenario(story).perform()) == right
 
 
 def test_a_mix_demands_no_progress_of_a_story_that_is_stuck_on_purpose():
