@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from consensus_lab.kernel import Address, View, invariant
+from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.simulation.client_process import ZooKeeperClient
 from consensus_lab.zookeeper.simulation.server_process import ZooKeeperServer
 from consensus_lab.zookeeper.simulation.store_process import Store
@@ -66,6 +67,9 @@ def no_error(view: View) -> str | None:
     """A recipe may end with an error when its session has expired, because its ephemeral nodes are deleted then."""
     lives = sessions_that_live(view)
     for address, client in clients_of(view).items():
+        if client.view.state is KeeperState.CLOSED:
+            # The client has closed its session. If that request was lost, the server keeps it until it expires.
+            continue
         if client.view.ended.startswith("raised") and client.view.session in lives:
             return f"the recipe of {address} {client.view.ended}"
     return None
