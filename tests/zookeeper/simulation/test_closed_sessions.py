@@ -22,5 +22,5 @@ def test_the_error_that_ends_a_recipe_after_a_lost_close_request_is_no_violation
     client = performance.end.processes["c1"].view
     assert client.ended.startswith("raised ConnectionClosedError")
     assert client.session in sessions_that_live(performance.end)
-    violated = [violation.name for _, violation in performance.violations]
+    violated = [str(violation) for _, violation in performance.violations]
     assert violated == []
