@@ -22,6 +22,7 @@ class Result:
     outcome: str  # "passed", "failed" or "skipped"
     seconds: float
     commit: str
+    report: str = ""  # what pytest says of a failure. It would print that only at the end of the part
 
 
 def read_results(file: Path) -> dict[str, Result]:
@@ -95,7 +96,8 @@ class Recording:
         # This is the teardown, or the only report that xdist makes for a test whose worker has crashed.
         phases = self.phases.pop(report.nodeid)
         seconds = sum(phase.duration for phase in phases)
-        result = Result(report.nodeid, outcome_of(phases), round(seconds, 3), self.commit)
+        failures = "\n".join(phase.longreprtext for phase in phases if phase.failed)
+        result = Result(report.nodeid, outcome_of(phases), round(seconds, 3), self.commit, failures)
         self.file.parent.mkdir(parents=True, exist_ok=True)
         with self.file.open("a", encoding="utf-8") as lines:
             lines.write(json.dumps(asdict(result)) + "\n")

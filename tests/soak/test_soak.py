@@ -145,6 +145,17 @@ def test_an_unknown_part_is_refused_with_the_names_of_the_parts():
     assert all(part in refused.stderr for part in PARTS)
 
 
+@pytest.mark.long
+def test_the_report_of_a_failure_is_kept_with_its_result(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    example = Example(tmp_path, monkeypatch)
+    (tmp_path / "the test fails").touch()
+    example.run()
+    (file,) = tmp_path.rglob("*.jsonl")
+    reports = {test.rpartition("::")[2]: result.report for test, result in read_results(file).items()}
+    assert 'assert not Path("the test fails").exists()' in reports["test_second"]
+    assert reports["test_first"] == ""
+
+
 def test_a_line_that_was_cut_off_is_left_out(tmp_path: Path):
     file = tmp_path / "boards.jsonl"
     file.write_text('{"test": "a", "outcome": "passed", "seconds": 1, "commit": ""}\n{"test": "b", "outc', "utf-8")
