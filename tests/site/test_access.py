@@ -37,6 +37,8 @@ RUN = """
     axe.run(document, { resultTypes: ["violations"] }).then((found) => done(found.violations.map(
         (rule) => `${rule.id}: ${rule.nodes.slice(0, 3).map((node) => node.target.join(" ")).join(", ")}`)));
 """
+RUN_RULE = RUN.replace("{ resultTypes", "{ runOnly: [arguments[0]], resultTypes")
+"""The same for the one rule that the argument names."""
 
 
 @pytest.fixture(scope="module")
@@ -89,7 +91,25 @@ def test_no_page_has_a_violation(browser, anew, address, axe, width, scheme, amo
         violations = browser.execute_async_script(RUN)
         if violations:
             found[page] = violations
-    assert found == {}
+    assert not found, "\n".join(f"{page}: {violations}" for page, violations in found.items())
+
+
+def test_an_event_of_a_still_is_named_by_the_words_that_it_shows(browser, address, axe):
+    """Somebody who controls the page by voice says these words. An event with a note has its number and its text."""
+    browser.get(address + "distribution.html")
+    browser.execute_async_script(SETTLE)
+    events = browser.find_elements(By.CSS_SELECTOR, "svg.still [role=button]")
+    assert "2 A1 booked" in [event.accessible_name for event in events]
+    browser.execute_script(axe)
+    assert browser.execute_async_script(RUN_RULE, "label-content-name-mismatch") == []
+
+
+def test_no_section_of_a_page_is_named_like_a_part_of_the_menu(browser, address, axe):
+    """On a phone the page's contents are inside the menu, so a screen reader would list two landmarks of one name."""
+    look(browser, width=390)
+    browser.get(address + "client-api.html")
+    browser.execute_script(axe)
+    assert browser.execute_async_script(RUN_RULE, "landmark-unique") == []
 
 
 def test_code_stays_within_reach_of_the_keyboard(browser, address):

@@ -76,6 +76,7 @@
     for (const event of all) event.addEventListener("click", () => open(event));
     events.forEach((event, place) => {
       event.setAttribute("role", "button");
+      for (const line of event.querySelectorAll("text")) line.after(" "); // or the visible lines would read as one word, unlike the label
       event.setAttribute("aria-label", [...event.querySelectorAll("text")].map((line) => line.textContent).join(" "));
       event.setAttribute("tabindex", place ? "-1" : "0");
       event.addEventListener("keydown", (pressed) => {
