@@ -24,6 +24,7 @@ FLAGS = (
     *("--headless", "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run"),
     *("--disable-background-networking", "--disable-component-update", "--disable-sync"),
     "--host-resolver-rules=MAP * ~NOTFOUND , EXCLUDE 127.0.0.1",  # nobody else has a name
+    "--disable-ipc-flooding-protection",  # a test turns hundreds of slides in a second, and each changes the address
     # These only save processor time: the browser draws no controls, and one process with its caches shows all pages.
     *("--kiosk", "--disable-gpu-rasterization"),
     f"--disable-features={','.join(NEEDLESS)}",

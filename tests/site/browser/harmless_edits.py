@@ -27,6 +27,11 @@ HARMLESS = {
     "three-phase-commit": {
         "Participant.acknowledge: `ctx.sender == self.coordinator` made True": "A peer has no rule for an Ack.",
     },
+    "voting": {  # its second condition; the same edits of the first one are refuted or are not made
+        "Acceptor.vote: `proposal not in self.votes` made True": ONLY_WORDS,
+        "Acceptor.vote: `proposal not in self.votes` made False": ONLY_WORDS,
+        "Acceptor.vote: `proposal not in self.votes` with In": ONLY_WORDS,
+    },
     "paxos": {
         "Acceptor.restore: `not isinstance(record, Prepare | Accept)` made False": "No other record gets this far.",
         "Acceptor.promise: `prepare.ballot > self.promised` with GtE": (
