@@ -122,6 +122,7 @@ class Campaign:
         self.steps = steps
         self.statistics = Statistics()
         self.learns_first = True  # see `_learn_reads`; it does not pay for a few seeds
+        self.most_pending = inf  # see `play_plainly`
         self.must_copy = False  # whether no step may be taken in place
         self._index = InvariantIndex(cast, cast.invariants, cast.eventually)
         self._nodes: NodeEngine = CachedNodes(cast)
@@ -211,7 +212,7 @@ class Campaign:
             if plan:
                 Phases(run, plan).play()
             else:
-                play_plainly(run, self.steps)
+                play_plainly(run, self.steps, self.most_pending)
         except (InvariantViolated, RuleRaised) as error:
             return Failure(seed, profile, error, tuple(trail or ()))
         if counts:

@@ -16,6 +16,7 @@ from collections import Counter
 from collections.abc import Container, Mapping, Sequence
 from contextlib import closing
 from dataclasses import replace
+from math import inf
 from typing import Any, NamedTuple, cast
 
 from consensus_lab.check.fuzz.aimed import Nemesis
@@ -79,17 +80,20 @@ class Outside(NamedTuple):
     processes: Mapping[Address, Process]
 
 
-def play_plainly(run: Run, steps: int) -> None:
-    """Play so many events with faults, and then repair all for the goals. Raises InvariantViolated and RuleRaised."""
+def play_plainly(run: Run, steps: int, most_pending: float = inf) -> None:
+    """Play so many events with faults, and then repair all for the goals. Raises InvariantViolated and RuleRaised.
+
+    The wait for the goals also ends when more than `most_pending` messages and writes are under way.
+    """
     with closing(run):
         start_faults(run)
         run.play_until(MOST_TIME_WITH_FAULTS, steps)
         if run.cast.eventually:
-            _converge(run)
+            _converge(run, most_pending)
         run.monitor.check_postponed()
 
 
-def _converge(run: Run) -> None:
+def _converge(run: Run, most_pending: float) -> None:
     """Repair all faults, and go on until all goals hold at the same time.
 
     A slow disk can need a minute for a write that began before the repair, and the node waits for it. So the events
@@ -102,7 +106,7 @@ def _converge(run: Run) -> None:
     most, last = (run.events + times * MOST_EVENTS_TO_CONVERGE for times in (1, 5))
     monitor.expect_the_end()
     monitor.check()
-    while monitor.missing and run.events < most and run.advance(deadline):
+    while monitor.missing and run.events < most and run.pending <= most_pending and run.advance(deadline):
         if run.now <= written:
             most = min(run.events + MOST_EVENTS_TO_CONVERGE, last)
     if monitor.missing:

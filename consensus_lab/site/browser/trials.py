@@ -36,6 +36,9 @@ SURE_STATES, SURE_RULE_STEPS = 25_000, 2_000
 """Until a search has reached one of these it ignores its `patience`, so it gets this far on the slowest machine."""
 MOST_IN_A_LINE = 300
 """Steps for one line of a script, such as `run until`, which an edit may have made endless."""
+MOST_PENDING = 300
+"""Messages in flight after a random run's faults are repaired. A figure's few nodes have so many only if an edit makes
+each message cause several new ones. Every step then costs more than the last, until the browser has no memory left."""
 SHORTENING = 1_500
 """Events that may be played to shorten a counterexample."""
 RAISES = "a rule raises"
@@ -150,6 +153,7 @@ class Random(Trial):
     def _try(self, cast: Cast, tell: Tell) -> Outcome:
         campaign = Campaign(cast, menu_of(cast) if self.faults else ())
         campaign.learns_first = False
+        campaign.most_pending = MOST_PENDING
         seeds = range(self.first_seed, self.first_seed + self.events // 10)
         failure = campaign.run(seeds, events=self.events)
         if failure is None:

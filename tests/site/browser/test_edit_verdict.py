@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from consensus_lab.check.fuzz.simulation import Run
 from consensus_lab.scenarios.catalogue import protocols
 from consensus_lab.scenarios.descriptor import Search, built_in
 from consensus_lab.site.browser import trial_plans
@@ -160,3 +161,16 @@ def test_each_variant_of_raft_has_trials_and_none_of_them_proves(story):
     trials = list(trial_plans.trials_for(as_written(f"raft/{story}")[0].scenario, ()))
     assert trials
     assert not any(getattr(trial, "proves", False) for trial in trials)
+
+
+def test_an_edit_that_multiplies_messages_is_refuted_before_they_fill_the_memory(monkeypatch):
+    advance = Run.advance
+
+    def watched(run, until):
+        if run.pending > 1_000:
+            pytest.fail("the run goes on, although its messages multiply")
+        return advance(run, until)
+
+    monkeypatch.setattr(Run, "advance", watched)
+    answers_old_nacks = edit("paxos/duel-without-end", "EagerProposer.heed", "nack.ballot ==", "nack.ballot !=")
+    assert verdict_on(answers_old_nacks).ruling == "falsified"
