@@ -183,6 +183,7 @@ VOTER = (
             self.save_term(request.term, None, ctx)
             self.step_down(ctx)
         if request.term == self.current_term and self.voted_for == ctx.sender:
+            self.reset_election_timer(ctx)
             return ctx.reply(RequestVoteReply(request.term, True))
         is_behind = request.last_log_term < self.last_log_term or (
             request.last_log_term == self.last_log_term and request.last_log_index < len(self.log)
