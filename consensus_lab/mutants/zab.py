@@ -17,6 +17,7 @@ from typing import Any
 from consensus_lab.kernel import Address, Context, Recovered, Start, View, invariant
 from consensus_lab.mutants import Search, wrong
 from consensus_lab.protocols.election.messages import NOBODY, Vote
+from consensus_lab.protocols.zab.application import Total
 from consensus_lab.protocols.zab.invariants import disks, everyone, peers
 from consensus_lab.protocols.zab.learner_handler import Stage, Sync
 from consensus_lab.protocols.zab.messages import (
@@ -540,7 +541,7 @@ class RemembersReadersWithoutALeader(Peer):
 
     def accept(self, request: ClientRequest, ctx: Context) -> None:
         if self.zab_state is ZabState.ELECTION:
-            self.history.log.append(Txn(Zxid(0, 1), request.session, request.cxid, None))
+            self.history.log.append(Txn(Zxid(0, 1), request.session, request.cxid, Total(0)))
             self.history.processed += 1
         super().accept(request, ctx)
 
