@@ -19,6 +19,7 @@ from consensus_lab.grading.projects.bank import Answer, hand_in, known_bugs
 from consensus_lab.grading.projects.used_files import handed_in_as
 from consensus_lab.grading.reports import command_in
 from consensus_lab.grading.rerun import rerun, suspect_of
+from consensus_lab.kernel import Cast
 from consensus_lab.kernel.trace import read
 from consensus_lab.language.command_lines import words_of
 from consensus_lab.narrator.suspects import Suspect
@@ -35,8 +36,9 @@ class Marked(NamedTuple):
 
 
 def marked(project: Lesson, bug: Answer, edit: tuple[str, str] = ("", "")) -> Marked | None:
-    """Play the stage of a bug, in the current folder. None if it does not fail with a run that can be repeated.
+    """Play the stage of a bug, in the current folder. None if it does not fail with a recorded run.
 
+    A test that plays a script has a report of another kind, which marks no step.
     The `edit` is a text of the bug's file, and what takes its place.
     """
     exercise = hand_in(project, bug, Path(bug.name).resolve()).exercise
@@ -49,7 +51,7 @@ def marked(project: Lesson, bug: Answer, edit: tuple[str, str] = ("", "")) -> Ma
         for name in (name for name in vars(stage) if name.startswith("test")):
             getattr(stage(), name)(handed)
     except Refuted as failure:
-        if failure.case is not None and (command := command_in(str(failure))):
+        if isinstance(failure.case, Cast) and (command := command_in(str(failure))):
             run = rerun(read(Path(words_of(command)[1]).read_text(encoding="utf-8")), failure.case)
             suspect, files = suspect_of(run), set()
             if suspect:
