@@ -5,10 +5,11 @@ lets an adversary search for a run that breaks one. Neither knows what your mess
 `check.fuzz.KINDS` says what each kind of fault does.
 """
 
+import dis
 from dataclasses import replace
 from functools import partial
 from itertools import product
-from types import FunctionType
+from types import CodeType, FunctionType
 
 import log_plots as plots
 import pytest
@@ -100,11 +101,27 @@ def overflowing(count, server, number, below):
 
 def limits_of(server):
     """The numbers from 4 to 256 in the code of a design. Any of them may be the most entries in a message."""
-    values = [value for kind in server.__mro__ if kind not in Process.__mro__ for value in vars(kind).values()]
+    values = []
+    for kind in server.__mro__:
+        if kind not in Process.__mro__:
+            # Since Python 3.13 a class also knows the number of its first line.
+            values += [value for name, value in vars(kind).items() if name != "__firstlineno__"]
     for function in [value for value in values if isinstance(value, FunctionType)]:
-        code = function.__code__
-        values += [*code.co_consts, *map(function.__globals__.get, code.co_names)]
+        values += values_in(function.__code__, function.__globals__)
     return sorted({value for value in values if type(value) is int and 4 <= value <= 256})
+
+
+def values_in(code, global_names):
+    """The constants and the global values that this code uses. All versions of Python must give the same numbers."""
+    values = [global_names.get(name) for name in code.co_names]
+    for instruction in dis.get_instructions(code):
+        if isinstance(instruction.argval, CodeType):  # Before Python 3.12, each comprehension has its own code.
+            values += values_in(instruction.argval, global_names)
+        elif isinstance(instruction.argval, slice):  # Since Python 3.14, [:16] is a single constant.
+            values += [instruction.argval.start, instruction.argval.stop, instruction.argval.step]
+        elif instruction.opname in ("LOAD_CONST", "RETURN_CONST", "LOAD_SMALL_INT"):
+            values.append(instruction.argval)
+    return values
 
 
 def resists(server, commands, thousands, *, servers=3, kind=Search, **more):

@@ -25,6 +25,7 @@ async def recipe(zk):
     await leave("room")
 """
 ABOUT_THE_INTERPRETER = (
+    "tests/grading/projects/test_limits_of_a_log.py",
     "tests/grading/test_grader_faults.py",
     "tests/kernel/test_introspection.py",
     "tests/kernel/test_lazy_copy.py",
