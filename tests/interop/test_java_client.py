@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
@@ -27,6 +28,8 @@ EVERY_OPERATION = (
     *("set /hers mine", "setquota -n 5 /p", "listquota /p", "delquota /p", "getEphemerals", "getAllChildrenNumber /p"),
     *("delete -v 9 /p/child", "delete /p", "deleteall /p", "get /p", "config"),
 )
+OF_THE_EVENT_THREAD = re.compile(r"\n(WATCHER::|WatchedEvent .*)\n")
+"""It prints each of its lines with a line break on both sides, even while `ls` is in the middle of a line."""
 
 
 def client_of(port: int, *properties: str) -> tuple[str, ...]:
@@ -61,9 +64,15 @@ def test_every_operation_reads_the_same_as_with_apache(tmp_path: Path) -> None:
 
 def by_thread(text: str) -> tuple[list[str], list[str]]:
     """What the thread of commands printed, on one output and then on the other, and what the thread of events did."""
-    lines = [line for line in text.splitlines() if line and line != "WATCHER::"]
-    events = [line for line in lines if line.startswith("WatchedEvent ")]
-    return [line for line in lines if line not in events], events
+    events = [printed for printed in OF_THE_EVENT_THREAD.findall(text) if printed != "WATCHER::"]
+    of_commands = OF_THE_EVENT_THREAD.sub("", text)
+    return [line for line in of_commands.splitlines() if line], events
+
+
+def test_an_event_in_the_middle_of_a_listing_reads_like_one_after_it() -> None:
+    event = "\nWATCHER::\n\nWatchedEvent state:SyncConnected type:NodeDataChanged path:/p\n"
+    expected = (["[e, s]"], ["WatchedEvent state:SyncConnected type:NodeDataChanged path:/p"])
+    assert by_thread(f"[{event}e, s]\n") == by_thread(f"[e, s]\n{event}") == expected
 
 
 def test_its_watches_are_restored_after_a_restart_of_the_server(tmp_path: Path) -> None:
