@@ -7,6 +7,7 @@ import pytest
 
 from consensus_lab.cli.learn_session import LearnSession
 from consensus_lab.grading.lessons import find_lesson, lesson_in, lessons
+from consensus_lab.grading.projects.bank import known_bugs
 from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.workbook import start
 from consensus_lab.site.laboratory import add_laboratory
@@ -23,6 +24,8 @@ LINE = SOLVED[: SOLVED.index(RULE)].count("\n") + 1
 FIRST = {"only": "SendingCaller", "briefly": True, "explain": False}
 LEFT_OUT = {"10": 1, "11": 1, "12": 1, "13": 1, "14": 1, "16": 7, "24": 10}
 WITH_A_PAGE = [lesson.name for lesson in lessons() if lesson.short != "own-zookeeper"]
+LONG_BANKS = ("21_log", "22_store")
+NO_WRONG_ANSWERS = slice(0)
 
 
 def sending(code: str) -> str:
@@ -32,15 +35,24 @@ def sending(code: str) -> str:
 # -- the same marks --------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.timeout(7200)
-@pytest.mark.parametrize("name", WITH_A_PAGE)
+def pieces_of_the_banks():
+    """A long bank has a piece for its solutions and one for the bugs of each stage, so that the soak can resume it."""
+    for name in WITH_A_PAGE:
+        if name not in LONG_BANKS:
+            yield pytest.param(name, "", slice(None), id=name)
+            continue
+        yield pytest.param(name, "", NO_WRONG_ANSWERS, id=f"{name}-solutions")
+        for stage in dict.fromkeys(bug.stage for bug in known_bugs(find_lesson(name)) if bug.stage):
+            yield pytest.param(name, stage, slice(None), id=f"{name}-{stage}")
+
+
+@pytest.mark.timeout(3600)
+@pytest.mark.parametrize(("name", "stage", "wrong_answers"), list(pieces_of_the_banks()))
 @pytest.mark.sample("00")
-def test_the_whole_bank_gets_the_marks_and_first_sentences_of_the_command_line(tab, name, capsys):
-    counts, differences = compare(tab, find_lesson(name))
-    with capsys.disabled():
-        print(f"\n{name}: {dict(counts)}", *differences, sep="\n")
-    assert not differences
-    assert counts["fail"] > 0
+def test_the_whole_bank_gets_the_marks_and_first_sentences_of_the_command_line(tab, name, stage, wrong_answers):
+    counts, differences = compare(tab, find_lesson(name), only=stage, part=wrong_answers)
+    assert not differences, "\n".join(differences)
+    assert counts["pass" if wrong_answers == NO_WRONG_ANSWERS else "fail"] > 0
     assert counts["points left out"] == LEFT_OUT.get(name[:2], 0)
 
 
