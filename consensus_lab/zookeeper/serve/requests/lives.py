@@ -48,7 +48,9 @@ class Life:
 
     def add(self, step: Event) -> None:
         """An ACK that makes the leader ask `may_commit` is one step with that question."""
-        last = next((each for each in reversed(self.steps) if each.server == step.server), None)
+        # Another thread writes the disk, so its fsync can be recorded between the ACK and the question.
+        earlier = [each for each in self.steps if each.server == step.server and each.kind != "fsync"]
+        last = earlier[-1] if earlier else None
         if step.kind == "ask" and last is not None and (last.kind, last.name) == ("hear", "ACK"):
             self.steps.remove(last)
         self.steps.append(step)

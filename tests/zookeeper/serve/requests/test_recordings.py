@@ -49,6 +49,13 @@ def writer(tmp_path):
         os.close(made._file)
 
 
+def test_an_ack_is_one_step_even_if_the_leaders_disk_finishes_while_it_is_counted():
+    arrival, transaction, fsync = write(request=1, zxid=5)
+    of_the_ack = {"server": 1, "zxids": (5,), "others": (2,)}
+    (life,) = joined(arrival, transaction, Event("hear", name="ACK", **of_the_ack), fsync, Event("ask", **of_the_ack))
+    assert [step.kind for step in life.steps] == ["arrive", "txn", "fsync", "ask"]
+
+
 def test_two_files_bound_the_disk_and_the_newest_requests_stay(writer, tmp_path, monkeypatch):
     monkeypatch.setattr(events, "FULL", 2000)
     writer.begin(1, "alone")
