@@ -32,9 +32,15 @@ COMMANDS = (
 CLEAN = ("deleteall /c", "deleteall /ttl", "deleteall /hers", "deleteall /last")
 
 
-def timeless(text: str) -> str:
+def answers_and_events(text: str) -> tuple[list[str], list[str]]:
+    """Sort what `zk shell` printed. Unlike Apache's client, it prints whole lines, with no blank line before an event."""
+    lines = [line for line in text.splitlines() if line]
+    events = [line for line in lines if line.startswith("WatchedEvent ")]
+    return [line for line in lines if line not in events], events
+
+
+def timeless(lines: list[str], events: list[str]) -> str:
     """The answers, then the events, without what differs between two runs on one server."""
-    lines, events = by_thread(text)
     told = [event for event in events if "type:None" not in event]
     return re.sub(r"([cmp](Zxid|time)) = .*", r"\1", "\n".join([*lines, "", *told]))
 
@@ -48,5 +54,5 @@ def test_every_command_reads_as_in_zkcli(tmp_path: Path) -> None:
         given = [sys.executable, "-m", "consensus_lab", "zk", "shell", f"127.0.0.1:{server.port}"]
         typed = "\n".join([*CLEAN, "deleteall /end", *COMMANDS, "create /end"])
         ours = subprocess.run(given, input=typed, capture_output=True, text=True)
-    assert timeless(ours.stdout) == timeless(expected.partition("path:null")[2])
+    assert timeless(*answers_and_events(ours.stdout)) == timeless(*by_thread(expected.partition("path:null")[2]))
     assert ours.returncode == 1
