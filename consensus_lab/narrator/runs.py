@@ -137,10 +137,12 @@ class Retelling:
         """That the server which gives the last answer is replaced unawares. No fault need be left to say so."""
         if not self._to_last_answer or not isinstance(self.steps[place].choice, Deliver | Fire):
             return None
+        if not self._is_elected(place):  # This is asked first, because the next question looks at all later steps.
+            return None
         me = self._arrived[len(self.steps) - 1].sender
         stays = all(me in world.processes and leads(world.processes[me]) for world in self.worlds[place:])
         text = "✗ " + tr("{node} goes on believing that it leads", node=me)
-        return _line(place, Weight.TURN, [text], numbered=False) if stays and self._is_elected(place) else None
+        return _line(place, Weight.TURN, [text], numbered=False) if stays else None
 
     def _done(self, step: WorldStep) -> list[Effect]:
         """The effects of a rule, without those that waited for a disk that never wrote."""

@@ -63,7 +63,9 @@ class Counterexample:
         fate = run.fate() if is_refuted else []
         if self.stall is None:
             picture, events = _drawing(end), retelling.lines()
-            events = [line for line in events if not is_refuted or _matters(line, run)]
+            if is_refuted:
+                replies = _steps_that_reply(run)
+                events = [line for line in events if _matters(line, run, replies)]
         else:
             if len(whole := self.stall.steps) > len(self.steps):
                 later = f"{(whole[-1].world.now - end.now) / MICROSECOND:.1f}"
@@ -254,7 +256,12 @@ def _listed(nodes: Iterable[Address]) -> str:
 MOST_SERVERS, LINES_OF_A_SERVER = 5, 2
 
 
-def _matters(line: Line, run: Origins) -> bool:
+def _steps_that_reply(run: Origins) -> set[int]:
+    """The numbers of the steps that sent a message which reached a client."""
+    return {sent for arrived, sent in run.senders.items() if run.actor(arrived) in run.start.cast.clients}
+
+
+def _matters(line: Line, run: Origins, replies: set[int]) -> bool:
     """Faults stay, because they cause what does not happen. Without a service any step may break an invariant.
 
     Unless two logs differ, every reply that reaches a client stays, too. One that the client ignores causes nothing,
@@ -262,8 +269,7 @@ def _matters(line: Line, run: Origins) -> bool:
     """
     choice = run.steps[line.place].choice
     is_fault = choice.fault or isinstance(choice, Recover) or not run.steps[line.place].rule
-    heard = (sent for arrived, sent in run.senders.items() if run.actor(arrived) in run.start.cast.clients)
-    is_reply = not run.conflict and line.place + 1 in heard
+    is_reply = not run.conflict and line.place + 1 in replies
     return is_fault or is_reply or line.place + 1 in run.needed or run.start.cast.service is None
 
 
