@@ -57,7 +57,7 @@ def test_the_shortest_run_that_refutes_it_has_so_many_steps(protocol: str, mutan
 @each(bounds())
 def test_the_reference_survives_the_same_search(protocol: str, mutant: Mutant):
     """Invariants of every state are searched as far as the longest run that refutes a wrong answer there."""
-    steps = mutant.search.steps
+    steps = max(mutant.search.steps, 1)  # A wrong answer can be refuted at the start, but no verdict rests on 0 steps.
     try:
         searched = exploration(protocol, mutant, reference=True, steps=steps)
         verdict = ask(mutant.search, searched)
