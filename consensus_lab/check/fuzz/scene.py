@@ -27,6 +27,11 @@ Sent = tuple[Any, int]
 """A message, and the `reigns` when it was sent."""
 STEP = 1_000
 """Microseconds that a step takes."""
+STEPS_IN_A_SEGMENT = 200
+"""A trail is kept in linked lists of about this length.
+
+Python frees a linked list by recursion. In a browser, one with many thousand links overflows the stack, which is fatal.
+"""
 
 
 def bytes_in(values: Iterable[Any]) -> list[bytes]:
@@ -85,6 +90,7 @@ class Scene:
         self.holders: Sequence[Address] = ()  # of a command that was answered with too few copies
         self.sides: tuple[Any, ...] = ()  # of a duel; the first had the last bout
         self._trail: tuple[Any, ...] = ()  # the trail before, and the last choice
+        self._earlier_segments: tuple[tuple[Any, ...], ...] = ()  # such lists for the choices before those of `_trail`
         self._own: set[Address] = set()  # the nodes that no other scene shares
 
     def fork(self) -> Scene:
@@ -98,10 +104,12 @@ class Scene:
 
     def picks(self) -> list[Pick]:
         """The choices that have led here. The last one is there even if its rule has raised."""
-        picks, trail = [], self._trail
-        while trail:
-            trail, now, kind, arguments = trail
-            picks.append(Pick(kind(*arguments), now))
+        picks = []
+        for segment in (self._trail, *reversed(self._earlier_segments)):
+            trail = segment
+            while trail:
+                trail, now, kind, arguments = trail
+                picks.append(Pick(kind(*arguments), now))
         return picks[::-1]
 
     def stored_at(self, me: Address) -> list[Any]:
@@ -199,6 +207,9 @@ class Scene:
     def _begin(self, me: Address, kind: type, *arguments: Any) -> Node:
         """Write a step down, and return its node, ready to be changed."""
         self.now, self.steps, self.actor, self.newest = self.now + STEP, self.steps + 1, me, None
+        if self.steps % STEPS_IN_A_SEGMENT == 0:
+            self._earlier_segments += (self._trail,)
+            self._trail = ()
         self._trail = (self._trail, self.now, kind, arguments)
         if me not in self._own:
             self._own.add(me)
