@@ -33,7 +33,7 @@ CLEAN = ("deleteall /c", "deleteall /ttl", "deleteall /hers", "deleteall /last")
 
 
 def answers_and_events(text: str) -> tuple[list[str], list[str]]:
-    """Sort what `zk shell` printed. Unlike Apache's client, it prints no blank line before an event."""
+    """Split up what `zk shell` printed. Unlike Apache's client, it prints no blank line before an event."""
     lines = [line for line in text.splitlines() if line]
     events = [line for line in lines if line.startswith("WatchedEvent ")]
     return [line for line in lines if line not in events], events

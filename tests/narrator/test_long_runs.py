@@ -1,4 +1,4 @@
-"""The report on a long run takes work in proportion to its length."""
+"""The report on a long run does not look through all later steps for a replaced leader at every step."""
 
 from unittest.mock import patch
 

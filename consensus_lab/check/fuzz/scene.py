@@ -89,8 +89,8 @@ class Scene:
         self.answered: frozenset[bytes] = frozenset()  # commands
         self.holders: Sequence[Address] = ()  # of a command that was answered with too few copies
         self.sides: tuple[Any, ...] = ()  # of a duel; the first had the last bout
-        self._trail: tuple[Any, ...] = ()  # the trail before, and the last choice
-        self._earlier_segments: tuple[tuple[Any, ...], ...] = ()  # such lists for the choices before those of `_trail`
+        self._trail: tuple[Any, ...] = ()  # a linked list: the trail before, and the last choice
+        self._earlier_segments: tuple[tuple[Any, ...], ...] = ()  # the full linked lists, oldest first
         self._own: set[Address] = set()  # the nodes that no other scene shares
 
     def fork(self) -> Scene:
