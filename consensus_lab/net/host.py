@@ -16,6 +16,7 @@ import random
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from math import inf
 from queue import SimpleQueue
 from threading import Thread
 from typing import Any, Protocol
@@ -258,11 +259,9 @@ class Host:
         self._turn_is_due = False
         arrived = self._inbox
         self._inbox = []
-        # The time is read after the overdue timers are found, so that no rule sees a timer fire before its time.
-        overdue_timers = self.clock.overdue()
         now = self._loop.time()
         try:
-            for ring in overdue_timers:
+            for ring in self.clock.overdue(now):
                 self._fire(ring, now)
             for sender, message in arrived:
                 # The inbox also holds expired timers, each as a Ring. `_fire` skips those that have just fired above.
@@ -384,6 +383,7 @@ class Ring:
     """
 
     timer: Any
+    expiry: float  # by the event loop's clock; uvloop's handle for a very short timer does not know this time
 
 
 class LoopClock:
@@ -400,6 +400,7 @@ class LoopClock:
         self._on_expiry = on_expiry
         # For each running timer, by its class and value: its current ring, and the event loop's call of `on_expiry`.
         self._running: dict[tuple[type, Any], tuple[Ring, asyncio.TimerHandle]] = {}
+        self._earliest_expiry = inf  # no timer expires before this time, though the one that set it may have stopped
 
     def arm(self, owner: Address, timer: Any, low: float, high: float) -> None:
         """Start a timer that expires after a random time of `low` to `high` seconds. A running timer starts again.
@@ -407,10 +408,12 @@ class LoopClock:
         `owner` is not needed here, because this clock serves a single node.
         """
         self.disarm(timer)
-        ring = Ring(timer)  # stands for this start of the timer, and will announce its expiry
+        loop = asyncio.get_running_loop()
         seconds = random.uniform(low, high) * self.slowed  # the factor is usually 1
-        handle = asyncio.get_running_loop().call_later(seconds, self._on_expiry, ring)
+        ring = Ring(timer, loop.time() + seconds)  # stands for this start of the timer, and will announce its expiry
+        handle = loop.call_later(seconds, self._on_expiry, ring)
         self._running[type(timer), timer] = (ring, handle)  # equal values of two classes are two timers
+        self._earliest_expiry = min(self._earliest_expiry, ring.expiry)
 
     def disarm(self, timer: Any) -> None:
         """Stop a timer, if it is running."""
@@ -431,16 +434,18 @@ class LoopClock:
         del self._running[key]
         return True
 
-    def overdue(self) -> list[Ring]:
-        """Return the rings of all timers whose time is up, the earliest first.
+    def overdue(self, now: float) -> list[Ring]:
+        """Return the rings of all timers whose time is up at the event loop's time `now`, the earliest first.
 
         After a long pause, the event loop reports sockets before timers. But a node that holds a lease, for example,
         must learn that the lease has expired before it handles the next message.
         """
-        now = asyncio.get_running_loop().time()
-        expired = [(handle.when(), ring) for ring, handle in self._running.values() if handle.when() <= now]
-        expired.sort(key=lambda time_and_ring: time_and_ring[0])
-        return [ring for _, ring in expired]
+        if now < self._earliest_expiry:  # this is the case in almost every turn
+            return []
+        rings = [ring for ring, _ in self._running.values()]
+        rings.sort(key=lambda ring: ring.expiry)
+        self._earliest_expiry = rings[0].expiry if rings else inf
+        return [ring for ring in rings if ring.expiry <= now]
 
     def stop(self) -> None:
         """Stop every timer."""

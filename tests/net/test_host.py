@@ -16,7 +16,7 @@ from consensus_lab.net import journal as journal_module
 from consensus_lab.net.codec import Codec
 from consensus_lab.net.errors import ListenError, NodeFailedError
 from consensus_lab.net.events import Decided, Event, Ran, Stopped
-from consensus_lab.net.host import Host
+from consensus_lab.net.host import Host, LoopClock
 from consensus_lab.net.journal import Journal
 from consensus_lab.net.ports import Ports
 from consensus_lab.net.tcp_bus import TcpBus, TcpNetwork
@@ -238,3 +238,19 @@ def test_a_node_whose_port_is_taken_closes_its_journal(ports: Ports, path: Path,
         await first.task
 
     play(story())
+
+
+@pytest.mark.parametrize("loop_module", ["asyncio", "uvloop"])
+def test_a_timer_of_no_length_is_overdue_at_once_and_a_stopped_one_never(loop_module: str) -> None:
+    async def overdue_timers() -> list[list[str]]:
+        clock = LoopClock(on_expiry=lambda ring: None)
+        for timer, seconds in (("late", 200), ("stopped", 50), ("early", 100), ("at once", 0)):
+            clock.arm("a", timer, seconds, seconds)
+        clock.disarm("stopped")
+        now = asyncio.get_running_loop().time()
+        found = []
+        for seconds in (0, 60, 61, 300):
+            found.append([ring.timer for ring in clock.overdue(now + seconds) if clock.take(ring)])
+        return found
+
+    assert pytest.importorskip(loop_module).run(overdue_timers()) == [["at once"], [], [], ["early", "late"]]
