@@ -88,6 +88,7 @@ class QuorumBus:
         self.patience = max(PATIENCE, init_limit_seconds)  # Apache's learner reads nothing while it writes a snapshot
         self.is_open = False
         self._process = server.process
+        self._was_serving = False  # whether this server was serving clients at the last `flush`
         self._links = Links(server.config, ensemble)  # opens and accepts the TCP connections
         self.masters = Masters(self.known, ensemble.sid, ensemble.observer_port)  # chooses whom a learner connects to
         self.roles = RoleLog(self.known, self._links.complaints, init_limit_seconds)  # logs who follows whom
@@ -263,6 +264,13 @@ class QuorumBus:
         for connection in unflushed:
             connection.write()
 
+        is_serving = self.history.serving
+        has_same_role = self._was_serving and is_serving
+        self._was_serving = is_serving
+        if not has_same_role:
+            self._react_to_role()
+
+    def _react_to_role(self) -> None:
         self._votes.look()  # passes on the votes that were held back, if this server has lost its leader
         if self._election_monitor is not None:
             self._election_monitor.look()  # starts or stops the monitoring of an election
@@ -590,7 +598,7 @@ class Connection(asyncio.Protocol):
         return b""
 
     def look(self, leads: bool) -> None:
-        """React to this server's role. The bus calls this each time that the process has handled some messages.
+        """React to this server's role. The bus calls this whenever that role may have changed.
 
         If this server has just become the leader, handle the first packet of a learner that came early. If it does not
         lead, close the connection of a learner that the process has not accepted.

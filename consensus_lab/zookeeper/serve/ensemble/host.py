@@ -43,8 +43,8 @@ class Mark(NamedTuple):
 class QuorumHost(Host):
     """A `Host` whose process can be paused, and that holds back a leader's proposals if its disk is slow."""
 
-    after_step: Sequence[Callable[[], None]] = ()  # these are called after each message that the process handles
-    after_turn: Sequence[Callable[[], None]] = ()  # ... after it has handled all messages that had arrived
+    after_change: Sequence[Callable[[], None]] = ()  # these are called after a step that may have changed its role
+    after_turn: Sequence[Callable[[], None]] = ()  # ... after the process has handled all messages that had arrived
     after_write: Sequence[Callable[[], None]] = ()  # ... after a batch of its records has become durable
     reason = ""  # the last note of the process, which may say why it closes a connection
     _held_messages: list[tuple[Address, Any]] | None = None  # what has arrived during a pause; None if not paused
@@ -244,13 +244,19 @@ class QuorumHost(Host):
         if type(message) is Mark:  # from `when_written`; the process does not see it
             self._mark(message.then)
             return
-        is_new_proposal = type(message) is Prepared and self._peer.history.serving
+        peer = self._peer
+        was_serving = peer.history.serving
+        is_new_proposal = type(message) is Prepared and was_serving
         if is_new_proposal and not self._admit_or_postpone(message):
             return
 
+        old_configuration = peer.configuration
         super()._step(sender, message, now)
-        if self._postponed and not self._peer.history.serving:
+        is_serving = peer.history.serving
+        if was_serving and is_serving and peer.configuration is old_configuration:
+            return  # A server stops serving between any two roles, so it still has the same one.
+        if self._postponed and not is_serving:
             # This server no longer leads. Discard the postponed writes, whose zxids are of an epoch that is over.
             self._take_postponed()
-        for callback in self.after_step:
+        for callback in self.after_change:
             callback()

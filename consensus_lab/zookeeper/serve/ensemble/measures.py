@@ -1,6 +1,6 @@
 """The metrics of an ensemble's member, and the facts that its admin server shows, with the names of Apache's servers.
 
-They are read from the process after each of its steps, so the protocol needs no code for them. Changes of state are
+They are read from the process between its steps, so the protocol needs no code for them. Changes of state are
 logged in the same words as on Apache's server, because monitoring programs search for those. (Apache: QuorumPeer.java,
 Leader.java, LeaderZooKeeperServer.java, Commands.java.)
 """
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 class Measures(EnsembleFacts):
     """Keeps the metrics of an ensemble's member, and describes the member for the admin server.
 
-    It reads them from the ZAB process. Call `look` after each message that the process has handled.
+    It reads them from the ZAB process. Call `look` after each step that may have changed its role or its phase.
     """
 
     def __init__(self, server: Server) -> None:

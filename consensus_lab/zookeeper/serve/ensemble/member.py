@@ -157,9 +157,9 @@ class Member(Standalone):
         if points.rule_recorder:
             self.host.node = points.rule_recorder.recorded_node(self.host.node)
         own_addresses = OwnAddresses(self)
-        # Each `look` inspects the process after every message that it has handled. They log changes of role, update the
-        # metrics, follow changes of this server's addresses, and report on a synchronization.
-        self.host.after_step = (
+        # Each `look` inspects the process when its role, its phase or its configuration may have changed. They log the
+        # change, update the metrics, move this server to its new addresses, and report on a synchronization.
+        self.host.after_change = (
             partial(self.bus.roles.look, self.process),
             self.facts.look,
             own_addresses.look,
@@ -750,7 +750,7 @@ class LiveHistory(ServerHistory):
 
 
 class OwnAddresses:
-    """Makes the server listen at its new addresses after a reconfiguration. Call `look` after each ZAB message."""
+    """Makes the server listen at its new addresses after a reconfiguration, which `look` checks for."""
 
     def __init__(self, member: Member) -> None:
         self._member = member

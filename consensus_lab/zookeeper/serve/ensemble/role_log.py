@@ -59,7 +59,7 @@ HANGS_UP = {
 class RoleLog:
     """Logs the changes in who follows whom, and makes a learner back off if it repeatedly fails to join its leader.
 
-    Call `look` after each step of the process. `init_limit` is in seconds.
+    Call `look` after each step that may have changed the process's role or its phase. `init_limit` is in seconds.
     """
 
     def __init__(self, known: KnownMembers, complaints: Complaints, init_limit: float) -> None:
@@ -248,7 +248,7 @@ TELL_EVERY = 5  # the state of the election is logged after this many rounds
 class ElectionMonitor:
     """During an election, reconnects to the other voters, and warns if no leader is found.
 
-    Call `look` after each turn of the process.
+    Call `look` after each turn that may have changed the process's role.
     """
 
     process: Elector
@@ -406,7 +406,7 @@ class SyncReport:
 class SyncProgress:
     """Logs the progress of this server's synchronization, or of its learners'.
 
-    Call `look` after each step of the process.
+    Call `look` after each step of a process that does not serve clients yet, or no longer does.
     """
 
     def __init__(self, process: QuorumPeer) -> None:

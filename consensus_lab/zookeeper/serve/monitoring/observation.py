@@ -30,6 +30,12 @@ ALWAYS_ZERO = (
 WAITS = ("updatelatency", "propagation_latency", "sync_processor_queue_and_flush_time_ms")
 """The summaries of the time from the arrival of a write until it is durable."""
 
+MOST_UNSUMMARIZED = 128
+"""The measurements of this many batches are added to the summaries together, unless the metrics are shown earlier.
+
+A lone write adds to nine summaries, and that code runs several times as fast in a loop, from the processor's caches.
+"""
+
 WATCH_COUNTS = {
     EventType.NodeCreated: "node_created_watch_count",
     EventType.NodeDeleted: "node_deleted_watch_count",
@@ -51,6 +57,9 @@ class Observation:
         # The batches of writes that are not durable yet, the oldest first: each one's size, and when it was submitted.
         self._pending_batches: deque[tuple[int, float]] = deque()
         self._writes_since_settle = 0
+        # The measurements that are not in the summaries yet.
+        self._fsyncs: list[tuple[int, float]] = []  # the arguments of `fsynced`
+        self._waited: list[tuple[int, float, float]] = []  # a number of writes, their wait in seconds, and fsync_ms
         # The core's own counts, as of the last `settle`.
         self._settled_requests = 0
         self._settled_closes = 0
@@ -112,11 +121,9 @@ class Observation:
 
     def fsynced(self, count: int, fsync_ms: float) -> None:
         """Record an fsync of `count` transactions."""
-        summaries = self._metrics.summaries
-        summaries["sync_processor_batch_size"].add(count)
-        summaries["sync_processor_queue_flush_time_ms"].add(int(fsync_ms))
-        summaries["fsynctime"].add(int(fsync_ms))
-        self._metrics.counters["sync_processor_request_queued"].add(count)
+        self._fsyncs.append((count, fsync_ms))
+        if len(self._fsyncs) >= MOST_UNSUMMARIZED:
+            self._summarize_fsyncs()
 
     def durable(self, count: int, fsync_ms: float = 0) -> None:
         """Record that the oldest `count` pending writes are durable, and how long each of them has waited.
@@ -126,7 +133,6 @@ class Observation:
         """
         now = time.monotonic()
         pending = self._pending_batches
-        summaries = self._metrics.summaries
         self._writes_since_settle += count
         # The writes may span several submitted batches, and may end in the middle of one.
         while count:
@@ -135,18 +141,36 @@ class Observation:
             count -= finished
             if finished < batch_size:
                 pending.appendleft((batch_size - finished, submitted_at))
-            waited_ms = int((now - submitted_at) * 1000)
-            for name in self.waits:
-                summaries[name].add(waited_ms, finished)
-            queued_ms = max(waited_ms - int(fsync_ms), 0)
-            summaries["sync_processor_queue_time_ms"].add(queued_ms, finished)
-            summaries["sync_processor_queue_size"].add(finished)
+            self._waited.append((finished, now - submitted_at, fsync_ms))
+        if len(self._waited) >= MOST_UNSUMMARIZED:
+            self._summarize_waits()
 
     def abandon(self) -> None:
         """Forget the pending writes: this server has lost its leader, so they will not become durable here."""
         self._pending_batches.clear()
+        self._summarize_waits()  # its next role may have other `waits`
 
     # -- metrics -------------------------------------------------------------------------------------------------------
+
+    def _summarize_fsyncs(self) -> None:
+        summaries = self._metrics.summaries
+        for count, fsync_ms in self._fsyncs:
+            summaries["sync_processor_batch_size"].add(count)
+            summaries["sync_processor_queue_flush_time_ms"].add(int(fsync_ms))
+            summaries["fsynctime"].add(int(fsync_ms))
+            self._metrics.counters["sync_processor_request_queued"].add(count)
+        self._fsyncs.clear()
+
+    def _summarize_waits(self) -> None:
+        summaries = self._metrics.summaries
+        for count, seconds, fsync_ms in self._waited:
+            waited_ms = int(seconds * 1000)
+            for name in self.waits:
+                summaries[name].add(waited_ms, count)
+            queued_ms = max(waited_ms - int(fsync_ms), 0)
+            summaries["sync_processor_queue_time_ms"].add(queued_ms, count)
+            summaries["sync_processor_queue_size"].add(count)
+        self._waited.clear()
 
     def settle(self) -> None:
         """Update the summaries for the requests that have arrived since the last call.
@@ -154,6 +178,8 @@ class Observation:
         Apache's server measures how long each request waits in queues that this server does not have. So that
         dashboards still show the right counts, this adds a waiting time of 0 for each request.
         """
+        self._summarize_fsyncs()
+        self._summarize_waits()
         core = self._service.core
         new_writes = self._writes_since_settle
         new_requests = core.received - self._settled_requests
