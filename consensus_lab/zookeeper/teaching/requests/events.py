@@ -46,6 +46,7 @@ IS_COARSE = time.get_clock_info("time").resolution > 1e-5  # on Windows before P
 PACKAGE = Path(consensus_lab.__file__).parent
 WAYS = ("alone", "zab", "log")
 """How a server makes a write durable: on its own disk, by ZAB, or by the replicated log of --log."""
+COMPACT_JSON = json.JSONEncoder(separators=(",", ":"))
 BYTE_ORDER_MARK = b"\xef\xbb\xbf"  # an editor on Windows may put it before the first line
 
 Facts = dict[str, object]
@@ -185,7 +186,7 @@ class Writer:
         return self._numbers[code]
 
     def _write_line(self, facts: Facts) -> None:
-        line = json.dumps(facts, separators=(",", ":")).encode() + b"\n"
+        line = COMPACT_JSON.encode(facts).encode() + b"\n"
         write_all(self._file, line)
         self._size += len(line)
 

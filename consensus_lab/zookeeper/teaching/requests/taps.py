@@ -16,6 +16,7 @@ from collections import deque
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import lru_cache
 from itertools import count
 from pathlib import Path
 from typing import NamedTuple
@@ -111,6 +112,8 @@ class Taps:
         self._numbers = count(now())  # so that they differ from those before a restart
         self._arrivals: list[Facts] = []  # the requests in the bytes that the server is handling
         self._checks: list[Check] = []  # those of the request that the server is handling
+        # Each fsync names the current log file, and resolving its path takes a system call for each folder.
+        self._name_of_log = lru_cache(maxsize=1)(self.relative_name)
 
     def number_of(self, connection: Connection, xid: int) -> int:
         """Return the number of the oldest request with this xid that waits for its reply, or 0."""
@@ -263,7 +266,7 @@ class Taps:
     ) -> None:
         of_all: Facts = {
             "at": now(),
-            "text": self.relative_name(file),
+            "text": self._name_of_log(file),
             "records": len(records),
             "took": round((sync_ms or 0) * 1000),
             "ok": sync_ms is not None,
