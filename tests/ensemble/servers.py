@@ -22,7 +22,7 @@ from tests.zookeeper.serve.apache import JARS, QUICK
 from tests.zookeeper.serve.wire import four_letters
 
 OURS, APACHE, RELEASED = "o", "a", "r"
-RELEASE = COMMITS["0.4.0"]
+RELEASE = COMMITS["0.5.0"]
 LINES = LocalEnsemble.settings
 LOOK_EVERY = 0.2  # seconds
 LINES_TOLD = 40  # of a server's log, with a failure
