@@ -7,6 +7,7 @@ rest of the package only when they are called, because Textual is slow to load.
 from __future__ import annotations
 
 import gc
+import os
 import sys
 from typing import TYPE_CHECKING
 
@@ -56,6 +57,9 @@ def follow(
     `journeys` are the client requests that the servers have recorded. If `real` is given, the keys can crash and pause
     these servers. Otherwise the screen only watches.
     """
+    # A live board draws often, and a key that follows a picture waits for up to two of Textual's frames. Shorter frames
+    # cost nothing while the screen is still. Textual reads this setting when it is imported.
+    os.environ.setdefault("TEXTUAL_FPS", "240")
     from consensus_lab.tui.live import LiveApp
     from consensus_lab.tui.preferences import Preferences
 

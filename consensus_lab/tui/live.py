@@ -8,7 +8,6 @@ of real faults are based on those reports, too.
 from __future__ import annotations
 
 import asyncio
-import gc
 import signal
 from collections import deque
 from collections.abc import Sequence
@@ -28,6 +27,7 @@ from consensus_lab.presentation.journey import Journeys
 from consensus_lab.scenarios.free.typed import LONGEST
 from consensus_lab.sim import Partition
 from consensus_lab.tui.app import SteppingApp
+from consensus_lab.tui.board.garbage import Collector
 from consensus_lab.tui.board.menus import Menu, Offer, SplitMenu
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.page import TALL, Listed, key_lines, notices_of, page
@@ -110,9 +110,7 @@ class LiveApp(SteppingApp, inherit_bindings=False):
         self.set_interval(NEWS_EVERY, self.look)
         if self.is_headless:
             return
-        # A full garbage collection would delay a key. So we spare it all that the program has loaded to draw its first
-        # picture, which is most of the memory.
-        self.call_after_refresh(gc.freeze)
+        self.call_after_refresh(self._start_collecting_garbage)
         if self.real is None:
             return
         loop = asyncio.get_running_loop()
@@ -123,6 +121,11 @@ class LiveApp(SteppingApp, inherit_bindings=False):
 
         # By default SIGTERM ends the process at once, and then our caller could not stop the servers.
         signal.signal(signal.SIGTERM, end_in_order)
+
+    def _start_collecting_garbage(self) -> None:
+        collector = Collector()
+        collector.take_over()
+        self.set_interval(NEWS_EVERY, collector.collect)
 
     async def on_event(self, event: events.Event) -> None:
         if isinstance(event, events.Key | events.Paste | events.MouseDown):
@@ -151,12 +154,17 @@ class LiveApp(SteppingApp, inherit_bindings=False):
             super()._show_and_keep_loading()
 
     def look(self) -> None:
-        """Fetch the servers' new output and steps. The step view jumps to the newest step; the board animates them."""
-        self._claim_right_of_way()  # A key that comes meanwhile must wait for this method.
+        """Fetch the servers' new output and steps. A key that comes meanwhile must wait, so this draws only once."""
+        self._claim_right_of_way()
         while self.real is not None and not self.real.said.empty():  # `said` is the queue of their output.
             answer = escaped(self.real.said.get())
             self._show_answer(answer.splitlines())
-        self._move_window()
+        has_new_window = self._move_window()
+        if not has_new_window:
+            self._show_new_steps()
+
+    def _show_new_steps(self) -> None:
+        """The step view jumps to the newest step, whereas the board animates the steps."""
         old_sign = self.live.sign
         has_new_steps = self.live.grow(jumps=self.board is None)  # There is no board in the step view.
         if isinstance(self.board, LiveBoard):
@@ -164,19 +172,22 @@ class LiveApp(SteppingApp, inherit_bindings=False):
         elif has_new_steps or self.live.lag or self.live.sign != old_sign:  # A run may end without a new step.
             self.show()
 
-    def _move_window(self) -> None:
-        """If the session is full, change to one with the latest steps, unless that would disturb the viewer."""
+    def _move_window(self) -> bool:
+        """If the session is full, change to one with the latest steps, unless that would disturb the viewer.
+
+        Return whether the session has changed.
+        """
         session = self.live
         board = self.board
         if self.session is not session or session.branch is not session.branches[0]:
-            return
+            return False
         if isinstance(board, LiveBoard):
             follows_servers = board.plays and board.is_active and board.menu is None
         else:
             follows_servers = session.cursor == len(session.steps) and self.screen is self.stepping
         successor = session.successor() if follows_servers else None
         if successor is None:
-            return
+            return False
         successor_model = BoardModel(successor)
         successor_model.board = self.rounds.board
         successor_model.details = self.rounds.details
@@ -186,6 +197,7 @@ class LiveApp(SteppingApp, inherit_bindings=False):
             successor.notice = notice
         self._rounds = successor_model
         self.change_to(successor)
+        return True
 
     def _show_answer(self, lines: list[str]) -> None:
         """Show an answer above the prompt. A long one opens in a box, and leaves only its first line there."""

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import re
+import subprocess
+import sys
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from functools import partial
@@ -141,3 +143,16 @@ def test_only_the_last_round_is_called_live() -> None:
             early += 1
             assert "● live" not in page(model, None, 80, 24).plain()
     assert early
+
+
+@pytest.mark.long
+def test_a_live_screen_shortens_the_frames_before_textual_is_imported() -> None:
+    program = (
+        "import consensus_lab.zookeeper.commands, consensus_lab.zookeeper.teaching.recordings.live_screen\n"
+        "from contextlib import suppress\n"
+        "with suppress(AttributeError):  # There is no session.\n"
+        "    consensus_lab.tui.follow(None, None, [], view='board', real=None)\n"
+        "from textual.screen import UPDATE_PERIOD\n"
+        "print(round(1 / UPDATE_PERIOD))"
+    )
+    assert subprocess.check_output([sys.executable, "-c", program], text=True) == "240\n"

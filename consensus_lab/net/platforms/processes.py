@@ -32,6 +32,9 @@ MAX_OPEN_FILES = 1 << 20
 MAX_OPEN_FILES_ON_MACOS = 10_240
 """macOS may refuse a higher limit than this, although it reports that there is no maximum."""
 
+BACKGROUND_NICENESS = 5
+"""A process with this much more niceness gets a quarter of a core that another process wants, too."""
+
 _job_closers: WeakKeyDictionary[subprocess.Popen[bytes], Callable[[], object]] = WeakKeyDictionary()
 """Windows has jobs in place of process groups. For each process of `start_group`, this function ends its job."""
 
@@ -45,6 +48,18 @@ def start_apart(command: Sequence[str], *, own_session: bool = False, **options:
         return windows.start_apart(command, own_console=own_session, **options)
     process_group = None if own_session else 0  # 0 creates a new group, which a new session has anyway
     return subprocess.Popen(command, start_new_session=own_session, process_group=process_group, **options)
+
+
+def lower_priority(process: subprocess.Popen[bytes]) -> None:
+    """Let this process run before a child that it has just started, whenever the two compete for a core.
+
+    On Windows this has no effect.
+    """
+    if WINDOWS:
+        return
+    with suppress(OSError):  # the child has already ended
+        own_niceness = os.getpriority(os.PRIO_PROCESS, 0)
+        os.setpriority(os.PRIO_PROCESS, process.pid, own_niceness + BACKGROUND_NICENESS)
 
 
 @contextmanager

@@ -163,6 +163,14 @@ class Canvas(Widget):
         segments = [Segment(span.text, base + tone_style(colours, span.tone, span.bold, span.filled)) for span in spans]
         return Strip(segments).adjust_cell_length(self.size.width, base)
 
+    def render_lines(self, crop: Region) -> list[Strip]:
+        """Return copies of the lines, because Textual makes each line that it gets refer to itself.
+
+        The originals stay in its cache until they change. With such a cycle, only a full garbage collection would free
+        them afterwards, and a live board avoids those (see `garbage.py`).
+        """
+        return [Strip(strip, strip.cell_length) for strip in super().render_lines(crop)]
+
     def on_resize(self) -> None:
         self.draw()
 

@@ -58,6 +58,8 @@ class Show:
         self._shell_thread = Thread(target=self._run_requests, daemon=True)
         ensemble.say = self._print_for_ensemble
         ensemble.at_terminal = True
+        for server in ensemble.servers.values():
+            server.has_low_priority = True
 
     def __enter__(self) -> Show:
         """Start the servers, and wait until each has begun to write its file of events, which the screen reads.

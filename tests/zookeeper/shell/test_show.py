@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import re
 import shlex
 import socket
@@ -17,6 +18,7 @@ import pytest
 from click.testing import CliRunner
 
 from consensus_lab.zookeeper.commands import command
+from consensus_lab.zookeeper.serve.faults.child import Child
 from consensus_lab.zookeeper.shell.show import Show
 from tests.conftest import needs
 from tests.patience import until
@@ -139,6 +141,18 @@ def test_a_request_waits_for_the_faults_that_were_typed_before_it() -> None:
         real.enter(line)
     assert (asyncio.run(real.readline()), real._requests.empty()) == (b"partition 3\n", True)
     assert (asyncio.run(real.readline()), real._requests.get_nowait()) == (b"heal \n", "set /pizza cold")
+
+
+@pytest.mark.skipif(not hasattr(os, "getpriority"), reason="Windows has no niceness")
+def test_the_servers_have_a_lower_priority_than_the_screen(tmp_path: Path) -> None:
+    server = Child([sys.executable, "-c", "import sys; sys.stdin.read()"], tmp_path / "log")
+    Show(Mock(servers={1: server}))
+    server.start()
+    try:
+        own_niceness = os.getpriority(os.PRIO_PROCESS, 0)
+        assert os.getpriority(os.PRIO_PROCESS, server.process.pid) >= min(own_niceness + 5, 19)
+    finally:
+        server.kill()
 
 
 def test_a_session_at_a_dead_server_is_sent_to_the_leader_if_there_is_one() -> None:

@@ -23,7 +23,7 @@ from queue import Empty, SimpleQueue
 from typing import IO, Any
 
 from consensus_lab.net.platforms.disk import open_to_append
-from consensus_lab.net.platforms.processes import start_apart, wait_for
+from consensus_lab.net.platforms.processes import lower_priority, start_apart, wait_for
 from consensus_lab.zookeeper.serve.faults.reports import Switches
 
 PATIENCE = 60.0  # seconds for an answer; a server answers only when it has started
@@ -45,6 +45,7 @@ class Child:
     """
 
     takes_orders = True  # False for a program that can only be started and killed
+    has_low_priority = False  # True if the parent shows a screen, whose keys must not wait for a busy server
 
     def __init__(self, command: Sequence[str], log: Path) -> None:
         self.command = command
@@ -74,6 +75,8 @@ class Child:
             self._answers = SimpleQueue()
             output = subprocess.PIPE if self.takes_orders else log
             self.process = start_apart(self.command, stdin=subprocess.PIPE, stdout=output, stderr=log)
+            if self.has_low_priority:
+                lower_priority(self.process)
             self.killed = False
             if self.takes_orders:
                 reader = threading.Thread(target=_read_answers, args=(self.process.stdout, self._answers), daemon=True)

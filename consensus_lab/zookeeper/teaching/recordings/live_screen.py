@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import sys
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from consensus_lab import tui
 from consensus_lab.language.sentences import tr
-from consensus_lab.tui.live import Servers
 from consensus_lab.zookeeper.teaching.recordings.feed import Feed, Window
 from consensus_lab.zookeeper.teaching.recordings.following import newest_ensemble
 from consensus_lab.zookeeper.teaching.recordings.log_following import follow
 from consensus_lab.zookeeper.teaching.requests.journeys import RecordedRequests
+
+if TYPE_CHECKING:  # `tui.follow` must be the first to import Textual
+    from consensus_lab.tui.live import Servers
 
 FETCHES_BEFORE_OPENING = 10
 """These reach the present of an ensemble that has had little to do. With a busy one, the board catches up later."""

@@ -21,6 +21,7 @@ from consensus_lab.net import right_of_way
 from consensus_lab.sim import Crash, Resume
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.page import page
+from consensus_lab.tui.live import LiveBoard
 from consensus_lab.tui.saving import save
 from consensus_lab.zookeeper.teaching.recordings import feed as feed_module
 from consensus_lab.zookeeper.teaching.recordings import merging, znodes
@@ -304,3 +305,41 @@ async def test_the_window_moves_on_but_not_under_a_viewer_of_the_past(servers, f
         await pilot.press("y")
         await settled(app, pilot)
         assert "why?" in screen_text(app)
+
+
+@on_screen
+async def test_the_board_is_drawn_only_once_when_the_window_moves(servers, feed: Feed, monkeypatch) -> None:
+    monkeypatch.setattr(feed_module, "KEPT_SIZE", 2 * feed_module.BURST_SIZE)
+    monkeypatch.setattr(feed_module, "FULL_SIZE", 5 * feed_module.BURST_SIZE)
+    draw = Mock()
+    monkeypatch.setattr(LiveBoard, "draw", draw)
+    async with watching(Window(feed, "Busy")) as (app, _):
+        first_window = app.live
+        while app.live is first_window:
+            servers.write(20)
+            catch_up(feed)
+            draw.reset_mock()
+            app.look()
+        assert draw.call_count == 1
+
+
+@on_screen
+async def test_a_busy_board_leaves_no_garbage_that_needs_a_full_collection(servers, feed: Feed, monkeypatch) -> None:
+    monkeypatch.setattr(feed_module, "KEPT_SIZE", 2 * feed_module.BURST_SIZE)
+    monkeypatch.setattr(feed_module, "FULL_SIZE", 5 * feed_module.BURST_SIZE)
+
+    async def bursts(count: int) -> None:
+        for _ in range(count):
+            servers.write(20)
+            catch_up(feed)
+            for _ in range(4):
+                app.look()
+            await settled(app, pilot)
+            gc.collect(generation=1)
+
+    async with watching(Window(feed, "Busy")) as (app, pilot):
+        await bursts(6)
+        gc.collect()
+        await bursts(10)
+        assert gc.collect() < 200  # A single line of a picture has about 25 objects.
+        assert "counter '320'" in screen_text(app)
