@@ -558,4 +558,4 @@ class LiveBoard(BoardScreen):
         if self.app.journeys is None:
             self.app.say(tr("These servers do not record requests. Start them with `zk show`, or with --requests."))
         else:
-            self.app.push_screen(RequestScreen(self.app.journeys))
+            self.app.push_screen(RequestScreen(self.app.journeys, is_outdated=True))

@@ -3,12 +3,13 @@
 import json
 import shutil
 from contextlib import asynccontextmanager
+from threading import Event
 
 import pytest
 
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.tui.request import sheets
-from consensus_lab.tui.request.screen import FollowApp
+from consensus_lab.tui.request.screen import FollowApp, RequestScreen
 from consensus_lab.zookeeper.teaching.requests.journeys import EXAMPLE, RecordedRequests, example
 from tests.tui.screens import on_screen, screen_text
 
@@ -69,3 +70,21 @@ async def test_it_stays_at_its_step_while_the_recording_grows_and_shows_a_users_
         shown = await press()
         assert "Step 26/26" in shown
         assert r"create /[red]\x1b[2J" in shown
+
+
+@on_screen
+async def test_a_list_that_was_read_earlier_is_not_shown_until_it_is_read_again():
+    may_read = Event()
+    requests = RecordedRequests(EXAMPLE).open()
+    requests.read = lambda: not may_read.wait()
+    async with following(EXAMPLE) as (app, press):
+        screen = RequestScreen(requests, is_outdated=True)
+        await app.push_screen(screen)
+        try:
+            shown = await press("enter")
+        finally:
+            may_read.set()
+        assert "Reading the latest requests" in shown
+        assert "/pizza" not in shown
+        await app.workers.wait_for_complete()
+        assert "create /pizza OK" in await press()

@@ -47,9 +47,11 @@ class RequestScreen(SheetScreen):
         Binding("escape,q", "back"),
     ]
 
-    def __init__(self, journeys: Journeys) -> None:
+    def __init__(self, journeys: Journeys, *, is_outdated: bool = False) -> None:
+        """With `is_outdated`, the requests that were read earlier are not shown."""
         super().__init__()
         self.journeys = journeys
+        self._is_outdated = is_outdated
         self.view = "list"
         self.journey: Journey | None = None  # the chosen request; with None, the list points at whichever is newest
         self.at = 0  # the index of the step in sight
@@ -70,7 +72,8 @@ class RequestScreen(SheetScreen):
         """Read what has been recorded since the last time. A thread does that, so that keys are answered meanwhile."""
         began = time.monotonic()
         has_changed = await asyncio.to_thread(self.journeys.read)
-        if has_changed:
+        if has_changed or self._is_outdated:
+            self._is_outdated = False
             self._update_chosen_journey()
             self.draw()
         ended = time.monotonic()
@@ -94,7 +97,7 @@ class RequestScreen(SheetScreen):
 
     def _listed(self) -> tuple[Sequence[Journey], int]:
         """Return the requests that the list shows, and the index of the chosen one, which by default is the newest."""
-        listed = list(self.journeys.all)
+        listed = [] if self._is_outdated else list(self.journeys.all)
         if self.only_writes:
             listed = [journey for journey in listed if journey.is_write]
         if self.journey is not None:
@@ -121,6 +124,8 @@ class RequestScreen(SheetScreen):
         footer = Sheet().say(printable(self.journeys.problem), width, "red")
         filter_key = tr("w all requests") if self.only_writes else tr("w only writes")
         footer.say(tr("↑ ↓ choose   ⏎ follow it   {which}   esc leave", which=filter_key), width, "grey")
+        if self._is_outdated:
+            return Sheet().say(tr("Reading the latest requests…"), width).above(footer, height)
         listed, chosen_index = self._listed()
         table = sheets.requests(listed, chosen_index, width, height - len(footer.lines))
         return table.above(footer, height)

@@ -19,7 +19,9 @@ if TYPE_CHECKING:  # `tui.follow` must be the first to import Textual
 FETCHES_BEFORE_OPENING = 10
 """These reach the present of an ensemble that has had little to do. With a busy one, the board catches up later."""
 MOST_REQUEST_EVENTS = 3_000
-"""The key f lists the requests in so many events of each server. With all, a garbage collection would delay keys."""
+"""The key f lists the requests in so many events of each server. Reading all of them would take seconds."""
+LEAST_REQUEST_AGE = 0.5
+"""The seconds after which f lists a request. Under load, the newest ones would always be in the middle of their way."""
 THREAD_TURN = 0.001
 """The seconds for which the feed's thread may keep the screen's waiting. Python's default is five times as long, and
 a key has to wait several times before the screen can claim the right of way.
@@ -38,7 +40,9 @@ def show_ensemble(folder: Path, title: str, view: str = "board", real: Servers |
     for _ in range(FETCHES_BEFORE_OPENING):
         feed.fetch()
     has_requests = real is not None or any(folder.glob("server*/requests.jsonl"))
-    requests = RecordedRequests(folder, most_events=MOST_REQUEST_EVENTS) if has_requests else None
+    requests = None
+    if has_requests:
+        requests = RecordedRequests(folder, most_events=MOST_REQUEST_EVENTS, least_age=LEAST_REQUEST_AGE)
     sys.setswitchinterval(THREAD_TURN)
     with feed:
         tui.follow(Window(feed, title), requests, followed.warnings, view=view, real=real)

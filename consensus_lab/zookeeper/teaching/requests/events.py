@@ -20,7 +20,6 @@ import time
 from collections import deque
 from collections.abc import Iterable
 from contextlib import suppress
-from io import BytesIO
 from pathlib import Path
 from textwrap import dedent
 from tokenize import TokenError
@@ -46,6 +45,7 @@ IS_COARSE = time.get_clock_info("time").resolution > 1e-5  # on Windows before P
 PACKAGE = Path(consensus_lab.__file__).parent
 WAYS = ("alone", "zab", "log")
 """How a server makes a write durable: on its own disk, by ZAB, or by the replicated log of --log."""
+EVENT_BEGINNING = b'{"kind":'
 COMPACT_JSON = json.JSONEncoder(separators=(",", ":"))
 BYTE_ORDER_MARK = b"\xef\xbb\xbf"  # an editor on Windows may put it before the first line
 
@@ -245,17 +245,25 @@ class Parser:
         """Parse the new lines in the whole contents of a file. Raises BadInput if it is another kind of file."""
         if not data.startswith((BEGINNING, BYTE_ORDER_MARK + BEGINNING)):
             raise BadInput(tr("{path} is not a recording of requests: name another file", path=name))
-        file = BytesIO(data)
-        file.seek(self._size)
-        for line in file:
-            if not line.endswith(b"\n"):
-                break  # It is still being written.
+        end = data.rfind(b"\n") + 1  # What follows is still being written.
+        new_data = data[self._size : end]
+        for line in self._without_surplus(new_data.split(b"\n")):
             give_way()
             if line.strip():
                 self._read_line(line, name)
-            self._size += len(line)
-            self._checksum = crc32(line, self._checksum)
+        self._size += len(new_data)
+        self._checksum = crc32(new_data, self._checksum)
         return Recorded(self._server, self._way, list(self._events), self._damaged)
+
+    def _without_surplus(self, lines: list[bytes]) -> list[bytes]:
+        """Leave out the events that later ones would displace. A busy server writes thousands in a second."""
+        most_events = self._events.maxlen
+        event_indexes = [index for index, line in enumerate(lines) if line.startswith(EVENT_BEGINNING)]
+        if most_events is None or len(event_indexes) <= most_events:
+            return lines
+        first_kept = event_indexes[-most_events]
+        descriptions = [line for line in lines[:first_kept] if not line.startswith(EVENT_BEGINNING)]
+        return descriptions + lines[first_kept:]
 
     def _read_line(self, line: bytes, name: str) -> None:
         try:

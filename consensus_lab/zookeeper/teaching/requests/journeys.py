@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import re
 from base64 import b64decode
-from collections import deque
-from collections.abc import Iterable, Iterator, Mapping
+from collections import defaultdict, deque
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime
+from math import inf
 from pathlib import Path
 from typing import NamedTuple
 
@@ -21,7 +22,7 @@ from consensus_lab.zookeeper.core.txns import decode_txn
 from consensus_lab.zookeeper.serve.storage.txn_log_file import entries_of
 from consensus_lab.zookeeper.teaching.explained import transaction
 from consensus_lab.zookeeper.teaching.requests import pieces, telling
-from consensus_lab.zookeeper.teaching.requests.events import FULL, Event, Parser, Recorded, older
+from consensus_lab.zookeeper.teaching.requests.events import FULL, Event, Parser, Recorded, now, older
 from consensus_lab.zookeeper.teaching.requests.fields import command_name
 from consensus_lab.zookeeper.teaching.requests.lives import Joining, Life
 from consensus_lab.zookeeper.wire.jute import JuteError
@@ -150,10 +151,14 @@ def _marked_if_cut(beginning: str, whole_size: int) -> str:
     return f"{beginning} …" if whole_size > MOST_BYTES else beginning
 
 
+Stamp = tuple[int, int]
+"""The size of a file, and the time of its last change."""
+
+
 class _File(NamedTuple):
     """What has been read of one file."""
 
-    stamp: tuple[int, int]  # its size and time
+    stamp: Stamp
     parser: Parser
     recorded: Recorded
 
@@ -161,12 +166,15 @@ class _File(NamedTuple):
 class RecordedRequests:
     """The `Journeys` in these files, or in the folders of servers or of an ensemble. They may still grow.
 
-    With `most_events`, only so many of each server's latest events are kept.
+    The two options are for servers that are running. With `most_events`, only so many of each server's latest events
+    are kept. A request is left out until it is `least_age` seconds old, because the servers may still be working on it.
     """
 
-    def __init__(self, *places: Path, most_events: int | None = None) -> None:
+    def __init__(self, *places: Path, most_events: int | None = None, least_age: float = 0) -> None:
         self._places = places
         self._most_events = most_events
+        self._least_age = least_age
+        self._has_young_requests = False  # whether the last read has left out a request for its age
         self._files: dict[Path, _File] = {}
         self.all: list[RecordedRequest] = []
         self.problem = ""
@@ -187,32 +195,63 @@ class RecordedRequests:
             return is_new_problem
 
     def _read(self) -> bool:
-        """Read the files that have changed, and return whether any has. Raises BadInput."""
-        found = {}
-        for file in files_in(self._places):
-            try:
-                status = file.stat()
-                stamp = (status.st_size, status.st_mtime_ns)
-                if status.st_size > LARGEST:
-                    raise BadInput(tr("{path} is not a recording of requests: name another file", path=file))
-                if file in self._files and self._files[file].stamp == stamp:
-                    found[file] = self._files[file]
-                elif data := file.read_bytes():
-                    parser = self._parser_for(file, data)
-                    found[file] = _File(stamp, parser, parser.read_on(data, str(file)))
-            except FileNotFoundError:  # its server has just begun the next file, or has ended
-                return False
-            except OSError as error:
-                raise BadInput(tr("cannot read {path}: {reason}", path=file, reason=error.strerror)) from None
-        if not found or found == self._files:
+        """Read the files that have changed, and return whether the requests may have. Raises BadInput."""
+        read_at = now()
+        try:
+            # Parsing is slow. If it came between two files, they would end at different moments of the run.
+            contents = {file: self._contents_of(file) for file in files_in(self._places)}
+        except FileNotFoundError:  # its server has just begun the next file, or has ended
             return False
+        found = {}
+        for file, (stamp, data) in contents.items():
+            if data is None:
+                found[file] = self._files[file]
+            elif data:
+                parser = self._parser_for(file, data)
+                found[file] = _File(stamp, parser, parser.read_on(data, str(file)))
+        if not found or (found == self._files and not self._has_young_requests):
+            return False
+
         self._files = found
         recordings = [self._kept_of(file) for file in found]
         folders = {known.recorded.server: file.parent for file, known in found.items()}
-        self.all = [RecordedRequest(life, folders) for life in Joining(recordings).lives]
+        self.all = [RecordedRequest(life, folders) for life in self._whole_lives(recordings, read_at)]
         damaged = sum(each.damaged for each in recordings)
         self.problem = tr("Damaged lines skipped: {count}", count=damaged) if damaged else ""
         return True
+
+    def _contents_of(self, file: Path) -> tuple[Stamp, bytes | None]:
+        """Return a file's stamp, and its bytes if it has changed. Raises BadInput or FileNotFoundError."""
+        try:
+            status = file.stat()
+            if status.st_size > LARGEST:
+                raise BadInput(tr("{path} is not a recording of requests: name another file", path=file))
+            stamp = (status.st_size, status.st_mtime_ns)
+            is_unchanged = file in self._files and self._files[file].stamp == stamp
+            return stamp, None if is_unchanged else file.read_bytes()
+        except FileNotFoundError:
+            raise
+        except OSError as error:
+            raise BadInput(tr("cannot read {path}: {reason}", path=file, reason=error.strerror)) from None
+
+    def _whole_lives(self, recordings: Sequence[Recorded], read_at: int) -> list[Life]:
+        """Return the requests, except for those that may lack steps only because of the two options."""
+        complete_from = self._complete_from(recordings)
+        lives = [life for life in Joining(recordings).lives if life.origin.at >= complete_from]
+        if not self._least_age:
+            return lives
+        latest_beginning = read_at - self._least_age * 1e6
+        old_enough = [life for life in lives if life.origin.at <= latest_beginning]
+        self._has_young_requests = len(old_enough) < len(lives)
+        return old_enough
+
+    def _complete_from(self, recordings: Sequence[Recorded]) -> float:
+        """Return the time from which the events of all servers are kept. The busiest server's begin last."""
+        events_by_server: defaultdict[int, list[Event]] = defaultdict(list)
+        for recorded in recordings:
+            events_by_server[recorded.server] += recorded.events
+        shortened = [events for events in events_by_server.values() if len(events) == self._most_events]
+        return max((events[0].at for events in shortened), default=-inf)
 
     def _parser_for(self, file: Path, data: bytes) -> Parser:
         """Return the parser that has read the beginning of a file, perhaps before it became the older one."""

@@ -17,7 +17,7 @@ from consensus_lab.cli import main
 from consensus_lab.grading.lessons import lessons
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.site.sources import SOURCES
-from consensus_lab.zookeeper.teaching.requests import events, pieces, telling
+from consensus_lab.zookeeper.teaching.requests import events, journeys, pieces, telling
 from consensus_lab.zookeeper.teaching.requests.events import WAYS, Code, Event, Recorded, Writer
 from consensus_lab.zookeeper.teaching.requests.journeys import EXAMPLE, RecordedRequest, RecordedRequests, example
 from consensus_lab.zookeeper.teaching.requests.lives import KINDS, Joining, Life
@@ -93,6 +93,69 @@ def test_a_live_screen_keeps_the_latest_events_without_a_gap_between_the_two_fil
         writer.write("arrive", follow.__code__, request=number, type=CREATE)
         requests.read()
         assert [each.life.origin.request for each in requests.all] == list(range(1, number + 1))[-5:]
+
+
+@pytest.fixture
+def two_servers(tmp_path):
+    """A function that records a write at server 1, which server 2 logs. The number is also its time in seconds."""
+    writers = {server: events.Writer(tmp_path / f"server{server}" / "requests.jsonl") for server in (1, 2)}
+    for server, writer in writers.items():
+        writer.path.parent.mkdir()
+        writer.begin(server, "zab")
+
+    def record(number: int, is_logged: bool = True) -> None:
+        at = number * 1_000_000
+        facts = {"session": 7, "xid": number, "type": CREATE}
+        writers[1].write("arrive", at=at, request=number, **facts)
+        if is_logged:
+            writers[2].write("txn", at=at + 1, zxids=[number], **facts)
+            writers[2].write("fsync", at=at + 2, zxids=[number], **facts)
+
+    yield record
+    for writer in writers.values():
+        os.close(writer._file)
+
+
+def kinds_of_steps(requests: RecordedRequests) -> dict[int, list[str]]:
+    return {each.life.origin.xid: [step.kind for step in each.steps] for each in requests.all}
+
+
+def test_a_live_screen_lists_no_request_of_which_one_server_has_lost_its_steps(two_servers, tmp_path):
+    for number in range(1, 10):
+        two_servers(number)
+    requests = RecordedRequests(tmp_path, most_events=5).open()
+    assert kinds_of_steps(requests) == {8: ["arrive", "txn", "fsync"], 9: ["arrive", "txn", "fsync"]}
+
+
+def test_all_servers_are_read_before_the_first_is_parsed(two_servers, tmp_path, monkeypatch):
+    two_servers(1)
+    later_writes = [2]
+    monkeypatch.setattr(events, "give_way", lambda: later_writes and two_servers(later_writes.pop()))
+    assert kinds_of_steps(RecordedRequests(tmp_path).open()) == {1: ["arrive", "txn", "fsync"]}
+
+
+def test_a_live_screen_lists_a_request_once_the_servers_have_had_time_for_it(two_servers, tmp_path, monkeypatch):
+    two_servers(1)
+    two_servers(2, is_logged=False)
+    requests = RecordedRequests(tmp_path, least_age=0.5)
+    monkeypatch.setattr(journeys, "now", lambda: 2_100_000)
+    assert requests.read()
+    assert list(kinds_of_steps(requests)) == [1]
+    monkeypatch.setattr(journeys, "now", lambda: 2_600_000)
+    assert requests.read(), "a request that nobody answers must appear, although no file has changed"
+    assert list(kinds_of_steps(requests)) == [1, 2]
+    assert not requests.read()
+
+
+def test_a_live_screen_does_not_parse_the_events_that_it_would_drop(writer, tmp_path, monkeypatch):
+    writer.begin(1, "alone")
+    for number in range(1, 100):
+        writer.write("arrive", follow.__code__, request=number, type=CREATE)
+    read_event = Mock(wraps=events._read_event)
+    monkeypatch.setattr(events, "_read_event", read_event)
+    requests = RecordedRequests(tmp_path, most_events=5).open()
+    assert read_event.call_count == 5
+    assert "def follow" in requests.all[-1].life.origin.code[0].source
 
 
 def test_a_disk_that_refuses_ends_the_recording_and_not_the_server(writer, caplog):
