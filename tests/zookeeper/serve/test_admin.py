@@ -95,11 +95,12 @@ def layout(port: int, command: str) -> list[str]:
     """The lines of an answer without its values, sorted: Java tells the fields of an object in no order of its own.
 
     The length of a list does not count: while Apache's server starts, it may take a probe's connection and forget it.
+    Nor does an expiry time without sessions, which Apache's server keeps if a session has just moved on to the next.
     """
     _, _, body = fetch(port, f"/commands/{command}", "Host: localhost", "Connection: close")
     text = re.sub(r'(?<= : )"[^"]*"|(?<=")/[^"]+(?=")|-?[0-9.]+', "X", body.decode())
     lines = {line.rstrip(",") for line in text.splitlines()}
-    return sorted(line for line in lines if line.strip() != "}, {")
+    return sorted(line for line in lines if line.strip() not in ("}, {", '"X" : [ ]'))
 
 
 @pytest.mark.long
