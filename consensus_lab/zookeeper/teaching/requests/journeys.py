@@ -240,7 +240,9 @@ class RecordedRequests:
         lives = [life for life in Joining(recordings).lives if life.origin.at >= complete_from]
         if not self._least_age:
             return lives
-        latest_beginning = read_at - self._least_age * 1e6
+        # Under a heavy load, all events that are kept may be younger than that. Then list the older half.
+        middle = (complete_from + read_at) / 2
+        latest_beginning = max(read_at - self._least_age * 1e6, middle)
         old_enough = [life for life in lives if life.origin.at <= latest_beginning]
         self._has_young_requests = len(old_enough) < len(lives)
         return old_enough

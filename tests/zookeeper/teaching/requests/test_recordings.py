@@ -147,6 +147,14 @@ def test_a_live_screen_lists_a_request_once_the_servers_have_had_time_for_it(two
     assert not requests.read()
 
 
+def test_a_live_screen_lists_some_requests_even_if_all_that_it_keeps_are_young(two_servers, tmp_path, monkeypatch):
+    for number in range(1, 10):
+        two_servers(number)
+    monkeypatch.setattr(journeys, "now", lambda: 9_500_000)
+    requests = RecordedRequests(tmp_path, most_events=9, least_age=60).open()
+    assert list(kinds_of_steps(requests)) == [6, 7]
+
+
 def test_a_live_screen_does_not_parse_the_events_that_it_would_drop(writer, tmp_path, monkeypatch):
     writer.begin(1, "alone")
     for number in range(1, 100):
