@@ -209,9 +209,11 @@ class ZooKeeper:
         its parent. The client on real sockets overrides this, and repairs the path as
         kazoo does. `sequence` says whether the server will append a number to it.
         """
-        raise ValueError(
-            f"{cited(path)} cannot be a node's path: one is written /lock or /lock/part"
-        )
+        if is_valid(path.removesuffix("/")):
+            advice = "leave out the slash at its end"
+        else:
+            advice = "one is written /lock or /lock/part"
+        raise ValueError(f"{cited(path)} cannot be a node's path: {advice}")
 
     def _client_path(self, path: str, sequence: bool = False) -> str:
         """Check a path, and return its valid form without the chroot."""

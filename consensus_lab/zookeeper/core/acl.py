@@ -337,11 +337,16 @@ def read_acl(text: str) -> AccessList:
         # The id itself may contain colons, so split at the first and at the last one.
         scheme, first_colon, rest = entry.partition(":")
         id, last_colon, letters = rest.rpartition(":")
-        are_letters_known = all(letter in LETTERS for letter in letters)
-        if not first_colon or not last_colon or not are_letters_known:
+        if not first_colon or not last_colon:
             raise BadInput(
                 f"{cited(entry)} does not have the form scheme:id:perm, "
                 "such as world:anyone:cdrwa"
+            )
+        unknown = [letter for letter in letters if letter not in LETTERS]
+        if unknown:
+            raise BadInput(
+                f"{cited(entry)} has an unknown permission, {cited(unknown[0])}: "
+                "use c (create), d (delete), r (read), w (write) and a (admin)"
             )
         perms = sum(LETTERS[letter] for letter in set(letters))
         entries.append(ACL(perms, Id(scheme, id)))

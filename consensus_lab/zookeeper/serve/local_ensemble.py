@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import asyncio
 import sys
+import textwrap
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -145,8 +146,10 @@ DOING = {
     "restart": "shutting server {} down, and starting it again",
 }
 """The confirmation that each command prints at once, because the line with the new roles may take seconds."""
+HELP_WIDTH = 71
+"""The columns inside the box in which `zk show` shows its help, if the window has 80."""
 NOTES = (
-    "A server is a number or `leader`. A SESSION is an id or an ephemeral node.\nYou can abbreviate a word to any "
+    "A server is a number or `leader`. A SESSION is an id or an ephemeral node. You can abbreviate a word to any "
     "unique prefix: `k 1` kills server 1."
 )
 EARLIER_CLIENT = (
@@ -180,6 +183,7 @@ class LocalEnsemble:
     # `LogEnsemble`, which runs servers on a replicated log, overrides the following.
     settings: ClassVar[Sequence[str]] = ("tickTime=2000", *LIMITS)
     process_class: ClassVar[type[ServerProcess]] = ServerProcess
+    own_files: ClassVar[str] = "data/version-2/*"  # in a server's folder, these show that it has data
     # The two kinds of ensemble cannot read each other's data. These two say which files only the other kind writes, and
     # how that kind is started, for a warning.
     foreign_files: ClassVar[str] = "server*/data/journal"
@@ -225,9 +229,11 @@ class LocalEnsemble:
             server.command = [*server.command, "--requests", str(server.folder / "requests.jsonl")]
 
     def _warn_of_old_data(self, count: int) -> None:
-        """Warn if the folder holds the data of an ensemble of another size, or of the other kind."""
-        old_count = len(list(self.folder.glob("server*/zoo.cfg")))
-        if old_count not in (0, count):
+        """Warn if the folder holds the data of an ensemble of another size or kind, or if a server's data is gone."""
+        old_count = self._old_count()
+        if old_count == count:
+            self._warn_of_lost_disks(count)
+        elif old_count:
             noun = "servers" if old_count > 1 else "server"
             alone = ", which runs standalone" if count == 1 else ""
             self.say(
@@ -238,6 +244,45 @@ class LocalEnsemble:
             self.say(
                 f"warning: {self.folder} holds data of an ensemble {self.foreign_option}, which this one cannot read"
             )
+
+    def _old_count(self) -> int:
+        """Return the number of servers that have used the folder before, or 0 if it is new."""
+        configs = list(self.folder.glob("server*/zoo.cfg"))
+        counts = [len(configs)]
+        for config in configs:  # each lists all servers, even one whose folder has been deleted
+            lines = config.read_bytes().splitlines()
+            counts.append(sum(line.startswith(b"server.") for line in lines))
+        return max(counts)
+
+    def _warn_of_lost_disks(self, count: int) -> None:
+        """Warn of each server that has lost its data, unless no server has any: that is a new ensemble."""
+        homes = {sid: self.folder / f"server{sid}" for sid in range(1, count + 1)}
+        if not any(self._has_data(home) for home in homes.values()):
+            return
+        for sid, home in homes.items():
+            if not self._has_lost_disk(home):
+                continue
+            if not home.exists():
+                finding = f"{home} is missing"
+            elif not (home / "data").exists():
+                finding = f"{home / 'data'} is missing"
+            else:
+                finding = f"{home / 'data'} holds no data"
+            self.say(f"warning: {finding}, so server {sid} starts with an empty disk. {self._effect_of_lost_disk()}")
+
+    def _has_data(self, home: Path) -> bool:
+        return any(home.glob(self.own_files))
+
+    def _has_lost_disk(self, home: Path) -> bool:
+        """Return whether the server with this folder has lost its data, given that another server has some."""
+        return not self._has_data(home)
+
+    def _effect_of_lost_disk(self) -> str:
+        """Say what becomes of a server that starts with an empty disk."""
+        return (
+            "It gets the tree from the leader. Committed writes may be lost if that leader is elected only by servers "
+            "that lack them"
+        )
 
     @property
     def connect_string(self) -> str:
@@ -311,9 +356,8 @@ class LocalEnsemble:
         width = max(len(example) for example, _ in rows) + 2
         lines = []
         for example, meaning in rows:
-            line = f"{example:{width}}{meaning}"
-            lines.append(line.replace("\n", "\n" + " " * width))  # a meaning may have several lines
-        return "\n".join([*lines, "", NOTES])
+            lines += textwrap.wrap(f"{example:{width}}{meaning}", HELP_WIDTH, subsequent_indent=" " * width)
+        return "\n".join([*lines, "", *textwrap.wrap(NOTES, HELP_WIDTH)])
 
     @property
     def leader(self) -> int | None:

@@ -72,19 +72,20 @@ class Command(NamedTuple):
     usage: Usage
     help: str
     run: CommandFunction
+    writes: bool = False  # Whether it may change the tree.
 
 
 COMMANDS: dict[str, Command] = {}
 """The commands by name. The decorator `command` fills this table."""
 
 
-def command(usage_line: str) -> Callable[[CommandFunction], CommandFunction]:
+def command(usage_line: str, *, writes: bool = False) -> Callable[[CommandFunction], CommandFunction]:
     """Register a function as the command with this usage line. The function's docstring is the help text."""
 
     def register(function: CommandFunction) -> CommandFunction:
         usage = Usage(usage_line)
         help_text = (function.__doc__ or "").strip()
-        COMMANDS[usage.name] = Command(usage, help_text, function)
+        COMMANDS[usage.name] = Command(usage, help_text, function, writes)
         return function
 
     return register
@@ -165,7 +166,7 @@ async def _child_paths(zk: ZooKeeper, parent: str, watch: Watcher | None = None)
     return [f"{parent.rstrip('/')}/{name}" for name in sorted(names)]
 
 
-@command("create [-s] [-e] [-c] [-t ttl] path [data] [acl]")
+@command("create [-s] [-e] [-c] [-t ttl] path [data] [acl]", writes=True)
 async def create(context: Context, args: ParsedArguments) -> None:
     """Create a node; -s: sequential; -e: ephemeral; -c: container; -t: deleted after TTL ms without children and
     changes.
@@ -224,7 +225,7 @@ async def _data_or_null(zk: ZooKeeper, path: str, watch: Watcher | None) -> tupl
     return data, stat
 
 
-@command("set [-s] [-v version] [-b] path data")
+@command("set [-s] [-v version] [-b] path data", writes=True)
 async def set_data(context: Context, args: ParsedArguments) -> None:
     """Give a node new data; -v: only if it has this version; -s: print its stat; -b: the data is in base64."""
     data = _from_base64(args["data"]) if args.has("b") else args["data"].encode()
@@ -252,7 +253,7 @@ async def stat(context: Context, args: ParsedArguments) -> None:
     context.show_stat(node_stat)
 
 
-@command("delete [-v version] path [version]")
+@command("delete [-v version] path [version]", writes=True)
 async def delete(context: Context, args: ParsedArguments) -> None:
     """Delete a node without children; -v: only if it has this version."""
     if "version" in args.words:
@@ -262,7 +263,7 @@ async def delete(context: Context, args: ParsedArguments) -> None:
     await context.zk.delete(args["path"], args.version())
 
 
-@command("deleteall [-b size] path")
+@command("deleteall [-b size] path", writes=True)
 async def deleteall(context: Context, args: ParsedArguments) -> None:
     """Delete a node and everything below it; -b: the most nodes in one transaction (1000), or 0 for no transactions."""
     zk = context.zk
@@ -386,7 +387,7 @@ async def get_acl(context: Context, args: ParsedArguments) -> None:
         context.show_stat(stat)
 
 
-@command("setAcl [-s] [-v version] [-R] path acl")
+@command("setAcl [-s] [-v version] [-R] path acl", writes=True)
 async def set_acl(context: Context, args: ParsedArguments) -> None:
     """Set the access control list of a node: setAcl /mine world:anyone:r,auth::cdrwa; -R: and of everything below."""
     acl = read_acl(args["acl"])
@@ -448,7 +449,7 @@ async def who_am_i(context: Context, args: ParsedArguments) -> None:
         context.show(f"{info.auth_scheme}: {info.user}")
 
 
-@command("setquota [-n count] [-b bytes] [-N count] [-B bytes] path")
+@command("setquota [-n count] [-b bytes] [-N count] [-B bytes] path", writes=True)
 async def set_quota(context: Context, args: ParsedArguments) -> None:
     """Set a quota for the number of nodes (-n) or bytes (-b) at and below a node. With -N or -B the server refuses
     more.
@@ -482,7 +483,7 @@ async def list_quota(context: Context, args: ParsedArguments) -> None:
     context.show(f"Output stat for {path} {usage.encode().decode()}")
 
 
-@command("delquota [-n] [-b] [-N] [-B] path")
+@command("delquota [-n] [-b] [-N] [-B] path", writes=True)
 async def delete_quota(context: Context, args: ParsedArguments) -> None:
     """Delete the quota of a node, or only the named limits."""
     path = args["path"]
@@ -495,7 +496,7 @@ async def delete_quota(context: Context, args: ParsedArguments) -> None:
         await quotas.remove_quota(context.zk, path)
 
 
-@command("reconfig [-s] [-v version] [-add servers] [-remove ids] [-members servers] [-file path]")
+@command("reconfig [-s] [-v version] [-add servers] [-remove ids] [-members servers] [-file path]", writes=True)
 async def reconfig(context: Context, args: ParsedArguments) -> None:
     """Change the members of the ensemble: reconfig -add server.4=host:2888:3888;2181; -v: only from this version on."""
     # Like zkCli, we accept keys and roles such as SERVER.4 and OBSERVER.

@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import os
 import sys
+import textwrap
 import threading
 from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator, Mapping
 from concurrent.futures import wait
@@ -28,7 +29,7 @@ from consensus_lab.zookeeper.connect import NoServer, connect
 from consensus_lab.zookeeper.connect.connection import served_zxid, status_of
 from consensus_lab.zookeeper.connect.options import parse_hosts
 from consensus_lab.zookeeper.shell import text
-from consensus_lab.zookeeper.shell.commands import COMMANDS, Context, command, walk
+from consensus_lab.zookeeper.shell.commands import COMMANDS, Command, Context, command, walk
 from consensus_lab.zookeeper.shell.usage import ParsedArguments, words_of
 from consensus_lab.zookeeper.wire.numbers import zxid_text
 from consensus_lab.zookeeper.wire.paths import ROOT
@@ -116,7 +117,7 @@ class Shell:
         finally:
             timer.cancel()
 
-    async def _run_with_notices(self, command: Awaitable[None]) -> None:
+    async def _run_with_notices(self, command: Awaitable[None], *, writes: bool) -> None:
         """Run a command. While it waits because no server is connected, tell the user why."""
         time_limit = asyncio.timeout(None)  # It has no deadline, until `_report_waits` sets one to end the wait.
         reporter = asyncio.create_task(self._report_waits(time_limit))
@@ -124,7 +125,9 @@ class Shell:
             async with time_limit:
                 await command
         except TimeoutError:
-            raise ValueError(tr("gave up waiting: a write may or may not have been done")) from None
+            if writes:
+                raise ValueError(tr("gave up waiting: a write may or may not have been done")) from None
+            raise ValueError(tr("gave up waiting")) from None
         finally:
             reporter.cancel()
 
@@ -248,20 +251,35 @@ class Shell:
             argument = words[0] if words else ""  # These commands ignore any further words.
             built_in[name](argument)
         elif name in COMMANDS:
-            args = COMMANDS[name].usage.read(words)
-            request = COMMANDS[name].run(self.context, args)
-            self._run_in_loop(self._run_with_notices(request))
+            self._run_request(COMMANDS[name], words)
         else:
             raise ValueError(f"Command not found: {cited(name)}; 'help' lists them")
 
+    def _run_request(self, entry: Command, words: list[str]) -> None:
+        """Run a command that is sent to the server. A person who seems to have forgotten quotes gets a hint."""
+        needs_hint = self.is_interactive and entry.usage.has_split_data(words)
+        try:
+            request = entry.run(self.context, entry.usage.read(words))
+            self._run_in_loop(self._run_with_notices(request, writes=entry.writes))
+        except BadInput as error:
+            if not needs_hint:
+                raise
+            hint = tr("Data with spaces needs quotes, as in: 'two words'")
+            raise ValueError(f"{error}\n{hint}") from None
+
     @staticmethod
-    def help(name: str = "") -> str:
+    def help(name: str = "", width: int = 80) -> str:
         """Return the usage line and the help text of this command. Without a name, return those of all commands."""
         help_by_usage = {entry.usage.text: entry.help for entry in COMMANDS.values()} | BUILT_IN_COMMANDS
         usages = sorted(help_by_usage, key=str.lower)
         if name:
             usages = [usage for usage in usages if _command_name(usage) == name]
-        return "\n".join(f"{usage}\n    {help_by_usage[usage]}" for usage in usages)
+        lines = []
+        for usage in usages:
+            lines += textwrap.wrap(usage, width, subsequent_indent=" " * 8, break_on_hyphens=False)
+            explanation = " ".join(help_by_usage[usage].split())  # A docstring has line breaks of its own.
+            lines += textwrap.wrap(explanation, width, initial_indent=" " * 4, subsequent_indent=" " * 4)
+        return "\n".join(lines)
 
     def _do_help(self, name: str) -> None:
         help_text = self.help(name)

@@ -22,7 +22,7 @@ from consensus_lab.net.ports import HOST
 from consensus_lab.zookeeper.client import ZookeeperError
 from consensus_lab.zookeeper.connect import NoServer
 from consensus_lab.zookeeper.serve.errors import ServeError
-from consensus_lab.zookeeper.serve.local_ensemble import WORDS, LocalEnsemble
+from consensus_lab.zookeeper.serve.local_ensemble import HELP_WIDTH, WORDS, LocalEnsemble
 from consensus_lab.zookeeper.shell.shell import Shell
 
 CLOSE_TIMEOUT = 2.0
@@ -152,11 +152,11 @@ class Show:
         """Return the help for one command of the ensemble or of the shell. For any other word, return all help."""
         if command in WORDS:  # For each command of the ensemble, this has an example and its meaning.
             return ": ".join(WORDS[command])
-        request_help = Shell.help(command)
+        request_help = Shell.help(command, HELP_WIDTH)
         if command and request_help:
             return request_help
         connect_help = tr("`connect 2` begins a new session at server 2.")
-        return f"{self.ensemble.help()}\n{connect_help}\n\n{Shell.help()}"
+        return f"{self.ensemble.help()}\n{connect_help}\n\n{Shell.help(width=HELP_WIDTH)}"
 
     async def readline(self) -> bytes:
         """Return the next typed line for the ensemble, such as `kill 2`. The ensemble calls this when it is ready."""

@@ -86,6 +86,24 @@ class Usage:
         As in zkCli, options may stand anywhere before the word ``--``. Unlike zkCli, we take an unknown option for an
         argument, such as the data -5, and we refuse a surplus word instead of dropping it.
         """
+        options, positional = self._separate(typed)
+        names = self.required + self.optional
+        if not len(self.required) <= len(positional) <= len(names):
+            raise BadInput(self.text)
+        return ParsedArguments(options, dict(zip(names, positional, strict=False)))
+
+    def has_split_data(self, typed: Sequence[str]) -> bool:
+        """Return whether the data seems to be several words without quotes, because more than an ACL follows it."""
+        names = self.required + self.optional
+        if "data" not in names:
+            return False
+        _, positional = self._separate(typed)
+        after_data = positional[names.index("data") + 1 :]
+        is_acl = "acl" in names and len(after_data) == 1 and after_data[0].count(":") >= 2
+        return bool(after_data) and not is_acl
+
+    def _separate(self, typed: Sequence[str]) -> tuple[dict[str, str], list[str]]:
+        """Return the options with their values, and the other words. Raises BadInput if an option lacks its value."""
         options: dict[str, str] = {}
         positional: list[str] = []
         words = iter(typed)
@@ -102,10 +120,7 @@ class Usage:
                 if value_name and not value:
                     raise BadInput(f"-{option} needs its {value_name}: {self.text}")
                 options.setdefault(option, value)  # If an option is repeated, its first value counts.
-        names = self.required + self.optional
-        if not len(self.required) <= len(positional) <= len(names):
-            raise BadInput(self.text)
-        return ParsedArguments(options, dict(zip(names, positional, strict=False)))
+        return options, positional
 
     def _options_in(self, word: str) -> list[tuple[str, str]]:
         """Return the options in a word, each with the value that is joined to it. Any other word has none.

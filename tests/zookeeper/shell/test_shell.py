@@ -66,6 +66,8 @@ def test_a_tree_shows_names_versions_and_data_as_they_are(shell: Told) -> None:
         ("get 'open", "No closing quotation"),
         ("get a", "'a' cannot be a node's path"),
         ("create /a x nobody", "does not have the form scheme:id:perm"),
+        ("setAcl /a world:anyone:rxy", "'world:anyone:rxy' has an unknown permission, 'x': use c (create), d"),
+        ("ls /app/", "'/app/' cannot be a node's path: leave out the slash at its end"),
         ("create -e -t 5 /a", "-t cannot be combined with -e"),
         ("addWatch -m TWICE /a", "not 'TWICE'"),
         ("redo 99", "'history' lists them"),
@@ -80,6 +82,27 @@ def test_an_invalid_command_is_reported_in_a_sentence(shell: Told, line: str, to
     shell.failed = False
     assert told in shell.say(line)
     assert shell.failed
+
+
+@pytest.mark.parametrize(
+    ("line", "needs_quotes"),
+    [
+        ('set /j {"a": 2}', True),
+        ('create /j {"a": 2}', True),
+        ("create /j one two three", True),
+        ("create /j one world:anyone:x", False),
+        ("set -v one /j x", False),
+        ("set /j", False),
+        ("sync /j /k", False),
+    ],
+)
+def test_only_a_person_is_told_that_data_with_spaces_needs_quotes(
+    shell: Told, monkeypatch: pytest.MonkeyPatch, line: str, needs_quotes: bool
+) -> None:
+    for_a_script = shell.say(line)
+    monkeypatch.setattr(shell, "is_interactive", True)
+    hint = "Data with spaces needs quotes, as in: 'two words'\n" if needs_quotes else ""
+    assert shell.say(line) == for_a_script + hint
 
 
 def test_binary_data_is_written_in_base64_and_read_in_three_forms(shell: Told) -> None:
@@ -252,7 +275,8 @@ def test_a_client_that_has_seen_more_than_its_server_is_told_so_and_can_give_up(
         ahead._client.cnxn.last_zxid = 0x100000003
         ahead._loop.call_soon_threadsafe(ahead._client.connection._socket.transport.abort)
         until(lambda: not ahead._client.connected)
-        assert "gave up waiting" in ahead.say("ls /")
+        assert ahead.say("ls /") == "gave up waiting\n"
+        assert ahead.say("set /a b") == "gave up waiting: a write may or may not have been done\n"
         assert f"{server.port} serves, but turns this client away" in told[0]
         assert "has seen 1.3 = 0x100000003" in told[0]
         assert ahead.say("connect", "ls /") == "[zookeeper]\n"

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 from consensus_lab.language.escaping import shortened
 from consensus_lab.zookeeper.serve.faults import reports
@@ -13,13 +13,13 @@ from consensus_lab.zookeeper.wire.numbers import hexadecimal
 
 FAULT_WORDS = {
     "partition": ("partition 1 | 2 3", "let servers reach only their own group; clients reach all"),
-    "cut": ("cut 2", "cut a server off from the others; `cut clients` and\n`cut SESSION` keep clients from connecting"),
+    "cut": ("cut 2", "cut a server off from the others; `cut clients` and `cut SESSION` keep clients from connecting"),
     "heal": ("heal", "end all partitions and cuts; `heal 2` for one server"),
     "sessions": ("sessions", "list the sessions, with their ephemeral nodes"),
     "expire": ("expire SESSION", "end a session as if it had timed out; also `expire all`"),
     "drop": ("drop", "close all clients' connections; `drop SESSION` closes one"),
-    "lose": ("lose set /a", "carry out the next request, but lose its answer;\noperation and path may be left out"),
-    "advance": ("advance 60", "move time on: sessions of absent clients expire, and\nempty containers go"),
+    "lose": ("lose set /a", "carry out the next request, but lose its answer; operation and path may be left out"),
+    "advance": ("advance 60", "move time on: sessions of absent clients expire, and empty containers go"),
 }
 """The first word of each command, with an example and its meaning."""
 
@@ -27,6 +27,8 @@ SECONDS_PER_UNIT = {"": 1, "ms": 0.001, "s": 1, "m": 60, "min": 60, "h": 3600, "
 DURATION = re.compile(r"(?P<amount>[0-9]+\.?[0-9]*|\.[0-9]+)(?P<unit>[a-z]*)")
 SESSION_ARGUMENT = re.compile(r"/.*|0x[0-9a-fA-F]{1,16}|[0-9a-fA-F]{12,20}")
 """The path of an ephemeral node, or the id of a session with or without 0x."""
+SHORTENED_SESSION = re.compile(r"0x[0-9a-fA-F]*(…|\.\.\.)[0-9a-fA-F]*")
+"""The id of a session as a narrow screen shows it, such as 0x20…0000."""
 NO_LEADER = "there is no leader right now: give the number of a server"
 MAX_LISTED = 5  # paths or sessions in one line
 
@@ -127,7 +129,12 @@ class FaultCommands:
     def _heal(self, arguments: Sequence[str]) -> str:
         """Carry out `heal SESSION`, `heal SERVER ...`, `heal clients`, or `heal` for everything."""
         if _means_one_session(arguments):
-            self._control.let_in(arguments[0])
+            session = arguments[0]
+            if SHORTENED_SESSION.fullmatch(session):
+                # A session that was cut off may have expired since, so the open sessions are the wrong place to look.
+                cut_off = self._control.switches.cut_off
+                session = hexadecimal(_only_match(session, cut_off, "no session that was cut off alone"))
+            self._control.let_in(session)
             return "that client can connect again"
         if arguments and not _means_all_clients(arguments):
             return self._heal_servers([self._parse_server(word) for word in arguments])
@@ -245,11 +252,26 @@ class FaultCommands:
 
     def _parse_session(self, command: str, arguments: Sequence[str]) -> int:
         """Return the session that a command's only argument names, by its id or by one of its ephemeral nodes."""
+        if len(arguments) == 1 and SHORTENED_SESSION.fullmatch(arguments[0]):
+            open_sessions = [session.id for session in self._control.sessions()]
+            return _only_match(arguments[0], open_sessions, "no open session; `sessions` lists them")
         if len(arguments) != 1 or not SESSION_ARGUMENT.fullmatch(arguments[0]):
             raise FaultError(
                 f"{command} needs the id of a session or the path of an ephemeral node; `sessions` lists both"
             )
         return self._control.id_of(arguments[0])
+
+
+def _only_match(name: str, session_ids: Iterable[int], none: str) -> int:
+    """Return the one session that fits a shortened name. Raises FaultError, which ends with `none` if none fits."""
+    beginning, _, end = name.lower().replace("...", "…").partition("…")
+    pattern = re.compile(f"{beginning}.*{end}")
+    matches = [session_id for session_id in session_ids if pattern.fullmatch(hexadecimal(session_id))]
+    if not matches:
+        raise FaultError(f"{shortened(name)} fits {none}")
+    if len(matches) > 1:
+        raise FaultError(f"{name} fits several sessions: {_list_sessions(matches)}")
+    return matches[0]
 
 
 def _means_all_clients(arguments: Sequence[str]) -> bool:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from pathlib import Path
 from typing import Any, ClassVar
 
 from consensus_lab.zookeeper.serve.event_files import Reader
@@ -54,6 +55,7 @@ class LogEnsemble(LocalEnsemble):
 
     settings: ClassVar[Sequence[str]] = (*TIMES, SNAPSHOTS, *LIMITS)
     process_class: ClassVar[type[ServerProcess]] = LogProcess
+    own_files: ClassVar[str] = f"data/{JOURNAL}"
     # The files that only an ensemble with ZAB writes, and how such an ensemble is started.
     foreign_files: ClassVar[str] = "server*/data/version-2/log.*"
     foreign_option: ClassVar[str] = "without --log"
@@ -80,6 +82,21 @@ class LogEnsemble(LocalEnsemble):
                 warnings_file.unlink(missing_ok=True)
                 server.command = [*server.command, "--warnings", str(warnings_file)]
             self._warning_readers.append(Reader(warnings_file))
+
+    def _has_lost_disk(self, home: Path) -> bool:
+        has_never_started = (home / "data" / FIRST_START).exists()
+        return not self._has_data(home) and not has_never_started
+
+    def _effect_of_lost_disk(self) -> str:
+        if "raft" in self.options:
+            return (
+                "It waits until all other servers answer, and then catches up. That is safe unless a second disk is "
+                "lost before it has caught up"
+            )
+        return (
+            "It has forgotten its promises. Unless the log guards against that, as --log raft does, committed writes "
+            "may be lost"
+        )
 
     @property
     def members(self) -> list[LogProcess]:

@@ -1,11 +1,13 @@
 """What `zk ensemble` says when a command has nothing to do. No server is started."""
 
 import asyncio
+import shutil
 from pathlib import Path
 
 import pytest
 
 from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble, ServerProcess
+from consensus_lab.zookeeper.serve.on_log.ensemble import FIRST_START, JOURNAL, LogEnsemble
 
 
 def prepared(folder: Path, size: int, output: list[str]) -> LocalEnsemble:
@@ -43,3 +45,39 @@ def test_another_size_on_the_same_folder_gets_a_warning(tmp_path: Path) -> None:
     prepared(tmp_path, 1, output)
     assert len(output) == 1
     assert "holds the data of 3 servers, and this ensemble has 1" in output[0]
+
+
+@pytest.mark.parametrize("deleted", ["server2", "server2/data"])
+@pytest.mark.parametrize(
+    ("kind", "options", "file", "consequence"),
+    [
+        (LocalEnsemble, [], "version-2/snapshot.0", "from the leader"),
+        (LogEnsemble, ["raft"], JOURNAL, "It waits until all other servers answer"),
+        (LogEnsemble, ["mine.py:Log"], JOURNAL, "committed writes may be lost"),
+    ],
+)
+def test_a_lost_disk_is_not_taken_for_another_size(
+    tmp_path: Path, deleted: str, kind: type[LocalEnsemble], options: list[str], file: str, consequence: str
+) -> None:
+    output: list[str] = []
+    kind(tmp_path, 3, options=options, say=output.append).prepare()
+    for data in tmp_path.glob("server*/data"):
+        (data / FIRST_START).unlink(missing_ok=True)
+        (data / file).parent.mkdir(exist_ok=True)
+        (data / file).touch()
+    kind(tmp_path, 3, options=options, say=output.append).prepare()
+    assert not output
+
+    shutil.rmtree(tmp_path / deleted)
+    kind(tmp_path, 3, options=options, say=output.append).prepare()
+    (warning,) = output
+    assert warning.startswith(f"warning: {tmp_path / deleted} is missing, so server 2 starts with an empty disk. ")
+    assert consequence in warning
+
+
+def test_a_server_that_has_never_started_has_lost_nothing(tmp_path: Path) -> None:
+    output: list[str] = []
+    LogEnsemble(tmp_path, 3).prepare()
+    (tmp_path / "server1" / "data" / JOURNAL).touch()
+    LogEnsemble(tmp_path, 3, say=output.append).prepare()
+    assert not output

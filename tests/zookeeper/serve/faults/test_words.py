@@ -11,10 +11,12 @@ from prompt_toolkit.application import create_app_session
 from prompt_toolkit.input import create_pipe_input
 from prompt_toolkit.output import DummyOutput
 
-from consensus_lab.zookeeper.serve.faults.reports import FaultError, milliseconds_of, session_of
+from consensus_lab.zookeeper.serve.faults.control import Control
+from consensus_lab.zookeeper.serve.faults.reports import FaultError, SessionInfo, milliseconds_of, session_of
 from consensus_lab.zookeeper.serve.local_ensemble import WORDS, LocalEnsemble, ServerProcess
 from consensus_lab.zookeeper.serve.on_log.ensemble import LogEnsemble
 from consensus_lab.zookeeper.shell.prompt import EnsemblePrompt
+from consensus_lab.zookeeper.shell.show import Show
 
 ID = 0x100007F3A2C0000
 
@@ -147,3 +149,20 @@ def test_a_person_gets_history_whole_words_and_an_answer_to_each(
         "starting server 1",
     ]
     assert (tmp_path / "history").read_text() == "sta\np 1\nstart 1\n"
+
+
+def test_a_session_may_be_shortened_as_on_the_screen(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    sessions = [SessionInfo(session_id, 30, 1, ()) for session_id in (ID, ID + 1)]
+    monkeypatch.setattr(Control, "sessions", lambda _: sessions)
+    lines = ("cut 0x10…0001", "heal 0x10...0001", "expire 0x10…", "drop 0x20…0000")
+    cut, healed, several, none = answers(tmp_path, *lines)
+    assert cut.startswith(f"the client of session {ID + 1:#x} is disconnected")
+    assert healed == "that client can connect again"
+    assert several == f"0x10… fits several sessions: {ID:#x}, {ID + 1:#x}"
+    assert none == "0x20…0000 fits no open session; `sessions` lists them"
+
+
+def test_the_help_of_zk_show_fits_its_box_in_a_window_of_80_columns(tmp_path: Path) -> None:
+    real = Show(LocalEnsemble(tmp_path, 3))
+    real.enter("help")
+    assert [line for line in real.said.get().splitlines() if len(line) > 71] == []
