@@ -531,7 +531,21 @@ class Deck:
             arrows += scenes.telling_arrivals(scenes.last_answers(self._steps_of(round_), arrows), board, arrows)
         if not self.is_burst(at):  # Before and after one, thousands of messages may be in flight.
             arrows += scenes.still_in_flight(self.world(at - 1), world, arrows, self._style.phase)
-        return arrows + scenes.still_to_arrive(world, arrows)
+        arrows += scenes.still_to_arrive(world, arrows)
+        stale_links = self._links_with_swallowed_messages(at)
+        return tuple(arrow for arrow in arrows if not (arrow.is_earlier and (arrow.sender, arrow.to) in stale_links))
+
+    def _links_with_swallowed_messages(self, at: int) -> set[tuple[Address, Address]]:
+        """The links with a message from before the end of a partition of real servers.
+
+        The simulator keeps such a message in flight, because no recording shows that it is lost.
+        """
+        cursor = self.cursor_of(at)
+        heals = [position for position, sides in self.telling.splits if not sides and position <= cursor]
+        if not heals:
+            return set()
+        healed_at = max(0, *heals)  # The network may have healed before the first step that is still kept.
+        return {envelope.link for envelope in self.world(at).network.flight if envelope.step <= healed_at}
 
     def _arrows(self, at: int, world: World) -> tuple[Arrow, ...]:
         """The arrows for what a round is about. It ends in this world."""

@@ -137,6 +137,7 @@ class Grid(NamedTuple):
     in_fact: "Grid | None" = None  # the true table, if this one shows only what one node knows
     # The keys of columns at the right that only accompany the others. With details, they give way if room is short.
     asides: tuple[Any, ...] = ()
+    lacks_earlier: bool = False  # whether columns may be missing at the left, so that the hidden ones cannot be counted
 
 
 class Item(NamedTuple):

@@ -352,10 +352,15 @@ class LiveBoard(BoardScreen):
         return page(self.model, self.menu, width, height, status=status, below=footer, progress=self.motion.progress)
 
     def _backlog(self) -> str:
-        """How far the round in sight is behind the servers: the rounds that wait, and the time that has none yet."""
-        lag = self.app.live.lag
-        if lag:
-            return tr("▶ {count} to go, then {seconds} s", count=self.behind, seconds=lag)
+        """How far the round in sight is behind the servers: in seconds under load, and otherwise in rounds."""
+        deck = self.model.deck
+        live = self.app.live
+        waiting_rounds = range(self.model.at + 1, deck.last + 1)
+        if live.lag or any(map(deck.is_burst, waiting_rounds)):
+            # The picture was true until the servers took the first step that it lacks.
+            next_step = deck.steps[deck.rounds[waiting_rounds[0]].numbers[0]]
+            seconds = max(round(live.seconds_since(next_step)), live.lag, 1)
+            return tr("▶ {seconds} s ago", seconds=seconds)  # No more fits beside three addresses in 80 columns.
         return tr("▶ {count} to go", count=self.behind)
 
     def seconds_of_motion(self) -> float:

@@ -552,6 +552,10 @@ class LiveSession(Session):
         """The time by which the last step of the main branch may be behind the real run."""
         return 0
 
+    def seconds_since(self, step: WorldStep) -> float:
+        """The time that has passed since the real servers took this step, or 0 if that is not known."""
+        return 0
+
     def successor(self) -> LiveSession | None:
         """If this session can take no more steps, a new one with the latest steps, and its cursor at the same place."""
         return None

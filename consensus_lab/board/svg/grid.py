@@ -248,7 +248,8 @@ class Table:
         indexes = [self.columns.index[key] for key in grid.columns]
         earlier = sum(index < window.start for index in indexes)
         later = sum(index >= window.stop for index in indexes)
-        before = text(tr("‹ {count} more", count=earlier) if earlier else "", self.size.least, "grey")
+        more = tr("‹ more") if grid.lacks_earlier else tr("‹ {count} more", count=earlier)
+        before = text(more if earlier else "", self.size.least, "grey")
         after = text(tr("{count} more ›", count=later) if later else "", self.size.least, "grey")
         if before.width + after.width + 8 > self.right - self.left:
             return self._near(self.right, row([before, after], gap=8))

@@ -81,7 +81,8 @@ class Cells:
         indexes = [index for index, key in enumerate(self.keys) if key in self.grid.columns]
         earlier = sum(index < self.window.start for index in indexes)
         later = sum(index >= self.window.stop for index in indexes)
-        counts = [tr("‹ {count} more", count=earlier)] if earlier else []
+        more = tr("‹ more") if self.grid.lacks_earlier else tr("‹ {count} more", count=earlier)
+        counts = [more] if earlier else []
         right = self._left_of_cells()
         if later and not self._name_hidden_asides(room=right - width_of("  ".join([self.grid.title, *counts]))):
             counts.append(tr("{count} more ›", count=later))

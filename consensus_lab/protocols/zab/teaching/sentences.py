@@ -8,6 +8,7 @@ election come from that protocol.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 
 from consensus_lab.kernel import Address, Disconnected, View
@@ -38,6 +39,8 @@ RECENT = 24
 """The board and its sentences look only at this many of the latest transactions."""
 LONGEST_ACTION = 90
 """The description of a recorded write is cut off after this many characters."""
+NEW_VERSION = re.compile(r"(, now (ACL )?version|，现在是( ACL )?版本) \d+(?=$|[;；])")
+"""The clause of such a description that only comes true when the write is committed."""
 
 ELECTION = (m.Notification, m.FinalizeWait, m.NotificationTimeout)
 DISCOVERY = (m.FOLLOWERINFO, m.OBSERVERINFO, m.LEADERINFO, m.ACKEPOCH)
@@ -578,29 +581,37 @@ def _with_recorded_write(
         if isinstance(message, m.WriteRequest) and isinstance(message.operation, Ask)
     ]
     if requests:
-        return _with_new_writes(sentence, requests)
+        return _with_new_writes(sentence, requests, after)
     for message in reversed(messages):
-        txn = _recorded_txn(message, after)
-        if txn is not None:
-            as_number = txn.zxid.epoch << 32 | txn.zxid.counter  # as ZooKeeper has it
-            return tr(
-                "{said} Write {zxid}: {who} {action}.",
-                said=sentence,
-                zxid=f"{brief(txn.zxid)} = {as_number:#x}",
-                who=_subject(txn.session),
-                action=_shortened(txn.body.what),
-            )
+        txn = recorded_txn(message, after)
+        if txn is None:
+            continue
+        as_number = txn.zxid.epoch << 32 | txn.zxid.counter  # as ZooKeeper has it
+        names = {
+            "said": sentence,
+            "zxid": f"{brief(txn.zxid)} = {as_number:#x}",
+            "who": _subject(txn.session),
+        }
+        if isinstance(message, m.COMMIT | m.INFORM):
+            action = _shortened(txn.body.what)
+            return tr("{said} Write {zxid}: {who} {action}.", action=action, **names)
+        action = _as_requested(txn.body.what)
+        return tr("{said} Proposal {zxid}: {who} {action}.", action=action, **names)
     return sentence
 
 
-def _with_new_writes(sentence: str, requests: Sequence[m.WriteRequest]) -> str:
+def _with_new_writes(
+    sentence: str, requests: Sequence[m.WriteRequest], after: View
+) -> str:
     """Add to the sentence of a round the last of the writes that begin in it."""
     request = requests[-1]
     write = tr(
         "{who} {action}.",
         who=_subject(request.session),
-        action=_shortened(request.operation.what),
+        action=_as_requested(request.operation.what),
     )
+    if not _is_committed(request, after):
+        write = tr("Not committed yet: {write}", write=write)
     if len(requests) > 1:
         return tr(
             "{said} This is the last of {count} writes: {last}",
@@ -616,6 +627,22 @@ def _with_new_writes(sentence: str, requests: Sequence[m.WriteRequest]) -> str:
             said=sentence,
         )
     return tr("{last} {said}", last=write, said=sentence)
+
+
+def _is_committed(request: m.WriteRequest, view: View) -> bool:
+    """Whether some server has just committed this recorded request."""
+    wanted = (request.session, request.cxid, Done(request.operation.what))
+    for peer in running(view, Peer).values():
+        for txn in peer.history.log[-1:]:
+            is_wanted = (txn.session, txn.cxid, txn.body) == wanted
+            if is_wanted and txn.zxid <= peer.last_committed:
+                return True
+    return False
+
+
+def _as_requested(action: str) -> str:
+    """Describe a recorded write without the version that it has not made yet."""
+    return _shortened(NEW_VERSION.sub("", action))
 
 
 def _subject(session: int) -> str:
@@ -636,7 +663,7 @@ def _shortened(action: str) -> str:
     return action
 
 
-def _recorded_txn(message: object, view: View) -> m.Txn | None:
+def recorded_txn(message: object, view: View) -> m.Txn | None:
     """Find the write that a message is about, in any running server's log.
 
     This is for a recording of real servers, whose transactions have a description,

@@ -54,6 +54,7 @@ class Followed(Protocol):
     splits: list[Split]
     warnings: list[str]
     has_violation: bool  # whether an invariant was found to be violated
+    start_time: float  # the time of `start`, in seconds since 1970
     complete_until: float  # the time up to which `news` has repeated all events, in seconds since 1970
 
     def news(self) -> Sequence[WorldStep]:
@@ -243,6 +244,9 @@ class Window(LiveSession):
             own_end = self.branches[0].steps[-1].world if self.branches[0].steps else self.start
             seconds += (end_of_feed.now - own_end.now) / SECOND
         return seconds
+
+    def seconds_since(self, step: WorldStep) -> float:
+        return time.time() - self._feed.followed.start_time - step.now / SECOND
 
     def hold_readers(self) -> None:
         """Stop the threads that read the recordings at their next `give_way`."""

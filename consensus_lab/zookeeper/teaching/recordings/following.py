@@ -55,6 +55,7 @@ class Burst:
 
     count: int
     last: m.Zxid
+    has_steps: bool = True  # Otherwise the simulator has only forgotten old writes.
 
     def round_name(self) -> str:
         return tr("burst") if self.count else tr("later")
@@ -90,6 +91,7 @@ class Following:
         self.warnings = self._merging.warnings
         self.has_violation = False
         self.complete_until = time.time()
+        self.start_time = self._merging.began / SECOND
 
     def goes_on(self) -> bool:
         """Return whether a server still runs, so that more steps may come."""
@@ -236,9 +238,11 @@ class Following:
         """Return the sentence of a round."""
         burst = event.deliveries[-1].message
         if not isinstance(burst, Burst):
-            return sentences.say(event)
+            return _with_rejection(sentences.say(event), event)
+        if not burst.has_steps:
+            return tr("The board forgets old writes to save memory. Nothing happens on the servers in this round.")
         if burst.count == 0:
-            return tr("The board skips ahead. No further write is committed meanwhile.")
+            return tr("The board skips some messages about writes. None of them commits a new write.")
         if burst.count == 1:
             return tr("The write {last} is committed. The board skips its messages.", last=brief(burst.last))
         first = m.Zxid(burst.last.epoch, burst.last.counter - burst.count + 1)
@@ -248,6 +252,27 @@ class Following:
             first=brief(first),
             last=brief(burst.last),
         )
+
+
+def _with_rejection(sentence: str | None, event: Event) -> str | None:
+    """A rejected write is a transaction, too. Say so when it is committed, or it would look like a success."""
+    packet = event.deliveries[-1].message
+    txn = sentences.recorded_txn(packet, event.after) if isinstance(packet, m.COMMIT | m.INFORM) else None
+    if txn is None or not is_rejection(txn.body.what):
+        return sentence
+    return tr("{zxid} is a rejected write, so it changes nothing. {said}", zxid=brief(txn.zxid), said=sentence or "")
+
+
+def is_rejection(action: str) -> bool:
+    """Return whether `explained.action_of` has described a rejected write or multi with these words."""
+    write = tr("asks for a write that is rejected: {error}", error="")
+    multi = tr(
+        "asks for a multi that is rejected and changes nothing: {error} in part {at} of {count}",
+        error="…",
+        at="…",
+        count="…",
+    )
+    return action.startswith((write, multi.partition("…")[0]))
 
 
 def is_of_a_write(step: WorldStep) -> bool:
@@ -267,7 +292,7 @@ def summarize(before: World, after: World) -> Skipped:
     last = peers[furthest].last_committed
     last_before = max(peer.last_committed for peer in running(before, Peer).values())
     counter_before = last_before.counter if last_before.epoch == last.epoch else 0
-    return Skipped(furthest, Burst(last.counter - counter_before, last))
+    return Skipped(furthest, Burst(last.counter - counter_before, last, has_steps=after.steps > before.steps))
 
 
 def lost() -> str:

@@ -133,6 +133,7 @@ class FollowingLog:
         self.warnings: list[str] = []
         self.has_violation = False  # This cast has no invariants.
         self.complete_until = time.time()
+        self.start_time = self._began / SECOND
 
     def _add_lines(self, server: Address, events: Sequence[Any]) -> None:
         self._lines += [_Line(at, server, kind, facts) for at, kind, *facts in events]

@@ -201,8 +201,8 @@ class Merging:
         self.warnings: list[str] = []  # what a viewer must know in any round
 
         self._queues = {node: deque[Entry]() for node in recordings}
-        self._began = min(entries[0].at for entries in recordings.values())
-        self._now = 0  # the simulator's time, in microseconds since `_began`
+        self.began = min(entries[0].at for entries in recordings.values())
+        self._now = 0  # the simulator's time, in microseconds since `began`
         self._until = inf
         self._accounts = dict.fromkeys(recordings, Account(State.LOOKING.value))  # the last one of each server
         self._lost_writes = LostWrites()
@@ -273,7 +273,7 @@ class Merging:
                 self.lags = True
                 return
             earliest = due[0]
-            self._now = max(self._now, earliest.at - self._began)
+            self._now = max(self._now, earliest.at - self.began)
             if self._repeat_one_of(due):
                 continue
             if self._may_change(earliest):
@@ -293,7 +293,7 @@ class Merging:
 
     def forget_old_events(self) -> None:
         """Forget what only events long ago could have needed, so that memory stays flat in a long run."""
-        long_ago = self._began + self._now - SOON
+        long_ago = self.began + self._now - SOON
         old_requests = [request for request, writes in self._writes.items() if writes[-1].at < long_ago]
         for request in old_requests:
             del self._writes[request]
@@ -307,7 +307,7 @@ class Merging:
             return
         for node, machine in self.world.machines.items():
             # `dirty` is the time of its oldest record that is not on disk.
-            if machine.unwritten and machine.dirty + SOON < time - self._began:
+            if machine.unwritten and machine.dirty + SOON < time - self.began:
                 self.take(Sync(node))
 
     def _may_change(self, entry: Entry) -> bool:

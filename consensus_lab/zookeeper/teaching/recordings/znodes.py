@@ -19,6 +19,7 @@ from consensus_lab.language.sentences import counted, tr
 from consensus_lab.presentation.picture import Board, Chip, Grid, Item, Path, Tone, Tree, remembered
 from consensus_lab.protocols.zab.messages import ZERO, Txn, Zxid
 from consensus_lab.protocols.zab.teaching import board as zab
+from consensus_lab.protocols.zab.teaching.sentences import RECENT
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.opcodes import OpCode
@@ -188,7 +189,12 @@ def logs_board(changes: Changes, view: View) -> Board:
     earlier = _earlier_writes_in(view)
     if earlier is not None:
         changes = earlier.later_changes
-    last_txns = [peer.history.log[-1] for peer in remembered(view).values() if peer.history.log]
+    histories = [peer.history for peer in remembered(view).values()]
+    assert isinstance(board.body, Grid)
+    # ZAB's board has columns only for the RECENT writes, and none for those that are only in snapshots.
+    if len(board.body.columns) >= RECENT or all(history.base.zxid > ZERO for history in histories):
+        board = board._replace(body=board.body._replace(lacks_earlier=True))
+    last_txns = [history.log[-1] for history in histories if history.log]
     last = max(last_txns, key=lambda txn: txn.zxid, default=None)
     # Such a write has no request's number. Nor has the opening of a session, but that changes no znode.
     is_servers_own = last is not None and last.cxid == 0 and bool(changes.get(last.body.what))
