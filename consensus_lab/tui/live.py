@@ -20,7 +20,7 @@ from textual import events
 from textual.binding import Binding
 
 from consensus_lab.board.terminal import Span
-from consensus_lab.board.text import shortened
+from consensus_lab.board.text import shortened, width_of, wrapped
 from consensus_lab.language.escaping import escaped
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.journey import Journeys
@@ -201,16 +201,16 @@ class LiveApp(SteppingApp, inherit_bindings=False):
 
     def _show_answer(self, lines: list[str]) -> None:
         """Show an answer above the prompt. A long one opens in a box, and leaves only its first line there."""
-        rows = printed_rows(self.size.height)
-        max_characters = rows * (self.size.width - 16)
-        is_long = len(lines) > rows or sum(map(len, lines)) > max_characters
-        if not is_long:
+        width = self.size.width - 2
+        needed_rows = sum(len(rows_of(line, width)) for line in lines)
+        if needed_rows <= printed_rows(self.size.height):
             self.printed.extend(lines)
             return
         if self.screen is self.board:
             box = Printed(tr("the answer"), Text("\n".join(lines)), hint=tr("↑↓ scrolls · esc closes"))
             self.push_screen(box)
-        self.printed.append(f"{lines[0]} …")
+        first_row = rows_of(lines[0], width - len(" …"))[0]
+        self.printed.append(f"{first_row} …")
 
     def enter(self, line: str) -> None:
         """Send a request or a fault to the real servers, and let the board play what follows."""
@@ -246,6 +246,13 @@ class LiveApp(SteppingApp, inherit_bindings=False):
 def printed_rows(height: int) -> int:
     """The number of lines above the prompt in a window of this height."""
     return 4 if height >= TALL + 4 else 2  # TALL is a height in lines, from which on a window counts as tall.
+
+
+def rows_of(line: str, width: int) -> Sequence[str]:
+    """The rows that a line of an answer takes above the prompt. One that fits keeps its indentation."""
+    if width_of(line) <= width:
+        return [line]
+    return wrapped(line, width) or [""]
 
 
 class Printed(TextDialog):
@@ -388,10 +395,14 @@ class LiveBoard(BoardScreen):
 
         # Blank lines stand in for missing ones, so that the picture above keeps its size.
         rows = printed_rows(height)
-        lines = [" "] * rows + list(self.app.printed)
-        for line in lines[-rows:]:
+        spans = [Span(" ", "ink")] * rows
+        for line in self.app.printed:
             is_request = line.startswith("›")
-            span = Span(shortened(line, width - 2), "grey" if is_request else "ink")
+            if is_request:
+                spans.append(Span(shortened(line, width - 2), "grey"))
+            else:
+                spans += [Span(row, "ink") for row in rows_of(line, width - 2)]
+        for span in spans[-rows:]:
             sheet.flow([(span, None)], width)  # None means that a click on the text does nothing.
         prompt = self._prompt_spans(real, width - 2)
         sheet.flow([(span, None) for span in prompt], width, gap=1)

@@ -31,3 +31,18 @@ async def test_typing_closes_a_long_answer_and_the_menu_pauses_no_server_that_is
         assert [offer.text for offer in app.board.menu.entries] == [f"pause {node}" for node in others]
         await pilot.press("escape")
         assert "Mind this." in screen_text(app)
+
+
+@on_screen
+async def test_an_answer_that_is_longer_than_a_line_is_wrapped_above_the_prompt() -> None:
+    real = Mock(said=SimpleQueue(), waiting="")
+    real.roles.return_value = ""
+    answer = "expire needs the id of a session or the path of an ephemeral node; `sessions` lists both"
+    app = LiveApp(live(), real=real, view="board")
+    async with app.run_test(size=(80, 24)) as pilot:
+        await settled(app, pilot)
+        real.said.put(answer)
+        app.look()
+        await settled(app, pilot)
+        assert app.screen is app.board
+        assert answer in " ".join(screen_text(app).split())
