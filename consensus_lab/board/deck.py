@@ -170,6 +170,8 @@ class Deck:
     def extend(self, steps: Sequence[WorldStep]) -> None:
         """Add steps at the end of the run. They make new rounds, and the rounds so far stay as they are."""
         self._sorter.cut()  # close the rounds so far
+        if steps and any(position == len(self.steps) for position, _ in self.telling.splits):
+            self._forget_pictures()  # A new partition of real servers moves from the last round to the next one.
         for step in steps:
             self._add_step(step)
         first_new_round = len(self._ends)
@@ -437,7 +439,7 @@ class Deck:
         if scene.sides:  # the network is partitioned
             scene = replace(scene, apart=self._first_side_of_last_partition(cursor))
         # Real servers are partitioned outside the simulator.
-        scene = scenes.with_split(scene, self.telling.splits, cursor)
+        scene = scenes.with_split(scene, self.telling.splits, cursor, is_present=at == self.last)
         if alarm:
             return replace(scene, brief_alarm=self._alarm(at, world, is_brief=True))
         return replace(scene, stuck=self.stuck(at, scene.sides))

@@ -241,21 +241,27 @@ def with_goals(scene: Scene, goals: Sequence[tuple[Address, str]]) -> Scene:
     return replace(scene, cards=tuple(cards))
 
 
-def with_split(scene: Scene, splits: Sequence[Split], cursor: int) -> Scene:
-    """Add to a picture the partition of real servers that is in force after `cursor` steps.
+def with_split(scene: Scene, splits: Sequence[Split], cursor: int, *, is_present: bool) -> Scene:
+    """Add the partition of real servers to the picture of the round that ends after `cursor` steps.
 
-    Such a partition is made outside of the simulator, so the world does not know of it.
+    Such a partition is made outside of the simulator, so it has no round of its own. It appears in the round after it.
+    Until that round exists, the picture of the present shows it instead of the messages that crossed before it began.
     """
     sides: tuple[tuple[Address, ...], ...] = ()
+    is_after_round = False
     for steps_before, later_sides in splits:
-        if steps_before <= cursor:
+        if steps_before <= 0 or steps_before < cursor or (is_present and steps_before == cursor):
             sides = later_sides
+            is_after_round = steps_before == cursor
     cuts: set[Link] = set()
     for one_side, other_side in permutations(sides, 2):
         cuts.update(product(one_side, other_side))
     if not cuts:
         return scene
-    return replace(scene, cuts=frozenset(cuts), sides=sides)
+    arrows = scene.arrows
+    if is_after_round:
+        arrows = tuple(arrow for arrow in arrows if (arrow.sender, arrow.to) not in cuts)
+    return replace(scene, cuts=frozenset(cuts), sides=sides, arrows=arrows)
 
 
 def cuts_in_words(scene: Scene) -> str:

@@ -94,3 +94,25 @@ def test_what_a_partition_has_swallowed_is_not_in_flight_after_it(servers: BusyE
     deck = latest(feed).deck
     assert any(deck.world(deck.last).network.on(("n3", "n2")))
     assert not [arrow for arrow in deck.scene(deck.last, details=True).arrows if arrow.is_earlier]
+
+
+def test_no_message_crosses_a_partition_that_began_after_it_arrived(servers: BusyEnsemble, feed: Feed) -> None:
+    servers.write(1)
+    servers.record("n3", "sides", [[3], [1, 2]])
+    servers.flush()
+    model = latest(feed)
+    deck = model.deck
+    commit_round = deck.last
+    present = deck.scene(commit_round)
+    assert present.sides
+    assert not [arrow for arrow in present.arrows if (arrow.sender, arrow.to) in present.cuts]
+
+    servers.record("n3", "write", SESSION, 2, "writes 'cold' to /pizza", [])
+    servers.flush()
+    catch_up(feed)
+    model.session.grow(jumps=False)
+    deck = model.deck
+    past = deck.scene(commit_round)
+    assert not past.sides
+    assert {arrow.to for arrow in past.arrows} >= {"n1", "n2"}
+    assert deck.scene(deck.last).sides
