@@ -32,6 +32,7 @@ PARTS = (
     "zookeeper_scale",
     "ensemble",
     "lone_write",
+    "on_log",
     "fixture",
     "projects",
 )
