@@ -40,8 +40,11 @@ def serving(folder: Path, port: int) -> Iterator[list[psutil.Process]]:
     options = ["--log", "raft", "--no-record", "--port", str(port), "--data", str(folder)]
     command = [sys.executable, "-m", "consensus_lab", "zk", "ensemble", *options]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL) as ensemble:
-        until(lambda: all(map(serves, range(port, port + SERVERS))))
-        yield [child for child in psutil.Process(ensemble.pid).children() if child.net_connections()]
+        try:
+            until(lambda: all(map(serves, range(port, port + SERVERS))))
+            yield [child for child in psutil.Process(ensemble.pid).children() if child.net_connections()]
+        finally:
+            ensemble.communicate(b"quit\n")
 
 
 def overwrite(port: int) -> None:
