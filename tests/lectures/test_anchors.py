@@ -22,7 +22,7 @@ def page_of(name):
 
 
 def test_every_released_lecture_still_has_its_name():
-    assert len(RELEASED) == 13
+    assert len(RELEASED) == 16
     assert set(RELEASED) <= set(lecture_files())
 
 

@@ -8,7 +8,8 @@ from tests.released.comparison import commands, course, links, runs, servers
 from tests.released.comparison.versions import Version
 from tests.released.history import COMMITS
 
-COMPARED = list(COMMITS)[-2:]
+COMPARED = list(COMMITS)[list(COMMITS).index("0.4.0") :]
+"""Every release that had lectures, links and problem sheets. The soak compares them all."""
 
 
 class Kind(NamedTuple):
