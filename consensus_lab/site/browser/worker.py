@@ -11,7 +11,14 @@ from importlib import import_module, invalidate_caches
 from pathlib import Path
 
 from consensus_lab.language.sentences import speak, translated
-from consensus_lab.scenarios.time_limit import WebWorker, enter_browser, rule_limit, sleep_in_browser
+from consensus_lab.scenarios.time_limit import (
+    WebWorker,
+    enter_browser,
+    in_browser,
+    processor_time,
+    rule_limit,
+    sleep_in_browser,
+)
 
 FIGURES = "consensus_lab.site.browser.questions"
 LESSONS = "consensus_lab.site.browser.grading.calls"
@@ -23,7 +30,7 @@ SENTENCES = "sentences.json"
 def prepare(language: str, lesson: str) -> None:
     """Do all the slow work that is the same at each start. The worker then takes a snapshot of Python's memory."""
     invalidate_caches()
-    time.sleep = sleep_in_browser  # type: ignore[assignment]
+    _replace_clocks()  # This comes before the imports, because a library may keep a reference to a clock.
     sentences = Path(__file__).with_name(SENTENCES)
     if sentences.is_file():
         speak(json.loads(sentences.read_bytes()), language)
@@ -32,6 +39,22 @@ def prepare(language: str, lesson: str) -> None:
         import_module(LESSONS).prepare(lesson)
     else:
         import_module(FIGURES).preload()
+
+
+def _replace_clocks() -> None:
+    """Replace the functions of `time` that do not work in a browser.
+
+    Pyodide's `process_time` calls C's `clock()`, which counts the microseconds since the worker's start in 32 bits. So
+    it raises RuntimeError once a tab has been open for 36 minutes. The other clocks have 64 bits.
+    """
+    time.sleep = sleep_in_browser  # type: ignore[assignment]
+    time.process_time = _process_time
+    time.process_time_ns = lambda: int(_process_time() * 1e9)
+
+
+def _process_time() -> float:
+    """The worker's own count of CPU time. It stands at 0 until the worker is connected."""
+    return processor_time() if in_browser() else 0.0
 
 
 def connect(worker: WebWorker, lesson: str) -> Callable[[str], str]:

@@ -16,6 +16,22 @@ from tests.site.conftest import FLAGS
 
 SCRIPTS = ("words.js", "python.js", "grader.js")
 LONGEST = 1500  # seconds for one script
+MOVABLE_CLOCKS = """
+    const moduleOf = (text) => URL.createObjectURL(new Blob([text], { type: "text/javascript" }));
+    const clocks = moduleOf(`
+        let ahead = 0;
+        const sinceStart = performance.now.bind(performance), sinceEpoch = Date.now;
+        performance.now = () => sinceStart() + ahead;
+        Date.now = () => sinceEpoch() + ahead;
+        addEventListener("message", ({ data }) => { ahead = data.ahead; });
+    `);
+    window.ahead = 0;
+    window.Worker = class extends Worker {
+        constructor(script, options) { super(moduleOf(`import "${clocks}"; import "${script}";`), options); }
+        postMessage(message) { super.postMessage({ ...message, ahead: window.ahead }); }
+    };
+"""
+"""Makes each later worker of the page run with clocks that are `window.ahead` milliseconds ahead."""
 
 
 class Files(http.server.SimpleHTTPRequestHandler):
@@ -87,6 +103,14 @@ class Tab:
         if "refused" in found:
             raise Refused(found["refused"])
         return found.get("value")
+
+    def install_movable_clocks(self) -> None:
+        """Call this before Python starts. It lasts until the next visit."""
+        self.run(MOVABLE_CLOCKS)
+
+    def move_clocks(self, hours: float) -> None:
+        """Let the workers believe that the tab has been open for this much longer than it has."""
+        self.run("window.ahead = milliseconds", milliseconds=hours * 3_600_000)
 
     def grade(self, files: str | dict[str, str], **options):
         files = {"exercise.py": files} if isinstance(files, str) else files

@@ -215,6 +215,46 @@ def test_code_reaches_no_storage_and_that_of_a_link_leaves_nothing_behind(tab):
         assert said.endswith("['postMessage']")
 
 
+CHECK_EVERY_SCHEDULE = """
+    const ask = (question) => ConsensusLab.python.ask({ figure: "story", ...question });
+    const { run, kinds } = await ask({ ask: "open", story: "two-phase-commit/commits", taken: null, edits: {} });
+    const faults = Object.fromEntries(kinds.map(({ name }) => [name, name === "timeouts" ? 1 : 0]));
+    const bound = { ...faults, engine: "python", seconds: null };
+    return await ask({ ask: "search", run, place: { round: 0 }, bound });
+"""
+"""Presses that button in a figure, which has a Python of its own."""
+
+
+@pytest.fixture
+def aging_tab(tab):
+    """A tab whose workers have clocks that `move_clocks` can move forward."""
+    tab.visit(PING.name).install_movable_clocks()
+    yield tab
+    tab.visit(PING.name)
+
+
+def test_grades_and_proofs_do_not_depend_on_how_long_the_tab_has_been_open(aging_tab):
+    """C's `clock()` counts microseconds in 32 bits, so it overflows after 36 minutes, and wraps around after 72."""
+    reads_the_clocks = f"import time\ntime.process_time(), time.process_time_ns()\n{SOLVED}"
+    texts = (SOLVED, reads_the_clocks, sending("pass"))
+
+    def verdicts():
+        marks = [marks_in(aging_tab.grade(text, only="SendingCaller")) for text in texts]
+        return marks, aging_tab.run(CHECK_EVERY_SCHEDULE)
+
+    at_first = verdicts()
+    marks, proof = at_first
+    assert [{status for status, _, _ in each.values()} for each in marks] == [{"pass"}, {"pass"}, {"fail"}]
+    assert proof["ruling"] == "proved"
+    for hours in (0.6, 3, 2 * 24, 60 * 24):
+        aging_tab.move_clocks(hours)
+        assert verdicts() == at_first
+        failure = aging_tab.grade("import time\nraise OSError(int(time.monotonic()))", **FIRST)["failures"][0]
+        assert int(failure["sentence"].split()[-1]) >= hours * 3600, "Python has not seen the moved clocks"
+    endless = aging_tab.grade(sending("while True: pass"), **FIRST)["failures"][0]
+    assert "a loop that never ends?" in endless["sentence"]
+
+
 def test_a_download_opens_again(tab):
     script = """const made = [await grader.folder(files, { passed }), await grader.pack(files, { student: "李 Ada" })];
         return Promise.all(made.map(({ name, blob }) => grader.open([new File([blob], name)])))"""
