@@ -1,5 +1,5 @@
-"""Fast leader election: the servers of an ensemble agree on a leader whose log lacks no
-transaction that was committed before the votes. ZAB checks for later ones.
+"""Fast leader election: the servers of an ensemble agree on a leader that has the
+best log of a quorum. ZAB then checks that this log lacks no committed transaction.
 
 This is the algorithm of Apache ZooKeeper 3.9, FastLeaderElection. No paper describes
 it: Reed and Junqueira (2008), section 4.2, only ask that the winner have the highest

@@ -50,6 +50,8 @@ Messages must not be lost, and silence must mean a crash.
 
 
 VARIANTS = {
+    # Despite its name, "skeen" is the chapter's first attempt, which one crash can
+    # split. Skeen's protocol is "termination". Stored runs and scenarios use the names.
     "skeen": Variant(Coordinator, Participant),
     "course": Variant(CautiousCoordinator, LateLockParticipant),
     "termination": Variant(Coordinator, TerminatingParticipant),

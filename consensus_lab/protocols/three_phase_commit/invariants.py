@@ -87,13 +87,15 @@ not know that a withdrawal before the vote is a good reason to vote no.
 @invariant(
     "AC5",
     "once all failures are repaired, every participant decides, "
-    "unless all have crashed",
+    "unless all nodes restarted undecided",
 )
 def termination(view: View) -> str | None:
     """This must hold at the end of a run.
 
-    A node that has crashed must ask the others for the decision. If all have crashed,
-    none can tell which one failed last, so all of them wait.
+    It is weaker than AC5 in Bernstein, Hadzilacos and Goodman (1987), which has no
+    exception. Our restarted nodes only ask the others for the decision, so if all of
+    them restart undecided, they wait forever. In the textbook, they work out which node
+    failed last, and that node runs the termination protocol.
     """
     states = {
         process.state

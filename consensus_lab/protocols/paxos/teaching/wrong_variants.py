@@ -162,6 +162,24 @@ class NoPromiseCheck(Acceptor):
         self.restore(accept)  # remembers the vote in memory
 
 
+@wrong(
+    story="an old proposal after a vote",
+    search=TWO_BALLOTS,
+    steps=10,
+    refutes="Memory",
+)
+class VotesWithoutPromising(Acceptor):
+    """a vote does not raise the promise, so an older proposal can replace that vote"""
+
+    def accept(self, accept: Accept, ctx: Context) -> None:
+        if accept.ballot >= self.promised:
+            ctx.force(accept)
+            ctx.broadcast(self.learners, Accepted(accept.ballot, accept.value))
+            self.accepted = accept
+        else:
+            self.refuse(accept.ballot, ctx)
+
+
 @wrong(story="red is chosen", search=ONE_BALLOT, steps=12, refutes="Learned")
 class ForgetAccepted(Acceptor):
     """the vote is not written to disk"""
