@@ -15,7 +15,7 @@ from consensus_lab.grading.lessons import named_in
 from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.scenarios.remembered import json_object
-from consensus_lab.scenarios.user_files import MOST_CHARACTERS, BadInput, decoded, read_text
+from consensus_lab.scenarios.user_files import MOST_CHARACTERS, BadInput, decoded, python_text, read_text
 
 FORMAT = "consensus-lab-pack"
 VERSION = 1
@@ -94,4 +94,5 @@ def _read_member(archive: zipfile.ZipFile, name: str, path: Path) -> str:
     """Read one file of the archive at `path`. Its size is checked first, because a small zip can hold a huge file."""
     if archive.getinfo(name).file_size > MOST_CHARACTERS:
         raise BadInput(f"cannot read {path}: its {name} has more than {MOST_CHARACTERS:,} characters")
-    return decoded(archive.read(name), errors="replace")
+    data = archive.read(name)
+    return decoded(data, errors="replace") if name == ABOUT else python_text(data)

@@ -335,7 +335,7 @@ class Workbook:
     def text(self) -> str:
         """The text of the file. Bytes that are not UTF-8 are kept, so that `write` restores them. Raises BadInput."""
         try:
-            data = python_source(self.exercise.read_bytes()).removeprefix(codecs.BOM_UTF8)
+            data = self._editable_bytes().removeprefix(codecs.BOM_UTF8)
         except OSError as error:
             raise BadInput(f"cannot read {self.exercise}: {error.strerror}") from None
         return data.decode("utf-8", "surrogateescape").replace("\r\n", "\n")
@@ -351,10 +351,17 @@ class Workbook:
 
     def _encoded(self, text: str) -> bytes:
         """Encode a text with the byte order mark and the line endings that the student's file has."""
-        data = python_source(self.exercise.read_bytes())
+        data = self._editable_bytes()
         byte_order_mark = codecs.BOM_UTF8 if data.startswith(codecs.BOM_UTF8) else b""
         line_end = "\r\n" if b"\r\n" in data else "\n"
         return byte_order_mark + text.replace("\n", line_end).encode("utf-8", "surrogateescape")
+
+    def _editable_bytes(self) -> bytes:
+        """The bytes of the student's file. Only UTF-16 is converted, because ASCII text cannot be inserted into it."""
+        data = self.exercise.read_bytes()
+        if not data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+            return data
+        return python_source(data)
 
     def back_up(self, path: Path) -> Path:
         """Copy a file to the backups, under the first free name such as exercise-3.py, and return the copy's path."""

@@ -5,10 +5,12 @@ from __future__ import annotations
 import codecs
 import re
 from collections.abc import Iterable
+from contextlib import suppress
 from difflib import get_close_matches
 from pathlib import Path
 
 from consensus_lab.language.bad_input import BadInput as BadInput
+from consensus_lab.language.legacy_encodings import guess_text
 
 MARKS = (
     (codecs.BOM_UTF8, "utf-8-sig"),
@@ -20,6 +22,9 @@ MARKS = (
 """The byte order marks with which a file may begin, and their encodings."""
 COLOUR = re.compile(r"\x1b\[[0-9;]*m")
 """An escape sequence that sets a terminal's color."""
+DECLARED_ENCODING = re.compile(r"\A((?:[ \t\f]*(?:#.*)?\n)??[ \t\f]*#.*?coding[:=][ \t]*)([-\w.]+)", re.ASCII)
+"""Finds a comment such as ``# coding: gbk`` in the first two lines of a Python file (PEP 263). The second group is the
+name of the encoding, and the first is everything before it."""
 MOST_CHARACTERS = 50_000_000  # enough for a trace of 500,000 steps; a device such as /dev/zero would never end
 MOST_DIGITS = 18  # more are a typing mistake, and Python does not read numbers of more than some thousand digits
 
@@ -49,8 +54,13 @@ def read_whole(path: Path, most: int) -> bytes:
 
 
 def read_text(path: Path, errors: str = "strict") -> str:
-    """The text of a file. Raises BadInput, with its name, if it cannot be read, is too long, or is no text."""
+    """The text of a file. Raises BadInput, with its name, if it cannot be read, is too long, or is no text.
+
+    A Python file is always decoded by `python_text`, so that every command sees the same code in it.
+    """
     data = read_whole(path, MOST_CHARACTERS)
+    if python_name(path):
+        return python_text(data)
     try:
         return decoded(data, errors)
     except UnicodeDecodeError as error:
@@ -65,7 +75,10 @@ def decoded(data: bytes, errors: str = "strict") -> str:
 
     Color codes are removed, because somebody may have copied the text from a terminal.
     """
-    text = data.decode(_encoding_of(data), errors)
+    return _cleaned(data.decode(_encoding_of(data), errors))
+
+
+def _cleaned(text: str) -> str:
     text = text.replace("\r\n", "\n").replace("\r", "\n")
     return COLOUR.sub("", text)
 
@@ -77,10 +90,38 @@ def _encoding_of(data: bytes) -> str:
     return "utf-8"
 
 
+def python_text(data: bytes) -> str:
+    """The text of a Python file, in whatever encoding an editor has saved it. Everything that grades a file uses this.
+
+    Python itself would refuse UTF-16, which PowerShell and Notepad save, and GBK or Windows-1252 without a declaration.
+    The result can be saved as UTF-8, because a declaration of any other encoding is changed to say so.
+    """
+    text = _cleaned(_decode_python(data)).lstrip("\N{BYTE ORDER MARK}")
+    return DECLARED_ENCODING.sub(r"\1utf-8", text)
+
+
+def _decode_python(data: bytes) -> str:
+    marked_encoding = _encoding_of(data)
+    if marked_encoding != "utf-8":  # the file has a byte order mark
+        return data.decode(marked_encoding, "replace")
+
+    declaration = DECLARED_ENCODING.match(_cleaned(data.decode("latin-1")))
+    if declaration:
+        # The declaration may be wrong, because the student's editor has saved the file again in another encoding.
+        with suppress(ValueError, LookupError):
+            text = data.decode(declaration[2])
+            if DECLARED_ENCODING.match(_cleaned(text)):  # otherwise it has garbled even the ASCII characters
+                return text.encode(errors="replace").decode()  # some codecs can produce halves of surrogate pairs
+    with suppress(UnicodeDecodeError):
+        return data.decode("utf-8")
+    guess = guess_text(data)
+    # In an unknown encoding, we lose only the letters that are not ASCII, which are usually in comments.
+    return guess.text if guess else data.decode("utf-8", "replace")
+
+
 def python_source(data: bytes) -> bytes:
-    """A Python file as Python can read it. PowerShell and Notepad also save UTF-16, which Python refuses."""
-    is_utf16 = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-    return decoded(data, "replace").encode() if is_utf16 else data
+    """A Python file as Python can read it, which is its `python_text` in UTF-8."""
+    return python_text(data).encode()
 
 
 def python_name(path: Path) -> str:

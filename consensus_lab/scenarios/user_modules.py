@@ -9,7 +9,9 @@ from __future__ import annotations
 
 import importlib
 import importlib.util
+import io
 import itertools
+import linecache
 import os
 import sys
 import traceback
@@ -47,7 +49,13 @@ class CurrentSource(SourceFileLoader):
         return python_source(super().get_data(path))
 
     def get_code(self, fullname: str) -> CodeType:
-        code: CodeType = self.source_to_code(self.get_data(self.path), self.path)
+        source = self.get_data(self.path)
+        linecache.cache.pop(self.path, None)
+        if source != _read(Path(self.path)):
+            # Tracebacks and `inspect` would decode the file themselves, and might fail. So give them our text of it.
+            lines = io.StringIO(source.decode()).readlines()
+            linecache.cache[self.path] = (len(source), None, lines, self.path)
+        code: CodeType = self.source_to_code(source, self.path)
         return code
 
 

@@ -38,7 +38,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import protocol
 from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.scenarios.time_limit import rule_limit
-from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.scenarios.user_files import BadInput, python_text, read_text
 from consensus_lab.scenarios.user_modules import files_of
 from consensus_lab.sweep.work import Item, Row, Tally
 
@@ -73,7 +73,7 @@ def common_row(target: str, words: str) -> Row:
         contents = files_of(Path(main_file))
         root = os.path.commonpath([file.parent for file in contents])
         for file, content in contents.items():
-            files[os.path.relpath(file, root)] = content.decode("utf-8", "replace")
+            files[os.path.relpath(file, root)] = python_text(content)
         main_file = os.path.relpath(main_file, root)
     return {"target": target, "words": words, "file": main_file, "files": files}
 

@@ -25,7 +25,14 @@ from consensus_lab.grading.packs import ABOUT, read_pack
 from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.workbook import PRIVATE, Workbook, writing
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput, python_name, read_text
+from consensus_lab.scenarios.user_files import (
+    MOST_CHARACTERS,
+    BadInput,
+    python_name,
+    python_text,
+    read_text,
+    read_whole,
+)
 from consensus_lab.sweep.work import Row
 
 
@@ -282,7 +289,7 @@ def _read_submission(student: str, file: Path) -> Row:
         modification_time = datetime.fromtimestamp(os.stat(file).st_mtime, UTC)
     except OSError as error:
         raise BadInput(f"cannot read {file}: {error.strerror}") from None
-    submission["text"] = read_text(file, errors="replace")
+    submission["text"] = python_text(read_whole(file, MOST_CHARACTERS))  # whatever the name of the file ends with
     submission["timestamp"] = modification_time.strftime("%Y-%m-%d %H:%M:%S UTC")
     # A project may have further files nearby. They are surely this student's only inside a folder with the student's
     # name, as in ada/exercise.py or ada/work/21_log/exercise.py.
@@ -334,6 +341,7 @@ ZIP_ERRORS = (OSError, zipfile.BadZipFile, zlib.error, EOFError, RuntimeError, V
 """Everything that reading a damaged zip file can raise."""
 UTF8_NAME_FLAG = 0x800
 """The bit with which a zip file says that the name of a member is in UTF-8."""
+TOO_LARGE = "it is too large when unzipped: the limit is {megabytes} MB of Python files and packs"
 NOT_ONE = (
     "{path} contains {count} answer files, but grade takes only one. For a whole class, use: consensus-lab sweep "
     "submissions"
@@ -556,7 +564,7 @@ def _unzip(path: Path, target: Path, max_bytes: int) -> None:
                 continue
             total_bytes += member.file_size
             if total_bytes > max_bytes:
-                raise BadInput(tr("it is too large when unzipped"))
+                raise BadInput(tr(TOO_LARGE, megabytes=max_bytes // 1_000_000))
             _extract(archive, member, destination)
 
 

@@ -240,7 +240,7 @@ def test_a_pack_keeps_the_other_files_of_its_project_and_work_on_the_copy_is_not
         (b"PK", "cannot read"),
         (zipped({"essay.pdf": ""}), "contains 0 answer files"),
         (zipped({f"{who}/exercise.py": PING.read("exercise.py") for who in "ab"}), "sweep submissions"),
-        (zipped({"exercise.py": " " * (MOST_OF_A_STUDENT + 1)}), "too large"),
+        (zipped({"exercise.py": " " * (MOST_OF_A_STUDENT + 1)}), "too large when unzipped: the limit is 5 MB"),
         (zipped({"exercise.py": "", "pack.json": '{"format": "consensus-lab-pack", "student": ""}'}), "newer version"),
     ],
     ids=["damaged", "empty", "class", "large", "newer"],

@@ -24,6 +24,7 @@ from consensus_lab.grading.pictures.own_code import OwnCode, Statement, own_code
 from consensus_lab.grading.pictures.values import cut
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.comparison import CodePath, PathLine
+from consensus_lab.scenarios.user_files import python_text
 
 MOST_LINES = 8
 MOST_VALUES = 6
@@ -109,7 +110,7 @@ class PathTracer:
                 exercise = self._files[0]
                 is_beside = file.absolute().parent == exercise.absolute().parent
                 name = file.name if is_beside else f"{file.parent.name}/{file.name}"
-                text = file.read_text(encoding="utf-8-sig")
+                text = python_text(file.read_bytes())
                 self._sources[os.path.realpath(file)] = text, "" if file == exercise else name
         return bool(self._sources)
 

@@ -68,6 +68,10 @@ def test_files_open_as_people_save_them(files):
     assert opened(files)["files"] == {"exercise.py": TEXT}
 
 
+def test_an_undeclared_encoding_is_read_as_the_grader_reads_it():
+    assert opened({"exercise.py": TEXT.encode("cp1252")})["files"] == {"exercise.py": TEXT}
+
+
 def test_a_declared_encoding_is_read_and_declared_anew():
     found = opened({"exercise.py": "# coding: gbk\n# 座位\n".encode("gbk")})
     assert found["files"] == {"exercise.py": "# coding: utf-8\n# 座位\n"}
@@ -79,7 +83,7 @@ def test_a_declared_encoding_is_read_and_declared_anew():
         ({}, "no Python file"),
         ({"a.zip": b"PK"}, "a.zip cannot be opened"),
         ({"exercise.py": LOG.encode()}, "belongs to lesson 21_log"),
-        ({"exercise.py": TEXT.encode("cp1252")}, "Save it with the UTF-8 encoding"),
+        ({"exercise.py": TEXT.encode("utf-16-le")}, "Save it with the UTF-8 encoding"),
         ({"a/exercise.py": TEXT.encode(), "b/exercise.py": TEXT.encode()}, "several files"),
     ],
 )

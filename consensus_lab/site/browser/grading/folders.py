@@ -3,14 +3,11 @@
 from __future__ import annotations
 
 import io
-import re
 import tempfile
-import tokenize
 import zipfile
 import zlib
 from base64 import b64decode, b64encode
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
 from pathlib import Path, PurePosixPath
 from typing import Any
 
@@ -19,7 +16,7 @@ from consensus_lab.grading.packs import ABOUT, ANSWERS, name_of_pack, pack, read
 from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput, decoded, python_name
+from consensus_lab.scenarios.user_files import BadInput, python_name, python_text
 
 MOST_MEGABYTES = 20
 """The limit on the unpacked size of the Python files in a zip."""
@@ -178,19 +175,8 @@ def _is_course_material(file: Path, lesson: Lesson) -> bool:
 
 
 def _read_text(file: Path) -> str:
-    """Return the text of an uploaded file. Raises BadInput if its encoding is not evident from the file itself.
-
-    We do not guess the encoding, because a wrong guess would silently spoil the student's comments. A zero character in
-    the decoded text shows that the encoding was wrong.
-    """
-    with suppress(UnicodeError):
-        text = decoded(file.read_bytes())
-        if "\0" not in text:
-            return text
-    # Try the encoding that a comment such as `# coding: gbk` declares.
-    with suppress(UnicodeError, SyntaxError, LookupError), tokenize.open(file) as source:
-        text = source.read()
-        if "\0" not in text:
-            # The page will save the text as UTF-8, so the comment must say that.
-            return re.sub(r"(coding[:=][ \t]*)[-\w.]+", r"\1utf-8", text, count=1)
+    """Return the text of an uploaded file, decoded as `grade` decodes it. Raises BadInput if it is not a text."""
+    text = python_text(file.read_bytes())
+    if "\0" not in text:
+        return text
     raise BadInput(tr("{name} is not UTF-8 text. Save it with the UTF-8 encoding, and open it again.", name=file.name))
