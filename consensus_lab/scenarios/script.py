@@ -156,6 +156,10 @@ def read_script(text: str, where: str, release: str = "") -> TextScript:
     `release` is the release that the text was written for. A line ``release:`` in the header overrides it.
     """
     header_lines, step_lines = header_of(text)
+    if step_lines and not header_lines:
+        number, line = step_lines[0]
+        advice = "a story begins with 'title: ...', so any line above that must begin with #"
+        raise ScriptError(where, number, f"expected the header, got {cited(line)}; {advice}")
     header = _Header(header_lines, where)
     script = _make_script(header, _beats(step_lines), release)
     for beat in script.beats:

@@ -26,6 +26,8 @@ CLAIMS = "the possible forms are NODE.FIELD = VALUE | NODE decided [VALUE]"
 STAGE_PY = Path(stage.__file__)
 WRONG = {
     "an empty file": ("", 1, "there is no text here; a story begins with 'title: ...'"),
+    "a line above the header": ("Homework 3\n" + HEADER, 1, "expected the header, got 'Homework 3'"),
+    "a Markdown fence": ("\n# mine\n```text\n" + HEADER, 3, "expected the header, got '```text'"),
     "no title": ("protocol: two-phase-commit\n\n", 1, "the header does not say 'title: ...'"),
     "no protocol": ("title: T\n\n", 1, "the header does not say 'protocol: ...'"),
     "an unknown key": ("title: T\ncolour: red\n\n", 2, "expected one of title:, protocol:, cast:, seed:, conditions:"),
