@@ -10,12 +10,14 @@ import click
 
 from consensus_lab.check.linearizability import MODELS, HistoryRuling, Model, judge, minimise
 from consensus_lab.check.linearizability.histories_of_runs import ServedHistory, history_named
-from consensus_lab.check.linearizability.history import HistoryFile
+from consensus_lab.check.linearizability.history import HistoryFile, is_history
 from consensus_lab.check.linearizability.judge import STEPS, Meter
 from consensus_lab.check.linearizability.timeline import as_text, svg_of
+from consensus_lab.check.linearizability.typed_answers import with_answers_of_model
 from consensus_lab.cli import as_bad_input, command_with_examples
 from consensus_lab.cli.arguments import POSITIVE, SCENARIO, SECONDS, OutputFile, write
 from consensus_lab.exit_codes import ExitCode
+from consensus_lab.scenarios.replay import beginning
 from consensus_lab.scenarios.user_files import BadInput
 
 ENDINGS = {
@@ -69,7 +71,10 @@ def command(target: str, model: str | None, steps: int, seconds: float, picture:
     object_model = chosen_model(target, source, model)
     counterexample = None  # the shortest part of the history that has no valid order
     with as_bad_input(ValueError, where=f"{target}: "):
-        verdict = judge(source.history, object_model, steps=steps, seconds=seconds, clock=time.monotonic)
+        history = source.history
+        if is_history(beginning(target)):  # In a run, by contrast, a strange answer is the fault of the protocol.
+            history = with_answers_of_model(history, object_model.name)
+        verdict = judge(history, object_model, steps=steps, seconds=seconds, clock=time.monotonic)
         meter = Meter(seconds=seconds, clock=time.monotonic)  # Shrinking gets a time limit of its own.
         if verdict.offending:  # This part of the history is not linearizable.
             counterexample = minimise(verdict.offending, object_model, meter)

@@ -121,7 +121,8 @@ class Recorder:
 # A line has the client, the moments of call and return on any one clock, and the operation. A moment is a whole number
 # or has decimals, as in ``10.5..20.25``. An operation that never returned has no second moment. The answer is left out
 # if it is None, and a question mark if nobody saw it. Values are written as in traces. The header may name the model
-# and its initial state. A line may end in a comment after ``#``.
+# and its initial state. A line may end in a comment after ``#``. The constants of other languages, such as ``true``
+# and ``null``, stand for Python's.
 
 VERSION = 1
 FORMAT = f"consensus-lab history {VERSION}"
@@ -144,6 +145,9 @@ LINE = re.compile(
     rf"(?:\s*->\s*(?P<answer>{TEXT}))?"  # -> 100
     r"\s*(?:#.*)?"  # a comment
 )
+CONSTANTS = {"true": True, "false": False, "none": None, "null": None, "nil": None, "undefined": None}
+"""The words that other languages print for True, False and None. Their letter case makes no difference."""
+STRING_OR_WORD = re.compile(rf"{QUOTED}|\w+")
 EXPECTED = "expected 'CLIENT  CALLED..RETURNED  VERB(ARGUMENTS) -> ANSWER', such as 'c2 25..75 read() -> 100'"
 
 
@@ -184,10 +188,10 @@ def read(text: str) -> HistoryFile:
     if version is not None:
         lines = lines[1:]  # the first line is the name of the format
     header, operation_lines = _split_off_header(lines)
+    _refuse_ambiguous_constants(operation_lines)
 
     try:
-        # A history has only plain values, so `parse` is given no classes of messages.
-        initial = (parse(header["initial"], words={}),) if "initial" in header else ()
+        initial = (_parse_value(header["initial"]),) if "initial" in header else ()
     except ValueError as error:
         raise BadText(str(error), 1) from None
     operations = []
@@ -203,6 +207,31 @@ def _nonempty_lines(text: str) -> list[NumberedLine]:
     """Return the lines without comments and extra blanks, each with its line number. Empty lines are left out."""
     lines = [NumberedLine(number, plain(line)) for number, line in enumerate(text.splitlines(), 1)]
     return [line for line in lines if line.text]
+
+
+def _refuse_ambiguous_constants(lines: list[NumberedLine]) -> None:
+    """Raise BadText if a word such as null may be meant as a text, like any other word without quotes.
+
+    That is possible if the file also has the word in quotes. It is also possible if a call stores the word, and the
+    file spells the constant as Python does elsewhere. We cannot tell then whether the file means one value or two.
+    """
+    first_lines: dict[str, int] = {}  # for each word or quoted string in a value, the first line that has it
+    in_arguments: set[str] = set()
+    for line in lines:
+        match = LINE.fullmatch(line.text)
+        if match:
+            in_arguments.update(STRING_OR_WORD.findall(match["arguments"]))
+            for token in STRING_OR_WORD.findall(f"{match['arguments']} {match['answer'] or ''}"):
+                first_lines.setdefault(token, line.number)
+
+    for word, number in first_lines.items():
+        constant = repr(CONSTANTS[word.lower()]) if word.lower() in CONSTANTS else word
+        if constant == word:
+            continue
+        is_also_quoted = f"'{word}'" in first_lines or f'"{word}"' in first_lines
+        if is_also_quoted or (word in in_arguments and constant in first_lines):
+            advice = f"write {constant} for the constant, and '{word}' for the text"
+            raise BadText(f"{word} could be a constant or a text in this file: {advice}", number)
 
 
 def _split_off_header(lines: list[NumberedLine]) -> tuple[dict[str, str], list[NumberedLine]]:
@@ -239,7 +268,7 @@ def _parse_operation(line: str) -> Operation:
     elif returned is None:
         raise ValueError(f"{match['verb']} has the answer {answer_text}, but never returned")
     else:
-        answer = parse(answer_text, words={})
+        answer = _parse_value(answer_text)
     return Operation(match["client"], match["verb"], arguments, _parse_moment(match["called"]), returned, answer)
 
 
@@ -247,8 +276,19 @@ def _parse_arguments(text: str) -> tuple[Any, ...]:
     if not text:
         return ()
     # With exactly one comma at its end, the text is a tuple even if it has only one argument.
-    arguments: tuple[Any, ...] = parse(f"({text.removesuffix(',')},)", words={})
+    arguments: tuple[Any, ...] = _parse_value(f"({text.removesuffix(',')},)")
     return arguments
+
+
+def _parse_value(text: str) -> Any:
+    """Parse a value, in which a word such as ``true`` or ``null`` stands for a constant unless it is quoted."""
+
+    def in_python(token: re.Match[str]) -> str:
+        word = token[0].lower()
+        return repr(CONSTANTS[word]) if word in CONSTANTS else token[0]
+
+    # A history has only plain values, so `parse` is given no classes of messages.
+    return parse(STRING_OR_WORD.sub(in_python, text), words={})
 
 
 def _parse_moment(text: str) -> Moment:

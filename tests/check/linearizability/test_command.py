@@ -48,9 +48,9 @@ def test_labels_that_would_make_it_too_wide_become_numbers(tmp_path: Path, golde
 
 
 def test_an_impossible_answer_is_reported_with_the_possible_one(tmp_path: Path) -> None:
-    shown = invoke(tmp_path, "consensus-lab history 1\nmodel: register\n\nc1  0..10  write(1) -> ok\n")
+    shown = invoke(tmp_path, "consensus-lab history 1\nmodel: register\n\nc1  0..10  read() -> 1\n")
     assert shown.exit_code == 1
-    assert shown.output.splitlines()[-1] == "c1's write(1) -> ok is impossible: it can only answer None."
+    assert shown.output.splitlines()[-1] == "c1's read() -> 1 is impossible: it can only answer None."
 
 
 def test_the_picture_needs_no_other_file(tmp_path: Path) -> None:

@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from consensus_lab.check.linearizability import UNKNOWN, History, Operation
-from consensus_lab.check.linearizability.history import HistoryFile, read
+from consensus_lab.check.linearizability.history import CONSTANTS, HistoryFile, read
 from consensus_lab.kernel.trace import BadText
 from tests.check.linearizability.writing import write
 
@@ -23,7 +23,8 @@ c3  30..60  read() -> ?
 c4  40..    cas(100, 7)
 """
 
-VALUES = st.none() | st.booleans() | st.integers() | st.text(max_size=4) | st.tuples(st.text(max_size=2))
+TEXTS = st.text(max_size=4).filter(lambda text: text.lower() not in CONSTANTS)  # `write` would not quote such a word
+VALUES = st.none() | st.booleans() | st.integers() | TEXTS | st.tuples(st.text(max_size=2))
 
 
 @st.composite
