@@ -63,6 +63,36 @@ def test_an_unknown_key_becomes_a_system_property_as_with_apache(tmp_path: Path)
     assert slip.endswith("line 3; did you mean tickTime?)")
 
 
+def typed_config(folder: Path, line: str, encoding: str) -> Config:
+    path = folder / "zoo.cfg"
+    path.write_text(f"dataDir=data\nclientPort=2181\n{line}\n", encoding)
+    return read_config(path)
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16", "gbk"])
+class TestSignsOfWordProcessorsAndInputMethods:
+    @pytest.mark.parametrize("line", ["dataDir=“/data”", "dataLogDir=‘log’", "dataDir ＝ /data", "dataDir=～/data"])
+    def test_a_path_with_them_gets_a_remark(self, tmp_path: Path, line: str, encoding: str) -> None:
+        (remark,) = typed_config(tmp_path, line, encoding).remarks
+        assert "is used exactly as written" in remark
+
+    @pytest.mark.parametrize("key", ["clientPortAddress", "ssl.keyStore.password"])
+    def test_an_ignored_line_is_explained_without_its_value(self, tmp_path: Path, key: str, encoding: str) -> None:
+        (ignored,) = typed_config(tmp_path, f"{key}＝127.0.0.1", encoding).strangers
+        assert ignored == f"{key} ({tmp_path / 'zoo.cfg'}, line 3; write = instead of the full-width ＝)"
+
+    @pytest.mark.parametrize(
+        ("line", "message"),
+        [
+            ("tickTime=“20”", "is '“20”'; .* without quotation marks"),
+            ("tickTime ： 20", "is '： 20'; .* write : instead"),
+        ],
+    )
+    def test_a_refused_value_is_quoted_as_typed(self, tmp_path: Path, line: str, message: str, encoding: str) -> None:
+        with pytest.raises(BadInput, match=message):
+            typed_config(tmp_path, line, encoding)
+
+
 def test_every_setting_without_effect_is_named(tmp_path: Path) -> None:
     flags = "-Dzookeeper.commitLogCount=9 -Dzookeeper.snapCount=9 -Dfile.encoding=UTF-8 -Dzookeeper.superUser=bob"
     config = config_of(tmp_path, "syncEnabled=false", "initLimit=5", "request_throttle_stall_time=9", jvmflags=flags)

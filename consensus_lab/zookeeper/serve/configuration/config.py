@@ -15,7 +15,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.zookeeper.serve.configuration.properties import Property, flags, read_properties
+from consensus_lab.zookeeper.serve.configuration.properties import (
+    QUOTATION_MARKS,
+    Property,
+    as_typed,
+    flags,
+    read_properties,
+    wide_sign_hint,
+)
 from consensus_lab.zookeeper.serve.configuration.settings import (
     DEFAULT,
     DEFAULTS,
@@ -43,8 +50,9 @@ OLDER_NAMES = {"fsync.warningthresholdms": "zookeeper.fsync.warningthresholdms"}
 FREE_KEYS = re.compile(r"(server|group|weight|metricsProvider|authProvider|superUser)\.|superUser$|ensembleAuthName$")
 """Matches keys such as server.1 or authProvider.2, which other modules check. They are never reported as unknown."""
 
-SHELL_SYNTAX = re.compile(r"^~|[\"']|\s#")
-"""Finds what a shell would interpret in a path: a leading tilde, a quotation mark, or a comment."""
+SHELL_SYNTAX = re.compile(rf"^[~～＝：]|[{QUOTATION_MARKS}]|\s[#＃]")
+"""Finds what a shell would interpret in a path: a leading tilde, a quotation mark, or a comment. It also finds
+a full-width sign that was meant to separate the path from its key."""
 
 
 @dataclass(frozen=True)
@@ -185,7 +193,7 @@ class _ConfigBuilder:
         elif line.key in QUORUM_KEYS:
             parse_value(line, QUORUM_KEYS[line.key])  # only to check the value; `serve.ensemble.config` uses it
         elif not FREE_KEYS.match(line.key):
-            self._ignored_keys.append(f"{line.key} ({line.where}{spelling_hint(line.key)})")
+            self._ignored_keys.append(_describe_unknown(line))
 
         if key in WITHOUT_EFFECT or line.key in WITHOUT_EFFECT:
             self._ignored_keys.append(f"{line.key} ({line.where})")
@@ -217,6 +225,15 @@ class _ConfigBuilder:
             places=self._places,
             remarks=tuple(self._remarks),
         )
+
+
+def _describe_unknown(line: Property) -> str:
+    """Describe a line with an unknown key, such as "tickTme (zoo.cfg, line 3; did you mean tickTime?)"."""
+    typed = as_typed(line.key)
+    # Java doesn't split a line at a full-width sign, so the key then includes the value, which may be a password.
+    key = re.split("[＝：]", typed)[0]
+    hint = wide_sign_hint(typed) or spelling_hint(key)
+    return f"{key} ({line.where}{hint})"
 
 
 def _describe_fallback(value: object) -> str:
@@ -255,7 +272,7 @@ def _remarks_on_paths(config: Config) -> Iterator[str]:
     """Yield a remark on each data folder that a shell would expand. Like Apache, this server takes paths literally."""
     folders = {"dataDir": config.settings.data_dir, "dataLogDir": config.settings.data_log_dir}
     for key, path in folders.items():
-        if path is not None and SHELL_SYNTAX.search(str(path)):
+        if path is not None and SHELL_SYNTAX.search(as_typed(str(path))):
             yield f"{config.place(key)}{key} is used exactly as written; the folder is {path.absolute()}"
 
 

@@ -14,11 +14,15 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.language.legacy_encodings import guess_text
+from consensus_lab.language.typed_text import WIDE
 from consensus_lab.net.platforms import WINDOWS
 
 BLANKS = " \t\f"
 ESCAPES = {"t": "\t", "n": "\n", "r": "\r", "f": "\f"}
 UTF16_BOMS = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
+QUOTATION_MARKS = "\"'“”„‘’«»＂＇"
+"""The straight quotation marks, and those that word processors and Chinese input methods write instead."""
 CONTROL_CHARACTER = re.compile(r"[\0-\x08\x0b\x0e-\x1f\x7f]")
 SURROGATE_PAIR = re.compile("[\ud800-\udbff][\udc00-\udfff]")
 
@@ -61,6 +65,27 @@ def decoded(data: bytes) -> str:
         in_utf8 = data.decode("utf-16", "replace").encode("utf-8")
         return in_utf8.decode("latin-1")
     return data.removeprefix(codecs.BOM_UTF8).decode("latin-1")
+
+
+def as_typed(text: str) -> str:
+    """Return a key or a value as its author saw it in an editor, for a message. Most editors save UTF-8."""
+    try:
+        data = text.encode("latin-1")
+    except UnicodeEncodeError:  # it comes from a flag or from an escape, so it was never read as ISO 8859-1
+        return text
+    try:
+        return data.decode("utf-8")
+    except UnicodeDecodeError:
+        guess = guess_text(data)
+        return guess.text if guess else text
+
+
+def wide_sign_hint(typed: str) -> str:
+    """Return the end of a message about a text with a full-width sign, such as ＝. Return "" for any other text."""
+    for character in typed:
+        if ord(character) in WIDE:
+            return f"; write {WIDE[ord(character)]} instead of the full-width {character}"
+    return ""
 
 
 def decode_text(data: bytes, errors: str = "replace") -> str:

@@ -21,7 +21,13 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.zookeeper.serve.configuration.properties import Property, trimmed
+from consensus_lab.zookeeper.serve.configuration.properties import (
+    QUOTATION_MARKS,
+    Property,
+    as_typed,
+    trimmed,
+    wide_sign_hint,
+)
 
 # -- kinds of values: how each is read, and which values are allowed ---------------------------------------------------
 
@@ -521,10 +527,11 @@ def parse_value(item: Property, kind: ValueKind) -> Any:
     try:
         return kind.read(item.value)
     except ValueError:
-        if item.value.startswith(("'", '"')):
+        typed = as_typed(item.value)
+        if typed.startswith(tuple(QUOTATION_MARKS)):
             hint = "; write it without quotation marks"
-        elif "#" in item.value:
+        elif "#" in typed:
             hint = "; write comments on their own lines"
         else:
-            hint = ""
-        raise BadInput(f"{item.where}: {item.key} is {item.value!r}; allowed: {kind.allowed}{hint}") from None
+            hint = wide_sign_hint(typed)
+        raise BadInput(f"{item.where}: {item.key} is {typed!r}; allowed: {kind.allowed}{hint}") from None
