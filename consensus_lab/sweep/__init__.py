@@ -10,7 +10,8 @@ A *sweep* checks a list of items, which are seeds, bounds, wrong variants or stu
 The other modules serve the grading of a whole class:
 
 - `submissions` finds the students' files, and `resume` stores their results as they come in.
-- `class_list` matches submissions to students, with the help of `cells`, `summary_rows` and `worksheet`.
+- `list_file` turns a class list into a table, with the help of `cells`, `headings` and `worksheet`.
+- `class_list` reads the students in it, without the `summary_rows`, and matches submissions to them.
 - `gradebook` writes the marks for Moodle or Canvas, and `class_page` sums up what the class got wrong.
 """
 

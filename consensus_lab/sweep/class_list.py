@@ -1,42 +1,28 @@
 """Reads a class list, and finds the student of each submission in it.
 
-The list is a CSV file as Excel, Moodle or Canvas saves it, or has one name on each line. Names and headings are
-compared after `letters` has reduced them to lowercase letters and digits.
+The list is a CSV file as Excel, Moodle or Canvas saves it, or a text that a teacher has typed (see `list_file`).
+Names and headings are compared after `letters` has reduced them to lowercase letters and digits.
 """
 
 from __future__ import annotations
 
-import csv
-import io
 import re
 import unicodedata
 from collections.abc import Callable
-from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import cached_property
 from pathlib import Path
 
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput, decoded, read_whole
+from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sweep.cells import letters
+from consensus_lab.sweep.headings import FULL_NAME, HEADINGS
+from consensus_lab.sweep.list_file import read_table
 from consensus_lab.sweep.submissions import author, name_and_number
-from consensus_lab.sweep.summary_rows import ListedRow, summary_rows
+from consensus_lab.sweep.summary_rows import ListedRow, remark_rows, summary_rows
 from consensus_lab.sweep.work import Row
 from consensus_lab.sweep.worksheet import Identifier, Worksheet
 
-MAX_FILE_BYTES = 5_000_000
-MAX_TITLE_ROWS = 10
-"""The headings are looked for in this many rows, because a title may stand above them."""
-HEADINGS = {
-    "name": "fullname studentname student name vollstandigername nomcomplet nombrecompleto 姓名 全名 学生姓名 学生",
-    "first": "firstname givenname first vorname prenom 名 名字",
-    "last": "lastname surname familyname last nachname nom 姓 姓氏",
-    "id": "idnumber sisuserid studentid studentnumber matrikelnummer 学号 sisloginid username id",
-    "email": "emailaddress email mail emailadresse 邮箱 电子邮件 电子邮件地址 email地址",
-    "account": "identifier canvasuserid id 标识符 识别码 identificador identificativo identifiant",
-    "group": "group groupname team gruppe groupe grupo 群组 小组",
-}
-"""The possible headings of each field. If a list has several of them, the first one whose cell is filled counts."""
 CANVAS_EXTRA_ROWS = ("pointspossible", "studenttest", "teststudent")
 """The names in the rows that Canvas adds to a list of real students."""
 PARTICIPANT = re.compile(r"(?P<alias>\D{3,}?) ?(?P<number>\d+)")
@@ -46,13 +32,10 @@ ID_WITH_DECIMALS = re.compile(r"\A(\d+)[.,]0+\Z")
 ROUNDED_ID = re.compile(r"\d(?:[.,]\d+)?E\+\d+")
 """A long ID that a spreadsheet has rounded, such as "2.02E+11". It cannot be restored."""
 CHINESE_NAME = re.compile("[一-鿿]+")
-
-GARBLED_WESTERN_TEXT = r"[a-z][À-ÞŠŽŸŒ]|[^\0-~]{4}|[^\0-~À-ſ\xa0’“”–€]"
-"""An accented capital after a small letter, four non-ASCII characters in a row, or a symbol that no name has."""
-GARBLED_CHINESE_TEXT = r"[A-Za-z][^\0-~]|[^\0-~][a-z]|[^\0-~·\u3000-\u9fff\uff00-\uffef]"
-"""A Chinese character inside a Latin word, or a character that is neither ASCII nor Chinese."""
-LEGACY_ENCODINGS = {"gb18030": GARBLED_CHINESE_TEXT, "cp1252": GARBLED_WESTERN_TEXT, "mac_roman": GARBLED_WESTERN_TEXT}
-"""The encodings in which Excel may have saved a plain CSV file, each with a pattern that betrays a wrong guess."""
+UNSPACED_NAME = re.compile("[ぁ-ヿ㐀-鿿가-힣]")
+"""Finds a Chinese, Japanese or Korean character. Such names have no space between their halves."""
+SEVERAL_CELLS = re.compile(r"[;|，；、｜]|[,\s]\S+@|,\s*\d")
+"""Finds a separator, an email address or a number in a name, which probably come from other columns."""
 
 # Messages for the teacher. The last three say why a submission fits no student.
 LOST_DIGITS = (
@@ -60,6 +43,9 @@ LOST_DIGITS = (
     "downloaded it"
 )
 LEFT_OUT = 'The row "{label}" at the end of {path} is not a student, so it is left out.'
+REMARK_LEFT_OUT = 'The row "{label}" in {path} is not a student, so it is left out.'
+ODD_NAME = 'In {path}, "{name}" was read as one name. If it is not, give each column a heading.'
+NO_NAMES = "{path} has no column with a heading such as Name, so students are known only by their ID or email address."
 OTHER_NUMBER = "the list gives {student} the number {account}. Is the list from another assignment?"
 OTHER_NAME = (
     "its number belongs to {student}, but its name does not. If it is a group submission, the list needs a Group column"
@@ -144,9 +130,10 @@ class Student:
 def read_class_list(path: Path, tell: Callable[[str], object] = lambda sentence: None) -> list[Student]:
     """Return the students in the order of the file. Raises BadInput.
 
-    A row such as "Total" at the end of the list is left out, and `tell` is called with a sentence that says so.
+    `tell` is called with a sentence for each row such as "Total" that is left out, and for each guess about the file.
     """
-    headings, *rows = read_table(path)
+    notes: list[str] = []  # They are told only if the list is accepted.
+    headings, *rows = read_table(path, notes.append)
     worksheet = Worksheet.of(headings, rows)  # None unless the file is Moodle's grading worksheet
     candidates: list[Student] = []
     listed_rows: list[ListedRow] = []
@@ -158,11 +145,12 @@ def read_class_list(path: Path, tell: Callable[[str], object] = lambda sentence:
         number = student.id or student.account
         listed_rows.append(ListedRow(row, student.name, number, other_details=(student.email, student.alias)))
 
-    summary_labels = summary_rows(listed_rows)
+    remarks = {} if worksheet else remark_rows(listed_rows)
+    summary_labels = summary_rows(listed_rows, skipped=remarks)
     students = [
         student
         for position, student in enumerate(candidates)
-        if letters(student.name) and position not in summary_labels
+        if letters(student.name) and position not in summary_labels and position not in remarks
     ]
     for student in students:
         if ROUNDED_ID.fullmatch(student.id):
@@ -174,64 +162,20 @@ def read_class_list(path: Path, tell: Callable[[str], object] = lambda sentence:
                 path=path,
             )
         )
-    for label in summary_labels.values():
-        tell(tr(LEFT_OUT, label=label, path=path))
+    notes += [tr(LEFT_OUT, label=label, path=path) for label in summary_labels.values()]
+    notes += [tr(REMARK_LEFT_OUT, label=label, path=path) for label in remarks.values()]
+    notes += _doubts_about_names(students, path)
+    for note in notes:
+        tell(note)
     return students
 
 
-def read_table(path: Path) -> list[list[str]]:
-    """Return the row of headings and the rows below it, without any repetition of the headings. Raises BadInput."""
-    headings, *rows = _guess_table(_read_text(path))
-    return [headings, *(row for row in rows if row != headings)]
-
-
-def _guess_table(text: str) -> list[list[str]]:
-    """Guess the separator of a CSV text and the row with its headings. Return the rows from that one on."""
-    csv.field_size_limit(max(csv.field_size_limit(), MAX_FILE_BYTES))  # a worksheet has each online text in one cell
-    candidates = []
-    for separator in ",;\t|":
-        try:
-            rows = list(csv.reader(io.StringIO(text), delimiter=separator, skipinitialspace=True, strict=True))
-        except csv.Error:
-            continue
-        for heading_row in range(min(len(rows), MAX_TITLE_ROWS)):
-            candidates.append(rows[heading_row:])
-
-    # Prefer a reading in which the table is Moodle's grading worksheet, and else the one with the most known headings.
-    for table in candidates:
-        if Worksheet.of(table[0], table[1:]):
-            return table
-    best_table = max(candidates, key=lambda table: _count_known_fields(table[0]), default=None)
-    if best_table is not None and _count_known_fields(best_table[0]) > 0:
-        return best_table
-
-    # Without a known heading, the only unambiguous text is one with a single column, which must then hold the names.
-    if re.search(r'[,;\t|"]', text):
-        return [[]]  # no headings and no rows
-    return [["name"], *([line] for line in text.split("\n"))]
-
-
-def _count_known_fields(row: list[str]) -> int:
-    """Count the fields of a student for which this row has a heading."""
-    cells = {letters(cell) for cell in row}  # "First name" becomes "firstname"
-    known_fields = [field_name for field_name, headings in HEADINGS.items() if cells.intersection(headings.split())]
-    return len(known_fields)
-
-
-def _read_text(path: Path) -> str:
-    """Read a class list in whatever encoding it has. Raises BadInput."""
-    data = read_whole(path, MAX_FILE_BYTES)
-    with suppress(UnicodeDecodeError):
-        text = decoded(data)
-        if "\0" not in text:
-            return text
-    # Excel saves a plain CSV file in the system's encoding, and does not say which that is. Each of these encodings
-    # can decode most files, so we take the first one whose result does not look garbled.
-    for encoding, garbled_pattern in LEGACY_ENCODINGS.items():
-        text = data.decode(encoding, "replace")
-        if "\0" not in text and not re.search(garbled_pattern, text):
-            return decoded(text.encode())  # so that it is cleaned up like a text in UTF-8
-    raise BadInput(tr('{path} is a workbook, or text in an unknown encoding: save it as "CSV UTF-8"', path=path))
+def _doubts_about_names(students: list[Student], path: Path) -> list[str]:
+    """Return a sentence for the teacher if the students have no names, or if a name doesn't look like one."""
+    if all(student.name in (student.id, student.email) for student in students):
+        return [tr(NO_NAMES, path=path)]
+    odd_names = [student.name for student in students if SEVERAL_CELLS.search(student.name)]
+    return [tr(ODD_NAME, path=path, name=odd_names[0])] if odd_names else []
 
 
 # -- reading one row ---------------------------------------------------------------------------------------------------
@@ -244,7 +188,8 @@ def student_of(headings: list[str], row: list[str]) -> Student:
         cells[letters(heading)] = " ".join(unicodedata.normalize("NFC", cell).split())
     fields = {field_name: _first_filled(cells, names.split()) for field_name, names in HEADINGS.items()}
 
-    name, first, last = _complete_name(fields["name"], fields["first"], fields["last"])
+    is_full_name = any(cells.get(heading) for heading in FULL_NAME)
+    name, first, last = _complete_name(fields["name"], fields["first"], fields["last"], is_full_name)
     student_id = _without_decimals(fields["id"])
     alias, account = _identifier_of(fields["account"], headings=list(cells))
     if not name:
@@ -272,13 +217,16 @@ def _first_filled(cells: dict[str, str], headings: list[str]) -> str:
     return ""
 
 
-def _complete_name(name: str, first: str, last: str) -> tuple[str, str, str]:
-    """Work out the full name, the first name and the last name from those of the three that the list has."""
+def _complete_name(name: str, first: str, last: str, is_full_name: bool) -> tuple[str, str, str]:
+    """Work out the full name, the first name and the last name from those of the three that the list has.
+
+    `is_full_name` says whether the heading above `name` promises a whole name.
+    """
     if name and first and last:
         return name, first, last
     if name:
         known_half = first or last
-        if known_half and known_half not in name:
+        if known_half and not is_full_name and not _contains_half(name, known_half):
             # Beside a column such as "Surname", the column "Name" has the other half.
             first = first or name
             last = last or name
@@ -288,6 +236,17 @@ def _complete_name(name: str, first: str, last: str) -> tuple[str, str, str]:
     if CHINESE_NAME.fullmatch(last + first):  # The family name comes first, without a space.
         return last + first, first, last
     return f"{first} {last}".strip(), first, last
+
+
+def _contains_half(name: str, half: str) -> bool:
+    """Whether a name consists of this half and more: "Jan Jansen" contains "Jan", but "Jansen" and "Jan" do not."""
+    if UNSPACED_NAME.search(name):
+        return half != name and half in name
+    name = name.casefold()
+    half = half.casefold()
+    has_several_words = len(re.findall(r"[^\s,._]+", name)) > 1
+    as_whole_words = rf"(?<![^\W_]){re.escape(half)}(?![^\W_])"  # with no letter or digit on either side
+    return has_several_words and half != name and bool(re.search(as_whole_words, name))
 
 
 def _without_decimals(number: str) -> str:

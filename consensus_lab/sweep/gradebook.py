@@ -18,7 +18,8 @@ from consensus_lab.language.escaping import spreadsheet_cell
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sweep.cells import letters, number_in
-from consensus_lab.sweep.class_list import Student, for_each_student, participant_of, read_table, student_of
+from consensus_lab.sweep.class_list import Student, for_each_student, participant_of, student_of
+from consensus_lab.sweep.list_file import read_table
 from consensus_lab.sweep.work import Row
 from consensus_lab.sweep.worksheet import Participant, Worksheet
 
@@ -35,6 +36,10 @@ NO_FORM = (
 NO_MAXIMUM = (
     '{path} needs the same number of points in every row under "{heading}". The assignment must be graded in points '
     "and not on a scale"
+)
+NOT_SCALED = (
+    'warning: they are not scaled, because the gradebook has no maximum for this assignment in a row "Points '
+    'Possible". Export it again with that row, unless the assignment has the same points as the lesson'
 )
 WHICH_ASSIGNMENT = "use --assignment to choose one of the assignments in {path}, by title or number: {assignments}"
 
@@ -135,6 +140,8 @@ class Gradebook:
         notes = [tr(sentence, column=self.headings[-1], count=len(marked_accounts), lesson=lesson or "-")]
         if self.maximum:
             notes.append(tr("they are scaled to the assignment's maximum of {maximum:g}", maximum=self.maximum))
+        else:
+            notes.append(tr(NOT_SCALED))
         if self.worksheet:
             notes += self.worksheet.warnings([self.participants[account] for account in marked_accounts])
         return notes

@@ -1,8 +1,9 @@
-"""Tells a row such as "Total" at the end of a class list from a student. In doubt, the row is a student's."""
+"""Tells rows such as "Total" or "Teacher: Dr. Ray" from a student in a class list. In doubt, a row is a student's."""
 
 from __future__ import annotations
 
 import re
+from collections.abc import Container
 from dataclasses import dataclass
 
 from consensus_lab.sweep.cells import letters, words
@@ -23,6 +24,13 @@ COMMON_NAMES = words("Max, Min")
 ALL_LABELS = LABELS | RARE_NAMES | COMMON_NAMES
 QUANTITY = re.compile(r"\d[\d.,\s]*(人|名学生|名|students?)?", re.IGNORECASE)
 """A number with an optional word for students, such as "25 students"."""
+CAPTION = re.compile(r"[^\d:：(（]{1,30}[:：]")
+"""The beginning of a remark such as "Teacher: Dr. Ray". No name has a colon."""
+CAPTION_WORDS = words(
+    "Teacher, Instructor, Lecturer, Signature, Date, Note, Notes, Remarks, Dozent, Dozentin, Unterschrift, Enseignant, "
+    "任课教师, 授课教师, 教师, 教师签名, 教师签字, 辅导员, 班主任, 制表人, 日期, 打印日期, 备注"
+)
+"""Words that begin a remark even without a colon."""
 
 
 @dataclass(frozen=True)
@@ -60,6 +68,30 @@ class ListedRow:
             return label
         return ""
 
+    def remark(self, typical: ListedRow) -> str:
+        """Return the text of this row if it is a remark, or else "". `typical` is a student's row in the same list."""
+        if any(self.other_details) or not letters(self.name):
+            return ""
+        has_an_id = self.number.isalnum() and _has_digit(self.number)
+        if has_an_id and self.name != self.number:
+            return ""
+        text = " ".join(cell.strip() for cell in self.cells if cell.strip())
+        if _word_in(self.name) in ALL_LABELS or _word_in(self.number) in ALL_LABELS:
+            return ""  # `label` decides about these
+
+        has_caption = bool(CAPTION.match(self.name) or CAPTION.match(self.number))
+        if has_caption or letters(self.number) in CAPTION_WORDS:
+            return text
+        # Any other remark is recognized only in a list whose students have both a name and an ID.
+        if _has_digit(typical.number) and typical.name != typical.number and not has_an_id:
+            is_under_id_heading = self.name == self.number
+            if is_under_id_heading and (" " in self.number or not _has_digit(self.number)):
+                return text
+            has_a_date = bool(re.search(r"\d{4}", self.name)) and not _has_digit(typical.name)
+            if has_a_date or CAPTION.match(text):
+                return text
+        return ""
+
     def _first_possible_label(self) -> str:
         """Return the first cell with a word such as "Total" or "Max", or "" if there is none."""
         for cell in (self.name, *self.cells):
@@ -88,11 +120,30 @@ class ListedRow:
         return is_next_id or not is_count_or_sum
 
 
-def summary_rows(rows: list[ListedRow]) -> dict[int, str]:
-    """Find the rows such as "Total" that come after the last student. Return their labels by their positions."""
+def is_remark(line: str) -> bool:
+    """Whether a line that has not been split into cells is a remark or a summary, judging by its text alone."""
+    return bool(CAPTION.match(line)) or _word_in(line) in LABELS
+
+
+def remark_rows(rows: list[ListedRow]) -> dict[int, str]:
+    """Find the remarks, which may stand anywhere in a list. Return their texts by their positions."""
+    typical = next((row for row in rows if letters(row.name) and not CAPTION.match(row.name)), None)
+    if typical is None:
+        return {}
+    remarks = {position: row.remark(typical) for position, row in enumerate(rows) if row is not typical}
+    return {position: text for position, text in remarks.items() if text}
+
+
+def summary_rows(rows: list[ListedRow], skipped: Container[int]) -> dict[int, str]:
+    """Find the rows such as "Total" that come after the last student. Return their labels by their positions.
+
+    The rows at the `skipped` positions are already known not to be students.
+    """
     students: list[ListedRow] = []
     labels: dict[int, str] = {}
     for position, row in enumerate(rows):
+        if position in skipped:
+            continue
         label = row.label(students, follows_a_summary=bool(labels))
         if label:
             labels[position] = label
@@ -100,6 +151,10 @@ def summary_rows(rows: list[ListedRow]) -> dict[int, str]:
             students.append(row)
             labels.clear()  # a row that is followed by a student is no summary after all
     return labels
+
+
+def _has_digit(text: str) -> bool:
+    return any(character.isdecimal() for character in text)
 
 
 def _word_in(text: str) -> str:

@@ -19,6 +19,7 @@ from typing import NamedTuple
 
 from consensus_lab.language.sentences import tr
 from consensus_lab.sweep.cells import letters, number_in, visible, words
+from consensus_lab.sweep.headings import fields_in
 
 KNOWN_HEADINGS = (
     ("Identifier", "Grade", "Maximum grade", "Last modified (grade)", "Grade can be changed"),
@@ -28,6 +29,9 @@ KNOWN_HEADINGS = (
 )
 """The headings in a few languages, in the order of `Columns`. With these, a worksheet is recognized even if the teacher
 has deleted or moved columns."""
+# An incomplete language pack leaves some headings in English, so each known heading also counts on its own.
+GRADE_HEADINGS = frozenset(letters(headings[1]) for headings in KNOWN_HEADINGS)
+GRADE_DATE_HEADINGS = frozenset(letters(headings[3]) for headings in KNOWN_HEADINGS)
 
 # Moodle's words for "Status", "Group", "Yes" and "No" in many languages.
 STATUS = words(
@@ -167,8 +171,10 @@ class Worksheet:
         table = Table(headings, [row for row in filled_rows if _has_alias(row[identifier_column], alias)])
 
         if known_columns:
-            return cls(table, known_columns, alias, headings)
-        # The headings are in an unknown language, so the columns must be found by their contents.
+            has_name_heading = fields_in(headings) & {"name", "first", "last"}
+            english_headings = headings if has_name_heading else _english_headings(table, known_columns)
+            return cls(table, known_columns, alias, english_headings)
+        # The headings are in an unknown language or in several, so the columns must be found by their contents.
         possible_layouts = list(_columns_by_cells(table, identifier_column))
         if len(possible_layouts) != 1:
             return None
@@ -308,18 +314,31 @@ def _is_surely_the_grade(table: Table, columns: Columns) -> bool:
         word = _stem(table.heading(column))
         return bool(word) and any(word in heading for heading in related_headings)
 
-    if heading_recurs(columns.grade):
+    if heading_recurs(columns.grade) or table.heading(columns.grade) in GRADE_HEADINGS:
         return True
-    if columns.has_workflow:
+    if table.heading(columns.grade - 1) == "marker":
+        return True
+    if columns.has_workflow and not any(table.cells(columns.grade)):
         return False  # a marking workflow adds a column for the marker's name, which this might be
     earlier_columns = range(columns.identifier + 1, columns.grade)
     if any(heading_recurs(column) for column in earlier_columns):
         return False
     # The last evidence is the column to the left. Before the real grades, that is the status or the group, which hold
-    # words. If our column was inserted by the teacher, its neighbor holds grades. If the grades were deleted and our
-    # column is an empty deadline, its neighbor holds dates.
+    # words, or the last of three deadlines. If our column was inserted by the teacher, its neighbor holds grades. If
+    # the grades were deleted and our column is an empty deadline, fewer than three deadlines come before it.
+    neighbors = earlier_columns[-3:]
+    has_some_date = any(_holds_dates(table.cells(column)) for column in neighbors)
+    if has_some_date and len(neighbors) == 3 and all(_may_be_deadline(table, column) for column in neighbors):
+        return True
     cells_before = table.cells(columns.grade - 1)
+    if columns.has_workflow and any(cells_before):
+        cells_before = [cell for cell in cells_before if cell]  # some students may have no marker yet
     return all(_has_letter(cell) for cell in cells_before) and not _holds_dates(cells_before)
+
+
+def _may_be_deadline(table: Table, column: int) -> bool:
+    """Whether a column holds dates. A deadline that the assignment doesn't have is an empty column or a dash."""
+    return _holds_dates([*table.cells(column), "-"])
 
 
 def _stem(word: str) -> str:
@@ -362,13 +381,22 @@ def _date_of_the_grade(table: Table, first_date: int, grade_word: str) -> int | 
     the worksheet's language.
     """
     date_columns = [column for column in range(first_date, len(table.headings)) if _holds_dates(table.cells(column))]
+    for column in date_columns:
+        if table.heading(column) in GRADE_DATE_HEADINGS:
+            return column
     naming_the_grade = [column for column in date_columns if grade_word in table.heading(column)]
     if len(naming_the_grade) == 1:
         return naming_the_grade[0]
     # "Last modified (submission)" and "Last modified (grade)" begin alike, and the date of the grade is the second.
     beginning = table.heading(first_date)[:2]
     beginning_alike = [column for column in date_columns if table.heading(column)[:2] == beginning]
-    return beginning_alike[1] if len(beginning_alike) == 2 else None
+    if len(beginning_alike) == 2:
+        return beginning_alike[1]
+    # If only one of the two is translated, they still have parentheses, which at most one translation has dropped.
+    with_parentheses = [column for column in date_columns if re.search("[(（]", table.headings[column])]
+    if len(with_parentheses) == 2:
+        return with_parentheses[1]
+    return date_columns[1] if with_parentheses and len(date_columns) == 2 else None
 
 
 def _english_headings(table: Table, columns: Columns) -> list[str]:

@@ -106,7 +106,7 @@ def test_an_id_that_a_spreadsheet_has_rounded_is_refused(read, written):
 # -- rows such as "Total" ----------------------------------------------------------------------------------------------
 
 WITH_IDS = "No.,Name,ID,Score\n1,Ada Li,2024001,80\n2,Cy Tarn,2024002,90\n"
-ONLY_NAMES = "Ada Li\nCy Tarn\n"
+ONLY_NAMES = "Name\nAda Li\nCy Tarn\n"
 
 
 def names_and_notes(tmp_path, text):
@@ -147,7 +147,7 @@ def test_summary_rows_at_the_end_are_left_out_and_named(tmp_path, text, labels):
         WITH_IDS + "3,Max,,70\n",
         WITH_IDS + "3,Dee Fenn,,Average\n",
         ONLY_NAMES + "Sum\n",
-        "Ada Li\nTotal\nCy Tarn\n",
+        "Name\nAda Li\nTotal\nCy Tarn\n",
         "Name,ID\nAda,1\nCy,2\nTotal,3\n",
         "Name,Email\nAda,\nCy,\nTotal,total@example.org\n",
     ],

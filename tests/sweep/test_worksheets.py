@@ -9,6 +9,8 @@ from itertools import product
 from pathlib import Path
 
 import pytest
+from hypothesis import HealthCheck, given, settings
+from hypothesis import strategies as st
 
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sweep.class_list import identify, read_class_list
@@ -126,6 +128,19 @@ def test_a_site_may_have_its_own_word_for_the_grade(language):
     assert Gradebook.of(saved(columns)).headings[-1] == "Points"
 
 
+@pytest.mark.parametrize("language", ["zh_cn", "zh_tw", "fr", "ja", "invented"])
+@settings(suppress_health_check=[HealthCheck.function_scoped_fixture])
+@given(options=st.sets(st.sampled_from(OPTIONS)), untranslated=st.sets(st.sampled_from(WORDS[:-2])))
+def test_any_headings_may_be_left_in_english(language, options, untranslated):
+    columns = columns_of(language, *options)
+    for role, english in columns_of("en", *options).items():
+        if role in untranslated:
+            columns[role][0] = english[0]
+    form = Gradebook.of(saved(columns))
+    assert form.headings == [columns["identifier"][0], "Name", columns["modified"][0], columns["grade"][0]]
+    assert form.cells["8"][1] == (columns["identifier"][2] if "blind" in options else "Cy Tarn")
+
+
 def test_a_long_online_text_is_no_obstacle():
     columns = columns_of("fr", "texts")
     columns["online text"][1] = "word\n" * 30_000
@@ -163,6 +178,15 @@ def test_a_worksheet_keeps_the_problem_sheets_of_earlier_releases():
     path = saved(columns_of("fr", "identity"))
     assert invoke("problems", "who-wins", "--class", str(path), "--out", "out").exit_code == 0
     assert Path("out/sheets/ada-quill.md").exists()
+
+
+@pytest.mark.parametrize(
+    ("row", "grade", "is_warned"), [("", "4.50", True), ("Points Possible,,,50\n", "25.00", False)]
+)
+def test_grades_that_cannot_be_scaled_for_canvas_get_a_warning(row, grade, is_warned):
+    Path("canvas.csv").write_text(f'Student,ID,Section,Ping (51)\n{row}"Quill, Ada",7,A,\n', encoding="utf-8")
+    rows, lines = uploaded(Path("canvas.csv"), ["quillada (7)"])
+    assert (rows[1][-1], lines[1].startswith("warning: they are not scaled")) == (grade, is_warned)
 
 
 # -- what is refused ---------------------------------------------------------------------------------------------------
