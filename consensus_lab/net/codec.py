@@ -299,7 +299,7 @@ def member_reader(name: str, members: dict[str, Any]) -> Reader:
 def write_bytes(data: bytes) -> str:
     """Write bytes as an array with the tag BYTES and one text in base64."""
     base64_text = b2a_base64(data, newline=False).decode()
-    return tagged_array(BYTES, [_to_json(base64_text)])
+    return f'["{BYTES}","{base64_text}"]'  # JSON escapes no character of base64
 
 
 def read_bytes(array: list[Any]) -> bytes:

@@ -14,7 +14,7 @@ class UnencodableError(NetError):
 
 
 class TooLongError(UnencodableError):
-    """A message does not fit into a frame."""
+    """A message is too long to be sent."""
 
 
 class MalformedError(NetError):

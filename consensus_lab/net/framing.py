@@ -1,7 +1,8 @@
 """What goes over a connection: first a hello in each direction, and then messages. Both travel in *frames*.
 
 A frame has four bytes for the length of its content, and then the content. A receiver checks the length before it
-stores the content, so a peer cannot make it hold more than one frame.
+stores the content, so a peer cannot make it hold more than one frame. A message that needs several frames is
+described in `long_messages`.
 """
 
 from __future__ import annotations
@@ -71,7 +72,7 @@ class Frames:
 
 # -- the hello ---------------------------------------------------------------------------------------------------------
 
-FORMAT = "consensus-lab net 2"
+FORMAT = "consensus-lab net 3"
 PLAIN_CODEC = Codec({})
 """A hello has only strings, so it can be read before the two ends know that they have the same messages."""
 LONGEST_HELLO = 4096  # bytes

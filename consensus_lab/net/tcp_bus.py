@@ -2,7 +2,8 @@
 
 Each node listens on its own port, and each pair of nodes shares one connection. The node whose address comes later in
 alphabetical order connects to the other, and retries with exponential backoff. Messages arrive in order for as long as
-a connection lasts. Messages that are sent before the first connection wait for it.
+a connection lasts. Messages that are sent before the first connection wait for it. A message that is too long for a
+frame is sent in parts, as fast as the peer reads them, and later messages wait behind it.
 
 - `TcpBus` belongs to one node, and has a `Link` for each peer.
 - A `Link` holds the messages that wait for its peer, and outlives its connections.
@@ -16,22 +17,28 @@ import asyncio
 import os
 import random
 import socket
-from collections.abc import Iterable, Mapping
+from collections import deque
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Any, cast
+from itertools import chain
+from typing import Any, NamedTuple, cast
 
 from consensus_lab.kernel import CLIENT, Address, Disconnected, Links, Recovered, Start
 from consensus_lab.kernel.notation import render
 from consensus_lab.net.codec import Codec
 from consensus_lab.net.errors import FrameError, ListenError, MalformedError, NetError
 from consensus_lab.net.events import Connected, ConnectionRejected, Lost, Report, silent
-from consensus_lab.net.framing import LONGEST, LONGEST_HELLO, Frames, Hello, check_length, framed, framed_lines
+from consensus_lab.net.framing import LONGEST, LONGEST_HELLO, Frames, Hello, framed, framed_lines
 from consensus_lab.net.host import Host
+from consensus_lab.net.long_messages import ANNOUNCEMENT, ArrivingMessage, AttachingCodec, LongMessage
 from consensus_lab.net.ports import HOST
 
 MOST_WAITING = 64 * 1024 * 1024
-"""At most this many bytes may wait for one peer, and as many again in its socket. A slower peer is disconnected."""
+"""At most this many bytes may wait for one peer, and as many again in its socket. A slower peer is disconnected.
+
+The first long message that waits is not counted.
+"""
 MIN_BACKOFF = 0.02
 MAX_BACKOFF = 0.5
 """The seconds between two attempts to connect. They double after each failure, from the minimum to the maximum."""
@@ -75,7 +82,7 @@ class TcpBus:
     def __init__(self, me: Address, network: TcpNetwork, *, report: Report = silent) -> None:
         self.me = me
         self.network = network
-        self.codec = network.codec
+        self.codec = AttachingCodec(network.codec.words)
         self.report = report
         self._incarnation = _new_incarnation()
 
@@ -132,7 +139,8 @@ class TcpBus:
 
     async def close(self) -> None:
         """Send the waiting messages, close all connections, and return when every socket is closed."""
-        self.flush()
+        for link in self.links.values():
+            link.flush(is_last=True)
         self._closing = True
         for task in self._connect_tasks:
             task.cancel()
@@ -168,13 +176,27 @@ class TcpBus:
         if to == CLIENT and link.connection is None:
             return  # the client is gone
         if message is not self._last_message:  # a broadcast sends one object many times, and encodes it only once
-            encoding = self.codec.encode(message)
-            check_length(encoding)
+            codec = self.codec
+            try:
+                encoding = codec.encode(message)
+                attachments = codec.attachments
+            finally:
+                codec.attachments = ()
+            if attachments or len(encoding) > LONGEST:
+                self._send_in_parts(link, LongMessage(encoding, attachments))
+                return
             self._last_message = message
             self._last_encoding = encoding
         self._unflushed_links[to] = link
         has_room = link.put(self._last_encoding)
         if not has_room:  # too much is waiting for this peer, so it is treated as lost
+            link.clear()
+            self._lose(link)
+
+    def _send_in_parts(self, link: Link, message: LongMessage) -> None:
+        self._unflushed_links[link.peer] = link
+        has_room = link.put_long(message)
+        if not has_room:
             link.clear()
             self._lose(link)
 
@@ -227,12 +249,26 @@ class TcpBus:
                 raise FrameError(f"{peer} sent {render(message)}, which a node hears only from its own host")
             self._receiver.deliver(peer, message)
 
+    def drained(self, connection: Connection) -> None:
+        """Send the next parts of a long message, now that the peer has read the earlier ones."""
+        link = self.links.get(connection.peer or "")
+        if link is not None and link.connection is connection and not link.flush():
+            self._lose(link)
+
     def closed(self, connection: Connection) -> None:
         """Forget a connection that has ended. If it was a peer's current connection, report that it is lost."""
         self.connections.discard(connection)
         link = self.links.get(connection.peer or "")
         if link is not None and link.connection is connection:
             self._lose(link)
+
+
+class Waiting(NamedTuple):
+    """A long message on a link, together with the short ones that were queued just before it."""
+
+    message: LongMessage
+    frames: Iterator[bytes]  # those that are not sent yet
+    size: int  # the bytes that count towards MOST_WAITING
 
 
 class Link:
@@ -250,7 +286,8 @@ class Link:
         self.unreported_losses = 0  # the number of lost connections of which the process has not been told yet
         self._peer_incarnation = ""  # from the peer's last hello; empty before the first connection
         self._outbox: list[bytes] = []  # encoded messages
-        self._size = 0  # the number of bytes in the outbox
+        self._long_messages: deque[Waiting] = deque()  # these leave before the outbox
+        self._size = 0  # the number of waiting bytes that count towards MOST_WAITING
 
     def put(self, encoded_message: bytes) -> bool:
         """Queue a message for the peer. Return False if too many bytes are waiting.
@@ -262,14 +299,47 @@ class Link:
             self._size += len(encoded_message)
         return self._size <= MOST_WAITING
 
-    def flush(self) -> bool:
-        """Send all queued messages with one write, if there is a connection. Return False if the peer is too slow."""
-        if not self._outbox or self.connection is None:
+    def put_long(self, message: LongMessage) -> bool:
+        """Like `put`, for a message that is sent in parts."""
+        if self.unreported_losses:
+            return True
+        own_size = message.size_beside(self._long_messages[0].message) if self._long_messages else 0
+        self._size += own_size
+        earlier_frames = [framed_lines(self._outbox)] if self._outbox else []
+        earlier_size = sum(map(len, self._outbox))
+        self._outbox.clear()
+        frames = chain(earlier_frames, message.frames())
+        self._long_messages.append(Waiting(message, frames, earlier_size + own_size))
+        return self._size <= MOST_WAITING
+
+    def flush(self, *, is_last: bool = False) -> bool:
+        """Send the queued messages, if there is a connection. Return False if the peer is too slow.
+
+        Short messages leave with one write. A long one leaves only until the socket is full, unless this is the last
+        flush before the connection is closed.
+        """
+        if self.connection is None:
+            return True
+        if self._long_messages:
+            self._send_parts(self.connection, is_last=is_last)
+        if self._long_messages or not self._outbox:
             return True
         transport = self.connection.transport
         transport.write(framed_lines(self._outbox))
-        self.clear()
+        self._outbox.clear()
+        self._size = 0
         return transport.get_write_buffer_size() <= MOST_WAITING
+
+    def _send_parts(self, connection: Connection, *, is_last: bool) -> None:
+        """Send parts of the long messages until none is left, or until the connection takes no more."""
+        while self._long_messages and not connection.transport.is_closing():
+            if connection.is_full and not is_last:
+                return
+            frame = next(self._long_messages[0].frames, None)
+            if frame is None:
+                self._size -= self._long_messages.popleft().size
+            else:
+                connection.transport.write(frame)
 
     def attach(self, connection: Connection, peer_incarnation: str) -> None:
         """Begin to use this connection, and send the queued messages.
@@ -292,12 +362,15 @@ class Link:
         if self.connection is not None:
             self.connection.transport.abort()
             self.connection = None
+        if self._long_messages:  # the next connection must not begin in the middle of one
+            self.clear()
         if self.kind is Links.FIFO:
             self.clear()
             self.unreported_losses += 1
 
     def clear(self) -> None:
         """Discard all queued messages."""
+        self._long_messages.clear()
         self._outbox.clear()
         self._size = 0
 
@@ -320,6 +393,8 @@ class Connection(asyncio.Protocol):
         self.peer: Address | None = None  # known once a valid hello has arrived
         self.closed: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._frames = Frames(LONGEST_HELLO)  # a stranger may not make us buffer a large frame
+        self._arriving: ArrivingMessage | None = None  # the long message whose parts come next
+        self.is_full = False  # whether the peer must read what was written before more parts may follow
 
     # -- what asyncio calls --------------------------------------------------------------------------------------------
 
@@ -336,17 +411,39 @@ class Connection(asyncio.Protocol):
             for content in self._frames.feed(data):
                 if self.peer is None:
                     self._receive_hello(Hello.decode(content))
+                elif self._arriving is not None:
+                    self._receive_part(self.peer, self._arriving, content)
+                elif content.startswith(ANNOUNCEMENT):
+                    self._arriving = ArrivingMessage(content)
                 else:
                     messages = self.bus.codec.decode_lines(content)
                     self.bus.received(self.peer, messages)
         except MalformedError as error:
             self.reject(str(error))
 
+    def pause_writing(self) -> None:
+        self.is_full = True
+
+    def resume_writing(self) -> None:
+        self.is_full = False
+        asyncio.get_running_loop().call_soon(self.bus.drained, self)
+
     def connection_lost(self, error: Exception | None) -> None:
+        self._arriving = None
         self._hello_timer.cancel()
         self.bus.closed(self)
         if not self.closed.done():
             self.closed.set_result(None)
+
+    # -- long messages -------------------------------------------------------------------------------------------------
+
+    def _receive_part(self, peer: Address, arriving: ArrivingMessage, part: bytearray) -> None:
+        """Keep a part of a long message, and deliver the message if that was its last. Raises MalformedError."""
+        arriving.add(part)
+        if arriving.is_complete:
+            self._arriving = None
+            text, *attachments = arriving.sections
+            self.bus.received(peer, [self.bus.codec.decode_attached(text, attachments)])
 
     # -- the handshake -------------------------------------------------------------------------------------------------
 

@@ -122,7 +122,7 @@ def test_a_caller_that_arrives_while_the_bus_closes_is_not_left_connected(ports:
     ("sent", "reason"),
     [
         (b"GET / HTTP/1.1\r\n", "a frame announces 1,195,725,856 bytes; at most 4,096 are allowed"),
-        (framed(b'["()","something else 1"]'), "a connection opens with a hello of 'consensus-lab net 2'"),
+        (framed(b'["()","something else 1"]'), "a connection opens with a hello of 'consensus-lab net 3'"),
         (framed(b"not json"), "cannot read b'not json'"),
         (hello(protocol="paxos"), "client uses paxos, and a uses test"),
         (hello(version="0"), "client and a have different messages of test: update one"),
