@@ -3,45 +3,30 @@ slots.
 
 The replica and the acceptor already know snapshots. Here a snapshot's store has a
 single key, whose value is the state that the application has offered with `Compact`.
+A snapshot is one message, however large it is. The network sends it in parts.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 
-from consensus_lab.kernel import Address, Context, Recovered, message, upon
-from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.labels import shown
-from consensus_lab.protocols.multi_paxos.as_replicated_log import MultiPaxos
+from consensus_lab.kernel import Context, Recovered, upon
+from consensus_lab.protocols.multi_paxos.long_log import FrugalMultiPaxos
 from consensus_lab.protocols.multi_paxos.messages import (
-    CatchUp,
     Chosen,
     Prepare,
     Snapshot,
     State,
 )
+from consensus_lab.protocols.multi_paxos.pre_vote import PreVoteMultiPaxos
 from consensus_lab.protocols.replicated_log.messages import Compact, Install
-
-RESEND_AFTER = 0.5  # seconds
-
-
-@message
-class SnapshotOverdue:
-    """Timer of a replica: the snapshot that it has sent to this server may be lost.
-    Chandra, Griesemer and Redstone (2007), section 5.5.
-    """
-
-    receiver: Address
 
 
 @dataclass(init=False)
-class CompactingMultiPaxos(MultiPaxos):
+class CompactingMultiPaxos(PreVoteMultiPaxos, FrugalMultiPaxos):
     """The server that `zk ensemble --log multi-paxos` runs.
     Chandra, Griesemer and Redstone (2007), section 5.5.
     """
-
-    # The servers to which a snapshot is on its way.
-    snapshot_receivers: frozenset[Address] = frozenset()
 
     @upon(Compact)
     def keep_state(self, offer: Compact, ctx: Context) -> None:
@@ -50,22 +35,6 @@ class CompactingMultiPaxos(MultiPaxos):
             self.snapshot = Snapshot(offer.index, (("state", offer.state),), ())
             ctx.append(self.snapshot)
             self.forget_up_to(offer.index)
-
-    def help_out(self, catch_up: CatchUp, ctx: Context) -> None:
-        """Send a snapshot only once in a while. A replica that is behind asks again
-        with every commit, and a snapshot may be large.
-        """
-        if catch_up.from_slot <= self.snapshot.slot:
-            if ctx.sender in self.snapshot_receivers:
-                return
-            self.snapshot_receivers |= {ctx.sender}
-            ctx.set_timer(SnapshotOverdue(ctx.sender), RESEND_AFTER)
-        super().help_out(catch_up, ctx)
-
-    @upon(SnapshotOverdue)
-    def allow_resending(self, overdue: SnapshotOverdue, ctx: Context) -> None:
-        """Answer that server's next request with the snapshot again."""
-        self.snapshot_receivers -= {overdue.receiver}
 
     def install(self, snapshot: Snapshot, ctx: Context) -> None:
         """Take a newer snapshot, but not as a leader, and go on after it."""
@@ -95,8 +64,3 @@ class CompactingMultiPaxos(MultiPaxos):
         # The promise comes last, because restoring a vote sets it to the vote's ballot.
         promise = Prepare(self.promised, first_slot)
         return [self.snapshot, *self.votes_from(first_slot), *decisions, promise]
-
-
-# -- for screens and checks, not for the rules -----------------------------------------
-
-shown(SnapshotOverdue, on_clock=lambda *_: tr("the wait for a snapshot to arrive"))

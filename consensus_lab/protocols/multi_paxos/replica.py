@@ -43,7 +43,10 @@ class Replica(Log, StateMachine):
         """Apply the commands that are chosen and known here, and ask for the others."""
         self.learn_own_votes(commit, ctx)
         if self.applied < commit.committed:
-            ctx.reply(CatchUp(self.applied + 1))
+            self.ask_for_missed(ctx)
+
+    def ask_for_missed(self, ctx: Context) -> None:
+        ctx.reply(CatchUp(self.applied + 1))
 
     def learn_own_votes(self, news: Commit | Accept, ctx: Context) -> None:
         """Treat the votes cast in this leader's ballot as decisions. An older vote may
@@ -67,7 +70,7 @@ class Replica(Log, StateMachine):
         self.apply_decisions(ctx)
         # Ask only if this answer has helped, or duplicates would cause more requests.
         if before < self.applied < decisions.committed:
-            ctx.reply(CatchUp(self.applied + 1))
+            self.ask_for_missed(ctx)
 
     @upon(CatchUp)
     def help_out(self, catch_up: CatchUp, ctx: Context) -> None:

@@ -12,6 +12,7 @@ from consensus_lab.protocols.raft.messages import (
     RequiredLog,
     SnapshotChunkReply,
     State,
+    Submit,
     TermRecord,
 )
 from consensus_lab.protocols.raft.pipelining import PipelinedServer
@@ -27,7 +28,11 @@ class CompleteServer(
     Ongaro (2014), sections 5.1, 6.2, 9.6 and 10.2.2.
     """
 
-    sends_snapshots_in_chunks = True  # so a snapshot may be larger than a message
+    def accept_command(self, submit: Submit, ctx: Context) -> None:
+        """Append a command, unless it is already in an uncommitted entry."""
+        uncommitted = self.entries_from(self.commit_index + 1)
+        if submit.command not in [entry.command for entry in uncommitted]:
+            super().accept_command(submit, ctx)
 
     def send_next_chunk(self, reply: SnapshotChunkReply, ctx: Context) -> None:
         """For check-quorum, a follower that is fetching the snapshot has answered."""
