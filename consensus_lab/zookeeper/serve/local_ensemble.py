@@ -12,7 +12,7 @@ import asyncio
 import sys
 import textwrap
 from collections.abc import Callable, Sequence
-from contextlib import suppress
+from contextlib import closing, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import ClassVar, Protocol
@@ -93,9 +93,9 @@ class ServerProcess(Child):
         try:
             async with asyncio.timeout(ANSWER_WITHIN):
                 reader, writer = await asyncio.open_connection(HOST, self.port)
-                writer.write(b"srvr")
-                reply = (await reader.read()).decode()
-                writer.close()
+                with closing(writer):
+                    writer.write(b"srvr")
+                    reply = (await reader.read()).decode()
         except (OSError, TimeoutError):
             # A server that had a role is probably just busy.
             return self.role if self.role in ("leader", "follower", "observer") else "starting"
@@ -259,16 +259,21 @@ class LocalEnsemble:
         homes = {sid: self.folder / f"server{sid}" for sid in range(1, count + 1)}
         if not any(self._has_data(home) for home in homes.values()):
             return
-        for sid, home in homes.items():
-            if not self._has_lost_disk(home):
-                continue
-            if not home.exists():
-                finding = f"{home} is missing"
-            elif not (home / "data").exists():
-                finding = f"{home / 'data'} is missing"
-            else:
-                finding = f"{home / 'data'} holds no data"
-            self.say(f"warning: {finding}, so server {sid} starts with an empty disk. {self._effect_of_lost_disk()}")
+        for sid in homes:
+            self._warn_of_lost_disk(sid)
+
+    def _warn_of_lost_disk(self, sid: int) -> None:
+        """Warn if this server, which is about to start, has lost its data."""
+        home = self.folder / f"server{sid}"
+        if not self._has_lost_disk(home):
+            return
+        if not home.exists():
+            finding = f"{home} is missing"
+        elif not (home / "data").exists():
+            finding = f"{home / 'data'} is missing"
+        else:
+            finding = f"{home / 'data'} holds no data"
+        self.say(f"warning: {finding}, so server {sid} starts with an empty disk. {self._effect_of_lost_disk()}")
 
     def _has_data(self, home: Path) -> bool:
         return any(home.glob(self.own_files))
@@ -432,7 +437,7 @@ class LocalEnsemble:
             self.say(DOING[command].format(server.sid))
         match command:
             case "start":
-                server.start()
+                self._start_again(server)
             case "pause":
                 await asyncio.to_thread(server.pause)
             case "resume":
@@ -444,8 +449,15 @@ class LocalEnsemble:
                 await asyncio.to_thread(server.stop)
             case "restart":
                 await asyncio.to_thread(server.stop)
-                server.start()
+                self._start_again(server)
                 server.role = "starting"  # `look` keeps the last role of a server that does not answer
+
+    def _start_again(self, server: ServerProcess) -> None:
+        """Start or resume a server. Warn if its data has been deleted while it was down."""
+        others_have_data = any(self._has_data(other.folder) for other in self.servers.values())
+        if others_have_data and not server.runs:
+            self._warn_of_lost_disk(server.sid)
+        server.start()
 
     # -- what is printed meanwhile -------------------------------------------------------------------------------------
 
