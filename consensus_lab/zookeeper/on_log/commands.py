@@ -102,6 +102,14 @@ class DeliveredLog:
         checksum = self._checksums[-1]
         return pack(Command(origin, number, wall, self.index, checksum, steps))
 
+    def has_taken(self, command: bytes) -> bool:
+        """Whether this command has been delivered, so that a copy would be skipped."""
+        try:
+            _, origin, number, *_ = COMMAND_HEADER.unpack_from(command)
+        except (struct.error, TypeError):  # a log has sent a `Submit` of its own
+            return False
+        return bool(number <= self._last_numbers.get(origin, 0))
+
     def take(self, entry: Deliver) -> Command | None:
         """Return the command in the next entry. Raises BrokenLog.
 

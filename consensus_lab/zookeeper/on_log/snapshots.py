@@ -37,8 +37,11 @@ def pack_state(index: int, database: Database, progress: Progress) -> bytes:
     facts = {"index": index, "zxid": tree.last_processed_zxid, "progress": progress}
     nodes = ((path, node.data, node.acl, node) for path, node in tree.in_order())
     pieces = snapshot.chunks(database.sessions, tree.acls.lists, nodes)
-    content = b"".join([json.dumps(facts).encode(), b"\n", *pieces])
-    return MAGIC + CHECKSUM.pack(zlib.crc32(content)) + content
+    content = [json.dumps(facts).encode(), b"\n", *pieces]
+    checksum = 0
+    for piece in content:  # piece by piece, so that a large tree is joined only once
+        checksum = zlib.crc32(piece, checksum)
+    return b"".join([MAGIC, CHECKSUM.pack(checksum), *content])
 
 
 def unpack_state(install: Install, tree: DataTree) -> tuple[Database, Progress]:

@@ -7,6 +7,7 @@ clients ── ports ── service ── LogServer              the tree, the 
                              LogBus      Journal      the sockets and the file of `net`
 
 A server packs its clients' writes into a command, and submits that to the log. It has one command in flight at a time.
+`submissions` says when a command is repeated.
 
 Only the log's journal is on disk. After a start the log installs its snapshot, if it has one, and delivers the later
 entries again, which rebuilds the tree. The server serves clients once the log has delivered one of its own commands,
@@ -27,17 +28,18 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from consensus_lab.kernel import Address, Links, Process
+from consensus_lab.kernel import Address, Decide, Links, Process
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import describe_failure
 from consensus_lab.kernel.notation import vocabulary
 from consensus_lab.language.sentences import tr
 from consensus_lab.net.codec import Codec
 from consensus_lab.net.errors import NetError, NodeFailedError, TooLongError
-from consensus_lab.net.events import ConnectionRejected, Decided, Event, Noted, Report, sentence
-from consensus_lab.net.framing import LONGEST
+from consensus_lab.net.events import Connected, ConnectionRejected, Decided, Event, Noted, Report, sentence
 from consensus_lab.net.host import Host, Job
+from consensus_lab.net.journal import LONGEST as LONGEST_BATCH
 from consensus_lab.net.journal import Journal
+from consensus_lab.net.long_messages import LONGEST_MESSAGE
 from consensus_lab.net.platforms.disk import delete
 from consensus_lab.net.tcp_bus import TcpBus, TcpNetwork
 from consensus_lab.protocols.replicated_log import Compact, Deliver, Install, Submit, messages
@@ -54,6 +56,7 @@ from consensus_lab.zookeeper.serve.faults.reports import Switches
 from consensus_lab.zookeeper.serve.log import LOG
 from consensus_lab.zookeeper.serve.on_log.ensemble import FIRST_START, JOURNAL
 from consensus_lab.zookeeper.serve.on_log.reporter import BEGINS, Reporter, address_of
+from consensus_lab.zookeeper.serve.on_log.submissions import Submissions
 from consensus_lab.zookeeper.serve.service import now
 from consensus_lab.zookeeper.serve.standalone import Standalone
 from consensus_lab.zookeeper.serve.storage.recovery import Recovered
@@ -61,7 +64,7 @@ from consensus_lab.zookeeper.wire.records import ConnectRequest
 
 POLL_INTERVAL = 0.05  # seconds between two checks of whether a command is due
 BEAT = 0.25
-"""Seconds after which a command is submitted again, and after which an idle server submits an empty command.
+"""Seconds after which an idle server submits an empty command.
 
 Sessions expire by the time that the commands carry, so that clock must advance even without writes.
 """
@@ -74,10 +77,10 @@ The server answers its clients' pings itself, so they would feel safe while the 
 A client pings after a third of its timeout. So BEAT and PATIENCE together must stay below two thirds of the shortest
 timeout, which is 4 s.
 """
-LARGEST_WHOLE_STATE = LONGEST // 2
-"""The bytes of the largest state that is offered to a log which sends a snapshot as one message.
+LARGEST_STATE = LONGEST_BATCH // 2
+"""The bytes of the largest state that is offered to a log.
 
-On the wire, bytes take a third more room, and the message may carry entries besides.
+In a journal, bytes take a third more room, and the same batch may have entries besides.
 """
 
 LogClass = Callable[[Address, tuple[Address, ...]], Process]
@@ -135,7 +138,8 @@ class LogMember(Standalone):
         self._schedule = SnapshotSchedule(int(log_size_limit * random.uniform(0.5, 1)))
         self._takes_snapshots = log_size_limit > 0 and self._process.hears(Compact)
         self._command_made_at = 0.0  # when the last command was made, in loop time
-        self._command_sent_at = 0.0  # when it was last submitted
+        self._submissions = Submissions(self._is_delivered)
+        self._newly_connected: set[Address] = set()  # the servers that may lack this server's command in flight
         self._slowdown = 1.0  # the factor by which an injected fault has stretched this server's timeouts
         self._roles = Roles()
 
@@ -162,7 +166,7 @@ class LogMember(Standalone):
         codec = _codec_for(log_class)
         journal = self._open_journal(codec)
         network = TcpNetwork(log_class.__name__, Links.FIFO, codec, self._ports)
-        self._bus = LogBus(self._me, network, self._on_event, self._warn)
+        self._bus = LogBus(self._me, network, self._on_event, self._warn, self._submissions)
         # The host runs the log's rules. It reports only two classes of events: delivered entries, and notes.
         self._host = LogHost(self._me, self._process, self._bus, journal, self._on_event, Decided, Noted)
         if points.rule_recorder:
@@ -236,46 +240,60 @@ class LogMember(Standalone):
     def _send(self, command: bytes) -> None:
         """Submit a command to this server's log, and to every connected server, because any of them may be the leader.
 
-        Servers without a connection are skipped. That is harmless, because `_poll` repeats the command until it is
-        delivered.
+        Servers without a connection are skipped. That is harmless, because each gets the command when it connects.
         """
-        self._command_sent_at = self._loop.time()
         submit = Submit(command)
+        self._submissions.note(self._me, submit)
         # The keys of `_ports` are the addresses of all servers.
         receivers = [peer for peer in self._ports if peer != self._me and self._bus.is_connected(peer)]
+        self._send_to(receivers, submit)
+        self._host.deliver(self._me, submit)
+
+    def _send_to(self, receivers: list[Address], submit: Submit) -> None:
         if points.rule_recorder:
-            points.rule_recorder.command_sent(command, receivers, by=self._send)
+            points.rule_recorder.command_sent(submit.command, receivers, by=self._send)
         for peer in receivers:
             self._bus.send(self._me, peer, submit)
         self._bus.flush()
-        self._host.deliver(self._me, submit)
 
     def _poll(self) -> None:
-        """Do whichever of three things is due. A timer calls this regularly.
+        """Do what is due. A timer calls this regularly.
 
-        If no command of this server is in flight, submit an empty one as a heartbeat. If one is in flight, submit it
-        again, or disconnect the clients if the log has not delivered it for too long.
+        Repeat the commands that may have been lost. If no command of this server is in flight, submit an empty one as a
+        heartbeat. If one has been in flight for too long, disconnect the clients.
         """
         self._poll_timer = self._loop.call_later(POLL_INTERVAL, self._poll)
         core = self._core
         serving = self.service.serving
         current_time = self._loop.time()
         seconds_since_made = current_time - self._command_made_at
-        seconds_since_sent = current_time - self._command_sent_at
         heartbeat_interval = BEAT if core.sessions.sessions else IDLE_BEAT
-        # A server that serves no clients tries more often, so that it begins to serve sooner.
-        retry_interval = BEAT * self._slowdown if serving else BEAT / 2
 
+        self._repeat_commands(current_time)
         if core.under_way is None:  # no command is in flight
             if not serving or seconds_since_made >= heartbeat_interval:
                 self._send(self._next_command())
         elif serving and seconds_since_made >= PATIENCE * self._slowdown:
             LOG.info("the log has not delivered this server's command in time: clients must go elsewhere")
             self._send_clients_away()
-        elif seconds_since_sent >= retry_interval:
-            self._send(core.under_way)
         self._note_mode()
         self._recorder.show(self.mode, core)
+
+    def _repeat_commands(self, current_time: float) -> None:
+        """Send the command in flight over each new connection, and repeat overdue commands to this server's log."""
+        receivers = sorted(filter(self._bus.is_connected, self._newly_connected))
+        self._newly_connected.difference_update(receivers)
+        if receivers and self._core.under_way is not None:
+            self._send_to(receivers, Submit(self._core.under_way))
+        for sender, submit in self._submissions.due(current_time, leads=self._process.leads, slowdown=self._slowdown):
+            self._host.deliver_first(sender, submit)
+
+    def _is_delivered(self, command: bytes) -> bool:
+        """Whether the log has delivered this command, even if that news still waits for the disk or for `_apply`."""
+        if self._core.log.has_taken(command):
+            return True
+        held = [effect.value for _, effect in self._host.node.held if type(effect) is Decide]
+        return any(type(entry) is Deliver and entry.command == command for entry in [*self._delivered, *held])
 
     def _send_clients_away(self) -> None:
         """Close all connections, and admit no client until the log delivers a command of this server."""
@@ -299,6 +317,8 @@ class LogMember(Standalone):
             if not self._delivered:
                 self._loop.call_soon(self._apply)
             self._delivered.append(event.value)
+        elif type(event) is Connected and event.peer in self._ports:
+            self._newly_connected.add(event.peer)
         elif type(event) is Noted:
             LOG.info("%s %s", self._me, sentence(event))
         elif type(event) is ConnectionRejected:
@@ -359,14 +379,11 @@ class LogMember(Standalone):
         """Give the log this server's state, which it may keep in place of the entries so far."""
         state = self._core.state()
         self._schedule.note_snapshot(state)
-        # The attribute is optional, because a log may be any class with a rule for Submit.
-        sends_chunks = getattr(self._process, "sends_snapshots_in_chunks", False)
-        if len(state) > LARGEST_WHOLE_STATE and not sends_chunks:
+        if len(state) > LARGEST_STATE:
             warning = tr(
-                "{server} takes no snapshot, so its journal grows: the tree has more than {most} MB, and this log "
-                "sends a snapshot as one message",
+                "{server} takes no snapshot, so its journal grows: the tree has more than {most} MB",
                 server=self._me,
-                most=LARGEST_WHOLE_STATE >> 20,  # from bytes to MB
+                most=LARGEST_STATE >> 20,  # from bytes to MB
             )
             self._warn(warning)
             return
@@ -419,6 +436,17 @@ class LogHost(Host):
     journal: Journal
     _should_shorten = False
 
+    def _boot(self) -> None:
+        super()._boot()
+        self.journal.records = ()  # they are replayed, and would keep an old snapshot in memory for ever
+
+    def deliver_first(self, sender: Address, submit: Submit) -> None:
+        """Repeat a command ahead of the messages in the inbox, because one of them may commit its first copy."""
+        others = self._inbox
+        self._inbox = []
+        self.deliver(sender, submit)
+        self._inbox += others
+
     def shorten_journal(self) -> None:
         """Replace the journal at the next write. A log without the method `compacted_journal` keeps its journal."""
         self._should_shorten = hasattr(self.node.process, "compacted_journal")
@@ -446,10 +474,16 @@ def _fail(sentence: str) -> None:
 
 
 class LogBus(TcpBus):
-    """A bus whose links can be cut. It survives a message that is too long, and reports that to `warn`."""
+    """A bus whose links can be cut. It survives a message that is too long, and reports that to `warn`.
 
-    def __init__(self, me: Address, network: TcpNetwork, report: Report, warn: Callable[[str], None]) -> None:
+    It notes each `Submit` that arrives in `submissions`.
+    """
+
+    def __init__(
+        self, me: Address, network: TcpNetwork, report: Report, warn: Callable[[str], None], submissions: Submissions
+    ) -> None:
         super().__init__(me, network, report=report)
+        self._submissions = submissions
         self._unreachable: set[Address] = set()
         self._warn = warn
 
@@ -466,12 +500,15 @@ class LogBus(TcpBus):
             self._lose(self.links[peer])
 
     def is_connected(self, peer: Address) -> bool:
-        """Return whether there is an open connection to this server."""
-        return self.links[peer].connection is not None
+        """Return whether there is an open connection to this server, whose link takes messages."""
+        link = self.links[peer]
+        return link.connection is not None and not link.unreported_losses
 
     def received(self, peer: Address, messages: Iterable[Any]) -> None:
-        if peer not in self._unreachable:
-            super().received(peer, messages)
+        if peer in self._unreachable:
+            return
+        note = self._submissions.note
+        super().received(peer, [message for message in messages if type(message) is not Submit or note(peer, message)])
 
     def send(self, sender: Address, to: Address, message: Any) -> None:
         """Put a message on its link. One that is too long is lost with its connection, as any message may be."""
@@ -486,7 +523,7 @@ class LogBus(TcpBus):
                 server=self.me,
                 message=type(message).__name__,
                 peer=to,
-                most=LONGEST >> 20,  # from bytes to MB
+                most=LONGEST_MESSAGE >> 20,  # from bytes to MB
             )
             self._warn(warning)
             self._lose(self.links[to])

@@ -34,7 +34,7 @@ from consensus_lab.protocols.multi_paxos.as_replicated_log import MultiPaxos
 
 @message
 class Everything:
-    data: bytes
+    data: tuple[bytes, ...]
 
 class Talkative(MultiPaxos):
     has_talked = False
@@ -42,7 +42,7 @@ class Talkative(MultiPaxos):
     def order(self, submit, ctx):
         if not self.has_talked:
             self.has_talked = True
-            ctx.send("s2" if ctx.me == "s1" else "s1", Everything(bytes(17 << 20)))
+            ctx.send("s2" if ctx.me == "s1" else "s1", Everything((bytes(17 << 20),) * 61))
         super().order(submit, ctx)
 
 class Failing(Process):
@@ -160,10 +160,22 @@ def runs(pid: str) -> bool:
 def test_a_message_that_is_too_large_is_refused_with_a_sentence_and_stops_no_server(own: Path) -> None:
     with ensemble("--size", "2", "--log", f"{own}:Talkative") as typed:
         hosts = typed.until(r"connect to +(\S+)")[1]
-        typed.until(r"warning: s\d cannot send Everything to s\d: a message may have at most 16 MB")
+        typed.until(r"warning: s\d cannot send Everything to s\d: a message may have at most 1024 MB")
         with session(hosts) as (writer, _):
             writer.retry(writer.ensure_path, "/afterwards")
             assert writer.retry(writer.exists, "/afterwards")
+
+
+@pytest.mark.long
+def test_a_server_whose_journal_is_deleted_starts_with_a_warning(tmp_path: Path) -> None:
+    with ensemble("--size", "2", "--log", "raft", "--data", str(tmp_path)) as typed:
+        typed.until(ALL_SERVE % 2)
+        typed.type("kill 2")
+        typed.until("server 2: down")
+        (tmp_path / "server2/data/journal").unlink()
+        typed.type("start 2")
+        typed.until("warning: .* so server 2 starts with an empty disk. It waits until all other servers answer")
+        typed.until(ALL_SERVE % 2)
 
 
 @pytest.mark.long
