@@ -13,7 +13,7 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from consensus_lab.check.engine.bounds import Bound
-from consensus_lab.check.story import Story
+from consensus_lab.check.story import Story, outage_that_loses
 from consensus_lab.kernel import Links
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.descriptor import descriptor_of
@@ -65,16 +65,8 @@ def _faults(story: Story) -> Iterator[Breach]:
             yield Breach(tr("a disk keeps its records"), number, "wipes")
         elif choice.verb in faults and tolerated is not None:
             name, option, assumption = faults[choice.verb]
-            if name not in tolerated and not _is_lost_by_a_crash(choice, world):
+            if name not in tolerated and not outage_that_loses(choice, world):
                 yield Breach(assumption, number, option)
-
-
-def _is_lost_by_a_crash(choice: Choice, world: World) -> bool:
-    """Whether a message is lost while its sender or its receiver is down. A crash alone can do that."""
-    if choice.verb != "drop":
-        return False
-    ends = (getattr(choice, "sender", ""), getattr(choice, "to", ""))
-    return any(end in world.machines and not world.machines[end].up for end in ends)
 
 
 def _mistimed_timers(story: Story, bound: Bound) -> Iterator[Breach]:

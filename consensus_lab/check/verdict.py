@@ -21,6 +21,7 @@ from consensus_lab.check.engine.unbounded_fields import MEANING, Growth
 from consensus_lab.check.idle_claims import Doubt
 from consensus_lab.check.liveness import Eventually
 from consensus_lab.check.story import Story
+from consensus_lab.kernel import Cast
 
 WITHIN = "within this bound"
 EVERY_CLAIM = "every claim"
@@ -43,6 +44,22 @@ class Unjudged(NamedTuple):
     why: str
 
 
+def untried_by_search(cast: Cast, bound: Bound) -> tuple[str, ...]:
+    """Name what a story or a viewer can do with this cast, but no search does, although the bound seems to allow it."""
+    untried = []
+    if cast.requests:
+        untried.append(f"more requests from outside than the {len(cast.requests)} that the cast lists")
+    else:
+        untried.append("requests from outside, because the cast lists none")
+    if bound.crashes and cast.clients:
+        untried.append("the crash of a client, because only servers crash in a search")
+    if bound.cuts:
+        untried.append("a partition that needs more cuts, one for each direction of each link that it breaks")
+    if cast.heartbeats:
+        untried.append("heartbeats, which these nodes do not send")
+    return tuple(untried)
+
+
 @dataclass(frozen=True)
 class Verdict:
     """A result with its reasons. `story` is the shortest run to the state that settled the claim, if there is one."""
@@ -58,6 +75,7 @@ class Verdict:
     growing: tuple[Growth, ...] = ()  # the fields that were still growing when a limit ended the search
     unjudged: tuple[Unjudged, ...] = ()  # the invariants that this search could not judge
     doubts: tuple[Doubt, ...] = ()  # warnings about single invariants, which leave the ruling as it is
+    untried: tuple[str, ...] = ()  # what a complete search has left out, although its bound does not say so
 
     @property
     def proved(self) -> bool:
@@ -98,6 +116,7 @@ class Verdict:
             label = "idle:" if doubt.is_idle else "weak:"
             lines.append(f"{label:<10}{doubt}")
         lines.append(f"bound:    {self.bounded_by}")
+        lines += [f"untried:  {omission}" for omission in self.untried]
         lines.append(f"searched: {self.figures}")
         if self.progress.by_fingerprint:
             lines.append(f"at risk:  {self.risk}")

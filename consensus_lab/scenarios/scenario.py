@@ -35,7 +35,7 @@ from consensus_lab.scenarios.script_runner import MOST_STEPS, Stage, Unmet
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput, read_text
 from consensus_lab.scenarios.user_modules import line_of, load_module, recipes_in, split_reference
-from consensus_lab.sim import Impossible, RuleFailed, World, WorldTrace
+from consensus_lab.sim import Impossible, RuleFailed, Submit, World, WorldTrace
 from consensus_lab.sim.conditions import CALM, Conditions
 from consensus_lab.sim.pickers import Diverged, Picker, Seeded
 from consensus_lab.sim.reading import BadChoice
@@ -211,6 +211,22 @@ class Performance:
     def end(self) -> World:
         """The last world."""
         return self.trace[-1].world if self.trace else self.start
+
+    @property
+    def cast_with_requests(self) -> Cast:
+        """The scenario's cast, which also lists each request that only the script submits, as often as it does."""
+        cast = self.scenario.cast
+        not_yet_submitted = list(cast.requests)
+        unlisted = []
+        for step in self.trace:
+            if not isinstance(step.choice, Submit):
+                continue
+            request = (step.choice.to, step.choice.request)
+            if request in not_yet_submitted:
+                not_yet_submitted.remove(request)
+            else:
+                unlisted.append(request)
+        return replace(cast, requests=(*cast.requests, *unlisted))
 
     @property
     def unexpected(self) -> tuple[tuple[int, Violation], ...]:

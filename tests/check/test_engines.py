@@ -220,7 +220,7 @@ def is_made_of_pieces(cast: Cast, bound: Bound, **options: Any) -> None:
     run_search("python", space, StateEvaluator(space, Always((fine,))), Budget(1_000))
     assert any(space.memos)
     for node, memo in enumerate(space.memos):
-        listed = Memo(partial(space.moves, node), late=bound.timers == "late")
+        listed = Memo(partial(space.moves, node), bound)
         for seen, (count, deltas, deciding) in memo.items():
             expected = listed[seen]
             assert (count, sorted(deltas), sorted(deciding)) == (expected[0], sorted(expected[1]), sorted(expected[2]))

@@ -8,7 +8,7 @@ invariant is not judged.
 
 In two cases the view does return something incomplete, so the search must notice in another way that it matters:
 
-- The number of timeouts is counted only up to a limit. See `AtLeast`.
+- Timeouts, and the messages that crashes and cuts lose, are counted only up to a limit. See `AtLeast`.
 - `decisions` are sorted by node and lack repetitions. See `try_other_decisions`.
 """
 
@@ -19,15 +19,15 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import islice
 from math import factorial, prod
-from typing import Any, Literal, NoReturn, TypeVar
+from typing import Any, ClassVar, Literal, NoReturn, TypeVar
 
 from consensus_lab.kernel import Address, Decision, View
 from consensus_lab.kernel.cast import PACKAGE_PREFIX
 from consensus_lab.kernel.invariant import Commute, Unseen
 
 T = TypeVar("T")
-MOST_TIMEOUTS = 32
-"""A search without a bound on timeouts counts them up to this number, if an invariant needs it."""
+MOST_COUNTED = 32
+"""If an invariant needs it, a search counts events that its bound does not limit, such as timeouts, this far."""
 MOST_ORDERS = 4
 """After this many different `commute` functions, the whole order is tracked. An invariant may make a new function each
 time that it runs, and the search would otherwise begin again for ever.
@@ -52,12 +52,19 @@ class TimeoutCount:
     most: int
 
 
+@dataclass(frozen=True)
+class OutageLossCount:
+    """Tells a search to count the messages that crashes and cuts have lost, up to the number `most`."""
+
+    most: int
+
+
 def never_commute(one: Decision, other: Decision) -> bool:
     """No two decisions may change places."""
     return False
 
 
-Aspect = Literal["at_rest", "faults", "timeouts", "repeats"] | OrderOfDecisions | TimeoutCount
+Aspect = Literal["at_rest", "faults", "timeouts", "repeats"] | OrderOfDecisions | TimeoutCount | OutageLossCount
 """A fact about a run that a search stores only if an invariant reads it. "repeats" are a node's repeated decisions."""
 Aspects = frozenset[Aspect]
 WHOLE_ORDER = OrderOfDecisions(never_commute)
@@ -93,6 +100,11 @@ def timeouts_to_count(aspects: Aspects) -> int:
     return most
 
 
+def outage_losses_to_count(aspects: Aspects) -> int:
+    """Return the number up to which the search must count the messages that crashes and cuts lose."""
+    return max((aspect.most for aspect in aspects if isinstance(aspect, OutageLossCount)), default=0)
+
+
 class AtLeast:
     """Stands in for a number of timeouts that is known only to be at least `least`, because the counter is full.
 
@@ -100,21 +112,27 @@ class AtLeast:
     search begins again and counts up to 5. Arithmetic needs the exact number, so it raises Unseen.
     """
 
-    def __init__(self, least: int, before_search: int) -> None:
+    counted_by: ClassVar[Callable[[int], Aspect]] = TimeoutCount
+
+    def __init__(self, least: int, outside_counter: int) -> None:
         self._least = least
-        self._before_search = before_search  # how many of these timeouts happened before the search began
+        # The part of the number that the counter does not hold, such as the timeouts before the search began.
+        self._outside_counter = outside_counter
 
     def _reaches(self, number: Any) -> bool:
-        """Return True if there were at least this many timeouts, and raise if that is not known."""
+        """Return True if there were at least this many, and raise if that is not known."""
         if number <= self._least:
             return True
-        if number - self._before_search > MOST_TIMEOUTS:
+        if number - self._outside_counter > MOST_COUNTED:
             self._refuse()  # no search counts that far
         # Ask for a new search that counts far enough to answer this comparison.
         rounded_up = -int(-number // 1)  # the ceiling of the number
-        raise AspectNotTracked(TimeoutCount(rounded_up - self._before_search))
+        raise AspectNotTracked(type(self).counted_by(rounded_up - self._outside_counter))
 
     def _refuse(self, *_: object) -> NoReturn:
+        self._needs_exact_number()
+
+    def _needs_exact_number(self) -> NoReturn:
         """Give up on the invariant: it needs the exact number, which this search cannot know."""
         raise Unseen("the exact number of timeouts", "give --timeouts, or use fuzz")
 
@@ -137,7 +155,7 @@ class AtLeast:
     def __eq__(self, number: object) -> bool:
         if not isinstance(number, int | float):
             self._refuse()
-        # If there were surely more timeouts, the answer is False. In every other case it is unknown, and `>` raises.
+        # If there were surely more, the answer is False. In every other case it is unknown, and `>` raises.
         return not self > number
 
     def __format__(self, _: str) -> str:
@@ -150,6 +168,20 @@ class AtLeast:
     __hash__ = __index__ = __int__ = __float__ = __neg__ = __abs__ = __pow__ = __and__ = _refuse
     __add__ = __radd__ = __sub__ = __rsub__ = __mul__ = __rmul__ = __mod__ = __rmod__ = _refuse
     __floordiv__ = __rfloordiv__ = __truediv__ = __rtruediv__ = _refuse
+
+
+class AtLeastFaults(AtLeast):
+    """Stands in for a number of faults. As in a `World`, it includes each message that a crash or a cut has lost.
+
+    Most invariants ask only whether there was any fault, so a search does not count those messages until it must.
+    """
+
+    counted_by = OutageLossCount
+
+    def _needs_exact_number(self) -> NoReturn:
+        if self._least - self._outside_counter < MOST_COUNTED:
+            raise AspectNotTracked(OutageLossCount(MOST_COUNTED))
+        raise Unseen("the exact number of faults, which includes every message that a crash or a cut loses", "use fuzz")
 
 
 def is_shipped(check: object) -> bool:

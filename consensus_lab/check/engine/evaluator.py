@@ -32,6 +32,7 @@ from consensus_lab.check.engine.aspects import (
     AspectNotTracked,
     Aspects,
     AtLeast,
+    AtLeastFaults,
     OrderOfDecisions,
     commute_functions_in,
     is_shipped,
@@ -136,9 +137,18 @@ class StateView:
     @property
     def faults(self) -> int:
         self._viewer.ask("faults")  # raises unless the search tracks this
-        counters = self._space.fault_counters.values()
-        in_this_search = sum(counter.read(self._visible) for counter in counters if counter)
-        return self._space.past_faults + in_this_search
+        space = self._space
+        within_bound = sum(counter.read(self._visible) for counter in space.fault_counters.values() if counter)
+        other_faults = space.past_faults + within_bound
+        outage_losses = space.outage_loss_counter.read(self._visible) if space.outage_loss_counter else 0
+        total = other_faults + outage_losses
+        may_have_outages = space.bound.network == "bag" and (
+            space.bound.crashes or space.bound.cuts or space.past_faults
+        )
+        if may_have_outages and other_faults and outage_losses == space.most_outage_losses:
+            # The counter is at its maximum, so crashes and cuts may have lost more messages than it shows.
+            return AtLeastFaults(total, other_faults)  # type: ignore[return-value]
+        return total
 
     @property
     def undisturbed(self) -> bool:
@@ -206,7 +216,8 @@ class StateViewer:
         if space.decision_order:
             fields.append(space.decision_order.field)
         if "faults" in self.aspects:
-            fields += [counter for counter in space.fault_counters.values() if counter]
+            counters = [*space.fault_counters.values(), space.outage_loss_counter]
+            fields += [counter for counter in counters if counter]
         if "timeouts" in self.aspects and space.timeout_counter:
             fields.append(space.timeout_counter)
         return sum(field.mask for field in fields)
@@ -762,12 +773,13 @@ class ObservedState:
         else:
             decisions = tuple(self._decisions_numbers.values())
         at_rest = "at_rest" in tracked and self.view.at_rest
-        faults = self.view.faults if "faults" in tracked else 0
+        faults: int | AtLeast = self.view.faults if "faults" in tracked else 0
         undisturbed = not faults
+        faults_number = self._sequence_numbers["faults", repr(faults)]  # "2" and "2 or more" must look different
         timeouts = 0
         if "timeouts" in tracked and space.timeout_counter:
             timeouts = space.timeout_counter.read(self._visible)
-        return self._sequence_numbers["decisions", decisions], at_rest, faults, undisturbed, timeouts
+        return self._sequence_numbers["decisions", decisions], at_rest, faults_number, undisturbed, timeouts
 
     @property
     def view(self) -> StateView:

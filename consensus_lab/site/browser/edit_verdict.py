@@ -513,6 +513,8 @@ def search_in_words(cast: Cast, verdict: Verdict) -> str:
     faults, timers, *other_clauses = verdict.bounded_by.split("; ")
     counts = [translated(count) for count in f"{faults}, {timers}".split(", ")]
     clauses = [tr(", ").join(counts), *map(translated, other_clauses)]
+    for omission in verdict.untried:
+        clauses.append(tr("not tried: {omission}", omission=translated(omission)))
     return tr(
         "Every schedule of {cast}: {count} states. Bound: {bound}.",
         cast=cast_in_words(cast),

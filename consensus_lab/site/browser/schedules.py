@@ -21,7 +21,7 @@ from consensus_lab.language.sentences import in_clauses, tr, translated
 from consensus_lab.scenarios.catalogue import protocol
 from consensus_lab.scenarios.descriptor import descriptor_of, nearest_descriptor
 from consensus_lab.scenarios.scenario import Performance
-from consensus_lab.sim import Resume, Submit, World, WorldStep
+from consensus_lab.sim import Resume, World, WorldStep
 from consensus_lab.site.browser.edit_verdict import (
     FEWEST_STATES,
     EditCheck,
@@ -89,7 +89,7 @@ def search(
         return Finding(Ruling.NOT_JUDGED.value, _nothing_claimed(start.cast))
 
     prefix, limits, notes = _prepare_search(start, steps, bound, invariants)
-    cast = replace(start.cast, invariants=invariants, requests=_requests(performance))
+    cast = replace(start.cast, invariants=invariants, requests=performance.cast_with_requests.requests)
     trial = ExhaustiveTrial(name="", cast=cast, bound=limits, after=prefix, time_limit=LONGEST_SEARCH)
     outcome = trial.outcome(cast, on_progress)  # `outcome.broken` names the violated invariant, if there is one
     if outcome.verdict is None:
@@ -194,17 +194,6 @@ def _nothing_claimed(cast: Cast) -> str:
     return tr("Nothing was checked: this protocol claims nothing that must hold in every state.")
 
 
-def _requests(performance: Performance) -> tuple[tuple[str, Any], ...]:
-    """Return the cast's requests and those that the story submits. Without them there may be nothing to decide."""
-    requests = list(performance.scenario.cast.requests)
-    for step in performance.trace:
-        if isinstance(step.choice, Submit):
-            submitted = (step.choice.to, step.choice.request)
-            if submitted not in requests:
-                requests.append(submitted)
-    return tuple(requests)
-
-
 def _finding_from_verdict(verdict: Verdict, performance: Performance, notes: list[str], *, from_start: bool) -> Finding:
     """Put the model checker's verdict into words for the page."""
     states = verdict.progress.distinct
@@ -228,6 +217,7 @@ def _finding_from_verdict(verdict: Verdict, performance: Performance, notes: lis
             )
         )
     details += [_bound_in_words(verdict, performance), tr("Any node may be paused for any length of time."), *notes]
+    details += [tr("Not tried: {omission}.", omission=translated(omission)) for omission in verdict.untried]
     if verdict.ruling is not Ruling.FALSIFIED:
         details = [*_warnings_about_story(performance), *details, *_what_was_judged(verdict)]
 
