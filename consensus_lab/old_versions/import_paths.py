@@ -7,6 +7,8 @@ may lead to a place that has moved again, so a lookup follows rows until it find
 A module that is gone is imported as an empty one, whose `__getattr__` looks each name up in its new place. A module
 that is still there, but has lost or renamed a name, gets the same `__getattr__` just before its own code runs. So no
 module outside this package knows of old paths, and a move costs nothing but the row that a script writes.
+
+A module that is gone can also be run with ``python -m``, as old handouts tell students to. That runs its successor.
 """
 
 from __future__ import annotations
@@ -18,7 +20,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from functools import cache, partial
 from importlib.machinery import ModuleSpec, PathFinder
-from types import ModuleType
+from types import CodeType, ModuleType
 from typing import Any, cast
 
 ROOT = "consensus_lab."
@@ -121,7 +123,12 @@ def _may_have_moved(name: str, *, module_is_gone: bool) -> bool:
 
 
 def _exists(module_path: str) -> bool:
-    """Return whether a module has this path today, or whether the rows of the table of moves lead to such a module.
+    """Return whether a module has this path today, or whether the rows of the table of moves lead to such a module."""
+    return _present_path(module_path) is not None
+
+
+def _present_path(module_path: str) -> str | None:
+    """Follow the rows of the table of moves from this path to a module that has a file. Return None if there is none.
 
     The rows may form a circle: `check.liveness` became `check.liveness.eventually`, and later moved back. A path below
     it that never existed would go around forever, so each row is followed at most once.
@@ -130,10 +137,10 @@ def _exists(module_path: str) -> bool:
     while not _is_on_disk(module_path):
         row = _row_for(module_path)
         if row is None or row in followed_rows:
-            return False
+            return None
         followed_rows.add(row)
         module_path = moved()[row] + module_path.removeprefix(row)
-    return True
+    return module_path
 
 
 def _is_on_disk(module: str) -> bool:
@@ -156,6 +163,11 @@ class OldPaths:
             return None
         if name not in _have_lost_something() and next_path(name) is None:
             return None
+        package, _, last_part = name.rpartition(".")
+        if last_part == "__main__" and not _is_on_disk(package):
+            # A stand-in is a package, so ``python -m OLD_PATH`` looks for a module `__main__` in it.
+            successor = _present_path(package)
+            return ModuleSpec(name, cast(Any, OldProgram(successor))) if successor else None
         spec = PathFinder.find_spec(name, path)
         # If the module is gone, an empty one stands in. A folder without an origin holds only old compiled files.
         if spec is None or spec.origin is None:
@@ -205,6 +217,23 @@ class OldNames:
 
     def exec_module(self, module: ModuleType) -> None:
         """Do nothing. This is called only for a module that is gone, whose names are looked up one by one on demand."""
+
+
+class OldProgram:
+    """The loader from which ``python -m`` gets the code for a module that is gone. That code runs the successor."""
+
+    def __init__(self, successor: str) -> None:
+        self._successor = successor
+
+    def get_code(self, name: str) -> CodeType:
+        source = f"import runpy; runpy.run_module({self._successor!r}, run_name='__main__', alter_sys=True)"
+        return compile(source, f"<{name}>", "exec")
+
+    def create_module(self, spec: ModuleSpec) -> None:
+        """Let Python create an ordinary module."""
+
+    def exec_module(self, module: ModuleType) -> None:
+        """Do nothing, because merely importing a program must not run it."""
 
 
 def install() -> None:

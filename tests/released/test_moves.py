@@ -1,13 +1,17 @@
 """The table of old import paths: the script that writes it, and where its rows lead."""
 
 import importlib
+import importlib.util
+import subprocess
 import symtable
+import sys
 from pathlib import Path
 
 import pytest
 
-from consensus_lab.old_versions.import_paths import moved
-from tests.released.moves import rows
+from consensus_lab.old_versions.import_paths import _present_path, moved
+from tests.released.history import COMMITS
+from tests.released.moves import rows, sources_at
 
 VOTE = 'def count(votes, members):\n    """Whether most members agree."""\n    return len(votes) > len(members) // 2\n'
 TIMER = 'class Timer:\n    """Fires once, after some seconds."""\n    seconds: float = 1.0\n'
@@ -92,3 +96,22 @@ def test_rows_that_never_reach_a_module_are_an_ordinary_error(table: dict[str, s
         monkeypatch.setitem(moved(), old, new)
     with pytest.raises(ModuleNotFoundError):
         importlib.import_module("consensus_lab.gone")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("release", COMMITS)
+def test_each_module_that_a_release_could_run_leads_to_one_that_can_be_run(release: str):
+    guard = 'if __name__ == "__main__":'
+    programs = [path for path, source in sources_at(COMMITS[release]).items() if guard in source]
+    assert programs
+    for path in programs:
+        successor = _present_path("consensus_lab." + path.removesuffix(".py").replace("/", "."))
+        assert guard in Path(importlib.util.find_spec(successor).origin).read_text("utf-8"), path
+
+
+@pytest.mark.long
+def test_python_runs_a_moved_module_by_its_old_path_with_its_arguments(tmp_path: Path):
+    module = "consensus_lab.grading.servers.workers.process"
+    line = [sys.executable, "-m", module, "missing.py", "master", "no-servers"]
+    done = subprocess.run(line, cwd=tmp_path, capture_output=True, encoding="utf-8", check=False)
+    assert (done.returncode, "missing.py" in done.stderr) == (2, True), done.stderr
