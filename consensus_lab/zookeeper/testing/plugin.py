@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
 __tracebackhide__ = True  # pytest shows the user's frames, not these
 
+ENTRY_POINT = "consensus-lab"  # the name of this plugin in pyproject.toml
 MARKER = (
     "zookeeper(settings, size=3, **more): lines of zoo.cfg for the fixtures zookeeper and zookeeper_ensemble, as in "
     'zookeeper(tickTime=500) or zookeeper({"jute.maxbuffer": 4_000_000}); size is the number of servers in the ensemble'
@@ -42,6 +43,23 @@ FIXTURE_SERVERS = pytest.StashKey[list[Any]]()  # the servers that a test has re
 
 
 def pytest_addoption(pluginmanager: pytest.PytestPluginManager) -> None:
+    """pytest calls this hook as soon as it has registered the plugin, and before it loads any other."""
+    _prevent_second_registration(pluginmanager)
+    _prevent_rewriting(pluginmanager)
+
+
+def _prevent_second_registration(pluginmanager: pytest.PytestPluginManager) -> None:
+    """Make pytest skip this plugin under the name by which it was not loaded.
+
+    The plugin has two names: that of its entry point, and that of this module, which a project may give in
+    `pytest_plugins` or with ``-p``. pytest stops with an error if it is asked to register one module under both.
+    """
+    for name in (ENTRY_POINT, __name__):
+        if not pluginmanager.has_plugin(name):
+            pluginmanager.set_blocked(name)
+
+
+def _prevent_rewriting(pluginmanager: pytest.PytestPluginManager) -> None:
     """Keep pytest from rewriting the assertions in the rest of this package.
 
     pytest takes every module of a distribution with a plugin for test code, and compiles it anew to rewrite its

@@ -334,3 +334,18 @@ def test_a_failure_under_a_mock_is_reported_and_the_next_test_runs(project):
     assert "3 failed, 2 passed" in output, output
     assert "FAULT advance_time(5)" in output
     assert output.count("The log could not be read") == 1
+
+
+PLUGIN = "consensus_lab.zookeeper.testing.plugin"
+
+
+@pytest.mark.parametrize(
+    ("plugins", "options", "has_fixtures"),
+    [([PLUGIN], [], True), ([], ["-p", PLUGIN], True), ([], ["-p", "no:consensus-lab"], False)],
+    ids=["in pytest_plugins", "with -p", "disabled"],
+)
+def test_a_project_may_name_the_plugin(project: Project, plugins: list[str], options: list[str], has_fixtures: bool):
+    project.write(conftest=f"pytest_plugins = {plugins}")
+    listing = project.run(*PYTEST, *options, "--fixtures")
+    assert "tmp_path" in listing
+    assert ("zookeeper_ensemble" in listing) == has_fixtures
