@@ -109,6 +109,17 @@ def legend_of_cells(board: Board) -> list[Chip]:
     return entries
 
 
+def box_in_words(entry: Chip) -> str:
+    """An entry of a protocol's legend as plain text, which names the look of its boxes instead of drawing it."""
+    if entry.look == "solid":
+        return tr("filled box: {meaning}", meaning=entry.text)
+    if entry.look == "hollow":
+        return tr("outlined box: {meaning}", meaning=entry.text)
+    if entry.look == "dashed":
+        return tr("dashed box: {meaning}", meaning=entry.text)
+    return f"{entry.label} {entry.text}".strip()
+
+
 def explained(frame: Frame) -> list[Mark]:
     """The entries for a page of help: first the protocol's own legend for its boxes, and then the marks of all
     protocols.

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 
 from consensus_lab.board.deck import Deck
+from consensus_lab.board.legend import box_in_words
 from consensus_lab.board.scenes import timer_in_words
 from consensus_lab.board.terminal import draw_picture
 from consensus_lab.board.text import width_of, wrapped
@@ -19,7 +20,7 @@ HEIGHT = 20
 def printed(deck: Deck, width: int = 78) -> Iterator[str]:
     """Yield a text for each round, which is a group of steps with one picture. The `deck` has a slide for each.
 
-    A round's heading has the number of its last step, for ``play --step``.
+    A round's heading has the number of its last step, for ``play --step``. The protocol's legend comes last.
     """
     open_question: Poll | None = None  # a question to the audience whose answer is not printed yet
     for round_number in range(deck.last + 1):
@@ -51,7 +52,23 @@ def printed(deck: Deck, width: int = 78) -> Iterator[str]:
             open_question = slide.question
             paragraphs.append(f"? {open_question.question} ({' | '.join(open_question.answers)})")
 
+        if round_number == deck.last:
+            paragraphs.append(_legend_of(deck))
+
         lines = [heading_line, picture, ""]
         for paragraph in paragraphs:
             lines += wrapped(paragraph, width)  # an empty paragraph has no lines
         yield "\n".join(lines) + "\n"
+
+
+def _legend_of(deck: Deck) -> str:
+    """The entries that the protocol's legend has in any round, in one sentence. It is empty if there are none.
+
+    A picture explains only the boxes of a grid, and only if it has room. The screen has the rest among its details.
+    """
+    entries: list[str] = []
+    for round_number in range(deck.last + 1):
+        entries += [box_in_words(entry) for entry in deck.scene(round_number).board.legend]
+    if not entries:
+        return ""
+    return tr("Legend: {entries}", entries="; ".join(dict.fromkeys(entries)))

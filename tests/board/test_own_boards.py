@@ -66,3 +66,10 @@ def test_a_coordinator_is_not_called_a_leader_but_an_elected_server_is():
     assert "★" not in default_board(World.of(two_phase_commit.cast())).badges["coordinator"].text
     deck = free("multi-paxos", 6)
     assert default_board(deck.world(deck.last)).badges["s1"].text == "★ leader"
+
+
+def test_the_whole_legend_of_a_board_is_printed_once(rounds):
+    legend = "(Chip('elected', look='solid'), Chip('* has asked for votes'))"
+    text = rounds(f"def board(view): return Board({{}}, Tree({{('a',): Item(Chip('x'))}}), legend={legend})\n")
+    assert text.count("Legend: filled box: elected; * has asked for votes") == 1
+    assert "Legend" not in rounds()

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
-from consensus_lab.board.legend import chips_of, fate_words, legend_of_cells
+from consensus_lab.board.legend import box_in_words, chips_of, fate_words, legend_of_cells
 from consensus_lab.board.slide import Arrow, Scene
 from consensus_lab.board.terminal.arrows import TIP_TONES, TIPS
 from consensus_lab.board.terminal.canvas import Area, Canvas, Span
@@ -62,12 +62,8 @@ def _meanings_of_boxes(scene: Scene) -> Iterator[str]:
     if has_pencil or any(card.writing for card in scene.cards):
         yield f"{PENCIL} {tr('not on disk yet')}"
     for chip in reversed(legend_of_cells(scene.board)):  # A legend ends with what is final, which matters most.
-        if chip.look == "solid":
-            yield tr("filled box: {meaning}", meaning=chip.text)
-        elif chip.look == "hollow":
-            yield tr("outlined box: {meaning}", meaning=chip.text)
-        elif chip.look == "dashed" and not has_pencil:
-            yield tr("dashed box: {meaning}", meaning=chip.text)
+        if chip.look in ("solid", "hollow") or (chip.look == "dashed" and not has_pencil):
+            yield box_in_words(chip)
 
 
 def _write_key(canvas: Canvas, entries: list[str], y: int) -> None:
