@@ -20,6 +20,7 @@ from consensus_lab.grading.grade import Credit, GraderFailed, grade
 from consensus_lab.grading.lessons import Lesson, find_lesson, recognized
 from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.reports import Report, gradescope, suspicion
+from consensus_lab.grading.runner.later_release import why_release_cannot_judge
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.scenarios.user_files import BadInput, python_name
 
@@ -112,6 +113,9 @@ def _message_for_student(error: BadInput | GraderFailed, hidden_tests: Path | No
 
 def _as_text(report: Report) -> str:
     """The report in Gradescope's format. The temporary folder means nothing to a student, so paths leave it out."""
+    reason = why_release_cannot_judge(report)
+    if reason:
+        return without_tests(reason)
     temporary_folder = Path(report.submission).parent
     # In a `strict` report, the exercises that the file lacks, or leaves to the library, have failed.
     return gradescope(report.strict()).replace(f"{temporary_folder}/", "")

@@ -187,3 +187,24 @@ def test_kits_pin_what_is_installed_and_require_what_came_after_the_installation
     modern = ['modern==3; python_version >= "3.12"', 'modern>=1; python_version < "3.12"']
     expected = [f"hypothesis=={version('hypothesis')}", *modern, "newcomer>=2"]
     assert [line for line in required if "extra" not in line] == list(kits.requirements()) == expected
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("line", "missing"),
+    [
+        ("from consensus_lab.kernel import Later", "consensus_lab.kernel.Later"),
+        ("from consensus_lab.later.messages import Later", "consensus_lab.later"),
+        ("import another_library", None),
+    ],
+)
+def test_a_file_that_imports_from_a_later_release_is_not_judged(tmp_path: Path, line: str, missing: str | None):
+    (tmp_path / "submission").mkdir()
+    (tmp_path / "submission" / "exercise.py").write_text(f"{line}\n{LESSON.read('solution.py')}", "utf-8")
+    told = json.loads(results(tmp_path, LESSON.name))
+    if missing:
+        assert told["output"].startswith(f"Not judged: the file imports {missing}, but")
+        assert "points" not in told["output"]
+        assert told["tests"] == []
+    else:
+        assert "0 of 9 points" in told["output"]
