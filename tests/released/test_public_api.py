@@ -12,6 +12,7 @@ from consensus_lab import kernel
 from consensus_lab.site import reference
 from consensus_lab.site.reference import declared, public_names
 from tests.conftest import REPO
+from tests.released.conftest import RELEASES
 from tests.released.record import PUBLIC
 
 READ_BY_USERS = {
@@ -20,6 +21,12 @@ READ_BY_USERS = {
     "templates": ("consensus_lab/cli/templates/**/*.txt",),
 }
 IMPORT = re.compile(r"^ *(from consensus_lab[\w.]* import (?:\([^)]*\)|[\w, ]*)|import consensus_lab[\w.]*)", re.M)
+
+
+def released_paths() -> set[str]:
+    """Each name that a release has offered, with the module that had it then."""
+    lines = [line for release in RELEASES for line in (release / "names.txt").read_text("utf-8").splitlines()]
+    return {line.partition("(")[0].replace(" ", ".") for line in lines}
 
 
 def private_imports(text: str) -> Iterator[str]:
@@ -42,7 +49,9 @@ def test_a_private_import_is_noticed():
 def test_users_are_shown_only_public_names(kind: str):
     files = [file for pattern in READ_BY_USERS[kind] for file in REPO.glob(pattern)]
     assert files
-    found = {str(file.relative_to(REPO)): list(private_imports(file.read_text("utf-8"))) for file in files}
+    # An exercise keeps the import paths of earlier releases, so that the kits of those releases can grade it.
+    allowed = released_paths() if kind == "exercises" else set()
+    found = {str(file.relative_to(REPO)): set(private_imports(file.read_text("utf-8"))) - allowed for file in files}
     assert {file: names for file, names in found.items() if names} == {}
 
 
