@@ -33,21 +33,21 @@ def solution_names(release: str) -> list[str]:
 def compare_solution(old: Version, today: Version, name: str, folder: Path) -> Meanings:
     """A student has started a lesson with the release, and has answered as its reference solution does."""
     lesson = name.partition("/")[0]
-    answers = _answers(old, name)
+    answers = answers_of(old, name)
     options = ["--lenient"] if name in MADE_OF_THE_LIBRARY else []
     key = (today, *answers.values())
     if key not in _graded:
-        _graded[key] = _grade(today, _work_of_a_student(old, answers, folder / "now") / lesson, *options)
+        _graded[key] = _grade(today, work_of_a_student(old, answers, folder / "now") / lesson, *options)
     now = _graded[key]
     full_marks = {"exit code": 0, "points": _points_offered(old, lesson)}
     if not any(differences(full_marks, now)):
         return full_marks, now  # it can't have lost anything, which spares the release a slow grading
-    then = _grade(old, _work_of_a_student(old, answers, folder / "then") / lesson, *options)
+    then = _grade(old, work_of_a_student(old, answers, folder / "then") / lesson, *options)
     assert then["exit code"] == 0, "the release does not accept its own solution"
     return then, now
 
 
-def _answers(old: Version, name: str) -> dict[str, str]:
+def answers_of(old: Version, name: str) -> dict[str, str]:
     """The text of this solution, and of those that it builds on, by their lessons."""
     lessons = old.root / "lessons"
     lesson = name.partition("/")[0]
@@ -58,7 +58,7 @@ def _answers(old: Version, name: str) -> dict[str, str]:
     return answers
 
 
-def _work_of_a_student(old: Version, answers: dict[str, str], folder: Path) -> Path:
+def work_of_a_student(old: Version, answers: dict[str, str], folder: Path) -> Path:
     folder.mkdir()
     for lesson, text in answers.items():
         assert old.quick_command(folder, "learn", "start", lesson)[0] == 0

@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import NamedTuple
 
-from tests.released.comparison import commands, course, links, runs, servers
+from tests.released.comparison import commands, course, handouts, links, runs, servers
 from tests.released.comparison.versions import Version
 from tests.released.history import COMMITS
 
@@ -37,7 +37,17 @@ KINDS = {
     "anchors": Kind(lambda release: course.PAGES, course.compare_anchors, ("some-pages",)),
     "ensemble": Kind(servers.ensemble_names, servers.compare_ensemble, ("zab", "requests")),
     "commands": Kind(lambda release: commands.SESSIONS, commands.compare_commands, ("lists", "grades", "own-protocol")),
+    "handout": Kind(handouts.lesson_names, handouts.compare_handout, ()),
 }
+
+FURTHER_SAMPLE = (
+    *(f"{kind}:0.4.0:{story}" for kind in ("story", "link", "edited-rule") for story in ONCE_BROKEN_STORIES),
+    *("story:0.4.0:three-phase-commit/", "playground:0.4.0:boards", "sheets:0.4.0:paxos"),
+    *(f"lecture:0.4.0:{name}" for name in KINDS["lecture"].sample),
+    "handout:0.5.0:24_workers",
+)
+"""CI takes each kind's sample from the last two releases. It also keeps these cases, which cover the formats that
+only 0.4.0 wrote, and whatever a later release has once broken."""
 
 
 def cases() -> list[str]:
@@ -47,4 +57,5 @@ def cases() -> list[str]:
 
 def sampled_cases() -> list[str]:
     """The beginnings of the cases that CI compares."""
-    return [f"{kind}:{release}:{name}" for kind in KINDS for release in COMPARED for name in KINDS[kind].sample]
+    latest = [f"{kind}:{release}:{name}" for kind in KINDS for release in COMPARED[-2:] for name in KINDS[kind].sample]
+    return [*latest, *FURTHER_SAMPLE]

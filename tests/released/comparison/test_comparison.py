@@ -1,4 +1,4 @@
-"""All that users keep from the last two releases means the same to today's code, except as intended.toml says.
+"""All that users keep from the releases since 0.4.0 means the same to today's code, except as intended.toml says.
 
 Each release is taken from git history, and its own code makes the files. kinds.py lists the cases.
 """
@@ -14,7 +14,7 @@ import pytest
 from consensus_lab import __version__
 from tests.conftest import missing
 from tests.released.comparison.differences import Difference, differences, intended_differences, objections
-from tests.released.comparison.kinds import COMPARED, KINDS, cases, sampled_cases
+from tests.released.comparison.kinds import COMPARED, FURTHER_SAMPLE, KINDS, cases, sampled_cases
 from tests.released.comparison.runs import story_files
 from tests.released.comparison.versions import Version, started
 from tests.released.history import COMMITS, REPO, source_of
@@ -99,6 +99,7 @@ def test_every_pattern_and_every_sample_names_a_case(versions: Versions):
         if not any(first_case_of(f"{kind}:{release}:{name}*") for release in COMPARED)
     ]
     assert unused == []
+    assert [beginning for beginning in FURTHER_SAMPLE if not first_case_of(f"{beginning}*")] == []
 
 
 @pytest.mark.parametrize(
@@ -115,4 +116,10 @@ def test_every_pattern_and_every_sample_names_a_case(versions: Versions):
 def test_it_finds_what_0_5_0_broke(case: str, part: str, versions: Versions, tmp_path: Path):
     """With 0.5.0 in the place of today's code, the comparison fails."""
     found = compared(case, versions, "0.5.0", tmp_path)
+    assert [each for each in found if fnmatchcase(each.part, part)], "\n".join(map(str, found))
+
+
+@pytest.mark.parametrize(("case", "part"), [("handout:0.5.0:24_workers", "python -m *")])
+def test_it_finds_what_0_6_0_broke(case: str, part: str, versions: Versions, tmp_path: Path):
+    found = compared(case, versions, "0.6.0", tmp_path)
     assert [each for each in found if fnmatchcase(each.part, part)], "\n".join(map(str, found))
