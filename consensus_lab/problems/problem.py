@@ -262,6 +262,12 @@ def since_edition_3(kind: Draw) -> Draw:
     return kind
 
 
+def since_edition_4(kind: Draw) -> Draw:
+    """Mark a new generator of problems. The released editions, up to 3, do not have it."""
+    FIRST_EDITION_OF[kind] = 4
+    return kind
+
+
 # -- helpers for writing problems --------------------------------------------------------------------------------------
 
 

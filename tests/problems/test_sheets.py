@@ -138,6 +138,7 @@ def test_whoever_gives_a_seed_but_no_edition_is_told_of_the_old_one():
         ("--edition 1 --count 14 paxos tree consistency", "3a822fc294cb"),
         ("--edition 1 --class class.csv who-wins broken-rule", "f4583eea8827"),
         ("--edition 2", "df7d3d376c4e"),
+        ("--edition 3", "47819d34776f"),
     ],
 )
 def test_an_edition_keeps_its_sheets_and_answers(words, digest):

@@ -19,6 +19,7 @@ STORED = Path(__file__).parent / "0.1.0"
 SECOND = STORED.with_name("0.2.0")
 THIRD = STORED.with_name("0.3.0")
 FIFTH = STORED.with_name("0.5.0")
+SIXTH = STORED.with_name("0.6.0")
 
 
 def run(*words: str, folder: Path) -> subprocess.CompletedProcess[str]:
@@ -85,8 +86,10 @@ def test_a_project_knows_its_progress_and_is_graded(tmp_path: Path):
         (SECOND / "ensemble", ()),
         (THIRD / "log_ensemble", ("--log", "multi-paxos")),
         (FIFTH / "raft_ensemble", ("--log", "raft")),
+        (SIXTH / "multi_paxos_snapshots", ("--log", "multi-paxos")),
+        (SIXTH / "raft_snapshots", ("--log", "raft")),
     ],
-    ids=["0.2.0", "0.3.0 on a log", "0.5.0 on Raft"],
+    ids=["0.2.0", "0.3.0 on a log", "0.5.0 on Raft", "0.6.0 with snapshots", "0.6.0 with snapshots on Raft"],
 )
 def test_an_ensemble_starts_from_its_folder_in_another_place(tmp_path: Path, stored: Path, options: tuple[str, ...]):
     """The logs are stored without most of the zeros at their ends."""

@@ -71,6 +71,14 @@ def test_an_edited_rule_runs_in_its_release_and_so_does_a_link_that_is_made_from
     assert again["edition"]["release"] == release
 
 
+def test_an_edited_rule_runs_in_the_release_that_its_link_names():
+    check = "\n    import consensus_lab\n    assert consensus_lab.__version__ == '0.6.0'"
+    edits = {rule: text + check for rule, text in HASTY.items()}
+    told = ask("open", **link(4, TIMEOUT, edits), release="0.6.0")
+    assert steps_of(told) == TIMEOUT
+    assert violations_of(told)
+
+
 def test_an_old_link_goes_on_as_a_figure_does_and_leaves_the_other_figures_alone():
     modules, path = dict(sys.modules), list(sys.path)
     other = ask("open", figure="other", **link(links.VERSION, TIMEOUT))
