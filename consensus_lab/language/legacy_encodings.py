@@ -130,6 +130,8 @@ def _western_sign_penalty(left: str, sign: str, right: str) -> int:
     is_inside_word = follows_letter and right.islower()
     if is_inside_word and sign != "\xa0":
         return 1  # Muñoz from a Mac would be Mu–oz.
+    if follows_letter and not precedes_letter and sign in "–—":
+        return 1  # Roselló from a Mac would be Rosell—.
     if precedes_letter and sign in "…”»":
         return 1  # Élise from Windows would be …lise.
     return 0

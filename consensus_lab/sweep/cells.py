@@ -9,6 +9,8 @@ from functools import lru_cache
 DECIMAL_SEPARATORS = str.maketrans("\N{ARABIC DECIMAL SEPARATOR}\N{ARABIC FULL STOP}", "..")
 NUMBER = re.compile(r"(?P<whole>[\d.,]{1,12}?)(?:[.,](?P<decimals>\d{1,5}))?")
 """A number whose last period or comma is the decimal separator. Any earlier ones separate the thousands."""
+SCIENTIFIC_NUMBER = re.compile(r"\d(?:[.,]\d+)?[eE]\+?0?\d")
+"""A number in a cell that a spreadsheet formats like 5.00E+01."""
 
 
 @lru_cache(maxsize=4096)  # each submission is compared with each student
@@ -36,10 +38,13 @@ def number_in(cell: str) -> float | None:
     ``1,000.00`` and ``1.000,00`` are both a thousand. Moodle and Canvas always write the decimals, so the last
     separator is the decimal one.
     """
-    text = visible(cell).translate(DECIMAL_SEPARATORS)
+    text = unicodedata.normalize("NFKC", visible(cell))  # this replaces full-width digits and signs
+    text = text.translate(DECIMAL_SEPARATORS)
     if "\n" in text:  # Moodle lists the steps of a scale on separate lines, and each step may be a number
         return None
     without_spaces = "".join(text.split())
+    if SCIENTIFIC_NUMBER.fullmatch(without_spaces):
+        return float(without_spaces.replace(",", "."))
     match = NUMBER.fullmatch(without_spaces)
     if not match:
         return None

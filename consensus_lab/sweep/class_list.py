@@ -29,12 +29,14 @@ PARTICIPANT = re.compile(r"(?P<alias>\D{3,}?) ?(?P<number>\d+)")
 """Moodle's identifier, such as "Participant 17". The word is translated, and some languages omit the space."""
 ID_WITH_DECIMALS = re.compile(r"\A(\d+)[.,]0+\Z")
 """An ID that a spreadsheet has taken for a number, such as "4711.00". It can be restored."""
+WITH_THOUSANDS = re.compile(r"[1-9]\d{0,2}(?:[,. ]\d{3})+")
+"""A number from Canvas whose thousands a spreadsheet has separated, such as "104,711"."""
 ROUNDED_ID = re.compile(r"\d(?:[.,]\d+)?E\+\d+")
 """A long ID that a spreadsheet has rounded, such as "2.02E+11". It cannot be restored."""
 CHINESE_NAME = re.compile("[一-鿿]+")
 UNSPACED_NAME = re.compile("[ぁ-ヿ㐀-鿿가-힣]")
 """Finds a Chinese, Japanese or Korean character. Such names have no space between their halves."""
-SEVERAL_CELLS = re.compile(r"[;|，；、｜]|[,\s]\S+@|,\s*\d")
+SEVERAL_CELLS = re.compile(r"[;|，；、｜]|[,\s]\S+@|,\s*\d|^\d+$")
 """Finds a separator, an email address or a number in a name, which probably come from other columns."""
 
 # Messages for the teacher. The last three say why a submission fits no student.
@@ -174,7 +176,9 @@ def _doubts_about_names(students: list[Student], path: Path) -> list[str]:
     """Return a sentence for the teacher if the students have no names, or if a name doesn't look like one."""
     if all(student.name in (student.id, student.email) for student in students):
         return [tr(NO_NAMES, path=path)]
-    odd_names = [student.name for student in students if SEVERAL_CELLS.search(student.name)]
+    odd_names = [
+        student.name for student in students if student.name != student.id and SEVERAL_CELLS.search(student.name)
+    ]
     return [tr(ODD_NAME, path=path, name=odd_names[0])] if odd_names else []
 
 
@@ -259,6 +263,8 @@ def _identifier_of(cell: str, headings: list[str]) -> Identifier:
 
     Canvas has only the number. Each part is empty if the cell does not have it.
     """
+    if WITH_THOUSANDS.fullmatch(cell):
+        cell = re.sub(r"\D", "", cell)
     cell = _without_decimals(cell)
     # The headings have been reduced to lowercase letters and digits.
     is_canvas = "sisuserid" in headings or "sisloginid" in headings or headings[:3] == ["student", "id", "section"]

@@ -86,7 +86,7 @@ class Gradebook:
 
         maximum_cells = [row[mark_column] for row in rows if letters(row[0]) == "pointspossible"]
         maximum = number_in(maximum_cells[0]) if maximum_cells else None
-        upload_headings = ["Student", "ID", "Section", headings[mark_column]]
+        upload_headings = ["Student", "ID", "Section", headings[mark_column].strip()]
         return cls(upload_headings, cells, maximum=maximum or 0, allows_extra_points=True)
 
     @classmethod
@@ -170,7 +170,7 @@ def _assignment_column(path: Path, headings: list[str], wanted: str) -> int:
     """
     assignment_headings = []
     matching_columns = []
-    for column, heading in enumerate(headings):
+    for column, heading in enumerate(map(str.strip, headings)):
         match = CANVAS_ASSIGNMENT.fullmatch(heading)
         if not match or CANVAS_TOTAL.search(heading):
             continue

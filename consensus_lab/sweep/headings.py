@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import lru_cache
+
 from consensus_lab.sweep.cells import letters
 
 HEADINGS = {
@@ -47,6 +49,7 @@ def without_synonyms(headings: list[str]) -> list[str]:
     return standard
 
 
-def fields_of(heading: str) -> set[str]:
+@lru_cache(maxsize=1024)  # it is called again for each row
+def fields_of(heading: str) -> frozenset[str]:
     """Return the fields for which one heading may stand. The set is empty if the heading is unknown."""
-    return fields_in(without_synonyms([heading]))
+    return frozenset(fields_in(without_synonyms([heading])))

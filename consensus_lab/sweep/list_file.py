@@ -11,6 +11,7 @@ import re
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import cached_property
 from pathlib import Path
 
 from consensus_lab.language.legacy_encodings import guess_text
@@ -33,6 +34,7 @@ WIDE_SEPARATORS = "，；、｜"
 ANY_SEPARATOR = re.compile(f"[{SEPARATORS}{WIDE_SEPARATORS}]")
 WIDE_GAP = re.compile(r"\s{2,}")
 MAX_WORDS_OF_HEADING = 3
+MAX_HEADINGS_LENGTH = 500
 ID_OR_EMAIL = re.compile(r"[\d@]")
 
 UNKNOWN_ENCODING = '{path} is a workbook, or text in an unknown encoding: save it as "CSV UTF-8"'
@@ -60,12 +62,20 @@ def read_table(path: Path, tell: Callable[[str], object] = lambda sentence: None
         if Worksheet.of(headings, rows):  # Moodle has written it, so there is nothing to repair.
             return [headings, *(row for row in rows if row != headings)]
 
-    best_reading = max(readings, key=lambda table: _rank(table[0]), default=[[]])
-    if fields_in(without_synonyms(best_reading[0])):
-        headings, *rows = best_reading
-        rows = [row for row in rows if row != headings]
-        return _TypedList(path, headings, tell).repaired(rows)
-    return _table_without_separators(path, text, tell)
+    headings, *rows = max(readings, key=lambda table: _rank(table[0]), default=[[]])
+    lines = [line.strip() for line in text.split("\n") if line.strip()]
+    if not fields_in(headings):  # At best we have found a word such as "Students", which may be only a title.
+        table = _table_with_spaces(path, lines, tell)
+        if table:
+            return table
+    if fields_in(without_synonyms(headings)):
+        return _TypedList(path, headings, tell).repaired([row for row in rows if row != headings])
+
+    # Without a known heading, the only unambiguous text is one with a single column, which must then hold the names.
+    if not lines or '"' in text or ANY_SEPARATOR.search(text):
+        return [[]]  # no headings and no rows
+    tell(tr(NO_HEADING, path=path, name=lines[0][:MAX_QUOTED_LENGTH]))
+    return [["name"], *([line] for line in lines)]
 
 
 def _read_text(path: Path, tell: Callable[[str], object]) -> str:
@@ -107,20 +117,16 @@ def _rank(row: list[str]) -> tuple[int, int]:
     return len(fields_in(without_synonyms(row))), len(fields_in(row))
 
 
-def _table_without_separators(path: Path, text: str, tell: Callable[[str], object]) -> Rows:
-    """Read a list whose columns are separated by spaces, or that has only names. Raises BadInput."""
-    lines = [line.strip() for line in text.split("\n") if line.strip()]
+def _table_with_spaces(path: Path, lines: list[str], tell: Callable[[str], object]) -> Rows | None:
+    """Read a list whose columns are separated by spaces. None if no line has such headings. Raises BadInput."""
     for position, line in enumerate(lines[:MAX_TITLE_ROWS]):
+        if len(line) > MAX_HEADINGS_LENGTH or ANY_SEPARATOR.search(line):
+            continue
         headings = _headings_between_spaces(line)
         if len(headings) > 1 and len(fields_in(without_synonyms(headings))) > 1:
-            typed_list = _TypedList(path, headings, tell)
-            return typed_list.split_at_spaces([other for other in lines[position + 1 :] if other != line])
-
-    # Without a known heading, the only unambiguous text is one with a single column, which must then hold the names.
-    if not lines or '"' in text or ANY_SEPARATOR.search(text):
-        return [[]]  # no headings and no rows
-    tell(tr(NO_HEADING, path=path, name=lines[0][:MAX_QUOTED_LENGTH]))
-    return [["name"], *([line] for line in lines)]
+            lines_below = [other for other in lines[position + 1 :] if other != line]
+            return _TypedList(path, headings, tell).split_at_spaces(lines_below)
+    return None
 
 
 def _headings_between_spaces(line: str) -> list[str]:
@@ -144,7 +150,7 @@ class _TypedList:
     headings: list[str]  # as the file spells them
     tell: Callable[[str], object]
 
-    @property
+    @cached_property
     def _name_column(self) -> int | None:
         """The column with the whole name. None if there is none, or if the list has a column for half of the name."""
         standard = without_synonyms(self.headings)

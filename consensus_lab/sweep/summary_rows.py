@@ -7,6 +7,7 @@ from collections.abc import Container
 from dataclasses import dataclass
 
 from consensus_lab.sweep.cells import letters, words
+from consensus_lab.sweep.headings import fields_of
 
 LABELS = words(
     "Total, Totals, Grand total, Subtotal, Class total, Total students, Total number of students, Number of students, "
@@ -68,29 +69,35 @@ class ListedRow:
             return label
         return ""
 
-    def remark(self, typical: ListedRow) -> str:
-        """Return the text of this row if it is a remark, or else "". `typical` is a student's row in the same list."""
-        if any(self.other_details) or not letters(self.name):
-            return ""
-        has_an_id = self.number.isalnum() and _has_digit(self.number)
-        if has_an_id and self.name != self.number:
-            return ""
-        text = " ".join(cell.strip() for cell in self.cells if cell.strip())
-        if _word_in(self.name) in ALL_LABELS or _word_in(self.number) in ALL_LABELS:
-            return ""  # `label` decides about these
+    @property
+    def text(self) -> str:
+        return " ".join(cell.strip() for cell in self.cells if cell.strip())
 
-        has_caption = bool(CAPTION.match(self.name) or CAPTION.match(self.number))
-        if has_caption or letters(self.number) in CAPTION_WORDS:
-            return text
+    def is_a_remark(self, typical: ListedRow) -> bool:
+        """Whether this row is a remark such as "Teacher: Dr. Ray". `typical` is a student's row in the same list."""
+        has_an_id = self.number.isalnum() and _has_digit(self.number)
+        if has_an_id or any(self.other_details) or not letters(self.name):
+            return False
+        if _word_in(self.name) in ALL_LABELS or _word_in(self.number) in ALL_LABELS:
+            return False  # `label` decides about these
+        if CAPTION.match(self.name) or letters(self.number) in CAPTION_WORDS:
+            return True
+        if CAPTION.match(self.number) and not CAPTION.match(typical.number):
+            return True
+
         # Any other remark is recognized only in a list whose students have both a name and an ID.
-        if _has_digit(typical.number) and typical.name != typical.number and not has_an_id:
-            is_under_id_heading = self.name == self.number
-            if is_under_id_heading and (" " in self.number or not _has_digit(self.number)):
-                return text
-            has_a_date = bool(re.search(r"\d{4}", self.name)) and not _has_digit(typical.name)
-            if has_a_date or CAPTION.match(text):
-                return text
-        return ""
+        if not _has_digit(typical.number) or typical.name == typical.number:
+            return False
+        if self.name == self.number:  # The row has no name, but perhaps "Exported by the registrar" in place of an ID.
+            return not _has_digit(self.number) or len(self.number.split()) > 2
+        has_a_year = bool(re.search(r"\d{4}", self.name)) and not _has_digit(typical.name)
+        begins_with_caption = bool(CAPTION.match(self.cells[0])) and not CAPTION.match(typical.cells[0])
+        return not self.number and (has_a_year or begins_with_caption)
+
+    @property
+    def is_second_heading(self) -> bool:
+        """Whether this row has only more headings, as in a list in two languages."""
+        return "name" in fields_of(self.name) and (not self.number or bool(fields_of(self.number)))
 
     def _first_possible_label(self) -> str:
         """Return the first cell with a word such as "Total" or "Max", or "" if there is none."""
@@ -120,18 +127,24 @@ class ListedRow:
         return is_next_id or not is_count_or_sum
 
 
-def is_remark(line: str) -> bool:
-    """Whether a line that has not been split into cells is a remark or a summary, judging by its text alone."""
-    return bool(CAPTION.match(line)) or _word_in(line) in LABELS
+def is_remark(text: str) -> bool:
+    """Whether a line or a cell is a remark or a summary, judging by its text alone."""
+    return bool(CAPTION.match(text)) or _word_in(text) in LABELS
 
 
 def remark_rows(rows: list[ListedRow]) -> dict[int, str]:
     """Find the remarks, which may stand anywhere in a list. Return their texts by their positions."""
-    typical = next((row for row in rows if letters(row.name) and not CAPTION.match(row.name)), None)
-    if typical is None:
-        return {}
-    remarks = {position: row.remark(typical) for position, row in enumerate(rows) if row is not typical}
-    return {position: text for position, text in remarks.items() if text}
+    remarks = {}
+    if len(rows) > 1 and rows[0].is_second_heading:
+        remarks[0] = rows[0].text
+    likely_students = [row for row in rows[len(remarks) :] if letters(row.name) and not is_remark(row.name)]
+    if not likely_students:
+        return remarks
+    typical = likely_students[0]
+    for position, row in enumerate(rows):
+        if row is not typical and row.is_a_remark(typical):
+            remarks[position] = row.text
+    return remarks
 
 
 def summary_rows(rows: list[ListedRow], skipped: Container[int]) -> dict[int, str]:

@@ -43,6 +43,11 @@ def test_a_few_western_names_are_enough_to_recognize_a_mac(cells):
     assert guess_text(text.encode("mac_roman")) == (text, "Mac Roman")
 
 
+@pytest.mark.parametrize("name", ["José", "Müller", "María", "Muñoz", "Roselló"])
+def test_one_name_often_is_enough(name):
+    assert guess_text(name.encode("mac_roman")) == (name, "Mac Roman")
+
+
 @pytest.mark.parametrize(
     "data",
     [

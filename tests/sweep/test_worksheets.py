@@ -147,7 +147,7 @@ def test_a_long_online_text_is_no_obstacle():
     assert Gradebook.of(saved(columns)).maximum == 50
 
 
-@pytest.mark.parametrize("maximum", ["50", "50.00000", "50\N{ARABIC FULL STOP}00", "٥٠٫٠٠"])
+@pytest.mark.parametrize("maximum", ["50", "50.00000", "5,00E+01", "５０．００", "50\N{ARABIC FULL STOP}00", "٥٠٫٠٠"])
 def test_the_maximum_is_read_in_any_notation(maximum):
     columns = columns_of("ar")
     columns["maximum"][1:] = [maximum] * 4
@@ -187,6 +187,13 @@ def test_grades_that_cannot_be_scaled_for_canvas_get_a_warning(row, grade, is_wa
     Path("canvas.csv").write_text(f'Student,ID,Section,Ping (51)\n{row}"Quill, Ada",7,A,\n', encoding="utf-8")
     rows, lines = uploaded(Path("canvas.csv"), ["quillada (7)"])
     assert (rows[1][-1], lines[1].startswith("warning: they are not scaled")) == (grade, is_warned)
+
+
+def test_a_spreadsheet_may_have_reformatted_the_gradebook_of_canvas():
+    text = 'Student ,ID ,Section ,Ping (51) \nPoints Possible,,,5.00E+01\n"Quill, Ada","104,711",A,\n'
+    Path("canvas.csv").write_text(text, encoding="utf-8")
+    rows, _ = uploaded(Path("canvas.csv"), ["quillada (104711)"])
+    assert rows == [["Student", "ID", "Section", "Ping (51)"], ["Quill, Ada", "104711", "A", "25.00"]]
 
 
 # -- what is refused ---------------------------------------------------------------------------------------------------
