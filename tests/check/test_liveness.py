@@ -45,7 +45,9 @@ def test_two_phase_commit_blocks_when_its_coordinator_crashes() -> None:
     assert str(verdict).startswith(
         "p1 is undecided, and no node can make progress anymore. This violates DECIDED (every node that is up"
     )
-    assert "1 crash, and no node restarts; a timer fires only when nothing else can happen" in str(verdict)
+    assert "1 crash, and no node restarts; a timer fires only when no message or disk write is in flight" in str(
+        verdict
+    )
 
 
 @pytest.mark.sample(every=2)

@@ -55,7 +55,7 @@ def test_three_coordinators_with_different_votes_decide_alike() -> None:
     played = two_phase_commit.cast(2, variant="paxos-commit")
     beginning = trace_of(played, EACH_HAS_HEARD_OTHER_VOTES)
     verdict = explore(played, crashes=1, timeouts=1, steps=7).after(beginning).always()
-    assert verdict.progress.distinct == 37_463
+    assert verdict.progress.distinct == 49_070
 
 
 @pytest.mark.long
@@ -64,11 +64,11 @@ def test_three_coordinators_with_different_votes_decide_alike() -> None:
     [
         (Links.BAG, {"timeouts": 0}, 34),
         (Links.BAG, {}, 6_363),
-        (Links.BAG, {"crashes": 1}, 35_422),
-        (Links.BAG, {"crashes": 1, "losses": 1}, 89_474),
-        (Links.BAG, {"crashes": 2}, 92_672),
-        (Links.FIFO, {"crashes": 1}, 10_249),
-        (Links.FIFO, {"crashes": 1, "resets": 1}, 25_892),
+        (Links.BAG, {"crashes": 1}, 43_228),
+        (Links.BAG, {"crashes": 1, "losses": 1}, 100_805),
+        (Links.BAG, {"crashes": 2}, 113_357),
+        (Links.FIFO, {"crashes": 1}, 14_550),
+        (Links.FIFO, {"crashes": 1, "resets": 1}, 35_822),
     ],
 )
 def test_the_space_searched_with_two_participants_is_pinned(links: Links, bound: dict[str, Any], distinct: int) -> None:

@@ -39,7 +39,7 @@ from consensus_lab.check.engine.hash_tables import (
     paired,
     plus,
 )
-from consensus_lab.check.engine.packed_state import AT_REST_BIT, CachedByPart, DecisionNumbers, Numbering
+from consensus_lab.check.engine.packed_state import AT_REST_BIT, CachedByPart, DecisionNumbers, LimitReached, Numbering
 from consensus_lab.check.engine.parallel import Helpers
 from consensus_lab.check.engine.search import ChunkedSearch, FoundRun, Progress, ProgressCallback, rule_error_in
 from consensus_lab.check.engine.state_space import CachedMove, Space
@@ -598,7 +598,7 @@ class LevelSearch(ChunkedSearch[Level]):
         self.columns = Columns(space)
         self.effects = MoveEffects(self.columns)
         # These flag the rows that violate an invariant or reach the goal, and the rows at which the search stops.
-        self._settles_test = RowEvaluator(self.columns, evaluator, evaluator.settles, workers)
+        self._settles_test = RowEvaluator(self.columns, evaluator, self._settles_in_time, workers)
         self._prune_test = RowEvaluator(self.columns, evaluator, evaluator.prunes, workers)
         network = space.network
         # A state has a counter of copies for each message in flight, and `guard` has one bit above each counter.
@@ -610,6 +610,12 @@ class LevelSearch(ChunkedSearch[Level]):
         self._parent_effects = GrowingArray()
         self._steps = 0  # the distance from the roots to `_next_level`
         self._next_level: list[Level] = []  # in pieces, one for each chunk
+
+    def _settles_in_time(self, visible: int) -> bool:
+        """Ask the claim, unless the time is up. A single chunk can have thousands of new states for a slow claim."""
+        if self.budget.begun is not None and self.budget.out_of_time(self.budget.begun):
+            raise LimitReached(self.budget.time_limit)
+        return self.evaluator.settles(visible)
 
     @property
     def _distinct(self) -> int:

@@ -2,7 +2,7 @@
 
 Every step is taken twice from the same world. If the results differ, something from outside had an influence. If a
 process reaches the same state with a dict or a set that was filled in another order, the step is taken from both,
-because a search treats them as one. Finally, two interpreters with different hash seeds must do the same (see
+because Python calls them equal. Finally, two interpreters with different hash seeds must do the same (see
 `differences`).
 """
 
@@ -191,7 +191,7 @@ class StepChecker:
             return None
         process = machine.node.process
         try:
-            equal_process = self.first_in_state.setdefault(freeze_process(process), process)
+            equal_process = self.first_in_state.setdefault(freeze_process(process, keeps_key_order=False), process)
         except Unfreezable:  # The state has no hashable form. `_describe` reports that.
             return None
         if repr(equal_process) == repr(process):  # Equal texts mean that the order is the same, too.
