@@ -75,7 +75,6 @@ def subject_folders() -> dict[str, Path]:
 NEEDED = {
     "book": "beautifulsoup4>=4.13 pypdf>=6",
     "cluster": "distributed>=2025.1",
-    "fast": "numpy>=2",
     "metrics": "prometheus-client>=0.21",
     "site": "jieba>=0.42.1 mkdocs>=1.6,<2 mkdocs-material>=9.6",
     "snappy": "cramjam>=2.8",
@@ -90,9 +89,13 @@ def install_command(extra: str) -> str:
 
     The command names the libraries, because consensus-lab is not on PyPI, where pip would look for the extra.
     """
+    return command_to_install(*NEEDED[extra].split())
+
+
+def command_to_install(*libraries: str) -> str:
+    """Return the shell command that installs these libraries, for the Python that is running."""
     if find_spec("pip"):
         installer = [sys.executable, "-m", "pip", "install"]
     else:  # An environment without pip was made by uv.
         installer = ["uv", "pip", "install", "--python", sys.executable]
-    libraries = NEEDED[extra].split()
     return shell_line([*installer, *libraries])

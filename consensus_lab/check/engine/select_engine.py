@@ -1,7 +1,7 @@
-"""Chooses the engine of a search: plain Python, or numpy for a large space if it is installed. Both find the same.
+"""Chooses the engine of a search: plain Python, or numpy for a large space. Both find the same.
 
 For millions of states, numpy is several times as fast (`make bench ARGS=checker`). For a small space it is slower, so a
-search begins in plain Python.
+search begins in plain Python. The browser has no numpy, and stays with plain Python.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from consensus_lab.check.engine.search import (
     uncollected,
 )
 from consensus_lab.check.engine.state_space import Space
-from consensus_lab.installation import install_command
+from consensus_lab.installation import command_to_install
 
 Engine = Literal["auto", "python", "numpy"]
 ENGINES: tuple[str, ...] = get_args(Engine)
@@ -49,7 +49,7 @@ def require_engine(engine: str) -> None:
     if engine not in ENGINES:
         raise ValueError(f"engine must be one of {', '.join(ENGINES)}, not {engine!r}")
     if engine == "numpy" and not has_numpy():
-        raise ValueError(f"engine numpy needs numpy, which is not installed: {install_command('fast')}")
+        raise ValueError(f"engine numpy needs numpy, which is not installed: {command_to_install('numpy>=2')}")
 
 
 def available_cores() -> int:

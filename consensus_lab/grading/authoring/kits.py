@@ -25,7 +25,7 @@ from consensus_lab.scenarios.user_files import BadInput, read_text
 WHEEL = f"consensus_lab-{__version__}-py3-none-any.whl"  # pip reads the name, so it cannot be chosen
 WHEEL_DESCRIPTION = "Wheel-Version: 1.0\nGenerator: consensus-lab\nRoot-Is-Purelib: true\nTag: py3-none-any\n"
 EXTRA = re.compile(r";.*\bextra\b")
-"""Matches the marker of an optional dependency, as in ``numpy; extra == "fast"``."""
+"""Matches the marker of an optional dependency, as in ``uvloop; extra == "fast"``."""
 REQUIRED = re.compile(r"^Requires-Dist: (?!.*;.*\bextra\b).*\n", re.MULTILINE)
 """Matches a line of a wheel's METADATA that names a dependency which is not optional."""
 OLDEST_PYTHON = 11
