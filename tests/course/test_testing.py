@@ -28,6 +28,7 @@ def examples(text):
 EXAMPLES = examples(both(PAGE)[0])
 JAVA = "test_java.py"
 ONE_OF_EACH_KIND = ("test_worker.py", "test_lock_async.py", "test_lock_async_fixed.py", "test_visits.py", JAVA)
+STALE_READ = ("test_price.py", "test_price_fixed.py")
 
 
 def run_pytest(folder, *arguments):
@@ -66,7 +67,7 @@ def test_each_example_that_fails_has_a_fix_that_passes():
 
 @pytest.mark.long
 @pytest.mark.sample("some")
-@pytest.mark.parametrize("names", [ONE_OF_EACH_KIND, tuple(EXAMPLES)], ids=["some", "all"])
+@pytest.mark.parametrize("names", [ONE_OF_EACH_KIND + STALE_READ, tuple(EXAMPLES)], ids=["some", "all"])
 def test_each_example_passes_or_fails_with_the_report_that_is_shown(tmp_path, names):
     has_java = write_zkcli(tmp_path)
     printed = run_pytest(tmp_path, *(name for name in names if name.startswith("test_") and (has_java or name != JAVA)))

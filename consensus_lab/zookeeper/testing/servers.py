@@ -272,7 +272,7 @@ class Servers:
         with suppress(Down):
             self._processes.children[SINGLE_ID].ask("save")
 
-    def _fault(self, name: str, *arguments: object, session: object = ALL_CLIENTS) -> FaultBlock:
+    def _fault(self, name: str, *arguments: object, session: object = ALL_CLIENTS, **keywords: object) -> FaultBlock:
         """Add a fault's call to the log, and return the context manager for the block that carries the fault out.
 
         The `with` statement gives the `Control`, which has a method for each fault.
@@ -283,6 +283,7 @@ class Servers:
         argument_texts = [repr(argument) for argument in arguments]
         if session is not ALL_CLIENTS:
             argument_texts.append(hexadecimal(session) if isinstance(session, int) else repr(session))
+        argument_texts += [f"{keyword}={value!r}" for keyword, value in keywords.items()]
         time = datetime.now().time().isoformat("milliseconds")
         fault_line = self._note_fault(f"{time} FAULT {name}({', '.join(argument_texts)})")
         # If the fault turns out to be impossible, its line is removed from the log again.
@@ -579,7 +580,8 @@ class Ensemble(Servers):
     def followers(self) -> list[int]:
         """The numbers of the servers that follow the leader now. Without a quorum there are none."""
         self._control.settle()
-        return [sid for sid, state in self._control.states().items() if state.mode == "follower"]
+        states = self._control.states()
+        return [sid for sid, state in states.items() if state.mode == "follower" and sid not in self._control.stale]
 
     def host_of(self, server: int | str) -> str:
         """The address of one server, for a client that shall use no other."""
@@ -607,20 +609,26 @@ class Ensemble(Servers):
         """Let a server go on after `pause`."""
         self._change_server("resume", self._to_bring_back("resume", server))
 
-    def partition(self, *sides: int | str | Iterable[int]) -> None:
+    def partition(self, *sides: int | str | Iterable[int], stale_reads: bool = False) -> None:
         """Let servers reach only those on their own side, until `heal`. Clients still reach every server.
 
         `partition([1], [2, 3])` names both sides. The servers that are not named form one more side, so
         `partition(zookeeper.leader)` cuts off the leader.
+
+        A server that is cut off from the majority stops serving clients at once. With `stale_reads`, it instead keeps
+        its clients and answers their reads from its old tree, until `heal` or `advance_time`. A client that asks it for
+        something that needs the other servers, such as a write, loses its connection.
         """
         if sides == ("/",):  # a client has taken this object for its hosts, and calls str.partition to find the chroot
             raise FaultError(f"'/' is not the number of a server. {NOT_AN_ADDRESS}")
         sides = tuple(self._number(side) if isinstance(side, str) else side for side in sides)
-        with self._fault("partition", *sides) as control:
+        keywords = {"stale_reads": True} if stale_reads else {}
+        with self._fault("partition", *sides, **keywords) as control:
             all_sides = sides_of(sides, self.servers)
-            if sorted(all_sides) == sorted(control.sides):
+            ends_stale_reads = bool(control.stale) and not stale_reads
+            if sorted(all_sides) == sorted(control.sides) and not ends_stale_reads:
                 raise FaultError("the partition already has these sides")
-            control.partition(*all_sides)
+            control.partition(*all_sides, stale_reads=stale_reads)
 
     def _to_bring_back(self, call: str, server: object) -> int:
         """Return the number of the server to restart or resume. `call` is "restart" or "resume".

@@ -189,6 +189,11 @@ class QuorumHost(Host):
         self._held_messages = []
         self._loop.call_soon(self._do_part, parts, done)
 
+    def hold_until_released(self) -> Callable[[], None]:
+        """Pause the process until the returned function is called. Meanwhile the server keeps answering reads."""
+        self._held_messages = []
+        return self._end_pause
+
     def _do_part(self, parts: Iterator[object], done: Callable[[], None]) -> None:
         """Do one part of a long job, and schedule the next. After the last part, call `done` and end the pause."""
         if self._stopping:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 import threading
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from importlib import import_module
 from io import FileIO
@@ -90,6 +90,7 @@ class Control:
         self.children = children
         self.patience = PATIENCE  # seconds after which a call that waits raises TimeoutError
         self.sides: list[list[int]] = []  # the sides of the partition, if there is one
+        self.stale: set[int] = set()  # the servers that are kept from noticing it, and so go on answering reads
         self.switches = Switches()  # the lasting faults of all servers, such as the clients that are cut off
         self.given_up: list[int] = []  # the sessions whose clients did not return during the last wait for them
         self._hurried = hurried
@@ -164,11 +165,11 @@ class Control:
         return []
 
     def _is_settled(self) -> bool:
-        """Return whether the majority side serves clients under one leader, and no other server serves any."""
+        """Return whether the majority side serves clients under one leader, and only stale servers besides."""
         states = self.states()
         majority = self._majority_side(states)
         serving = {sid for sid, state in states.items() if state.mode in SERVING}
-        if serving != set(majority):
+        if serving - self.stale != set(majority):
             return False
         if not majority:
             return True
@@ -236,7 +237,7 @@ class Control:
             for sid, child in self.children.items():
                 reachable = self._side_of(sid)
                 unreachable = [other for other in self.children if other not in reachable]
-                child.switches = self.switches._replace(unreachable=unreachable)
+                child.switches = self.switches._replace(unreachable=unreachable, stale=sid in self.stale)
                 child.tell("switch", *child.switches)
             # A server handles its orders in sequence, so any answer shows that it has applied the switches.
             self.ask_all("state", include_paused=True)
@@ -499,6 +500,7 @@ class Control:
         ms = reports.milliseconds_of(seconds)
         with self._lock:
             self.demand_quorum("time cannot end a session or a node")
+            self._end_stale_reads()
             # A server waits `patience` seconds for a silent one. If that much time passes, the servers would also have
             # noticed a pause or a partition.
             if any(ms >= state.patience * 1000 for state in self.states().values()):
@@ -549,20 +551,53 @@ class Control:
 
     # -- faults of servers ---------------------------------------------------------------------------------------------
 
-    def partition(self, *groups: object) -> list[list[int]]:
+    def partition(self, *groups: object, stale_reads: bool = False) -> list[list[int]]:
         """Let servers reach only those of their own group, in place of any earlier partition. Return the sides.
 
-        The servers that no group names form one more side. Clients still reach every server.
+        The servers that no group names form one more side. Clients still reach every server. With `stale_reads`, the
+        servers that are cut off from the majority do not notice it, and go on answering reads.
         """
         sides = reports.sides_of(groups, self.children)
         with self._changing_servers():
+            stale = self._serving_minorities(sides) if stale_reads else set()
+            self._end_stale_reads(self.stale - stale)
+            if stale:
+                self._wait_until_applied()  # so that chance does not decide which earlier writes these servers have
             self.sides = sides
+            self.stale = stale
             self.switch()  # tells each server which others it cannot reach
         return sides
+
+    def _serving_minorities(self, sides: Sequence[Sequence[int]]) -> set[int]:
+        """Return the servers that serve clients now, and whose side is too small for a quorum. Raises FaultError."""
+        states = self.states()
+        servers = set()
+        for side in sides:
+            for sid in states.keys() & set(side):
+                state = states[sid]
+                votes = len(set(side) & set(state.voters))
+                if state.mode in SERVING and 2 * votes <= len(state.voters):
+                    servers.add(sid)
+        if not servers:
+            raise FaultError(
+                "no read can be stale, because none of the servers that would be cut off serves clients now. "
+                "First restart, resume or heal"
+            )
+        return servers
+
+    def _end_stale_reads(self, servers: Iterable[int] | None = None) -> None:
+        """Let these stale servers, or else all, notice the partition. Wait until they have stopped serving clients."""
+        noticing = self.stale if servers is None else self.stale.intersection(servers)
+        if noticing:
+            self.stale = self.stale - noticing
+            self.switch()
+            self._give_up_on_silent_servers()
+            self.settle()
 
     def join(self) -> list[list[int]]:
         """End the partition, but no other fault. Return the sides, of which there are none now."""
         with self._changing_servers():
+            self._end_stale_reads()
             self.sides = []
             self.switch()
         return self.sides
@@ -602,17 +637,20 @@ class Control:
         child = self._child(server)
         with self._changing_servers():
             child.kill()
+            self._end_stale_reads([self._number(server)])
 
     def stop(self, server: object) -> None:
         """Shut a server down cleanly."""
         child = self._child(server)
         with self._changing_servers():
+            self._end_stale_reads([self._number(server)])
             child.stop()
 
     def restart(self, server: object) -> None:
         """Shut a server down cleanly if it runs, and start it again with its data."""
         child = self._child(server)
         with self._changing_servers():
+            self._end_stale_reads([self._number(server)])
             child.stop()
             child.start()
             child.ask("state")  # the server answers only when it has started
@@ -625,6 +663,7 @@ class Control:
             # `leftovers` is no fault, so it stays: it names a folder that the servers remove if this process dies.
             self.switches = Switches(leftovers=self.switches.leftovers)
             self.sides = []
+            self.stale = set()
             self.switch()  # sends these settings to the servers
             for child in self.children.values():
                 child.resume()
@@ -660,4 +699,7 @@ class Control:
             child.tell("give_up_on", silent)
 
     def _child(self, server: object) -> Child:
-        return self.children[reports.server_of(server, self.children)]
+        return self.children[self._number(server)]
+
+    def _number(self, server: object) -> int:
+        return reports.server_of(server, self.children)

@@ -43,7 +43,7 @@ from consensus_lab.zookeeper.serve.service import Client, ClientPort, WallClock,
 from consensus_lab.zookeeper.serve.standalone import Standalone
 from consensus_lab.zookeeper.wire.framing import HEAD, LENGTH, Frames, framed
 from consensus_lab.zookeeper.wire.jute import JuteError
-from consensus_lab.zookeeper.wire.opcodes import OpCode
+from consensus_lab.zookeeper.wire.opcodes import WRITES, OpCode
 
 if TYPE_CHECKING:
     from consensus_lab.zookeeper.serve.faults.partition import PartitionedBus
@@ -188,6 +188,10 @@ class Orders:
         switches = Switches(*fields)
         WallClock.ahead = switches.ahead  # by how many ms the clock is set forward
         self._client_faults.switch(switches)
+        if switches.stale:
+            self._client_faults.needs_others = NEEDS_QUORUM if self.server.mode in LEADING else NEEDS_LEADER
+        else:
+            self._client_faults.needs_others = frozenset()
         if self._on_switch is not None:
             self._on_switch(switches)
 
@@ -368,6 +372,12 @@ OPERATION_NAMES = _operation_names()
 MAY_WATCH = {OpCode.get_data, OpCode.exists, OpCode.get_children, OpCode.get_children2}
 """The requests whose last byte says whether they set a watch."""
 
+NEEDS_QUORUM = WRITES | {OpCode.close_session}
+"""The requests that a leader cannot answer by itself. It answers a sync without asking anybody, as Apache's does."""
+
+NEEDS_LEADER = NEEDS_QUORUM | {OpCode.sync}
+"""The requests that a follower or an observer cannot answer by itself."""
+
 MAX_RECORDED = 8  # how many unmatched requests, and how many clients that are ahead, a server remembers
 
 READ_TIMEOUT_FRACTION = 2 / 3
@@ -387,6 +397,7 @@ class ClientFaults:
     def __init__(self) -> None:
         self.switches = Switches()
         self.is_paused = False
+        self.needs_others: frozenset[OpCode] = frozenset()  # the requests that this server cannot answer while stale
         self.clients: set[FaultyClient] = set()  # the open connections that have sent their first frame
         self.losses: list[Loss] = []  # the lost answers that the parent has not collected yet
         self.unmatched_requests: dict[str, None] = {}  # an ordered set of the first requests that no loss has hit
@@ -482,6 +493,9 @@ class FaultyClient(Client):
 
     A request whose answer must be lost is called *doomed*. The server carries it out, but `deliver` closes the
     connection instead of sending the answer.
+
+    A client is *stuck* if it asks a stale server for something that needs the other servers, such as a write or a
+    session. It would wait until its own timeout, and then try another server. We save that time by closing at once.
     """
 
     def __init__(self, faults: ClientFaults, port: ClientPort) -> None:
@@ -490,6 +504,7 @@ class FaultyClient(Client):
         self._uninspected = bytearray()  # received bytes that do not form a whole frame yet
         self._requested_session: int | None = None  # from the first frame, where 0 asks for a new session
         self._doomed: tuple[int, Loss] | None = None  # the xid of the doomed request, and what to report about it
+        self._is_stuck = False
         self._has_sent_greeting = False  # the first answer is the greeting, which is the only one without an xid
         self._last_heard_at = time.monotonic()
 
@@ -556,19 +571,22 @@ class FaultyClient(Client):
         has_named_its_session = self._requested_session is not None
         if has_named_its_session and self._faults.switches.keeps_out(self.session):
             self.drop()  # the user has cut this client off
+        elif self._is_stuck:
+            self.drop()
         elif whole_frames or not data:  # a call without data is passed on, too, so that the server resumes reading
             super().data_received(whole_frames)
 
     def _inspect_frames(self) -> int:
         """Inspect the whole frames that have arrived, and return their total size.
 
-        Stop after a request whose answer must be lost, and remember that request in `_doomed`.
+        Stop after a request whose answer must be lost, and remember that request in `_doomed`. Also stop if the client
+        is stuck.
         """
         data = self._uninspected
         min_length = HEAD.size - LENGTH.size  # every request has at least an xid and an opcode
         max_length = self._service.core.settings.longest_frame
         start = 0
-        while len(data) - start >= LENGTH.size and self._doomed is None:
+        while len(data) - start >= LENGTH.size and self._doomed is None and not self._is_stuck:
             length: int = LENGTH.unpack_from(data, start)[0]
             if not min_length <= length <= max_length:
                 return len(data)  # this is a four-letter word, or garbage: the server knows what to do with either
@@ -577,14 +595,21 @@ class FaultyClient(Client):
                 break
             if self._requested_session is None:  # this is the first frame, the ConnectRequest
                 self._inspect_greeting(bytes(data[start + LENGTH.size : end]))
-            elif self._faults.switches.losses:  # the user has asked for some answer to be lost
-                _, xid, opcode = HEAD.unpack_from(data, start)
-                body = bytes(data[start + HEAD.size : end])
-                loss = self._faults.claim_loss(self.session, opcode, body)
-                if loss is not None:
-                    self._doomed = (xid, loss)  # the server carries this request out, but its answer is lost
+                self._is_stuck = self._faults.switches.stale  # opening or resuming a session needs the other servers
+            elif self._faults.switches.losses or self._faults.switches.stale:
+                self._inspect_request(bytes(data[start:end]))
             start = end
         return start
+
+    def _inspect_request(self, frame: bytes) -> None:
+        """Note whether this request makes the client stuck, or whether its answer must be lost."""
+        _, xid, opcode = HEAD.unpack_from(frame)
+        if opcode in self._faults.needs_others:
+            self._is_stuck = True
+        elif self._faults.switches.losses:  # the user has asked for some answer to be lost
+            loss = self._faults.claim_loss(self.session, opcode, frame[HEAD.size :])
+            if loss is not None:
+                self._doomed = (xid, loss)  # the server carries this request out, but its answer is lost
 
     def _inspect_greeting(self, greeting: bytes) -> None:
         """Learn from the first frame which session the client asks for, and whether it is ahead of this server."""

@@ -2,11 +2,15 @@
 
 Every member does the same, so the loss goes in both directions, on the election port and on the quorum port. Not even
 the closing of a connection gets through. So each side learns of the partition only by its timeouts.
+
+Until then, a server that is cut off answers reads from its own tree, which is becoming *stale*. A test can make that
+time last as long as it likes. The server's ZAB process is then paused, so it sees neither a timeout nor a closed
+connection, while the part of the server that answers reads keeps running.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from consensus_lab.kernel import Address
@@ -25,6 +29,7 @@ class PartitionedBus:
         self._unreachable: set[Address] = set()
         self._last_dropped_vote: dict[Address, Notification] = {}  # by the server that it was meant for
         self._peers_with_gaps: set[Address] = set()  # the servers that have missed a message on the quorum port
+        self._release_process: Callable[[], None] | None = None  # ends the pause of a stale server's process
         # Everything except `send` goes straight to the real bus.
         self.is_node = self._bus.is_node
         self.has_link = self._bus.has_link
@@ -46,6 +51,7 @@ class PartitionedBus:
 
     def switch(self, switches: Switches) -> None:
         """Drop all messages to the unreachable servers from now on, and heal the links to all others."""
+        self._set_stale(switches.stale)
         was_unreachable = self._unreachable
         self._unreachable = {address_of(server) for server in switches.unreachable}
         for peer in sorted(was_unreachable - self._unreachable):
@@ -57,6 +63,14 @@ class PartitionedBus:
             # alone for a long time repeats its vote only once a minute.
             if peer in self._last_dropped_vote:
                 self._bus.send(self._bus.me, peer, self._last_dropped_vote.pop(peer))
+
+    def _set_stale(self, is_stale: bool) -> None:
+        """Pause the ZAB process, so that it does not notice the partition, or let it continue."""
+        if is_stale and self._release_process is None:
+            self._release_process = self._member.host.hold_until_released()
+        elif not is_stale and self._release_process is not None:
+            self._release_process()
+            self._release_process = None
 
     def give_up_on(self, silent_servers: Iterable[int]) -> None:
         """Close the connections to these servers now, instead of waiting for syncLimit."""

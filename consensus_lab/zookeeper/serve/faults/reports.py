@@ -38,6 +38,7 @@ class Switches(NamedTuple):
     losses: Sequence[PendingLoss] = ()
     slowed: float = 1.0  # the timers of a user's replicated log run this many times as long
     leftovers: str = ""  # a folder that the server removes if it outlives its parent
+    stale: bool = False  # whether this server is kept from noticing the partition, so that it goes on answering reads
 
     def keeps_out(self, session: object) -> bool:
         """Return whether the client of this session is kept from connecting."""
