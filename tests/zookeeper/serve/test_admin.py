@@ -12,6 +12,7 @@ from contextlib import closing
 from http.client import HTTPSConnection
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -27,7 +28,7 @@ from tests.zookeeper.serve.wire import OPEN, Wire
 from tests.zookeeper.snapshots import read_snapshot
 
 SUPER = "DigestAuthenticationProvider.superDigest=super:D/InIHSb7yEEbrWz8b9l71RjZJU="  # of super:test
-RATE = "admin.rateLimiterIntervalInMS=600000000"  # in truth microseconds: ten minutes
+RATE = "admin.rateLimiterIntervalInMS=600000000"  # for a snapshot, these are microseconds: ten minutes
 LINES = ("admin.enableServer=true", "admin.serverAddress=127.0.0.1", "admin.serverPort=0", SUPER, RATE)
 PROMETHEUS = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider"
 
@@ -184,6 +185,26 @@ def test_a_snapshot_that_is_restored_is_served_from_then_on(tmp_path: Path) -> N
             assert again.call(OpCode.create, CreateRequest("/new", b"", OPEN, 0))[0].zxid == 5
     with serving(tmp_path) as server:
         assert {"/kept", "/new"} == {path for path in server.server.tree.nodes if path[1:4] in ("kep", "los", "new")}
+
+
+@pytest.mark.parametrize(
+    ("command", "seconds_later", "is_refused"),
+    [("snapshot", 0.2, True), ("snapshot", 0.4, False), ("restore", 299, True), ("restore", 301, False)],
+)
+def test_the_default_rate_limits_are_those_of_apache(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, command: str, seconds_later: float, is_refused: bool
+) -> None:
+    clock = Mock()
+    monkeypatch.setattr("consensus_lab.zookeeper.serve.monitoring.admin.time", clock)
+    headers = ("Authorization: digest super:test", "Content-Length: 0")
+    method = "POST" if command == "restore" else "GET"
+    refusals = []
+    with serving(tmp_path, *(line for line in LINES if line != RATE)) as server:
+        for now in (1000, 1000 + seconds_later):
+            clock.monotonic.return_value = now
+            status, _, _ = fetch(server.server.admin_port, f"/commands/{command}", *headers, method=method)
+            refusals.append(status == 429)
+    assert refusals == [False, is_refused]
 
 
 def test_an_invalid_snapshot_is_not_restored(server: Running) -> None:

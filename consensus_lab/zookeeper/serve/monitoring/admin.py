@@ -28,6 +28,13 @@ if TYPE_CHECKING:
     from consensus_lab.zookeeper.serve.service import Client
     from consensus_lab.zookeeper.serve.standalone import Standalone
 
+RATE_INTERVAL_UNITS = {"restore": 1e-3, "snapshot": 1e-6}
+"""For each command, the unit of admin.rateLimiterIntervalInMS, in seconds.
+
+Apache's server counts that number in microseconds for a snapshot, so there the default is 0.3 s and not 5 minutes. This
+server does the same: a backup script that works with Apache's server must work here, too.
+"""
+
 
 @dataclass
 class CommandRefused(Exception):
@@ -114,8 +121,7 @@ class AdminServer:
     def _check_allowed(self, name: str, request: Request) -> None:
         """Refuse a snapshot or a restore that is turned off, and a second one within admin.rateLimiterIntervalInMS.
 
-        Apache's server counts that number in microseconds, so its default is 0.3 s and not 5 minutes. This server does
-        the same: a backup script that works with Apache's server must work here, too.
+        A request that passes these checks starts a new interval, even if it fails later.
         """
         settings = self._server.settings
         is_enabled = settings.admin_snapshot if name == "snapshot" else settings.admin_restore
@@ -129,8 +135,7 @@ class AdminServer:
         if now < self._next_allowed[name]:
             self._server.metrics.counters[f"{name}_rate_limited_count"].add()
             raise CommandRefused(429)  # Too Many Requests
-        # The interval is taken as microseconds, as in Apache's server.
-        self._next_allowed[name] = now + settings.admin_rate_interval / 1_000_000
+        self._next_allowed[name] = now + settings.admin_rate_interval * RATE_INTERVAL_UNITS[name]
 
     async def _snapshot(self, request: Request) -> Response:
         """Take a snapshot, and return its bytes. With ?streaming=false, return only its zxid and size, as headers."""
