@@ -127,6 +127,16 @@ def test_a_leader_that_is_cut_off_logs_a_write_and_drops_it_after_the_partition(
         sees(lab, f"n{leader} follower", "● live", "pizza 'hot'")
 
 
+def test_the_board_and_the_shell_say_that_a_session_has_expired(tmp_path: Path) -> None:
+    with show(tmp_path, first_of_free_ports(3)) as lab:
+        lab.keys("create -e /mine", "Enter")
+        sees(lab, "Created /mine")
+        lab.keys("expire /mine", "Enter")
+        sees(lab, "expires, which deletes /mine")
+        lab.keys("ls /", "Enter")
+        sees(lab, "the session has expired")
+
+
 def test_it_runs_on_a_log(tmp_path: Path) -> None:
     with show(tmp_path, first_of_free_ports(3), "--log", "multi-paxos") as lab:
         lab.keys("create /pizza hot", "Enter")

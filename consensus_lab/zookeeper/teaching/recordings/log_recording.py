@@ -21,8 +21,7 @@ from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.txns import decode_txn
 from consensus_lab.zookeeper.on_log.server import LogServer
 from consensus_lab.zookeeper.serve.on_log.reporter import Reporter, address_of
-from consensus_lab.zookeeper.teaching.explained import action_of, without_secrets
-from consensus_lab.zookeeper.teaching.recordings.znodes import BUILT_IN, MOST_ZNODES, changes_of, short
+from consensus_lab.zookeeper.teaching.recordings.znodes import BUILT_IN, MOST_ZNODES, changes_of, recorded_action, short
 
 LONGEST_ACTION = 200  # letters
 MOST_WRITTEN = 64
@@ -68,7 +67,7 @@ class Recorder(Reporter):
         core.recent.clear()
         header, txn, _ = decode_txn(last_record)
         server = address_of(origin >> 56) if origin else ""  # Its highest byte names the server of the client.
-        action = action_of(without_secrets(txn), header.type)[:LONGEST_ACTION]
+        action = recorded_action(header, txn)[:LONGEST_ACTION]
         paths = _filled(tree, existing[-MOST_ZNODES:])
         znodes = list(_znodes(tree, paths))
         self.write("wrote", header.zxid, index, server, action, znodes, len(tree.nodes) - len(BUILT_IN))

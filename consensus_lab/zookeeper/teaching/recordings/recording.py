@@ -39,8 +39,7 @@ from consensus_lab.zookeeper.quorum.batches import Acks, Commits, Informs, Misse
 from consensus_lab.zookeeper.quorum.messages import Requests
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.serve.event_files import Reader, line_of
-from consensus_lab.zookeeper.teaching.explained import action_of, without_secrets
-from consensus_lab.zookeeper.teaching.recordings.znodes import changes_of, found_in
+from consensus_lab.zookeeper.teaching.recordings.znodes import changes_of, found_in, recorded_action
 
 VERSION = 2
 MOST_BYTES = 500_000_000
@@ -121,7 +120,7 @@ def facts(sender: Address, message: Any, me: Address) -> Iterator[Fact]:
         case Prepared(txns):
             for txn in txns:
                 header, record, _ = decode_txn(txn.body)
-                action = action_of(without_secrets(record), header.type)
+                action = recorded_action(header, record)
                 yield ["write", txn.session, txn.cxid, action, [*changes_of(record, header.type)]]
         case Requests(requests):
             is_from_own_client = sender == me  # Otherwise the learner that has forwarded them has recorded them.

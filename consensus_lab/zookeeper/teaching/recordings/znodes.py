@@ -21,6 +21,7 @@ from consensus_lab.protocols.zab.messages import ZERO, Txn, Zxid
 from consensus_lab.protocols.zab.teaching import board as zab
 from consensus_lab.protocols.zab.teaching.sentences import RECENT
 from consensus_lab.zookeeper.core.data_tree import DataTree
+from consensus_lab.zookeeper.teaching.explained import action_of, without_secrets
 from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 
@@ -47,6 +48,17 @@ class Znode(NamedTuple):
     data: str
     version: int
     session: int | None
+
+
+def recorded_action(header: r.TxnHeader, txn: Any) -> str:
+    """Say what a transaction does, for the board. The subject of these words is the transaction's session."""
+    # A client that closes its session numbers that request. A server that expires a session leaves the number at 0.
+    is_expiry = header.type == OpCode.close_session and header.cxid == 0
+    if not is_expiry:
+        return action_of(without_secrets(txn), header.type)
+    if txn is not None and txn.paths_to_delete:
+        return tr("expires, which deletes {paths}", paths=", ".join(txn.paths_to_delete))
+    return tr("expires")
 
 
 def changes_of(txn: Any, type: int) -> Iterator[Change]:
