@@ -15,10 +15,10 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from consensus_lab.cli import exit_on, fail, group_with_examples, is_terminal
+from consensus_lab.cli import examples_section, exit_on, fail, group_with_examples, is_terminal
 from consensus_lab.cli.arguments import FILE, FOLDER, PATH, OutputFile, together, write
 from consensus_lab.exit_codes import ExitCode
-from consensus_lab.language.bad_input import BadInput
+from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.serve.errors import DataDirError, ServeError, StoreError
@@ -30,6 +30,9 @@ if TYPE_CHECKING:
 
 BYTES_PER_LINE = 32
 MOST_ADDRESSES_IN_TITLE = 3
+LOCAL_SERVER = "127.0.0.1:2181"
+COMMAND_NOT_FOUND = 127
+"""The exit code of zkCli for an unknown command in its arguments."""
 
 peer_option = click.option(
     "--peer",
@@ -108,15 +111,53 @@ def _ignore(_value: object, /) -> None:
     """Do nothing. This is the callback for events in which a command has no interest."""
 
 
-@command.subcommand(
-    "Open a command shell for a ZooKeeper server.",
-    "zk shell",
-    "zk shell host1:2181,host2:2181/app",
-    "zk shell -c 'create /a text' -c 'get -s /a'",
-    "zk shell < commands.txt",
-    "JVMFLAGS=-Djava.security.auth.login.config=jaas.conf consensus-lab zk shell",
+class ShellCommand(click.Command):
+    """Reads options only up to the name of a zkCli command. Later words, such as -c, belong to that command."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        start = self._start_of_command(args)
+        if start is not None:
+            args = [*args[:start], "--", *args[start:]]  # Click takes everything after -- as it is.
+        return super().parse_args(ctx, args)
+
+    def _start_of_command(self, args: Sequence[str]) -> int | None:
+        """Return the position of the first word that is neither an option, nor its value, nor the servers' address."""
+        from consensus_lab.zookeeper.shell.shell import command_names
+
+        options_with_value = set()
+        for param in self.params:
+            if isinstance(param, click.Option) and not param.is_flag:
+                options_with_value.update(param.opts)
+        has_address = False
+        numbered_args = enumerate(args)
+        for position, word in numbered_args:
+            if word == "--":
+                break
+            if word in options_with_value:
+                next(numbered_args, None)  # skips the value
+            elif not word.startswith("-"):
+                if has_address or word in command_names():
+                    return position
+                has_address = True
+        return None
+
+
+@command.command(
+    cls=ShellCommand,
+    short_help="Open a command shell for a ZooKeeper server.",
+    epilog=examples_section(
+        "zk shell",
+        "zk shell host1:2181,host2:2181/app",
+        'zk shell -server host1:2181 create /config "$(cat config.json)"',
+        "zk shell -c 'create /a text' -c 'get -s /a'",
+        "zk shell < commands.txt",
+        "JVMFLAGS=-Djava.security.auth.login.config=jaas.conf consensus-lab zk shell",
+    ),
 )
-@click.argument("servers", metavar="[HOST:PORT]", default="127.0.0.1:2181")
+@click.argument("words", metavar="[HOST:PORT] [COMMAND [ARGUMENT]...]", nargs=-1)
+@click.option(
+    "-server", "--server", "servers", metavar="HOST:PORT", help=f"The servers to connect to (default: {LOCAL_SERVER})."
+)
 @click.option(
     "-c",
     "--command",
@@ -127,42 +168,82 @@ def _ignore(_value: object, /) -> None:
 )
 @click.option("-r", "--read-only", is_flag=True, help="Accept a read-only server until a writable one is available.")
 @click.option(
+    "-timeout",
+    "--timeout",
+    metavar="MS",
+    default=30_000,
+    type=click.IntRange(1, 2**31 - 1),
+    help="The session timeout to ask for, in milliseconds.",
+)
+@click.option(
+    "-client-configuration",
     "--client-configuration",
     "configuration",
     metavar="FILE",
     type=FILE,
     help="Read client settings, such as the TLS settings, from this properties file.",
 )
-def shell(servers: str, lines: tuple[str, ...], read_only: bool, configuration: Path | None) -> None:
+# Scripts for zkCli may pass this option. Our shell always waits for a connection.
+@click.option("-waitforconnection", is_flag=True, hidden=True, expose_value=False)
+def shell(
+    words: tuple[str, ...],
+    servers: str | None,
+    lines: tuple[str, ...],
+    read_only: bool,
+    timeout: int,
+    configuration: Path | None,
+) -> None:
     """Open a shell for a ZooKeeper server. It has the commands of Apache's zkCli, plus 'tree'; 'help' lists them.
 
+    If you give a COMMAND, the shell runs it and exits, as zkCli does. Each ARGUMENT is used exactly as it is.
+
     Watch events are printed as they arrive. TLS and SASL use the same settings as in zkCli, which you can give in
-    $JVMFLAGS or in a file. The exit code is 1 if the login is rejected or a command in a script fails.
+    $JVMFLAGS or in a file. The exit code is 1 if the login is rejected or a command in a script fails, and 127 if the
+    COMMAND does not exist.
     """
+    from consensus_lab.old_versions.shell_scripts import with_warnings
     from consensus_lab.zookeeper.client import AuthFailedError
     from consensus_lab.zookeeper.connect import NoServer
     from consensus_lab.zookeeper.serve.security.client_login import client_settings, sasl_options, tls_context
     from consensus_lab.zookeeper.shell.shell import Shell, history_file
     from consensus_lab.zookeeper.shell.usage import script_lines
 
+    servers, arguments = _servers_and_command(servers, words, has_lines=bool(lines))
     try:
         settings = client_settings(os.environ, configuration)
         login = sasl_options(settings)
         tls = tls_context(settings)
-        with Shell(servers, read_only=read_only, sasl_options=login, tls=tls) as zk_shell:
-            if lines:
-                zk_shell.script(lines)
+        with Shell(servers, timeout=timeout / 1000, read_only=read_only, sasl_options=login, tls=tls) as zk_shell:
+            if arguments:
+                zk_shell.run_arguments(arguments)
+            elif lines:
+                zk_shell.script(with_warnings(lines))
             elif is_terminal(sys.stdin):
                 zk_shell.interact(history_file(os.environ))
                 return  # A command that fails at the prompt does not change the exit code.
             else:
-                zk_shell.script(script_lines(sys.stdin.buffer, sys.stdin.encoding))
+                zk_shell.script(with_warnings(script_lines(sys.stdin.buffer, sys.stdin.encoding)))
             if zk_shell.failed:
                 sys.exit(ExitCode.FAILED)
     except NoServer as error:
         fail(f"{error}; 'consensus-lab zk serve' starts one")
     except (AuthFailedError, StoreError) as error:
         fail(str(error))
+
+
+def _servers_and_command(servers: str | None, words: Sequence[str], *, has_lines: bool) -> tuple[str, Sequence[str]]:
+    """Return the address for `zk shell`, and the words of its command, if it has one. `servers` is that of -server."""
+    from consensus_lab.zookeeper.shell.shell import command_names
+
+    # Together with -c, the first word can only be a host, even if it has the name of a command, such as `config`.
+    if servers is None and words and (has_lines or words[0] not in command_names()):
+        servers, *words = words
+    if words and has_lines:
+        raise BadInput(f"-c cannot be combined with a command in the arguments, such as {cited(words[0])}")
+    if words and words[0] not in command_names():
+        click.echo(f"Command not found: {cited(words[0])}; 'help' lists them", err=True)
+        sys.exit(COMMAND_NOT_FOUND)
+    return LOCAL_SERVER if servers is None else servers, words
 
 
 @command.subcommand(

@@ -8,10 +8,13 @@ from __future__ import annotations
 import io
 import os
 import re
+import subprocess
 from pathlib import Path
 
 import pytest
+from click.testing import CliRunner
 
+from consensus_lab.cli import main
 from consensus_lab.zookeeper.shell.commands import COMMANDS
 from consensus_lab.zookeeper.shell.shell import BUILT_IN_COMMANDS, NOT_CONNECTED, Shell
 from consensus_lab.zookeeper.shell.usage import words_of
@@ -123,6 +126,60 @@ def test_reconfigurations_and_new_sessions_read_as_in_zkcli(tmp_path: Path) -> N
     assert expected.count("Node does not exist: /mine") == 2
     without_our_advice = "\n".join(printed).replace(NOT_CONNECTED, "Not connected")
     assert without_our_advice == "\n".join(expected)
+
+
+IN_ARGUMENTS = (
+    ("create", "/a", 'it\'s "both"\n C:\\x'),
+    ("get", "/a"),
+    ("create", "/a"),
+    ("nothing",),
+)
+MORE_IN_ARGUMENTS = (
+    ("create", "-c", "/container"),
+    ("create", "/b", '"quoted"'),
+    ("get", "/b", "true"),
+    ("set", "/b", ""),
+    ("get", "/b"),
+    ("set", "-v", "7", "/b", "x"),
+    ("set", "/b", "--", "-5"),
+    ("-timeout", "20000", "-waitforconnection", "get", "/b"),
+    ("ls", "-R", "/b"),
+    ("get", "/missing"),
+    ("stat", "/missing"),
+    ("listquota", "/b"),
+    ("setquota", "-n", "5", "/b"),
+    ("getAcl", "/b"),
+    ("sync", "/b"),
+    ("deleteall", "/b"),
+)
+ONLY_FROM_ZKCLI = ("Connecting to ", "WATCHER::", "WatchedEvent state:SyncConnected type:None", "SLF4J: ")
+
+
+def answer_lines(printed: str) -> list[str]:
+    """The lines of one stream, without those in which zkCli reports on its connection and its logging."""
+    return [line for line in printed.splitlines() if line and not line.startswith(ONLY_FROM_ZKCLI)]
+
+
+@pytest.mark.sample("some")
+@pytest.mark.parametrize("commands", [IN_ARGUMENTS, MORE_IN_ARGUMENTS], ids=["some", "more"])
+def test_a_command_in_the_arguments_has_the_exit_code_and_the_streams_of_zkcli(
+    tmp_path: Path, commands: tuple[tuple[str, ...], ...]
+) -> None:
+    zkcli = ("java", "-XX:TieredStopAtLevel=1", "-cp", CLASSES, "org.apache.zookeeper.ZooKeeperMain")
+    with apache(tmp_path, "forceSync=no", jars=CLASSES) as server:
+        host = f"127.0.0.1:{server.port}"
+        # Each program works below a root of its own.
+        with Shell(host, io.StringIO()) as shell:
+            shell.script(["create /theirs", "create /ours"])
+        for words in commands:
+            # With this option, zkCli's event about its connection cannot land in the middle of an answer.
+            command_line = [*zkcli, "-waitforconnection", "-server", f"{host}/theirs", *words]
+            theirs = subprocess.run(command_line, stdin=subprocess.DEVNULL, capture_output=True, text=True)
+            ours = CliRunner().invoke(main, ["zk", "shell", "-server", f"{host}/ours", *words])
+            assert ours.exit_code == theirs.returncode, words
+            assert answer_lines(ours.stdout) == answer_lines(theirs.stdout), words
+            if words != ("nothing",):  # We word our own message about a malformed command.
+                assert answer_lines(ours.stderr) == answer_lines(theirs.stderr), words
 
 
 def test_the_comparison_has_every_command_and_every_option() -> None:

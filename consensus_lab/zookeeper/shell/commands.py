@@ -53,6 +53,12 @@ class Context:
     show: Callable[[object], None]
     is_interactive: bool = False  # A person gets more readable output. A script gets exactly that of zkCli.
     shows_watches: bool = True
+    show_aside: Callable[[object], None] | None = None  # It prints on standard error, if the two streams are separate.
+
+    def remark(self, line: str) -> None:
+        """Print a line that zkCli prints on standard error: a refusal, a warning, or the path of a new node."""
+        show = self.show_aside or self.show
+        show(line)
 
     def watch(self, event: WatchedEvent) -> None:
         """Print a watch event. This is the watcher of all commands."""
@@ -116,7 +122,7 @@ def _watcher(context: Context, args: ParsedArguments, old_form: str, new_form: s
 
 
 def _warn_of_old_form(context: Context, old_form: str, new_form: str) -> None:
-    context.show(f"'{old_form}' has been deprecated. Please use '{new_form}' instead.")
+    context.remark(f"'{old_form}' has been deprecated. Please use '{new_form}' instead.")
 
 
 async def _list_subtree(context: Context, top: str, watch: Watcher | None) -> None:
@@ -178,9 +184,9 @@ async def create(context: Context, args: ParsedArguments) -> None:
     try:
         created_path = await context.zk.create_node(args["path"], data, acl, mode, ttl=ttl)
     except InvalidACLError as error:
-        context.show(text.error_code_line(error))  # zkCli reports this error twice.
+        context.remark(text.error_code_line(error))  # zkCli reports this error twice.
         raise
-    context.show(f"Created {created_path}")
+    context.remark(f"Created {created_path}")
 
 
 def _create_mode(args: ParsedArguments) -> CreateMode:
@@ -466,7 +472,7 @@ async def set_quota(context: Context, args: ParsedArguments) -> None:
             raise BadInput("the bytes quota must be greater than or equal to zero")
         limits[quotas.LIMITS[option]] = limit
     for warning in await quotas.set_limits(context.zk, args["path"], limits):
-        context.show(warning)
+        context.remark(warning)
 
 
 @command("listquota path")
@@ -477,7 +483,7 @@ async def list_quota(context: Context, args: ParsedArguments) -> None:
     try:
         limits, usage = await quotas.limits_and_usage(context.zk, path)
     except NoNodeError:
-        context.show(f"quota for {path} does not exist.")
+        context.remark(f"quota for {path} does not exist.")
         return
     context.show(f"Output quota for {path} {limits.encode().decode()}")
     context.show(f"Output stat for {path} {usage.encode().decode()}")

@@ -10,9 +10,9 @@ import os
 import sys
 import textwrap
 import threading
-from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import wait
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any, TextIO, TypeVar
 
@@ -30,7 +30,7 @@ from consensus_lab.zookeeper.connect.connection import served_zxid, status_of
 from consensus_lab.zookeeper.connect.options import parse_hosts
 from consensus_lab.zookeeper.shell import text
 from consensus_lab.zookeeper.shell.commands import COMMANDS, Command, Context, command, walk
-from consensus_lab.zookeeper.shell.usage import ParsedArguments, words_of
+from consensus_lab.zookeeper.shell.usage import ParsedArguments, curly_quoted, words_of
 from consensus_lab.zookeeper.wire.numbers import zxid_text
 from consensus_lab.zookeeper.wire.paths import ROOT
 
@@ -68,11 +68,12 @@ def history_file(environment: Mapping[str, str], name: str = "zk_history") -> Pa
 class Shell:
     """Runs commands of zkCli: ``with Shell("127.0.0.1:2181") as shell: shell.run("ls /")``.
 
-    `options` are those of `connect`, and so are the errors: NoServer, AuthFailedError and BadInput.
+    `timeout` and `options` are those of `connect`, and so are the errors: NoServer, AuthFailedError and BadInput.
     """
 
-    def __init__(self, servers: str, output: TextIO | None = None, **options: Any) -> None:
+    def __init__(self, servers: str, output: TextIO | None = None, timeout: float = 30.0, **options: Any) -> None:
         self.servers = servers
+        self._timeout = timeout
         self._options = options
         self.history: list[str] = []
         self.failed = False  # Whether any command has failed.
@@ -103,7 +104,7 @@ class Shell:
 
     def _connect(self) -> None:
         """Create a client for `servers`, and wait until it has a session."""
-        self._client = connect(self.servers, timeout=30.0, **self._options)
+        self._client = connect(self.servers, timeout=self._timeout, **self._options)
         self._client.repairs_paths = False  # Like zkCli, reject a path such as `a//b/` instead of correcting it.
         zk = self._run_in_loop(self._start_client())
         self.context = Context(zk, self._show, is_interactive=self.is_interactive)
@@ -225,15 +226,36 @@ class Shell:
         if not line.strip() or line.lstrip().startswith("#"):
             return
         self.history.append(line.strip())
-        try:
+        with self._reporting_failure():
             name, *words = words_of(line)
             self._run_command(name, words)
+
+    def run_arguments(self, arguments: Sequence[str]) -> None:
+        """Run one command whose words are already separate, like those of ``zkCli.sh -server HOST get /a``.
+
+        As with zkCli, refusals and remarks go to standard error, so that a script does not take them for data.
+        """
+        self.history.append(" ".join(arguments))
+        self.context.show_aside = _print_error
+        name, *words = arguments
+        with self._reporting_failure():
+            self._run_command(name, words)
+        self.context.shows_watches = False  # Otherwise a watch would report that the session is being closed.
+
+    @contextmanager
+    def _reporting_failure(self) -> Iterator[None]:
+        """Surround a command. If it fails, print why and set `failed`."""
+        try:
+            yield
         except SessionExpiredError:  # This includes a session that was closed.
             self.failed = True
-            self._show(NOT_CONNECTED)
+            if self.context.zk.client_state is KeeperState.EXPIRED_SESSION:
+                self.context.remark(tr("Not connected: the session has expired. 'connect' begins a new session"))
+            else:
+                self.context.remark(NOT_CONNECTED)
         except (ZookeeperError, NoServer, ValueError) as error:  # ValueError includes BadInput and a missing quote.
             self.failed = True
-            self._show(text.refusal(error))  # the reason, in one line
+            self.context.remark(text.refusal(error))  # the reason, in one line
 
     def _run_command(self, name: str, words: list[str]) -> None:
         """Run one of the shell's own commands, such as `help`, or else a command that is sent to the server."""
@@ -261,8 +283,21 @@ class Shell:
         try:
             request = entry.run(self.context, entry.usage.read(words))
             self._run_in_loop(self._run_with_notices(request, writes=entry.writes))
-        except BadInput as error:
-            if not needs_hint:
+        except ZookeeperError as error:
+            # Our client names the path that the server got, but zkCli names it without the chroot, as it was typed.
+            connection = self.context.zk.cnxn
+            is_below_chroot = bool(connection.chroot) and f"{error.subject}/".startswith(f"{connection.chroot}/")
+            if is_below_chroot and error.subject not in words:
+                error.args = (connection.unchroot(error.subject),)
+            raise
+        except ValueError as error:
+            quoted = curly_quoted(words)
+            if quoted:
+                problem = tr(
+                    "{text} is in curly quotes, which are ordinary characters here: use ' or \"", text=cited(quoted)
+                )
+                raise ValueError(problem) from None
+            if not needs_hint or not isinstance(error, BadInput):
                 raise
             hint = tr("Data with spaces needs quotes, as in: 'two words'")
             raise ValueError(f"{error}\n{hint}") from None
@@ -338,8 +373,7 @@ class Shell:
         # This import is delayed, so that scripts start faster.
         from consensus_lab.zookeeper.shell.prompt import Prompt, ShellCompleter
 
-        built_in_names = [_command_name(usage) for usage in BUILT_IN_COMMANDS]
-        completer = ShellCompleter(built_in_names, self._children)
+        completer = ShellCompleter(command_names(), self._children)
         prompt = Prompt(title, history, completer, self._write)
         self._show = prompt.print_above
         self.context.show = prompt.print_above
@@ -356,8 +390,18 @@ class Shell:
         return []
 
 
+def command_names() -> set[str]:
+    """Return the names of all commands, including the shell's own."""
+    return {*COMMANDS, *map(_command_name, BUILT_IN_COMMANDS)}
+
+
 def _command_name(usage: str) -> str:
     return usage.partition(" ")[0]
+
+
+def _print_error(line: object) -> None:
+    """Print on standard error. A terminal would obey control characters, so it gets them escaped."""
+    print(escaped(str(line)) if sys.stderr.isatty() else line, file=sys.stderr)
 
 
 def _print_wait_notice(reason: str) -> None:

@@ -158,6 +158,9 @@ WORD = re.compile(
 )
 """Matches one word of a command."""
 QUOTES = ('"', "'")
+CURLY_OPENING = ("“", "\u2018", "„", "\uff02", "\uff07")
+CURLY_CLOSING = ("”", "\u2019", "“", "\uff02", "\uff07")
+"""The quotes that word processors and input methods produce: double, single, German and full-width ones."""
 
 
 def script_lines(script: BinaryIO, encoding: str) -> Iterator[str]:
@@ -195,3 +198,19 @@ def words_of(line: str) -> list[str]:
         else:
             words.append(match["plain"])
     return words
+
+
+def curly_quoted(words: Sequence[str]) -> str:
+    """Return the text that the user seems to have enclosed in curly quotes instead of straight ones, or else "".
+
+    That is either a path or several words. Curly quotes around any other single word may well be part of the data.
+    """
+    for first, opening_word in enumerate(words):
+        if not opening_word.startswith(CURLY_OPENING):
+            continue
+        for last in range(first, len(words)):
+            if words[last].endswith(CURLY_CLOSING):
+                is_path = opening_word.startswith("/", 1)
+                return " ".join(words[first : last + 1]) if is_path or last > first else ""
+        return ""
+    return ""

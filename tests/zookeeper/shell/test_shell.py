@@ -16,11 +16,12 @@ from prompt_toolkit.completion import CompleteEvent
 from prompt_toolkit.document import Document
 
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.zookeeper.client import ConnectionLoss
+from consensus_lab.zookeeper.client import ConnectionLoss, KeeperState
 from consensus_lab.zookeeper.connect import NoServer
 from consensus_lab.zookeeper.shell.commands import COMMANDS
 from consensus_lab.zookeeper.shell.prompt import ShellCompleter
 from consensus_lab.zookeeper.shell.shell import Shell
+from consensus_lab.zookeeper.testing import server
 from tests.patience import until
 from tests.zookeeper.serve.apache import reserved_port
 from tests.zookeeper.serve.serving import serving
@@ -66,6 +67,10 @@ def test_a_tree_shows_names_versions_and_data_as_they_are(shell: Told) -> None:
         ("get 'open", "No closing quotation"),
         ("get a", "'a' cannot be a node's path"),
         ("create /a x nobody", "does not have the form scheme:id:perm"),
+        ("create /a “host one”", "'“host one”' is in curly quotes"),
+        ("set /a \u2018one two three\u2019", "is in curly quotes"),
+        ("get “/a”", "'“/a”' is in curly quotes"),
+        ("set -v one /a “x”", "-v takes a whole number"),
         ("setAcl /a world:anyone:rxy", "'world:anyone:rxy' has an unknown permission, 'x': use c (create), d"),
         ("ls /app/", "'/app/' cannot be a node's path: leave out the slash at its end"),
         ("create -e -t 5 /a", "-t cannot be combined with -e"),
@@ -193,6 +198,20 @@ def test_an_event_for_a_closed_pipe_leaves_no_traceback(
 def test_a_new_session_begins_where_the_old_one_was_closed(shell: Told) -> None:
     assert "Not connected" in shell.say("create -e /mine", "close", "get /mine")
     assert "Node does not exist: /mine" in shell.say("connect", "get /mine")
+
+
+def test_curly_quotes_around_one_word_are_data(shell: Told) -> None:
+    assert shell.say("create /curly “你好”", "get /curly") == "Created /curly\n“你好”\n"
+
+
+@pytest.mark.long
+def test_an_expired_session_is_called_expired() -> None:
+    with server() as zookeeper, Told(zookeeper.hosts) as shell:
+        shell.run("create -e /mine")
+        zookeeper.expire_session("/mine")
+        until(lambda: shell.context.zk.client_state is KeeperState.EXPIRED_SESSION)
+        assert shell.say("ls /") == "Not connected: the session has expired. 'connect' begins a new session\n"
+        assert shell.say("connect", "ls /") == "[zookeeper]\n"
 
 
 def test_a_server_that_does_not_answer_does_not_end_the_shell(shell: Told) -> None:

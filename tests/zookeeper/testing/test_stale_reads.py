@@ -71,6 +71,7 @@ def test_a_deposed_leader_answers_even_a_sync(three):
 def test_other_faults_end_the_stale_reads(three, call):
     behind = three.followers[0]
     with stale_reader(three, behind) as reader:
+        reader.set_hosts(three.hosts)  # or `advance_time` would wait for it to reconnect
         getattr(three, call)(0.1 if call == "advance_time" else behind)
         if call == "kill":
             three.restart(behind)

@@ -1,0 +1,99 @@
+"""`zk shell` as a script calls it: with zkCli's options, with a command in its arguments, or with lines to run."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import pytest
+from click.testing import CliRunner, Result
+
+from consensus_lab.cli import main
+from consensus_lab.old_versions.shell_scripts import describe_change
+from tests.zookeeper.serve.serving import serving
+
+
+@pytest.fixture(scope="module")
+def host(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
+    with serving(tmp_path_factory.mktemp("shell"), "forceSync=no") as server:
+        yield f"127.0.0.1:{server.port}"
+
+
+def shell(*arguments: str, script: str = "") -> Result:
+    return CliRunner().invoke(main, ["zk", "shell", *arguments], input=script, catch_exceptions=False)
+
+
+@pytest.mark.parametrize(
+    "data", ['it\'s "both"\n C:\\x', '"quoted"', "# no comment", "--help", "-server", "--lang", ""]
+)
+def test_an_argument_is_stored_exactly_as_it_is(host: str, data: str) -> None:
+    created = shell("-server", host, "create", "-s", "/data-", data)
+    assert (created.exit_code, created.stdout) == (0, "")
+    path = created.stderr.removeprefix("Created ").strip()
+    read = shell(host, "get", path)
+    assert (read.exit_code, read.stdout, read.stderr) == (0, f"{data}\n", "")
+
+
+def test_an_option_after_the_command_belongs_to_the_command(host: str) -> None:
+    options = ("-timeout", "20000", "-waitforconnection", "-r", "-server", host)
+    assert shell(*options, "create", "-c", "/container").stderr == "Created /container\n"
+    assert shell(host, "-r", "create", "/minus", "--", "-e").exit_code == 0
+    assert shell(host, "-c", "get /minus").stdout == "-e\n"
+
+
+def test_a_command_without_an_address_goes_to_the_local_server(host: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("consensus_lab.zookeeper.commands.LOCAL_SERVER", host)
+    assert shell("ls", "/zookeeper").stdout == "[config, quota]\n"
+
+
+@pytest.mark.parametrize(
+    ("arguments", "exit_code", "reason"),
+    [
+        (("get", "/missing"), 1, "Node does not exist: /missing"),
+        (("get",), 1, "get [-s]"),
+        (("nothing", "/a"), 127, "Command not found: 'nothing'"),
+        (("-c", "ls /", "get", "/a"), 2, "-c cannot be combined with a command"),
+        (("create", "/a", "“host", "one”"), 1, "'“host one”' is in curly quotes"),
+    ],
+)
+def test_a_failure_leaves_standard_output_empty(
+    host: str, arguments: tuple[str, ...], exit_code: int, reason: str
+) -> None:
+    result = shell("-server", host, *arguments)
+    assert (result.exit_code, result.stdout) == (exit_code, "")
+    assert reason in result.stderr
+
+
+@pytest.mark.parametrize(
+    ("line", "old_word"),
+    [
+        (r"create /p C:\\data\\zk", r"C:\data\zk"),
+        (r"create /p it\'s", "it's"),
+        (r'create /p "{\"host\": \"db1\"}"', '{"host": "db1"}'),
+        ('create /p key="a b"', "key=a b"),
+        (r"create /p two\ words", "two words"),
+        ('create /p {"a":"b"}', "{a:b}"),
+    ],
+)
+def test_a_line_whose_words_have_changed_since_0_5_0_gets_a_warning(line: str, old_word: str) -> None:
+    assert "release 0.5.0" in describe_change(line)
+    assert describe_change(line).endswith(f": {old_word}")
+
+
+@pytest.mark.parametrize("line", ["", "set /p 'a b'\r\n", """set /p '{"a": "C:\\x"}'""", "set /p it's", r"# a\b"])
+def test_a_line_that_has_kept_its_meaning_or_never_worked_gets_no_warning(line: str) -> None:
+    assert describe_change(line) == ""
+
+
+def test_a_warning_does_not_show_a_password() -> None:
+    warning = describe_change(r"addauth digest alice:sec\ret")
+    assert "release 0.5.0" in warning
+    assert "alice" not in warning
+
+
+def test_a_warning_names_its_line_and_changes_neither_the_output_nor_the_exit_code(host: str) -> None:
+    lines = ("create /old", r"set /old it\'s", "get /old", "delete /old")
+    with_options = [word for line in lines for word in ("-c", line)]
+    for result in (shell(host, script="\n".join(lines)), shell(host, *with_options)):
+        assert (result.exit_code, result.stdout) == (0, "Created /old\nit\\'s\n")
+        (warning,) = result.stderr.splitlines()
+        assert warning.startswith("warning: line 2: ")
