@@ -472,14 +472,14 @@ async def set_quota(context: Context, args: ParsedArguments) -> None:
             raise BadInput("the bytes quota must be greater than or equal to zero")
         limits[quotas.LIMITS[option]] = limit
     for warning in await quotas.set_limits(context.zk, args["path"], limits):
-        context.remark(warning)
+        context.show(warning)
 
 
 @command("listquota path")
 async def list_quota(context: Context, args: ParsedArguments) -> None:
     """Print the limits of a node, and how much there is."""
     path = args["path"]
-    context.show(f"absolute path is {limit_path(path)}")
+    context.remark(f"absolute path is {limit_path(path)}")
     try:
         limits, usage = await quotas.limits_and_usage(context.zk, path)
     except NoNodeError:
