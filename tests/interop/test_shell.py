@@ -168,9 +168,10 @@ def test_a_command_in_the_arguments_has_the_exit_code_and_the_streams_of_zkcli(
     zkcli = ("java", "-XX:TieredStopAtLevel=1", "-cp", CLASSES, "org.apache.zookeeper.ZooKeeperMain")
     with apache(tmp_path, "forceSync=no", jars=CLASSES) as server:
         host = f"127.0.0.1:{server.port}"
-        # Each program works below a root of its own.
+        # Each program works below a chroot of its own, which has a place for quotas, as the real root does.
         with Shell(host, io.StringIO()) as shell:
-            shell.script(["create /theirs", "create /ours"])
+            for root in ("/theirs", "/ours"):
+                shell.script([f"create {root}", f"create {root}/zookeeper", f"create {root}/zookeeper/quota"])
         for words in commands:
             # With this option, zkCli's event about its connection cannot land in the middle of an answer.
             command_line = [*zkcli, "-waitforconnection", "-server", f"{host}/theirs", *words]
