@@ -112,7 +112,8 @@ def _western_penalty(before: str, run: str, after: str) -> int:
     for position, character in enumerate(run, len(before)):
         if not WESTERN_LETTER.match(character):
             points += _western_sign_penalty(word[:position][-1:], character, word[position + 1 : position + 2])
-    # If the encodings of Windows and macOS are confused, José becomes JosÈ or JosŽ.
+    # If the encodings of Windows and macOS are confused, José becomes JosÈ or JosŽ, and Müller becomes MŸller.
+    points += run.count("Ÿ")
     for first, second in pairwise(word):
         if first.islower() and second.isupper() and first != "ß":
             points += 2

@@ -62,7 +62,8 @@ def read_table(path: Path, tell: Callable[[str], object] = lambda sentence: None
         if Worksheet.of(headings, rows):  # Moodle has written it, so there is nothing to repair.
             return [headings, *(row for row in rows if row != headings)]
 
-    headings, *rows = max(readings, key=lambda table: _rank(table[0]), default=[[]])
+    no_table: Rows = [[]]  # no headings and no rows
+    headings, *rows = max(readings, key=lambda table: _rank(table[0]), default=no_table)
     lines = [line.strip() for line in text.split("\n") if line.strip()]
     if not fields_in(headings):  # At best we have found a word such as "Students", which may be only a title.
         table = _table_with_spaces(path, lines, tell)
@@ -73,7 +74,7 @@ def read_table(path: Path, tell: Callable[[str], object] = lambda sentence: None
 
     # Without a known heading, the only unambiguous text is one with a single column, which must then hold the names.
     if not lines or '"' in text or ANY_SEPARATOR.search(text):
-        return [[]]  # no headings and no rows
+        return no_table
     tell(tr(NO_HEADING, path=path, name=lines[0][:MAX_QUOTED_LENGTH]))
     return [["name"], *([line] for line in lines)]
 

@@ -48,21 +48,21 @@ def _with_answer_of_model(operation: Operation, model_name: str) -> Operation:
         if is_acknowledgment:
             return replace(operation, answer=None)
         if answer is not None:
-            raise ValueError(_explained(HAS_NO_ANSWER, operation))
+            raise ValueError(tr(HAS_NO_ANSWER, **_details_of(operation)))
     elif operation.verb in WITH_TRUTH_VALUE.get(model_name, ()):
         if is_acknowledgment:
             return replace(operation, answer=True)
         if answer not in (True, False):
-            raise ValueError(_explained(NEEDS_TRUTH_VALUE, operation))
+            raise ValueError(tr(NEEDS_TRUTH_VALUE, **_details_of(operation)))
     return operation
 
 
-def _explained(sentence: str, operation: Operation) -> str:
-    return tr(
-        sentence,
-        call=operation.call,
-        client=operation.client,
-        moment=operation.called,
-        answer=render(operation.answer),
-        verb=operation.verb,
-    )
+def _details_of(operation: Operation) -> dict[str, object]:
+    """The values for the placeholders of a message about this operation."""
+    return {
+        "call": operation.call,
+        "client": operation.client,
+        "moment": operation.called,
+        "answer": render(operation.answer),
+        "verb": operation.verb,
+    }
