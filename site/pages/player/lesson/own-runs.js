@@ -90,7 +90,7 @@
     }
 
     const isWholeRun = test.picture.is_whole_run && test.run;
-    const offers = make("div.work-row",
+    const offers = make("div.work-row.work-offers",
       isWholeRun
         ? button("work-harm.work-primary", lab.tr("Watch this whole run"), () => showFailingRun(true))
         : button("work-harm.work-primary", lab.tr("Run it until it breaks"), showHarm),
