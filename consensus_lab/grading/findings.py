@@ -72,6 +72,11 @@ class Refuted(AssertionError):
 class SubjectCase(ABC):
     """A failing case that only one subject's own checks can replay, such as a run of a ZooKeeper recipe."""
 
+    @property
+    def error(self) -> BaseException | None:
+        """The exception that has ended the case, if there is one."""
+        return None
+
     @abstractmethod
     def replay(self) -> Callable[[], Any]:
         """Return a function that plays the case again and returns a `ReplayedCase`. It will be pickled."""

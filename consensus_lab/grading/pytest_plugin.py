@@ -315,7 +315,7 @@ class Ledger:
             except Refuted as error:
                 is_wrong_or_unwritten = type(error) in (Refuted, NotWritten)
                 if self.orders.explain and submission is not None and is_wrong_or_unwritten:
-                    add_advice(error, submission.path, exercise_of(item), submission.module)
+                    add_advice(error, submission.path, exercise_of(item), submission.module, self.orders.lesson)
                 raise
 
     def _time_limit_of(self, item: pytest.Item) -> float:

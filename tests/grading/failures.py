@@ -9,17 +9,27 @@ from typing import NamedTuple
 
 from consensus_lab.grading.authoring.lesson_check import with_answers
 from consensus_lab.grading.authoring.wrong_answers import WrongAnswer, equivalent, wrong_answers
-from consensus_lab.grading.findings import Refuted, is_requirement, title
+from consensus_lab.grading.findings import NotWritten, Refuted, is_requirement, title
 from consensus_lab.grading.lessons import Lesson
-from consensus_lab.grading.pictures.failures import picture_of, taught_in
+from consensus_lab.grading.pictures.failures import names_in, picture_of, taught_in
+from consensus_lab.grading.promises.missing_calls import add_advice
 from consensus_lab.grading.pytest_plugin import first_line, sentence_of
+from consensus_lab.grading.reports import command_in
 from consensus_lab.presentation.comparison import Comparison
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim.trace_files import Filing, filing
 
-CODE_NAME = re.compile(r"\b[A-Z]\w+(?=\()|\b[A-Z][a-z]+[A-Z]\w*|\b[a-z]+_[a-z_]+\b(?!=)")
-"""A class that is called, a word in camel case, or a name with an underscore that is no label of an argument."""
+CODE_NAMES = (
+    r"\bctx\.\w+",
+    r"(?<=\bself\.)\w+",
+    r"(?<=\bzk\.)\w+",
+    r"\b[A-Z]\w+(?=\()",  # a class that is called
+    r"\b[A-Z][a-z]+[A-Z]\w*",  # a word in camel case
+    r"\b[A-Z][A-Z_]{2,}\d*\b",  # a state, an error code or an invariant
+    r"\b[a-z]+_[a-z_]+\b(?!=)",  # a name with an underscore that is no label of an argument
+)
+CODE_NAME = re.compile("|".join(CODE_NAMES))
 PATIENCE = 4
 """The seconds of CPU time for one test. Some wrong answers never end."""
 
@@ -58,19 +68,27 @@ def requirement_tests(lesson: Lesson, exercise: str) -> list:
 
 def first_failure(lesson: Lesson, answer: WrongAnswer, folder: Path) -> Failure | None:
     """The failure that a student reads first, with its picture. None if only other tests refute this answer."""
+    return first_failure_of(lesson, answer.exercise, with_answers(lesson, [answer]), folder)
+
+
+def first_failure_of(lesson: Lesson, exercise: str, text: str, folder: Path) -> Failure | None:
+    """The same for an exercise of a file with this text."""
     file = folder / "exercise.py"
-    file.write_text(with_answers(lesson, [answer]), encoding="utf-8")
+    file.write_text(text, encoding="utf-8")
     module = load_module(file)
-    rules = lesson.exercise_named(answer.exercise).rules
+    rules = lesson.exercise_named(exercise).rules
     token = filing.set(Filing(folder))
     try:
-        for test in sorted(simulated_tests(lesson, answer.exercise), key=_is_requirement, reverse=True):
+        for test in sorted(simulated_tests(lesson, exercise), key=_is_requirement, reverse=True):
             promise = first_line(test) or sentence_of(test.__name__)
             title_token = title.set(promise)
             try:
                 with rule_limit(in_all=PATIENCE):
                     test(module)
             except Refuted as error:
+                if type(error) in (Refuted, NotWritten):
+                    with rule_limit(in_all=PATIENCE):
+                        add_advice(error, file, exercise, module, str(lesson.folder))
                 return Failure(error, picture_of(error, promise, rules, lesson, file))
             finally:
                 title.reset(title_token)
@@ -80,13 +98,13 @@ def first_failure(lesson: Lesson, answer: WrongAnswer, folder: Path) -> Failure 
 
 
 def untaught_names(lesson: Lesson, failure: Failure) -> set[str]:
-    """The names of code in the verdict and in its picture that the lesson never mentions."""
-    verdict = "\n".join(str(failure.error).splitlines()[:2])
+    """The names of code in the verdict, its advice and its picture that the lesson never mentions."""
+    verdict = "\n".join(line for line in str(failure.error).splitlines() if not command_in(line))
     text = f"{verdict} {failure.picture.in_words() if failure.picture else ''}"
     names = set(CODE_NAME.findall(text)) - taught_in(lesson)
     if failure.picture:  # A student knows the names in their own code.
         own_code = " ".join(f"{line.function} {line.code}" for line in failure.picture.path.lines)
-        names -= set(re.findall(r"\w+", own_code))
+        names -= names_in(own_code)
     names -= {name for name in names if name.endswith("lock__")}  # These are names of znodes, which a case has drawn.
     # Python's own errors are explained where they occur.
     return {name for name in names if not name.endswith("Error") and name != "NoneType"}

@@ -12,10 +12,11 @@ from consensus_lab.board.text import width_of
 from consensus_lab.cli.grade_report import not_passed, picture_lines
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.grading.pictures.demands import deeds_of, is_met
+from consensus_lab.grading.pictures.demands import is_met
 from consensus_lab.grading.pictures.files import store_picture, stored_picture
 from consensus_lab.grading.projects.bank import hand_in, known_bugs
 from consensus_lab.grading.promises import judge
+from consensus_lab.grading.promises.deeds import deeds_of, extras_among
 from consensus_lab.grading.promises.single_node import SingleNode
 from consensus_lab.language.escaping import STYLE_OR_CONTROL
 from consensus_lab.presentation.comparison import Comparison, comparison_from_json
@@ -24,6 +25,8 @@ from tests.grading.failures import first_failure, requirement_tests, untaught_na
 from tests.grading.lessons import rule_lessons
 
 NODE_LESSONS = ("00", "01", "02", "03", "04", "05", "06", "17")
+WHOLE_IN_CI = ("00_ping", "01_two_phase_commit", "02_three_phase_commit", "03_paxos", "09_sessions", "13_cluster")
+"""CI reads the reports of all wrong answers to these lessons, and of every fifth one to the others."""
 STRICT_FOLLOWER = "previous >= self.last_log_index instead"
 
 
@@ -339,6 +342,7 @@ def test_the_solution_meets_every_demand(number, monkeypatch):
             )
             if is_wrong_field or not is_met(demand, deeds_of(node.turn.effects)):
                 unmet.append(f"{demand} in {node.turn}")
+        unmet.extend(f"{extra} in {node.turn}" for extra in extras_among(deeds_of(node.turn.effects), demands))
         must(node, holds, why, *demands)
 
     settings = judge._settings
@@ -354,11 +358,11 @@ def test_the_solution_meets_every_demand(number, monkeypatch):
 
 
 @pytest.mark.long
-@pytest.mark.sample("00_ping", "01_two_phase_commit", "03_paxos", "09_sessions", "13_cluster")
 @pytest.mark.parametrize("lesson", rule_lessons(), ids=lambda lesson: lesson.name)
-def test_every_wrong_answer_gets_a_marked_picture_in_the_names_of_its_lesson(lesson, tmp_path):
+def test_every_wrong_answer_gets_a_marked_picture_in_the_names_of_its_lesson(lesson, tmp_path, amount):
     problems = {}
-    for answer in wrong_rules(lesson):
+    step = 1 if lesson.name in WHOLE_IN_CI else amount(5, soak=1)
+    for answer in wrong_rules(lesson)[::step]:
         failure = first_failure(lesson, answer, tmp_path)
         if failure is None:
             continue

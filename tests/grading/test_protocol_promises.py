@@ -57,7 +57,7 @@ WRONG = {
         record = Prepared(tx, undo="old", redo=tx)
         ctx.force(record), ctx.reply(Yes(tx)), ctx.set_timer(DecisionOverdue(tx), DECISION_WITHIN), self.restore(record)
         """,
-        "Prepared(tx=T1, undo=T0, redo=T1) must be on disk before Yes is sent",
+        "has the wrong values: it must be Prepared(tx=T1, undo=T0, redo=T1)",
     ),
     "RepairedCoordinator.proceed": (
         "self.conclude(Commit(overdue.tx) if self.prepared else Abort(overdue.tx), ctx)",

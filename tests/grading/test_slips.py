@@ -280,6 +280,7 @@ def advice_for(code, folder):
 
 RECIPE = """class Given:
     def __init__(self): self.node, self.nodes = None, []
+    async def inherited(self): ...
 class Mine(Given):
     async def wait(self): ...
     async def rule(self):
@@ -294,10 +295,24 @@ class Mine(Given):
         ("if self.node and self.zk.exists('/a') is None: pass", "self.zk.exists"),
         ("self.zk.delete('/a')", "self.zk.delete"),
         ("self.wait()", "self.wait"),
+        ("data, _ = again(self.zk.get, '/a')", "again"),
+        ("return self.zk.get('/a')[0]", "self.zk.get"),
+        ("for name in self.zk.get_children('/a'): pass", "self.zk.get_children"),
+        ("names = sorted(self.zk.get_children('/a'))", "self.zk.get_children"),
+        ("stat = self.zk.exists('/a'); return stat.version", "self.zk.exists"),
+        ("path = self.zk.create('/a'); await self.zk.delete(path)", "self.zk.create"),
+        ("self.node = self.zk.create('/a')", "self.zk.create"),
+        ("name = self.inherited()", "self.inherited"),
+        ("results = self.zk.transaction().delete('/a').commit()", "self.zk.transaction().delete('/a').commit"),
     ],
 )
 def test_a_forgotten_await_is_named_with_its_line(tmp_path, line, call):
-    assert advice_for(RECIPE + line, tmp_path) == f"An await is missing before {call}(...) (exercise.py, line 6)."
+    assert advice_for(RECIPE + line, tmp_path) == f"An await is missing before {call}(...) (exercise.py, line 7)."
+
+
+def test_a_watcher_alone_on_its_line_lacks_its_await(tmp_path):
+    advice = advice_for(RECIPE + "changed = Watcher(); changed", tmp_path)
+    assert advice == "An await is missing before changed (exercise.py, line 7)."
 
 
 def test_an_attribute_that_the_library_begins_can_be_misspelt_too(tmp_path):
@@ -309,6 +324,14 @@ def test_an_attribute_that_the_library_begins_can_be_misspelt_too(tmp_path):
     [
         "if not await self.zk.exists('/a'): await self.wait()",
         "later = self.zk.get('/a'); await later",
+        "reads = [self.zk.get(path) for path in self.nodes]; return [await read for read in reads]",
+        "reads = []; read = self.zk.get('/a'); reads.append(read)",
+        "self.node = self.zk.get('/a'); await self.node",
+        "self.zk.in_background(self.wait())",
+        "await within(5, self.wait())\nasync def within(seconds, work): await work",
+        "await gather(self.zk.get('/a'), self.wait())",
+        "await self.finish(self.zk.get('/a'))\n    async def finish(self, read): await read",
+        "self.zk.add_listener(lambda state: self.wait())",
         "self.zk.add_listener(print)",
         "self.nodes = []",
         "self.nodez = 1; print(self.nodez)",

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 from traceback import walk_tb
 
-from consensus_lab.grading.pictures.demands import action_due, actions_done, deeds_of, speech_of
+from consensus_lab.grading.pictures.demands import action_due, actions_done, speech_of
 from consensus_lab.grading.pictures.paths import PathTracer
 from consensus_lab.grading.pictures.recording import Moment, Recording
 from consensus_lab.grading.pictures.rows import abridged, compared_rows, first_sentence
@@ -23,6 +23,7 @@ from consensus_lab.grading.pictures.values import (
     text_of_value,
     usual_fields,
 )
+from consensus_lab.grading.promises.deeds import deeds_of, extras_among
 from consensus_lab.grading.promises.due import Demand, matches
 from consensus_lab.grading.promises.single_node import SingleNode
 from consensus_lab.grading.promises.trial import Broken, Trial
@@ -65,7 +66,15 @@ def picture_of_case(
     if index is None or not is_same_failure:
         return None
     picture = _CasePicture(recording, recording.moments[index], reader).draw(headline, promise)
-    return picture._replace(path=tracer.path(tr("The lines of your code that ran")))
+    earlier_own_steps = [step for step in range(index) if recording.moments[step].rule]
+    if tracer.visits or recording.moments[index].rule or not earlier_own_steps:
+        return picture._replace(path=tracer.path(tr("The lines of your code that ran")))
+
+    # Only the library's code has run in the failing step, so we show the step in which the student's code last ran.
+    earlier_tracer = PathTracer(files, reader.known_text)
+    Recording(failed, rules, reader, focus=earlier_own_steps[-1], tracer=earlier_tracer)
+    heading = tr("None of your code ran in this step. These lines ran in an earlier one")
+    return picture._replace(path=earlier_tracer.path(heading))
 
 
 def _background(trial: Trial, step_count: int, setting: str) -> Iterator[Action]:
@@ -242,7 +251,10 @@ class _CasePicture:
         return kept
 
     def _actions_due(self) -> Iterator[Action]:
+        extra_kinds = {extra.deed.kind for extra in extras_among(deeds_of(self._moment.effects), self._demands)}
         for demand in self._demands:
+            if demand.mode == "only" and demand.kind not in extra_kinds:
+                continue  # "Sends nothing else" would only distract a student who has sent nothing else.
             action = action_due(demand)
             if demand.kind == "returns":
                 value = self._reader.text(_labeled_like(self._moment.result, demand.what))

@@ -3,46 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from itertools import groupby
-from typing import Any, NamedTuple
 
 from consensus_lab.grading.pictures.values import pattern_text
-from consensus_lab.grading.promises.due import Demand, DemandKind, Like, classes_in, matches
+from consensus_lab.grading.promises.deeds import Deed, extras_among
+from consensus_lab.grading.promises.due import Demand, Like, classes_in, matches
 from consensus_lab.kernel import Address
-from consensus_lab.kernel.context import Append, Decide, Effect, Force, Send, SetTimer
+from consensus_lab.kernel.context import Append, Force, Send, SetTimer
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.rounds import text_of
 from consensus_lab.presentation.comparison import Action
 
 MOST_NAMED = 4
 """A longer list of receivers is abbreviated."""
-
-
-class Deed(NamedTuple):
-    """An effect of a rule. A broadcast is one deed."""
-
-    kind: DemandKind
-    value: Any
-    effect: Effect
-    to: tuple[Address, ...] = ()
-
-
-def deeds_of(effects: Sequence[Effect]) -> list[Deed]:
-    deeds: list[Deed] = []
-    for _, group in groupby(effects, key=lambda effect: [effect.message] if isinstance(effect, Send) else id(effect)):
-        equal_effects = list(group)
-        first = equal_effects[0]
-        match first:
-            case Send(_, message):
-                receivers = tuple(str(effect.to) for effect in equal_effects if isinstance(effect, Send))
-                deeds.append(Deed("sends", message, first, receivers))
-            case Force(record) | Append(record):
-                deeds.append(Deed("writes", record, first))
-            case Decide(value):
-                deeds.append(Deed("decides", value, first))
-            case SetTimer():
-                deeds.append(Deed("sets", first.timer, first))
-    return deeds
 
 
 def speech_of(message: object) -> str:
@@ -63,11 +35,24 @@ def actions_done(deeds: Sequence[Deed], demands: Sequence[Demand]) -> Iterator[A
     """Yield an action for each deed, and then one for each demanded deed that is missing."""
     is_about_timers = any(demand.kind == "sets" for demand in demands)
     is_about_disk = any(demand.kind == "on disk" for demand in demands)
+    extras = extras_among(deeds, demands)
     for deed in deeds:
         if deed.kind == "sets" and not is_about_timers:
             continue
         is_wrong = any(_offends(deed, demand, demands) for demand in demands)
-        yield _action_of(deed, is_about_disk)._replace(is_marked=is_wrong)
+        extra_parts = [extra for extra in extras if extra.deed is deed]
+        if not extra_parts or is_wrong:
+            yield _action_of(deed, is_about_disk)._replace(is_marked=is_wrong)
+            continue
+        # A broadcast may be right for some of its receivers. Then it is shown as two actions.
+        right_receivers = list(deed.to)
+        for extra in extra_parts:
+            if extra.to:
+                right_receivers.remove(extra.to)
+        if right_receivers:
+            yield _action_of(deed._replace(to=tuple(right_receivers)), is_about_disk)
+        action = _action_of(deed._replace(to=tuple(extra.to for extra in extra_parts)), is_about_disk)
+        yield action._replace(text=tr("{deed} (extra)", deed=action.text), is_marked=True)
     for demand in demands:
         omission = _omission(demand, deeds, demands)
         if omission:
@@ -94,7 +79,7 @@ def _offends(deed: Deed, demand: Demand, demands: Sequence[Demand]) -> bool:
     """Whether a deed is forbidden, leaves before its record is on disk, or stands in the place of a demanded one."""
     if demand.kind == "on disk":
         return deed.kind == "sends" and demand.detail is not None and matches(demand.detail, deed.value)
-    if deed.kind != demand.kind:
+    if deed.kind != demand.kind or demand.mode == "only":
         return False
     if demand.mode in ("never", "blames"):
         return matches(demand.what, deed.value)
@@ -129,7 +114,10 @@ def _omission(demand: Demand, deeds: Sequence[Deed], demands: Sequence[Demand]) 
 
 
 def is_met(demand: Demand, deeds: Sequence[Deed]) -> bool:
-    """Whether these deeds meet a demand about messages, records or decisions. Any other demand counts as met."""
+    """Whether these deeds meet a demand about messages, records or decisions. Any other demand counts as met.
+
+    So does `due.nothing_else`, which depends on the other demands; see `extras_among`.
+    """
     if demand.mode == "never":
         return not any(_offends(deed, demand, [demand]) for deed in deeds)
     fitting = [deed for deed in deeds if deed.kind == demand.kind and matches(demand.what, deed.value)]
@@ -146,6 +134,8 @@ def action_due(demand: Demand) -> Action | None:
     text = pattern_text(demand.what)
     if demand.mode == "never":
         return Action("does", _prohibition(demand, text))
+    if demand.mode == "only":
+        return Action("does", _limit(demand, text))
     return _deed_due(demand, text)
 
 
@@ -179,6 +169,12 @@ def _message_due(demand: Demand, text: str) -> Action | None:
         return Action("sends", tr("{message}, or nothing", message=text), receivers)
     # What a message means can depend on its fields, so only a whole message has speech.
     return Action("sends", text, receivers, speech_of(demand.what))
+
+
+def _limit(demand: Demand, text: str) -> str:
+    if demand.kind == "sends":
+        return tr("sends nothing else") if demand.what is object else tr("sends no extra {message}", message=text)
+    return tr("writes nothing else") if demand.kind == "writes" else tr("decides nothing else")
 
 
 def _prohibition(demand: Demand, text: str) -> str:

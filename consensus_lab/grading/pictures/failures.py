@@ -23,8 +23,12 @@ PATIENCE = 2.0  # seconds of CPU time for one picture, which usually takes a hun
 @cache
 def taught_in(lesson: Lesson) -> frozenset[str]:
     """The words and names that a lesson's handout and its exercise.py use."""
-    text = lesson.read("README.md") + lesson.read("exercise.py")
-    return frozenset(re.findall(r"\w+", text))
+    return names_in(lesson.read("README.md") + lesson.read("exercise.py"))
+
+
+def names_in(text: str) -> frozenset[str]:
+    """The words of a text. A method of `ctx` is also listed in full, because a name like "force" is a common word."""
+    return frozenset(re.findall(r"\w+", text) + re.findall(r"\bctx\.\w+", text))
 
 
 def picture_of(failure: Refuted, promise: str, rules: Sequence[str], lesson: Lesson, file: Path) -> Comparison | None:
@@ -55,7 +59,7 @@ def _picture_of_trial(
         return None
     from consensus_lab.grading.pictures.cases import picture_in_words, picture_of_case
 
-    trial = failure.case
+    trial = failure.case.earlier_failure or failure.case
     picture = None
     never_ends = isinstance(failure, NeverEnds)
     if trial.played and not never_ends:

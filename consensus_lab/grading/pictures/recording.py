@@ -72,8 +72,7 @@ class Recording:
         self._demanded = [demand.detail for demand in failed.demands if demand.kind == "has"]
         self._running: Moment | None = None
 
-        draws = iter(failed.drawn)
-        self.trial = Trial(failed.kind, failed.rule, lambda pool: next(draws), failed.picked)
+        self.trial = failed.repeated()
         self.trial.on_step = self._step
         self.error = self._play(failed, rules)
 

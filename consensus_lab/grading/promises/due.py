@@ -21,7 +21,7 @@ from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr
 
 DemandKind = Literal["has", "sends", "decides", "writes", "sets", "on disk", "returns", "does"]
-Mode = Literal["must", "may", "never", "blames"]
+Mode = Literal["must", "may", "never", "only", "blames"]
 """A demand that only "blames" adds nothing to the third panel. It says what to mark in the second."""
 
 
@@ -101,6 +101,14 @@ def writes(record: object) -> Demand:
 
 def writes_no(pattern: object = object) -> Demand:
     return Demand("writes", pattern, mode="never")
+
+
+def nothing_else(kind: DemandKind, *classes: type) -> Demand:
+    """The node sends, writes or decides only what the check's other demands name. `classes` limit this to some values.
+
+    Add this if the check fails for an additional deed, so that the report can say which deed is extra.
+    """
+    return Demand(kind, classes or object, mode="only")
 
 
 def runs(timer: object, seconds: float | None = None) -> Demand:

@@ -10,8 +10,7 @@ from __future__ import annotations
 
 import ast
 import sys
-import typing
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Container, Iterator
 from contextlib import contextmanager, suppress
 from copy import copy
 from dataclasses import dataclass, field, is_dataclass, replace
@@ -24,18 +23,20 @@ from traceback import walk_tb
 from types import CodeType, FrameType, ModuleType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from consensus_lab.check.lint.recipes import recipe_lint
 from consensus_lab.check.lint.source import name_of
 from consensus_lab.grading.difference_from_library import library_class, own_classes
 from consensus_lab.grading.exercise_checks import REPAIRED, SimulatedRun, UntilViolated, begin, perform
 from consensus_lab.grading.exercise_text import parse
 from consensus_lab.grading.findings import Finding, Refuted, SubjectCase
+from consensus_lab.grading.lessons import Lesson
+from consensus_lab.grading.pictures.failures import names_in, taught_in
 from consensus_lab.grading.projects.guards import content_in
+from consensus_lab.grading.promises.missing_awaits import missing_awaits
 from consensus_lab.grading.runner.probes import TraceFunction
 from consensus_lab.kernel import Cast, Context, Process
 from consensus_lab.kernel.context import Decide, Effect, Force, Send, SetTimer, TimeLimit
 from consensus_lab.kernel.failure import reached
-from consensus_lab.kernel.python_errors import followed
+from consensus_lab.kernel.python_errors import advice_on, followed
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.scenarios.script import ScriptError
@@ -66,26 +67,64 @@ TracedLines = dict[tuple[CodeType, int], None]
 """Pairs of a function's code and a line number. They are the keys of a dict because a set would lose their order."""
 
 
-def add_advice(failure: Refuted, file: Path, exercise: str, loaded: ModuleType) -> None:
+def add_advice(failure: Refuted, file: Path, exercise: str, loaded: ModuleType, lesson_folder: str = "") -> None:
     """Guess the mistake in a student's code, and append advice on it to the first line of the failure's message.
 
     We look for a small slip first, such as a missing `await`, and then for a missing call. The advice goes into the
     first line, because some reports show no other. `loaded` is the module that was imported from the student's `file`.
+
+    If there is no advice, but an earlier step has left a field wrong, the message is replaced by one about that step.
     """
     # The student's code runs again, and may do anything. If that goes wrong, the failure simply gets no advice.
     with suppress(Exception, SystemExit, TimeLimit), unnoticed():  # `unnoticed` hides what that code prints
         module = parse(python_source(file.read_bytes()))
         code = _code_of_exercise(module, exercise)
+        # Advice may use the names that the lesson has introduced, and those that the student has written.
+        known_names = names_in(ast.unparse(code))
+        if lesson_folder:
+            known_names |= taught_in(Lesson(Path(lesson_folder)))
+        first_line, newline, rest = str(failure).partition("\n")
+        missing_await = _find_missing_await(code, loaded, file.name)
+        if missing_await:
+            first_line = _without_general_advice(first_line, failure)
         advice = (
-            _find_dead_line(code, file.name)
-            or _find_missing_await(code, file.name)
+            missing_await
+            or _find_dead_line(code, file.name)
             or _find_misspelled_field(code, module, loaded, file.name)
-            or _advice_from_case(failure, code, file)
+            or _advice_from_case(failure, code, file, known_names)
         )
         if advice:
-            first_line, newline, rest = str(failure).partition("\n")
             # Replace the message of the exception, so that the advice follows its first line.
             failure.args = (followed(first_line, advice) + newline + rest,)
+        elif _is_short_generated_case(failure):
+            _report_earlier_step(failure, known_names)
+
+
+def _without_general_advice(first_line: str, failure: Refuted) -> str:
+    """Remove what we usually say about the error behind this failure. After a missing `await`, that would mislead."""
+    error = failure.case.error if isinstance(failure.case, SubjectCase) else failure.__context__
+    general_advice = advice_on(error) if error else ""
+    return first_line.replace(f" {general_advice}", "") if general_advice else first_line
+
+
+def _is_short_generated_case(failure: Refuted) -> bool:
+    """Whether a property-based test has failed on a single node, in a case that is short enough to play again."""
+    # Such a test leaves a `Trial`. Importing that class would load hypothesis, so we match attributes.
+    match failure.case:
+        case object(played=(_, _), clock=clock) if clock and type(failure) is Refuted:
+            return bool(clock() < MOST_MESSAGES)  # `clock()` is the number of its steps
+    return False
+
+
+def _report_earlier_step(failure: Refuted, known_names: Container[str]) -> None:
+    """If a generated case has failed only because of an earlier step, make the failure's message describe that step."""
+    from consensus_lab.grading.promises.first_difference import earlier_failure  # This loads hypothesis.
+
+    found = earlier_failure(failure.case, known_names)
+    if found:
+        trial, error = found
+        failure.args = trial.failure(error).args
+        failure.case.earlier_failure = trial
 
 
 def _code_of_exercise(module: ast.Module, exercise: str) -> ast.AST:
@@ -121,15 +160,14 @@ def _child_lists(code: ast.AST) -> Iterator[list[Any]]:
                 yield child
 
 
-def _find_missing_await(code: ast.AST, file_name: str) -> str:
-    """Find a call that lacks its `await`. Only coroutines are searched, because a callback cannot wait."""
-    coroutines = [node for node in ast.walk(code) if isinstance(node, ast.AsyncFunctionDef)]
-    coroutine_names = [f"self.{coroutine.name}" for coroutine in coroutines]
-    for coroutine in coroutines:
-        # The lint rules for recipes know which calls need an `await`.
-        for call in recipe_lint().calls_not_awaited(coroutine, coroutine_names):
-            missing = "An await is missing before {call}(...) ({file}, line {number})."
-            return tr(missing, call=ast.unparse(call.func), file=file_name, number=call.lineno)
+def _find_missing_await(code: ast.AST, loaded: ModuleType, file_name: str) -> str:
+    """Find a call or a variable that lacks its `await`."""
+    for node in missing_awaits(code, loaded):
+        place = {"file": file_name, "number": node.lineno}
+        if isinstance(node, ast.Name):
+            return tr("An await is missing before {name} ({file}, line {number}).", name=node.id, **place)
+        missing = "An await is missing before {call}(...) ({file}, line {number})."
+        return tr(missing, call=ast.unparse(node.func), **place)
     return ""
 
 
@@ -171,33 +209,36 @@ def _field_names_of(student_class: type) -> set[str]:
 # -- the call that a rule lacks ----------------------------------------------------------------------------------------
 
 
-def _advice_from_case(failure: Refuted, code: ast.AST, file: Path) -> str:
+def _advice_from_case(failure: Refuted, code: ast.AST, file: Path, known_names: Container[str]) -> str:
     """Replay a failed test to find a call that the student's code lacks. `code` is the student's class in `file`.
 
     A method that has raised an error gets no such advice, because the student should look at that error first.
     """
     if type(failure) is not Refuted:  # a subclass such as NotWritten or NeverEnds says enough
         return ""
-    # Each kind of check leaves other data in `failure.case`, and is replayed in its own way.
+    if isinstance(failure.case, SubjectCase):
+        return failure.case.advice(code, file)
+    replay = _replay_of(failure)
+    gap = _find_missing_call(replay) if replay else None
+    return gap.advice(code, file, known_names) if gap else ""
+
+
+def _replay_of(failure: Refuted) -> Callable[[GapFiller], Progress] | None:
+    """Each kind of check leaves other data in `failure.case`, and is replayed in its own way."""
+    if _is_short_generated_case(failure):
+        return partial(_replay_trial, failure.case)
     match failure.case, failure.finding:
-        # A property-based test leaves a `Trial`. Importing that class would load hypothesis, so we match attributes.
-        # `clock()` is the number of its steps. A long case would take too long to replay.
-        case object(played=(_, _), clock=clock), _ if clock and clock() < MOST_MESSAGES:
-            trial = typing.cast("Trial", failure.case)
-            return _find_missing_call(partial(_replay_trial, trial), code, file)
         # A scripted run. `own_classes` is empty unless a node has a class of the student's.
         case (Cast() as cast, script, seed), Finding(raised=None) if own_classes(cast):
-            return _find_missing_call(partial(_replay_story, cast, script, seed), code, file)
+            return partial(_replay_story, cast, script, seed)
         # A random run.
         case Cast() as cast, Finding(raised=None, steps=steps) if own_classes(cast):
-            return _find_missing_call(partial(_replay_random_run, cast, steps), code, file)
-        case SubjectCase() as subject_case, _:
-            return subject_case.advice(code, file)
-    return ""
+            return partial(_replay_random_run, cast, steps)
+    return None
 
 
-def _find_missing_call(replay: Callable[[GapFiller], Progress], code: ast.AST, file: Path) -> str:
-    """Find a call of the library's method that the student's method lacks and needs. Returns advice on it, or "".
+def _find_missing_call(replay: Callable[[GapFiller], Progress]) -> Gap | None:
+    """Find a call of the library's method that the student's method lacks and needs. Returns None if there is none.
 
     The failing case is replayed once to collect the gaps, which are steps in which only the library makes some call.
     Then it is replayed with one kind of call added at a time. If it gets further than before, that call was missing.
@@ -205,13 +246,13 @@ def _find_missing_call(replay: Callable[[GapFiller], Progress], code: ast.AST, f
     observer = GapFiller(call_kind=None)
     unaided_progress = replay(observer)  # how far the case gets if no call is added
     if unaided_progress >= PASSED:
-        return ""  # The failure did not recur, so there is nothing to compare with.
+        return None  # The failure did not recur, so there is nothing to compare with.
     last_gaps = {gap.call_kind: gap for gap in observer.gaps}  # the last gap of each kind
     effect_order = list(METHODS)
     for call_kind in sorted(last_gaps, key=lambda call_kind: effect_order.index(call_kind.effect_class)):
         if replay(GapFiller(call_kind)) > unaided_progress:
-            return last_gaps[call_kind].advice(code, file)
-    return ""
+            return last_gaps[call_kind]
+    return None
 
 
 class CallKind(NamedTuple):
@@ -323,10 +364,10 @@ class Gap:
         first_effect = self.expected[0]
         return CallKind(type(first_effect), type(content_in(first_effect)))
 
-    def advice(self, code: ast.AST, file: Path) -> str:
+    def advice(self, code: ast.AST, file: Path, known_names: Container[str]) -> str:
         """Tell the student that a call is missing, has a wrong argument, or is in a branch that did not run.
 
-        `code` is the syntax tree of the student's class.
+        `code` is the syntax tree of the student's class. A call is named only if it is among the `known_names`.
         """
         # Take the step once with each class, to see which lines run.
         library_process = self.before.clone()
@@ -341,6 +382,8 @@ class Gap:
         used_methods = [name for name in library_calls if name in context_methods]
         context_call = f"ctx.{used_methods[0]}"
         content_names = [type(content_in(effect)).__name__ for effect in self.expected]
+        if self.actual and content_names[0] not in known_names:
+            return ""
         if self.actual:  # The student has made the call, but with a plain value in place of a message or a record.
             plain = "{found!r} is a plain value, but here {call} needs a value built with {kind}(...)."
             return tr(plain, found=content_in(self.actual[0]), call=context_call, kind=content_names[0])
@@ -354,10 +397,27 @@ class Gap:
             skipped = "The line with {call} never ran in the step that needed it ({file}, line {number})."
             return tr(skipped, call=ast.unparse(first_call.func), file=file.name, number=first_call.lineno)
 
-        suggestions = [context_call]
-        if helpers and not written_calls:
-            suggestions.insert(0, f"self.{helpers[0]}")
+        known_helpers = [f"self.{helper}" for helper in helpers if helper in known_names]
+        # The lesson may have introduced another method for the same effect, such as `send` instead of `reply`.
+        context_calls = [context_call, *(f"ctx.{method}" for method in context_methods if method != "reply")]
+        known_calls = [call for call in context_calls if call in known_names]
+        if written_calls and known_calls:
+            known_helpers = []  # The student already uses that helper or this call elsewhere.
+        suggestions = known_helpers[:1] + known_calls[:1]
+        if not suggestions:
+            return _missing_in_words(type(self.expected[0]))
         return tr("A call to {call} is missing.", call=tr(" or ").join(suggestions))
+
+
+def _missing_in_words(effect_class: type) -> str:
+    """Say which kind of effect is missing, without the name of any method."""
+    sentences: dict[type, str] = {
+        Decide: tr("A call that announces the decision is missing."),
+        Force: tr("A call that writes to disk is missing."),
+        Send: tr("A call that sends a message is missing."),
+        SetTimer: tr("A call that sets a timer is missing."),
+    }
+    return sentences[effect_class]
 
 
 def _helpers_that_call(

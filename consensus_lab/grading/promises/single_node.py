@@ -19,16 +19,18 @@ Messages, records, timers and processes have the type `Any` here, because each p
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, fields, is_dataclass
 from enum import Enum
 from functools import singledispatch
 from itertools import groupby
+from operator import attrgetter
 from types import FrameType
 from typing import Any, NamedTuple, TypeVar
 
 from consensus_lab.grading.promises import due
+from consensus_lab.grading.promises.deeds import deeds_of, does_all_that_is_due, extras_among
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import CLIENT, Address, Cast, Context, Recovered, Start
 from consensus_lab.kernel.context import Append, CancelTimer, Decide, Effect, Force, Send, SetTimer
@@ -137,6 +139,28 @@ def _broadcast_key(effect: Effect) -> tuple[type, object]:
     if isinstance(effect, Send):
         return type(effect), effect.message
     return type(effect), id(effect)
+
+
+def _extra_in_words(turn: Turn, demands: Sequence[due.Demand]) -> str:
+    """If a step does all that is demanded, and something more, name the first extra deed. Otherwise return ""."""
+    deeds = deeds_of(turn.effects)
+    extras = extras_among(deeds, demands)
+    if not extras or not does_all_that_is_due(deeds, demands):
+        return ""
+    deed, _, is_repeat = extras[0]
+    value = short(deed.value)
+    if deed.kind == "sends":
+        nodes = ", ".join(dict.fromkeys(extra.to for extra in extras if extra.deed is deed))
+        if is_repeat:
+            return tr("It must send {message} to {nodes} only once.", message=value, nodes=nodes)
+        return tr("It must not also send {message} to {nodes}.", message=value, nodes=nodes)
+    if deed.kind == "writes":
+        if is_repeat:
+            return tr("It must write {record} only once.", record=value)
+        return tr("It must not also write {record}.", record=value)
+    if is_repeat:
+        return tr("It must decide {value} only once.", value=value)
+    return tr("It must not also decide {value}.", value=value)
 
 
 class SingleNode:
@@ -251,8 +275,60 @@ class SingleNode:
         The `demands` say what the step must do instead, for the picture of the failure; see the module `due`.
         """
         trial = self._trial
-        if not holds and trial is not None:
-            trial.fail("{node} {did}. {why}", *demands, node=self.me, did=self.turn, why=why)
+        if holds or trial is None:
+            return
+        extra = _extra_in_words(self.turn, demands)
+        if extra:
+            why = f"{extra} {why}"
+        trial.fail("{node} {did}. {why}", *demands, node=self.me, did=self.turn, why=why)
+
+    def must_save(self, record: Any, why: str, *, before: Any = None) -> None:
+        """Fail unless this record is on disk when the message `before` leaves, or else after the step.
+
+        `why` says why the record must not come later. A wrong record and a missing one get sentences of their own.
+        """
+        is_in_time = record in self.disk if before is None else self.turn.waits(before, record)
+        on_disk = due.on_disk(record, before)
+        if is_in_time or record in self.journal:
+            self.must(is_in_time, why, on_disk)
+        elif any(type(written) is type(record) for written in self.turn.written):
+            wrong = tr("That record has the wrong values: it must be {record}.", record=short(record))
+            self.must(False, wrong, due.writes(record))
+        else:
+            missing = tr("It never wrote {record}.", record=short(record))
+            self.must(False, f"{missing} {why}", due.writes(record), on_disk)
+
+    def must_restore(self, values: Mapping[str, Any], what: str, why: str, *, before: Any = None) -> None:
+        """Fail unless a crash keeps these values of fields: when the message `before` leaves, or else after the step.
+
+        This is `must_save` for an exercise that accepts any records. `what` names the values in words, such as "its
+        vote", and a field's name may have dots. `why` says why the records must not come later.
+        """
+        disks = [self.forced_records] if before is None else self.turn.disks(before)
+        if not disks:
+            return  # The message was not sent.
+        restarted = self.restored(disks[0])  # A crash with the fewest records is the worst case.
+        lost = [name for name, value in values.items() if attrgetter(name)(restarted) != value]
+        # If the disk already has all that the node has written, then no change of the order can help.
+        has_whole_journal = len(disks[0]) == len(self.journal)
+        if not lost or not has_whole_journal or not self.turn.written:
+            self.must(not lost, why, due.on_disk(due.Words(what), before))
+            return
+        name = lost[0]
+        wrong = tr(
+            "It writes in time, but not the right values: after a crash, self.{name} would be {found} instead of "
+            "{expected}.",
+            name=name,
+            found=short(attrgetter(name)(restarted)),
+            expected=short(values[name]),
+        )
+        must = tr(
+            "saves {what}, so that self.{name} is {expected} after a crash",
+            what=what,
+            name=name,
+            expected=short(values[name]),
+        )
+        self.must(False, wrong, due.does(must), due.blames("writes"))
 
     def has(self, name: str, expected: Any, why: str) -> None:
         """Fail unless the process's field of this name has the expected value."""
@@ -349,6 +425,8 @@ class SingleNode:
                 self.must(False, self._explain_unknown_address(output))
         if not self._has_slow_disk:
             self._sync()
+        if self._trial is not None and self._trial.after_step is not None:
+            self._trial.after_step(self)
         return self.turn
 
     def _explain_unknown_address(self, output: Output) -> str:

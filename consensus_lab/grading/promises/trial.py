@@ -114,6 +114,15 @@ class Trial:
         # While a failing case is recorded, this function takes each step of the judged node.
         self.on_step: Callable[[SingleNode, Any, Context], None] | None = None
 
+        # What `first_difference` needs to report an earlier step instead of the one that has failed.
+        self.after_step: Callable[[SingleNode], None] | None = None  # is called after each step of the judged node
+        self.earlier_failure: Trial | None = None  # the same case, ending with the step that the report is about
+
+    def repeated(self) -> Trial:
+        """A new trial that repeats this one's random values and picks. Drawing more raises StopIteration."""
+        drawn_values = iter(self.drawn)
+        return Trial(self.kind, self.rule, lambda pool: next(drawn_values), self.picked)
+
     # -- random values -------------------------------------------------------------------------------------------------
 
     def draw(self, pool: SearchStrategy[T]) -> T:

@@ -36,6 +36,7 @@ LATE_IMPORTS = (
     "consensus_lab.grading.pictures.cases",
     "consensus_lab.grading.pictures.counterexamples",
     "consensus_lab.grading.pictures.runs",
+    "consensus_lab.grading.promises.first_difference",
     "pdb",
     "_ast_unparse",
     "_pytest._argcomplete",

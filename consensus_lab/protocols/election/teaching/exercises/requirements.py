@@ -391,6 +391,7 @@ def tells_who_leads(trial: Trial) -> None:
                 turn.sent() == turn.sent(to=sender) == [answer],
                 why,
                 due.sends(answer, [sender]),
+                due.nothing_else("sends"),
             )
         else:
             why = tr("Two servers that have a leader would answer each other forever.")
@@ -522,6 +523,7 @@ def _require_notifications(
             node.turn.sent() == case.reference.turn.sent(),
             why,
             *_sends_of(case.reference),
+            due.nothing_else("sends"),
         )
 
 
@@ -714,7 +716,12 @@ def _require_same_leader(case: _Election) -> None:
     why = tr("It must announce its leader once, with the other servers' round.")
     announcements = case.reference.turn.decided
     demands = [due.decides(value) for value in announcements] or [due.decides_no()]
-    node.must(node.turn.decided == case.reference.turn.decided, why, *demands)
+    node.must(
+        node.turn.decided == case.reference.turn.decided,
+        why,
+        *demands,
+        due.nothing_else("decides"),
+    )
 
     # `recvset` has the latest vote of each server.
     stored_rounds = {vote.election_epoch for vote in node.process.recvset.values()}

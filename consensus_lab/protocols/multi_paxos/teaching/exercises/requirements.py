@@ -661,7 +661,12 @@ def snapshots_the_state(trial: Trial) -> None:
                 "sorted: {due}.",
                 due=Short(expected),
             )
-            node.must(turn.written == [expected], why, due.writes(expected))
+            node.must(
+                turn.written == [expected],
+                why,
+                due.writes(expected),
+                due.nothing_else("writes"),
+            )
         reference.check_state_of(node)
         if not is_due:
             # Call `make_snapshot` directly, which fails if it changes any field. The

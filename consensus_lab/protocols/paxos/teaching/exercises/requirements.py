@@ -210,7 +210,10 @@ def _check_promise(
             answer=Short(promise),
         )
         node.must(
-            set(answers) == {promise}, why, send(promise, [prepare.ballot.proposer])
+            set(answers) == {promise},
+            why,
+            send(promise, [prepare.ballot.proposer]),
+            due.nothing_else("sends", m.Accepted),
         )
     _check_sent(node, promise, {prepare.ballot.proposer}, is_optional=is_repeated)
     _check_on_disk(node, promise, vote=accepted)
@@ -250,8 +253,12 @@ def _check_sent(
     )
     send = due.may_send if is_optional else due.sends
     reaches_all = node.turn.receivers(answer) >= receivers
+    other_answer = m.Accepted if isinstance(answer, m.Promise) else m.Promise
     node.must(
-        set(answers) == {answer} and reaches_all, why, send(answer, sorted(receivers))
+        set(answers) == {answer} and reaches_all,
+        why,
+        send(answer, sorted(receivers)),
+        due.nothing_else("sends", other_answer),
     )
 
 
@@ -259,23 +266,14 @@ def _check_on_disk(
     node: SingleNode, answer: m.Promise | m.Accepted, vote: m.Accept | None
 ) -> None:
     """If the acceptor crashes just after its answer, it keeps its promise and vote."""
-    # `disks` has the records that were on disk each time that the answer was sent. The
-    # first has the fewest, so a crash there is the worst case.
-    disks = node.turn.disks(answer)
-    if not disks:
-        return  # The answer was not sent.
-    restarted = node.restored(disks[0])
     is_promise = isinstance(answer, m.Promise)
-    record = due.Words(tr("its promise") if is_promise else tr("its vote"))
+    what = tr("its promise") if is_promise else tr("its vote")
     why = tr(
         "Other nodes rely on this reply, so it must not be sent before its record is "
         "on disk."
     )
-    node.must(
-        (restarted.promised, restarted.accepted) == (answer.ballot, vote),
-        why,
-        due.on_disk(record, before=answer),
-    )
+    fields = {"promised": answer.ballot, "accepted": vote}
+    node.must_restore(fields, what, why, before=answer)
 
 
 # -- the proposer chooses a value ------------------------------------------------------
@@ -370,7 +368,7 @@ def _check_proposal(
         proposed == {expected},
         why,
         due.does(tr("proposes {value}", value=Short(expected.value))),
-        due.blames("sends", m.Accept),
+        due.sends(expected, _acceptors(node)),
     )
 
 
@@ -536,13 +534,10 @@ def _check_new_ballot(
     # `disks` has the records that were on disk each time that a Prepare was sent. The
     # first has the fewest. `restored` is the proposer after a restart from that disk.
     disks = node.turn.disks(m.Prepare(ballot))
-    if disks:
+    if disks and node.restored(disks[0]).ballot < ballot:  # A higher one is safe, too.
         why = tr(
             "The ballot must be on disk before Prepare is sent, or it could be reused "
             "after a crash."
         )
-        node.must(
-            node.restored(disks[0]).ballot >= ballot,
-            why,
-            due.on_disk(due.Words(tr("its ballot")), before=m.Prepare(ballot)),
-        )
+        what = tr("its ballot")
+        node.must_restore({"ballot": ballot}, what, why, before=m.Prepare(ballot))

@@ -54,6 +54,7 @@ def asks_for_the_seat(trial: Trial) -> None:
             turn.sent() == turn.sent(to=server) == [Request(seat)],
             why,
             due.sends(Request(seat), [server]),
+            due.nothing_else("sends"),
         )
         why = tr("No answer has arrived yet, so there is nothing to tell the client.")
         caller.must(not turn.decided, why, due.decides_no())
@@ -81,7 +82,12 @@ def reports_unknown(trial: Trial) -> None:
             "whichever message was lost.",
             seat=seat,
         )
-        caller.must(turn.decided == [Unknown(seat)], why, due.decides(Unknown(seat)))
+        caller.must(
+            turn.decided == [Unknown(seat)],
+            why,
+            due.decides(Unknown(seat)),
+            due.nothing_else("decides"),
+        )
         why = tr("The call is over, so it must not ask or wait again.")
         caller.must(
             not turn.sent() and not caller.timers,
@@ -128,6 +134,7 @@ def books_once(trial: Trial) -> None:
                 _sent_only(server, Refused(seat), to=sender),
                 why,
                 due.sends(Refused(seat), [sender]),
+                due.nothing_else("sends"),
             )
 
         why = tr("A seat is booked only once, and only if it exists.")
@@ -135,6 +142,7 @@ def books_once(trial: Trial) -> None:
             server.journal == expected_journal,
             why,
             due.writes(Booked(seat)) if is_new else due.writes_no(),
+            due.nothing_else("writes"),
         )
         booked = {record.seat for record in expected_journal}
         # `has` requires that a field of the student's server has this value.
@@ -149,18 +157,17 @@ def _require_done(server: SingleNode, sender: Address, seat: str) -> None:
         "Done may have been lost."
     )
     server.must(
-        _sent_only(server, Done(seat), to=sender), why, due.sends(Done(seat), [sender])
+        _sent_only(server, Done(seat), to=sender),
+        why,
+        due.sends(Done(seat), [sender]),
+        due.nothing_else("sends"),
     )
     why = tr(
         "Booked({seat}) must be on disk before Done is sent, or a crash would erase "
         "the booking.",
         seat=seat,
     )
-    server.must(
-        server.turn.waits(Done(seat), Booked(seat)),
-        why,
-        due.on_disk(Booked(seat), before=Done(seat)),
-    )
+    server.must_save(Booked(seat), why, before=Done(seat))
 
 
 def _sent_only(server: SingleNode, answer: Done | Refused, to: Address) -> bool:

@@ -158,7 +158,10 @@ class JudgedServer(SingleNode):
             kind=reply_class.__name__,
         )
         self.must(
-            len(sent) == 1 and sent == replies, why, due.sends(reply_class, [sender])
+            len(sent) == 1 and sent == replies,
+            why,
+            due.sends(reply_class, [sender]),
+            due.nothing_else("sends", *RPCS),
         )
         why = tr(
             "A reply must carry the current term, {term}, "
@@ -288,10 +291,12 @@ class JudgedServer(SingleNode):
             "Its term, its vote and its log must be forced to disk, or it will break "
             "its promises after a crash."
         )
-        durable_state = due.Words(tr("its term, its vote and its log"))
-        self.must(
-            self._can_recover_from(self.forced_records), why, due.on_disk(durable_state)
-        )
+        what = tr("its term, its vote and its log")
+        durable_fields = {
+            name: getattr(self.process, name)
+            for name in ("current_term", "voted_for", "log")
+        }
+        self.must_restore(durable_fields, what, why)
 
         # Others rely on a binding message, such as a granted vote.
         binding = [
@@ -306,11 +311,7 @@ class JudgedServer(SingleNode):
             )
             # `disk` has the records that were on disk when a message left.
             earliest = min(binding, key=lambda sent: len(sent.disk))
-            self.must(
-                self._can_recover_from(earliest.disk),
-                why,
-                due.on_disk(durable_state, before=earliest.message),
-            )
+            self.must_restore(durable_fields, what, why, before=earliest.message)
 
     def _check_crashes_between_writes(self) -> None:
         """If only some records of this step reach the disk, nothing old may be lost."""
@@ -334,16 +335,6 @@ class JudgedServer(SingleNode):
             is_safe = (is_in_new_term or has_old_vote) and has_entries
             self.must(is_safe, why, due.does(must), due.blames("writes"))
 
-    def _can_recover_from(self, records: Sequence[object]) -> bool:
-        """Whether these records restore the server's current term, vote and log."""
-        recovered: Server = self.restored(records)
-        server: Server = self.process
-        return (
-            recovered.current_term == server.current_term
-            and recovered.voted_for == server.voted_for
-            and recovered.log == server.log
-        )
-
     def _check_applied_entries(self) -> None:
         """The server applies exactly the entries that this step has committed."""
         indexes = range(self.before.last_applied + 1, self.expected.last_applied + 1)
@@ -360,6 +351,7 @@ class JudgedServer(SingleNode):
             applied == expected_deliveries,
             why,
             *(demands or [due.decides_no(m.Deliver)]),
+            due.nothing_else("decides", m.Deliver),
         )
         self.require_fields("last_applied", why=why)
 

@@ -125,16 +125,13 @@ def tells_all_before_it_commits(trial: Trial) -> None:
         turn.receivers(precommit) == set(node.others),
         why,
         due.sends(precommit, node.others),
+        due.nothing_else("sends", m.PreCommit),
     )
     why = tr(
         "PreCommit must be on disk before it is sent, or the coordinator would answer "
         "Abort after a crash."
     )
-    node.must(
-        turn.waits(message=precommit, record=precommit),
-        why,
-        due.on_disk(precommit, before=precommit),
-    )
+    node.must_save(precommit, why, before=precommit)
     why = tr(
         "PreAcksOverdue must fire after PREACKS_WITHIN seconds, before any "
         "participant stops waiting."
@@ -167,7 +164,10 @@ def commits_without_the_silent(trial: Trial) -> None:
     turn = node.hears(node.others[0], m.DecisionRequest(tx))
     why = tr("A participant that recovers and asks must be told the decision.")
     node.must(
-        turn.sent() == [m.Commit(tx)], why, due.sends(m.Commit(tx), node.others[:1])
+        turn.sent() == [m.Commit(tx)],
+        why,
+        due.sends(m.Commit(tx), node.others[:1]),
+        due.nothing_else("sends"),
     )
 
 
@@ -340,24 +340,42 @@ def _require_termination(
         return
 
     uncertain = [peer for peer, state in reports.items() if state is m.State.READY]
-    tells_the_uncertain = node.turn.receivers(m.PreCommit(tx)) >= set(uncertain)
-    aborts = m.Abort(tx) in node.turn.decided
+    why = _why_no_abort(reports, has_precommit)
+    node.must(m.Abort(tx) not in node.turn.decided, why, due.decides_no(m.Abort(tx)))
     why = tr(
         "A node has PreCommit, so a node that is down may have committed. Every "
         "uncertain participant must be sent PreCommit."
     )
-    node.must(
-        tells_the_uncertain and not aborts,
-        why,
-        due.sends(m.PreCommit(tx), uncertain),
-        due.decides_no(m.Abort(tx)),
-    )
+    tells_the_uncertain = node.turn.receivers(m.PreCommit(tx)) >= set(uncertain)
+    node.must(tells_the_uncertain, why, due.sends(m.PreCommit(tx), uncertain))
     for peer in order_of_acks(uncertain):
         why = tr("A participant is still uncertain and may abort on its own.")
         require_undecided(node, why)
         node.hears(peer, m.PreAck(tx))
-    why = tr("All participants have acknowledged PreCommit, so it must decide Commit.")
+    if uncertain:
+        why = tr(
+            "All participants have acknowledged PreCommit, so it must decide Commit."
+        )
+    else:
+        why = tr(
+            "No participant that is up is uncertain, so it must decide Commit now."
+        )
     require_decided(node, m.Commit(tx), peers, why)
+
+
+def _why_no_abort(reports: dict[Address, m.State], has_precommit: bool) -> str:
+    """Name a node that has PreCommit: the backup itself, or else one of its peers."""
+    if has_precommit:
+        return tr(
+            "The backup itself has PreCommit, so a node that is down may have "
+            "committed. It must not abort."
+        )
+    informed = [peer for peer, state in reports.items() if state is m.State.PRECOMMIT]
+    return tr(
+        "{node} has PreCommit, so a node that is down may have committed. The backup "
+        "must not abort.",
+        node=informed[0],
+    )
 
 
 # -- a backup with quorums -------------------------------------------------------------
@@ -437,4 +455,10 @@ def _require_proposal(
         )
     peers = _peers_of(node)
     reaches_all = node.turn.receivers(expected) >= set(peers)
-    node.must(proposals == {expected} and reaches_all, why, due.sends(expected, peers))
+    other_proposal = m.PreAbort if isinstance(expected, m.PreCommit) else m.PreCommit
+    node.must(
+        proposals == {expected} and reaches_all,
+        why,
+        due.sends(expected, peers),
+        due.nothing_else("sends", other_proposal),
+    )

@@ -109,14 +109,16 @@ def require_decided(
     """
     turn = node.turn
     sent = set(turn.sent(m.Commit, m.Abort))
+    opposite = m.Abort if isinstance(verdict, m.Commit) else m.Commit
     node.must(
-        set(turn.decided) == {verdict} and sent <= {verdict}, why, due.decides(verdict)
+        set(turn.decided) == {verdict} and sent <= {verdict},
+        why,
+        due.decides(verdict),
+        due.nothing_else("decides"),
+        due.nothing_else("sends", opposite),
     )
-    node.must(
-        turn.waits(message=verdict, record=verdict),  # It is sent after it is on disk.
-        tr("The decision must be on disk first, or a crash could reverse it."),
-        due.on_disk(verdict, before=verdict),
-    )
+    why = tr("The decision must be on disk first, or a crash could reverse it.")
+    node.must_save(verdict, why, before=verdict)
     node.must(
         turn.receivers(verdict) >= set(receivers),
         tr("Every participant must be sent the decision."),
@@ -185,6 +187,8 @@ def commits_with_all_votes(trial: Trial) -> None:
         why,
         due.writes(commit),
         due.decides(commit),
+        due.nothing_else("writes"),
+        due.nothing_else("decides"),
     )
 
     # A duplicate vote after the decision must change nothing.
@@ -310,10 +314,7 @@ def _require_decision_timer(node: SingleNode, tx: str) -> None:
 
 
 def promises_on_disk(trial: Trial) -> None:
-    """A participant sends Yes only when its undo and redo record is on disk.
-
-    `turn.waits(message, record)` says whether a message waited for a record's write.
-    """
+    """A participant sends Yes only when its undo and redo record is on disk."""
     node, tx, old_value = _start_participant(trial)
     turn = node.hears(node.process.coordinator, m.VoteRequest(tx))
     why = tr("The coordinator must receive Yes, or it will abort.")
@@ -321,6 +322,7 @@ def promises_on_disk(trial: Trial) -> None:
         turn.receivers(m.Yes(tx)) == {node.process.coordinator},
         why,
         due.sends(m.Yes(tx), [node.process.coordinator]),
+        due.nothing_else("sends", m.Yes),
     )
     why = tr("A participant that has voted yes must not decide on its own.")
     require_undecided(node, why)
@@ -331,9 +333,11 @@ def promises_on_disk(trial: Trial) -> None:
         "promise.",
         record=Short(record),
     )
-    node.must(turn.waits(m.Yes(tx), record), why, due.on_disk(record, before=m.Yes(tx)))
+    node.must_save(record, why, before=m.Yes(tx))
     why = tr("One record is enough, and each forced write costs time.")
-    node.must(turn.written == [record], why, due.writes(record))
+    node.must(
+        turn.written == [record], why, due.writes(record), due.nothing_else("writes")
+    )
     _require_decision_timer(node, tx)
 
     # In some cases it crashes now, and must come back in the same state.
@@ -393,6 +397,7 @@ def aborts_for_good(trial: Trial) -> None:
         set(turn.decided) == {abort},
         tr("It must also decide Abort itself."),
         due.decides(abort),
+        due.nothing_else("decides"),
     )
     node.must(
         set(turn.sent(m.Commit, m.Abort, m.Yes)) == {abort},
@@ -403,7 +408,7 @@ def aborts_for_good(trial: Trial) -> None:
         "The decision must be on its disk, and only a forced write is guaranteed to "
         "get there."
     )
-    node.must(abort in node.disk, why, due.on_disk(abort))
+    node.must_save(abort, why)
 
     # The coordinator's request for its vote arrives late, perhaps after a crash.
     crashes = pick(trial, (False, True))

@@ -488,7 +488,12 @@ def _check_packets_of_sync(node: SingleNode, learner: Address, last_zxid: Zxid) 
         "After that, it needs {packet} once in order to enter the epoch.",
         packet=Short(newleader),
     )
-    node.must(rest.count(newleader) == 1, why, due.sends(newleader, [learner]))
+    node.must(
+        rest.count(newleader) == 1,
+        why,
+        due.sends(newleader, [learner]),
+        due.nothing_else("sends", type(newleader)),
+    )
     why = tr(
         "A follower needs each open proposal once, in order, before its COMMIT "
         "arrives. An observer gets no proposals."
@@ -571,6 +576,7 @@ def logs_then_acknowledges(trial: Trial) -> None:
             turn.written == [m.Logged(txn) for txn in newly_logged],
             why,
             *(writes or [due.writes_no()]),
+            due.nothing_else("writes"),
         )
         node.has("log", tuple(expected_log), why)
         _check_not_applied(node, turn, uncommitted)
@@ -600,17 +606,15 @@ def _check_acks(
         "zxid, or it cannot commit."
     )
     demands = [due.sends(ack, [LEADER]) for ack in expected]
+    if not is_uptodate:
+        demands.append(due.nothing_else("sends", ACK))
     node.must(acks == expected and turn.sent() == turn.sent(to=LEADER), why, *demands)
     why = tr(
         "The leader relies on this disk, so the ACK must wait until the transaction "
         "is on it."
     )
-    # `waits` says whether a message leaves only after a record is on disk.
-    node.must(
-        all(turn.waits(ACK(txn.zxid), m.Logged(txn)) for txn in txns),
-        why,
-        *(due.on_disk(m.Logged(txn), before=ACK(txn.zxid)) for txn in txns),
-    )
+    for txn in txns:
+        node.must_save(m.Logged(txn), why, before=ACK(txn.zxid))
 
 
 def _check_not_applied(node: SingleNode, turn: Turn, uncommitted: list[Txn]) -> None:
@@ -767,7 +771,10 @@ def enters_with_its_history(trial: Trial) -> None:
         ack=Short(ack),
     )
     node.must(
-        turn.sent() == turn.sent(to=LEADER) == [ack], why, due.sends(ack, [LEADER])
+        turn.sent() == turn.sent(to=LEADER) == [ack],
+        why,
+        due.sends(ack, [LEADER]),
+        due.nothing_else("sends"),
     )
 
     _check_history_before_epoch(node, records_before, epoch, last_zxid)
@@ -776,14 +783,8 @@ def enters_with_its_history(trial: Trial) -> None:
         "The leader relies on this disk, so the ACK must wait until the history and "
         "the epoch are on it."
     )
-    disk_when_ack_leaves = turn.disks(ack)[0]  # there is one disk for each such message
-    restarted = node.restored(disk_when_ack_leaves)
-    has_history = restarted.history.last_logged == last_zxid
-    node.must(
-        restarted.current_epoch == epoch and has_history,
-        why,
-        due.on_disk(due.Words(tr("the history and the epoch")), before=ack),
-    )
+    fields = {"current_epoch": epoch, "history.last_logged": last_zxid}
+    node.must_restore(fields, tr("the history and the epoch"), why, before=ack)
 
     node.has("current_epoch", epoch, tr("It has entered the leader's epoch."))
     why = tr(

@@ -42,6 +42,10 @@ class LostGame(SubjectCase):
 
     game: Game
 
+    @property
+    def error(self) -> BaseException | None:
+        return self.game.error
+
     def replay(self) -> Callable[[], ReplayedCase]:
         return partial(_play_again, self.game.recipe_class, self.game.requirement, self.game.moves)
 
