@@ -1,8 +1,9 @@
 """The stages of this project. You can read them, but you do not need to change them.
 
 `survives` plays random runs with the faults from a given schedule, and it checks the
-promises from the README in each run. It knows nothing about your messages, records and
-fields.
+promises from the README in each run. `survives_every_schedule` lets the model checker
+try all runs that have only a few faults and timeouts. Neither of them needs to know
+what your messages, records and fields mean.
 """
 
 from dataclasses import replace
@@ -20,6 +21,7 @@ from consensus_lab.grading.projects.runs import (
     survives,
     survives_script,
 )
+from consensus_lab.grading.projects.searches import survives_every_schedule
 from consensus_lab.kernel import Force
 from consensus_lab.language.sentences import in_clauses, tr
 from consensus_lab.protocols.atomic_commit import Begin, cast
@@ -73,7 +75,7 @@ def plays(casts, schedule, seeds, **options):
     A run of a right protocol has a few hundred events. One with thousands is a flood.
     """
     schedule = replace(SCHEDULES.get(schedule, schedule), most_events=5_000)
-    survives(casts, schedule, seeds, events=500_000, **options)
+    survives(casts, schedule, seeds, **options)
 
 
 def casts(server, **options):
@@ -122,6 +124,15 @@ def follows(casts, plot, seeds, faults="lazy-disk", **options):
     """Play a plot of commit_plots.py with so many seeds."""
     schedule = Directed("", "", (Mix.of(faults),), plot=plot)
     plays(casts, schedule, seeds, **options)
+
+
+def small_casts(server, count, **options):
+    """Make a cast in which all are willing, and one for each server that is not."""
+    refusals = [(f"s{number}",) for number in range(1, count + 1)]
+    return [
+        cast(count, unwilling, server=server, **options)
+        for unwilling in [(), *refusals]
+    ]
 
 
 @stage
@@ -217,6 +228,11 @@ class TestLoss:
         plays(casts(server, disks=False), "loss", seeds=280)
         plays(cast(3, disks=False, first=9, server=server), "loss", seeds=40)
         follows(casts(server, disks=False), plots.loses_many, seeds=200, faults="")
+        two = small_casts(server, 2, disks=False)
+        three = small_casts(server, 3, disks=False)
+        survives_every_schedule(two, timeouts=4, duplicates=2)
+        survives_every_schedule(three, timeouts=2)
+        survives_every_schedule(three, timeouts=1, duplicates=1)
 
 
 @stage
@@ -230,6 +246,8 @@ class TestCrashes:
         commits(server)
         plays(casts(server), CRASHES, seeds=600)
         plays(cast(3, first=9, server=server), CRASHES, seeds=40)
+        survives_every_schedule(small_casts(server, 2), crashes=3, timeouts=2)
+        survives_every_schedule(small_casts(server, 3), crashes=1, timeouts=1)
 
 
 @stage
@@ -246,9 +264,13 @@ class TestEverything:
         plays(casts(server), EVERYTHING, seeds=720)
         # Short outages come before long ones, because their reports are shorter.
         survives(casts(server), replace(OUTAGE, steps=200), seeds=160)
-        survives(casts(server)[:2], OUTAGE, seeds=40, events=60_000)
+        survives(casts(server)[:2], OUTAGE, seeds=40)
         begins_late(server)
         follows(every_cast(server), plots.one_after_another, seeds=1_000)
+        two = small_casts(server, 2)
+        three = small_casts(server, 3)
+        survives_every_schedule(two, crashes=2, timeouts=3, duplicates=1)
+        survives_every_schedule(three, crashes=1, timeouts=2)
 
 
 def begins_late(server):

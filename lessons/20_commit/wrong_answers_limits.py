@@ -5,7 +5,7 @@ long after the decision.
 from dataclasses import dataclass
 
 from consensus_lab.grading.projects import bug
-from consensus_lab.kernel import message, upon
+from consensus_lab.kernel import Recovered, message, upon
 from consensus_lab.protocols.atomic_commit import Abort
 from solution import Overdue, Server, VoteRequest
 
@@ -66,6 +66,47 @@ class ForgetsAndPresumesAbort(Server):
 
     def restore(self, record):
         super().restore(Abort() if record == Forget() else record)
+
+
+@bug("Crashes")
+class ForgetsItsOwnAbort(Server):
+    """a participant that aborts before its vote only appends that decision, and waits
+    for the request to vote after a crash
+    """
+
+    def write(self, record, ctx):
+        if self.prepared or record != Abort() or self.me == self.servers[0]:
+            super().write(record, ctx)
+        else:
+            ctx.append(record)
+            self.restore(record)
+
+    @upon(Recovered)
+    def resume(self, recovered, ctx):
+        is_fresh = self.verdict is None and not self.prepared
+        if is_fresh and self.me != self.servers[0]:
+            self.start(recovered, ctx)
+        else:
+            super().resume(recovered, ctx)
+
+
+@message
+class GiveUp:
+    pass
+
+
+@bug("Loss")
+class RollsBackAfterAWeek(Server):
+    """aborts on its own when it has been in doubt for a week"""
+
+    def vote(self, request, ctx):
+        super().vote(request, ctx)
+        if self.prepared:
+            ctx.set_timer(GiveUp(), 7 * 24 * 3600.0)
+
+    @upon(GiveUp)
+    def give_up(self, timer, ctx):
+        self.conclude(Abort(), ctx)
 
 
 @bug("Cooperation")

@@ -71,7 +71,6 @@ FLOODS = (
     "Does a message or a timer keep triggering itself, or trigger several more like it?"
 )
 
-LEFT_OUT = "{count} of {all} runs were skipped, because the earlier runs used too many events."
 IMPATIENCE = 1.0
 """When an optional stage has flooded or has failed many times, its other runs wait only this many seconds for progress.
 They are still played, because they may violate an invariant."""
@@ -179,7 +178,7 @@ def beyond(plain: Callable[[Cast], Cast] | None = None) -> Iterator[None]:
     finally:
         EXTRA_STAGE.reset(token)
     if stage.first_failure:
-        with _judging(), uncollected():  # `uncollected` pauses the garbage collector, for speed.
+        with judging(), uncollected():  # `uncollected` pauses the garbage collector, for speed.
             stage.first_failure()
 
 
@@ -198,10 +197,11 @@ def survives(
     """Play these seeds, or so many, with the faults of a schedule. The casts take turns. Raises Refuted.
 
     Each seed gives one random run. A cast is a set of nodes with their invariants, and a schedule says which faults are
-    injected. No further seed begins once this many `events` have been played, and the report then says so.
+    injected. In place of the schedule there may be one of the strategies of `check.fuzz.strategies`, which brings its
+    own seeds.
 
-    In place of the schedule there may be one of the strategies of `check.fuzz.strategies`. That brings its own seeds,
-    and all of them are played.
+    Every seed is played, because a test must not pass with runs left out. `events` has no effect, and is accepted only
+    because the tests in the folders of earlier releases pass it.
 
     With `shrinks=False`, a failing run is reported as it was, and not shortened. Use that if removing or delaying a
     step could itself violate the invariant.
@@ -212,14 +212,14 @@ def survives(
     __tracebackhide__ = True
     all_casts = [casts] if isinstance(casts, Cast) else casts
     # The garbage collector stays off for all seeds, because switching it on after each would cost more than the seed.
-    with _judging(), uncollected():
+    with judging(), uncollected():
         if isinstance(schedule, Strategy):
             play_strategy(all_casts, schedule, shrinks=shrinks)
             return
         if isinstance(schedule, str):
             schedule = SCHEDULES[schedule]
         trial = Trial(schedule, range(1, seeds + 1) if isinstance(seeds, int) else list(seeds))
-        raise_stall = _play_trial(all_casts, trial, events=events, shrinks=shrinks, cached=cached)
+        raise_stall = _play_trial(all_casts, trial, shrinks=shrinks, cached=cached)
         if raise_stall:
             raise_stall()
 
@@ -254,9 +254,7 @@ def play_strategy(casts: Sequence[Cast], strategy: Strategy, *, shrinks: bool) -
         raise_stall()
 
 
-def _play_trial(
-    casts: Sequence[Cast], trial: Trial, *, events: float = inf, shrinks: bool, cached: bool
-) -> DeferredFailure | None:
+def _play_trial(casts: Sequence[Cast], trial: Trial, *, shrinks: bool, cached: bool) -> DeferredFailure | None:
     """Play one run for each seed, and raise Refuted for the first that fails. `survives` explains the options.
 
     If that run only stalls, the function that reports it is returned instead, so that the caller can postpone it.
@@ -267,9 +265,6 @@ def _play_trial(
     schedule = trial.schedule
     campaigns = _campaigns_for(casts, schedule, cached=cached)
     for index, seed in enumerate(seeds):
-        if sum(campaign.statistics.events for campaign in campaigns) >= events:
-            notes.remarks.append(tr(LEFT_OUT, count=len(seeds) - index, all=len(seeds)))
-            break
         if extra_stage and extra_stage.is_impatient and schedule.patience != IMPATIENCE:
             schedule = replace(schedule, patience=IMPATIENCE)
             campaigns = _campaigns_for(casts, schedule, cached=cached)
@@ -352,7 +347,7 @@ def survives_script(cast: Cast, beats: str, *, seed: int = 1) -> None:
     seed += seed_offset()
     stage = begin(cast, Seeded(seed))
     has_reached_end = False
-    with _judging():
+    with judging():
         with suppress(ScriptError, TimeLimit, MemoryError):
             perform(stage, beats)
             has_reached_end = True
@@ -371,7 +366,7 @@ def survives_script(cast: Cast, beats: str, *, seed: int = 1) -> None:
 def costs_of(cast: Cast, *, seed: int = 1, requests: int = 20) -> Costs:
     """What so many requests cost without faults. Raises Refuted if they are not served."""
     __tracebackhide__ = True
-    with _judging():
+    with judging():
         campaign = Campaign(cast, menu=(), schedule=SCHEDULES["calm"])
         result = campaign.costs(seed + seed_offset(), requests)
         if isinstance(result, Failure):
@@ -387,7 +382,7 @@ def seed_offset() -> int:
 
 
 @contextmanager
-def _judging() -> Iterator[None]:
+def judging() -> Iterator[None]:
     """Hide what thousands of steps print, and turn an error that stops the fuzzer into a sentence for the student."""
     __tracebackhide__ = True
     try:
@@ -406,10 +401,13 @@ def _judging() -> Iterator[None]:
 # -- reporting a failure -----------------------------------------------------------------------------------------------
 
 
-def refute(campaign: Campaign, failure: Failure, seeds: Iterable[int] = (), *, shrinks: bool = True) -> NoReturn:
+def refute(
+    campaign: Campaign, failure: Failure, seeds: Iterable[int] = (), *, shrinks: bool = True, remark: str = ""
+) -> NoReturn:
     """Shorten a failing run, and raise Refuted with a report of it.
 
-    The further `seeds` are played in search of a similar failure with a shorter run.
+    The further `seeds` are played in search of a similar failure with a shorter run. If the run violates an invariant,
+    the `remark` follows its steps.
     """
     __tracebackhide__ = True
     guards = GUARDS.get()
@@ -435,7 +433,7 @@ def refute(campaign: Campaign, failure: Failure, seeds: Iterable[int] = (), *, s
             finding = replace(finding, heading=heading_with_advice)
         if not _is_unsafe(failure):
             raise _with_its_run(Refuted(_message_of(finding), case=cast), finding) from None
-        unsafe = Unsafe(_message_of(finding), case=cast)
+        unsafe = Unsafe(_message_of(finding, remark), case=cast)
         unsafe.picks = [Pick(step.choice, step.world.now) for step in finding.story.trace]
         raise _with_its_run(unsafe, finding) from None
 
@@ -523,7 +521,7 @@ def _message_or_timer_class(choice: Choice) -> type:
     return type(None)
 
 
-def _message_of(finding: Finding) -> str:
+def _message_of(finding: Finding, remark: str = "") -> str:
     """Write the message for a failing run: the cause, the steps, the rules' output, and the command to open it."""
     cause = " ".join((finding.heading or finding.claim).split())
     # The trace says how its run was found. It must not name the command `fuzz`, which uses other nodes and faults than
@@ -532,13 +530,14 @@ def _message_of(finding: Finding) -> str:
     story = replace(finding.story, ending=cause, found_by=found_by)
     # The report gets a blank heading and loses its last line, because the cause and the command are added here.
     finding = replace(finding, heading=" ", story=story)
-    counterexample = finding.report(LINES).splitlines()[:-1]  # at most LINES lines
+    remarks = [remark] if remark else []
+    counterexample = finding.report(LINES - len(remarks)).splitlines()[:-1]
     try:
         trace_file = story.keep()
         how_to_open = tr(LOOK, command=command(trace_file, len(story.trace)))
     except OSError as error:
         how_to_open = translated(not_kept(error))
-    return "\n  ".join([cause, *counterexample, *_printed_in(finding), how_to_open])
+    return "\n  ".join([cause, *counterexample, *remarks, *_printed_in(finding), how_to_open])
 
 
 def _printed_in(finding: Finding) -> list[str]:

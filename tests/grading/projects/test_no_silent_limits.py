@@ -12,7 +12,7 @@ from consensus_lab.check.fuzz.report import investigate
 from consensus_lab.check.fuzz.schedules import SCHEDULES
 from consensus_lab.check.fuzz.strategies import Adversary, Plot
 from consensus_lab.grading.findings import Refuted
-from consensus_lab.grading.judged import notes
+from consensus_lab.grading.judged import notes, tally
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.projects.runs import beyond, survives
 from consensus_lab.grading.reports import Report, Result, with_safety_first
@@ -98,9 +98,10 @@ def test_a_stall_without_the_extra_feature_costs_required_points():
     assert (report.status, report.score, report.results[0].unsafe) == ("fail", 0, False)
 
 
-def test_seeds_that_a_budget_of_events_leaves_out_are_counted_in_a_remark():
+def test_the_budget_of_events_in_a_released_folder_skips_no_run():
+    tally.clear()
     survives(cast(3, 1, server=VIEWSTAMPED.Viewstamped), "calm", 5, events=1)
-    assert notes.remarks == ["4 of 5 runs were skipped, because the earlier runs used too many events."]
+    assert (tally["seeds"], notes.remarks) == (5, [])
 
 
 # -- a lost entry that first looks like lag ----------------------------------------------------------------------------

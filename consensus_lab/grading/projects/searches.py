@@ -1,0 +1,89 @@
+"""Lets the model checker try every schedule of a student's protocol, on a few servers and with a few faults.
+
+Random runs can miss a bug that needs its steps in one particular order, and they never wait for a timeout of a week. A
+search finds both, because its timers may fire at any time. For the same reason it judges only invariants: a protocol
+whose timers always fire too early is allowed to make no progress.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any, NoReturn
+
+from consensus_lab.check.claims import Always
+from consensus_lab.check.explore import explore
+from consensus_lab.check.fuzz.campaign import Campaign, Failure
+from consensus_lab.check.fuzz.fault_profile import CALM
+from consensus_lab.check.incremental import InvariantViolated
+from consensus_lab.check.story import Story
+from consensus_lab.check.verdict import Verdict
+from consensus_lab.grading.judged import notes, tally
+from consensus_lab.grading.projects.guards import GUARDS
+from consensus_lab.grading.projects.runs import judging, refute, refute_run
+from consensus_lab.kernel import Cast
+from consensus_lab.language.sentences import in_clauses, tr
+from consensus_lab.sim import Pick
+
+STATES = 600_000
+"""The budget of one search. It counts states and not seconds, so that a grade is the same on every machine."""
+STATES_AFTER_A_LIMIT = 30_000
+"""The budget for the remaining casts after a search has used up its own. They would probably do the same, and together
+they could exceed the stage's time limit, which would fail a correct protocol."""
+COPIES = 8
+"""So many equal messages may be in flight. With fewer, a server could not resend a message that is only delayed."""
+
+
+def survives_every_schedule(casts: Cast | Sequence[Cast], *, states: int = STATES, **bound: Any) -> None:
+    """Check the invariants of each cast in all runs within a `bound`, such as ``crashes=1, timeouts=2``.
+
+    The bound has the arguments of `explore`. It needs no losses, because a search may delay a message forever.
+
+    Raises Refuted. A search that needs more than `states` states, or that cannot judge the protocol, has found no
+    fault, so it does not fail the test. But it is not counted among the things that the protocol has survived, and the
+    test's remark says what was left out.
+    """
+    __tracebackhide__ = True
+    for cast in [casts] if isinstance(casts, Cast) else casts:
+        # Every installation has the plain Python engine. With numpy, the budget would end a search at another state.
+        search = explore(cast, states=states, copies=COPIES, engine="python", **bound)
+        with judging():
+            verdict = search.judge(Always(cast.invariants))
+            if verdict.story:
+                _refute_story(verdict.story)
+        if _has_tried_everything(verdict):
+            tally.update(searches=1)
+            continue
+        if verdict.stopped:
+            states = min(states, STATES_AFTER_A_LIMIT)
+        remark = _what_was_left_out(verdict)
+        if remark not in notes.remarks:
+            notes.remarks.append(remark)
+
+
+def _refute_story(story: Story) -> NoReturn:
+    """Raise Refuted, with the same report as for a random run."""
+    __tracebackhide__ = True
+    trail = tuple(Pick(step.choice, step.world.now) for step in story.trace)
+    violations = story.trace[-1].world.violations() if story.trace else ()
+    if not violations:  # A rule has raised an error in the step after these.
+        sentence = GUARDS.get().broken or in_clauses(story.ending)
+        refute_run(story.cast, trail, sentence)
+    failure = Failure(0, CALM, InvariantViolated(violations[0]), trail)
+    origin = tr("The model checker found this run. It lets messages be delayed, and timers fire, at any time.")
+    refute(Campaign(story.cast, menu=()), failure, remark=origin)
+
+
+def _has_tried_everything(verdict: Verdict) -> bool:
+    """Whether the search has seen every state within its bound."""
+    return verdict.proved and not verdict.progress.met_copies
+
+
+def _what_was_left_out(verdict: Verdict) -> str:
+    """The remark on a search that has found no fault, but has not tried every schedule either."""
+    if verdict.stopped or verdict.progress.met_copies:
+        return tr(
+            "Your protocol has too many states for the model checker to try every schedule, so it tried the shortest "
+            "ones and found no fault in them. This costs no points."
+        )
+    reasons = " ".join(in_clauses(unjudged.why) for unjudged in verdict.unjudged)
+    return tr("The model checker could not judge your protocol, which costs no points: {reason}", reason=reasons)
