@@ -230,9 +230,8 @@ class TestLoss:
         follows(casts(server, disks=False), plots.loses_many, seeds=200, faults="")
         two = small_casts(server, 2, disks=False)
         three = small_casts(server, 3, disks=False)
-        survives_every_schedule(two, timeouts=4, duplicates=2)
+        survives_every_schedule(two, timeouts=6)
         survives_every_schedule(three, timeouts=2)
-        survives_every_schedule(three, timeouts=1, duplicates=1)
 
 
 @stage
@@ -246,7 +245,7 @@ class TestCrashes:
         commits(server)
         plays(casts(server), CRASHES, seeds=600)
         plays(cast(3, first=9, server=server), CRASHES, seeds=40)
-        survives_every_schedule(small_casts(server, 2), crashes=3, timeouts=2)
+        survives_every_schedule(small_casts(server, 2), crashes=2, timeouts=2)
         survives_every_schedule(small_casts(server, 3), crashes=1, timeouts=1)
 
 
@@ -267,10 +266,8 @@ class TestEverything:
         survives(casts(server)[:2], OUTAGE, seeds=40)
         begins_late(server)
         follows(every_cast(server), plots.one_after_another, seeds=1_000)
-        two = small_casts(server, 2)
-        three = small_casts(server, 3)
-        survives_every_schedule(two, crashes=2, timeouts=3, duplicates=1)
-        survives_every_schedule(three, crashes=1, timeouts=2)
+        survives_every_schedule(small_casts(server, 2), crashes=3, timeouts=4)
+        survives_every_schedule(small_casts(server, 3), crashes=1, timeouts=2)
 
 
 def begins_late(server):

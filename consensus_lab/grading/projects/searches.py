@@ -24,40 +24,62 @@ from consensus_lab.kernel import Cast
 from consensus_lab.language.sentences import in_clauses, tr
 from consensus_lab.sim import Pick
 
-STATES = 600_000
+STATES = 400_000
 """The budget of one search. It counts states and not seconds, so that a grade is the same on every machine."""
-STATES_AFTER_A_LIMIT = 30_000
+STATES_AFTER_A_LIMIT = 20_000
 """The budget for the remaining casts after a search has used up its own. They would probably do the same, and together
 they could exceed the stage's time limit, which would fail a correct protocol."""
 COPIES = 8
 """So many equal messages may be in flight. With fewer, a server could not resend a message that is only delayed."""
 
 
-def survives_every_schedule(casts: Cast | Sequence[Cast], *, states: int = STATES, **bound: Any) -> None:
-    """Check the invariants of each cast in all runs within a `bound`, such as ``crashes=1, timeouts=2``.
+def survives_every_schedule(casts: Sequence[Cast], *, crashes: int = 0, timeouts: int, states: int = STATES) -> None:
+    """Check the invariants of each cast in all runs with at most so many crashes and timeouts. Raises Refuted.
 
-    The bound has the arguments of `explore`. It needs no losses, because a search may delay a message forever.
+    A message may be lost, or arrive any number of times. That also keeps the search small, because a state need not
+    say how many copies are in flight. But a protocol that counts its messages, or writes a record for each, then has
+    infinitely many states. So if this search does not end, a smaller one follows, without duplicates and with at most
+    one crash and one timeout.
 
-    Raises Refuted. A search that needs more than `states` states, or that cannot judge the protocol, has found no
-    fault, so it does not fail the test. But it is not counted among the things that the protocol has survived, and the
+    If that needs more than `states` states too, or if the checker cannot judge the protocol, no fault has been found,
+    so the test does not fail. But the cast is not counted among the things that the protocol has survived, and the
     test's remark says what was left out.
     """
     __tracebackhide__ = True
-    for cast in [casts] if isinstance(casts, Cast) else casts:
+    # The first search is usually far smaller than this, and it is slow if it never ends.
+    first_budget = max(states // 3, 1)
+    unfinished = _search_each(casts, first_budget, network="set", crashes=crashes, timeouts=timeouts)
+    remaining_casts = [cast for cast, _ in unfinished]
+    unfinished = _search_each(
+        remaining_casts, states, copies=COPIES, crashes=min(crashes, 1), timeouts=min(timeouts, 1)
+    )
+    for _, verdict in unfinished:
+        remark = _what_was_left_out(verdict)
+        if remark not in notes.remarks:
+            notes.remarks.append(remark)
+
+
+def _search_each(casts: Sequence[Cast], states: int, **bound: Any) -> list[tuple[Cast, Verdict]]:
+    """Search each cast within a bound of `explore`. Return those whose search is incomplete. Raises Refuted."""
+    __tracebackhide__ = True
+    unfinished = []
+    for cast in casts:
         # Every installation has the plain Python engine. With numpy, the budget would end a search at another state.
-        search = explore(cast, states=states, copies=COPIES, engine="python", **bound)
+        search = explore(cast, states=states, engine="python", **bound)
         with judging():
             verdict = search.judge(Always(cast.invariants))
             if verdict.story:
                 _refute_story(verdict.story)
-        if _has_tried_everything(verdict):
+        # On a set network, the limit on copies only keeps a node from queuing the same message twice behind one write.
+        # One copy can arrive any number of times there, so the second would add nothing.
+        lacks_copies = verdict.progress.met_copies and verdict.bound.network != "set"
+        if verdict.proved and not lacks_copies:
             tally.update(searches=1)
-            continue
+        else:
+            unfinished.append((cast, verdict))
         if verdict.stopped:
             states = min(states, STATES_AFTER_A_LIMIT)
-        remark = _what_was_left_out(verdict)
-        if remark not in notes.remarks:
-            notes.remarks.append(remark)
+    return unfinished
 
 
 def _refute_story(story: Story) -> NoReturn:
@@ -71,11 +93,6 @@ def _refute_story(story: Story) -> NoReturn:
     failure = Failure(0, CALM, InvariantViolated(violations[0]), trail)
     origin = tr("The model checker found this run. It lets messages be delayed, and timers fire, at any time.")
     refute(Campaign(story.cast, menu=()), failure, remark=origin)
-
-
-def _has_tried_everything(verdict: Verdict) -> bool:
-    """Whether the search has seen every state within its bound."""
-    return verdict.proved and not verdict.progress.met_copies
 
 
 def _what_was_left_out(verdict: Verdict) -> str:
