@@ -19,6 +19,7 @@ from consensus_lab.sim.moves import OfEnvelope, StartHeartbeats
 
 ANY_ROOM = 10**6
 """A width so large that `told`, which joins facts into sentences, never drops one for lack of room."""
+RECEIVES = "{who} {who:receives|receive} {what} from {senders}."
 CONNECTION_ENDS = (
     "{who} {who:notices|notice} that the {senders:connection|connections} to {senders} {senders:is|are} gone."
 )
@@ -126,7 +127,7 @@ def _message_fact(choice: OfEnvelope, what: str) -> Fact:
             return fact(CONNECTION_ENDS, **values)
         case Deliver() if choice.sender == choice.to:
             return fact("{who} {who:receives its|receive their} own {what}.", **values)
-    return fact("{who} {who:receives|receive} {what} from {senders}.", **values)
+    return fact(RECEIVES, **values)
 
 
 def _link_fact(fault: faults.Cut | faults.Heal | faults.Reset, beside: Sequence[Choice]) -> Fact:

@@ -22,12 +22,14 @@ from consensus_lab.kernel.display import message_text
 from consensus_lab.kernel.failure import leads
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.narrator.events import content_of, event, is_heartbeat, lost_in, of_disk, records, sends
+from consensus_lab.narrator.events import RECEIVES, content_of, event, is_heartbeat, lost_in, of_disk, records, sends
 from consensus_lab.narrator.values import Write
 from consensus_lab.presentation.facts import (
     DETAIL,
     RESULT,
     ROOM,
+    WHAT,
+    WHO,
     Arrival,
     Delivery,
     Event,
@@ -54,6 +56,7 @@ Say = Callable[[Event], str | None]
 """A protocol's function that returns the sentence for a whole round, or None for the general words."""
 MOST_NAMED = 2
 """If a node makes more decisions than this in one round, the caption only counts them."""
+REJECTS = "{who:|Each of }{who} {why}, and so rejects it."
 FAILURES = (Exception, SystemExit, TimeLimit)
 """The errors that we catch when we ask a protocol for its own sentences. We then use the general sentences."""
 
@@ -305,14 +308,52 @@ def _arrival_facts(
             facts += facts_of_protocol
         elif with_general_words:
             facts += _general_facts(arrival, shown_step.step.choice)
-    return sorted(facts, key=lambda item: item.weight == RESULT)
+    return sorted(_in_order_of_arrival(facts), key=lambda item: item.weight == RESULT)
+
+
+def _in_order_of_arrival(facts: list[Fact]) -> list[Fact]:
+    """Keep receivers apart that get the same messages in different orders, because the order may decide their votes.
+
+    `told` gives each message one sentence, which names all of its receivers. That suggests that they all got the
+    messages in the order of the sentences. If one of them did not, each order gets a sentence instead.
+    """
+    # A receiver's rejection refers to the message before it as "it", so such a caption must keep its sentences.
+    if any(item.words == REJECTS for item in facts):
+        return facts
+    receipts = [item for item in facts if item.words == RECEIVES]
+    order_of_sentences = list(dict.fromkeys(item.parts[WHAT] for item in receipts))
+    senders_by_receiver: dict[Address, dict[str, list[Address]]] = {}  # and then by message, in order of arrival
+    for receipt in dict.fromkeys(receipts):
+        sender, receiver, message = receipt.parts
+        senders_by_receiver.setdefault(receiver, {}).setdefault(message, []).append(sender)
+    orders = [list(senders_by_message) for senders_by_message in senders_by_receiver.values()]
+    if all(order == sorted(order, key=order_of_sentences.index) for order in orders):
+        return facts
+
+    replacements = {
+        receiver: _ordered_receipts(receiver, senders_by_message)
+        for receiver, senders_by_message in senders_by_receiver.items()
+        if len(senders_by_message) > 1
+    }
+    # `told` writes equal facts only once, so each receipt can be replaced by the fact about all of them.
+    return [replacements.get(item.parts[WHO], item) if item.words == RECEIVES else item for item in facts]
+
+
+def _ordered_receipts(receiver: Address, senders_by_message: dict[str, list[Address]]) -> Fact:
+    """Say that a node receives these different messages, and in this order."""
+    first, *later = [
+        tr("{what} from {senders}", what=message, senders=Names(map(called, senders)))
+        for message, senders in senders_by_message.items()
+    ]
+    sentence = "{who} {who:receives|receive} {first}, then {later}."
+    return fact(sentence, who=receiver, first=first, later=tr(", then ").join(later))
 
 
 def _general_facts(arrival: Arrival, choice: Choice) -> Iterator[Fact]:
     """What can be said of an arrival in any protocol: that it happened, and why the receiver refused it."""
     yield event(choice, write=_short_text)  # a general sentence for this delivery, timer or request
     if arrival.refusal:
-        yield arrival.fact("{who:|Each of }{who} {why}, and so rejects it.", why=arrival.refusal)
+        yield arrival.fact(REJECTS, why=arrival.refusal)
 
 
 def _short_text(message: object) -> str:

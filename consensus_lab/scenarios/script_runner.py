@@ -94,6 +94,16 @@ class Stage:
         taken = len(self.steps)
         self.say(f"It has not ended after {taken} steps. To run longer, write a story with the line 'run COUNT'.")
 
+    def ends_without(self, goal: str) -> None:
+        """Add narration which says that a run without a script has ended, and has missed the goal with this name."""
+        self.say(f"Nothing more happens, and the goal {goal} has not been reached.")
+
+    def stops_before(self, node: str, timer: str) -> None:
+        """Add narration which says that a run without a script does not wait for the timer with this name."""
+        self.say(
+            f"The timer {timer} of {node} is still running. To see it fire, write a story with the line 'run COUNT'."
+        )
+
     def ask(self, poll: Poll | str) -> None:
         """Ask the audience before the next step."""
         self.polls[len(self.steps)] = read_poll(poll) if isinstance(poll, str) else poll

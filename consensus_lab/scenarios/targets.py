@@ -42,7 +42,7 @@ from consensus_lab.scenarios.scenario import Scenario, load_scenario, scenarios_
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import classes_in, is_recipe, load_module, recipes_in, split_reference
-from consensus_lab.sim import World, WorldTrace
+from consensus_lab.sim import Fire, World, WorldTrace
 from consensus_lab.sim.pickers import Picker
 
 Parameters = Iterable[tuple[str, str]]
@@ -217,19 +217,38 @@ def _run_until_finished(stage: Stage) -> None:
             stage.cut_short()
             return
         stage.run(steps=1)
+    _say_what_is_unfinished(stage)
+
+
+def _say_what_is_unfinished(stage: Stage) -> None:
+    """Narrate the end of a run that has missed a goal, or that stops with a timer running although nobody has decided.
+
+    The result lists only invariants, so such a run would otherwise look like a success, or like a stuck protocol.
+    """
+    world = stage.world
+    for goal in open_goals(world):
+        stage.ends_without(goal.name)
+    if world.cast.eventually or world.decisions:
+        return
+    pick = stage.picker.pick(world)
+    if pick is not None and isinstance(pick.choice, Fire):
+        stage.stops_before(pick.choice.node, timer=type(pick.choice.timer).__name__)
 
 
 def is_finished(world: World, picker: Picker) -> bool:
     """Whether a run without faults has done its work. It may never end by itself, because heartbeats go on.
 
-    No message, write or request may be pending. A service with requests and goals must then have reached its goals. For
-    any other protocol, we require that no step is due in the next half second.
+    No message, write or request may be pending. A protocol with goals must then have reached them, however long it
+    has to wait for a timer. Unless it is a service with requests, we also require that no step is due in the next half
+    second.
     """
     cast = world.cast
     if not world.at_rest:
         return False
+    if open_goals(world):
+        return False
     if cast.service and cast.requests and cast.eventually:
-        return not open_goals(world)
+        return True
     if not cast.requests:
         # An election has no requests, and it pauses before its end. So it is finished only when all nodes have decided.
         deciders = {decision.node for decision in world.decisions}
