@@ -13,22 +13,26 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Iterable, Sequence
 from contextlib import suppress
-from itertools import chain
+from itertools import chain, takewhile
 
 from consensus_lab.kernel import Address, Invariant, Process
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import leads
 from consensus_lab.kernel.quorum import Grid, Hierarchical, Joint, Majority, Quorum, Weighted
+from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import counted, tr
 from consensus_lab.narrator.events import is_heartbeat, sends
 from consensus_lab.presentation.facts import Names, called, fact, told, with_articles
 from consensus_lab.scenarios.progress import blocked, described, lacks_a_quorum, open_goals, reaches, waits
-from consensus_lab.sim import Choice, Crash, Fire, HealAll, Partition, Recover, Resume, World, WorldStep
+from consensus_lab.sim import Choice, Crash, Fire, Heal, HealAll, Partition, Recover, Resume, World, WorldStep
+from consensus_lab.sim.machine import Armed
 
 Side = frozenset[Address]
 """Running servers that are connected with each other, and with no other running server."""
 MOST_TIMERS = 3
 """A report tells of at most this many servers how they have lost their last timer."""
+LONG_WAIT = 10 * MICROSECOND
+"""A timer of ten seconds leaves a node only one or two attempts before the usual deadline of 20 seconds."""
 
 
 def why_stuck(world: World, idle_steps: Sequence[WorldStep] = (), *, is_over: bool = False) -> list[str]:
@@ -122,6 +126,62 @@ def last_timers(steps: Sequence[WorldStep], world: World, missing: str) -> dict[
         if index < len(steps):  # otherwise it still has a timer
             sentences[index] = _how_timer_was_lost(server, steps[index].choice, index + 1)
     return dict(sorted(sentences.items())[:MOST_TIMERS])
+
+
+def late_timers(steps: Sequence[WorldStep], missing: str, missed_deadline: float | None) -> list[str]:
+    """For each waiting server that sleeps through the deadline, say which timer it has set, and for how long.
+
+    `steps` are all steps up to the deadline, which was `missed_deadline` seconds long. If that is None, something else
+    has ended the run. `missing` is a report's heading, which names the waiting servers.
+    """
+    if missed_deadline is None or not steps:
+        return []
+    world = steps[-1].world
+    sentences = []
+    for server in named_in(missing, world.cast.servers):
+        armed = slow_timer(steps, server)
+        if armed:
+            sentence = tr(
+                "{node}'s next timer, {timer}, is due only after the deadline of {deadline:g} s. It was set to {wait}.",
+                node=server,
+                timer=type(armed.timer).__name__,
+                deadline=missed_deadline,
+                wait=wait_of(armed),
+            )
+            sentences.append(sentence)
+    return sentences[:MOST_TIMERS]
+
+
+def all_sleep(steps: Sequence[WorldStep]) -> bool:
+    """Whether nothing is under way after these steps but slow timers. Then no step of the run can be said to repeat."""
+    world = steps[-1].world
+    with_timers = [node for node, machine in world.machines.items() if machine.timers]
+    return world.at_rest and all(slow_timer(steps, node) for node in with_timers)
+
+
+def slow_timer(steps: Sequence[WorldStep], server: Address) -> Armed | None:
+    """The server's next timer after these steps, if it is so long that the server has hardly retried since the faults.
+
+    A server that has timed out again and again has tried in vain, so the length of its timer is not the problem.
+    """
+    timers = steps[-1].world.machines[server].timers if steps else ()
+    next_timer = min(timers, key=lambda armed: armed.since + armed.low, default=None)
+    if next_timer is None or next_timer.high < LONG_WAIT:
+        return None
+    calm_steps = takewhile(lambda step: not step.choice.fault and not _is_repair(step.choice), reversed(steps))
+    timeouts = [step for step in calm_steps if isinstance(step.choice, Fire) and step.choice.node == server]
+    return next_timer if len(timeouts) <= 1 else None
+
+
+def _is_repair(choice: Choice) -> bool:
+    return isinstance(choice, Recover | Resume | Heal | HealAll)
+
+
+def wait_of(armed: Armed) -> str:
+    """The time for which a timer was set, such as "25 s", or "20–30 s" for a range."""
+    low = round(armed.low / MICROSECOND, 1)
+    high = round(armed.high / MICROSECOND, 1)
+    return f"{low:g} s" if low == high else f"{low:g}–{high:g} s"
 
 
 def hopeless(world: World) -> list[str]:

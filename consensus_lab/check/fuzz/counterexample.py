@@ -35,7 +35,7 @@ from consensus_lab.narrator.origins import Origins
 from consensus_lab.narrator.runs import RunNarration, facts_of
 from consensus_lab.narrator.sources import Sources, sources_of
 from consensus_lab.narrator.steps import sentence
-from consensus_lab.narrator.stuck import hopeless, last_timers
+from consensus_lab.narrator.stuck import all_sleep, hopeless, last_timers, late_timers
 from consensus_lab.narrator.suspects import Suspect, suspect_in
 from consensus_lab.narrator.values import Detail, written
 from consensus_lab.presentation.server_logs import all_fields, fields_on_disk, parts_of
@@ -460,6 +460,7 @@ def _summary_of_stall(stall: Stall, start: World) -> list[str]:
     lines += hopeless(end)  # obstacles that no timer or message can remove, such as a missing quorum
     # A sentence for each server that has no timer left, which says how it lost its last one.
     lines += last_timers(stall.steps, end, stall.violation.witness).values()
+    lines += late_timers(stall.steps, stall.violation.witness, stall.missed_deadline)
     lines += _waiting_lines(stall, end.cast.service)
 
     if _ends_in_silence(stall):
@@ -467,7 +468,7 @@ def _summary_of_stall(stall: Stall, start: World) -> list[str]:
         return lines
     calm_steps = stall.steps[stall.since :]  # the steps after the last fault
     repetitions = _repetition_lines(calm_steps, end.cast)
-    if repetitions:
+    if repetitions and not all_sleep(stall.steps):
         seconds = max((end.now - calm_steps[0].now) / MICROSECOND, 0.1)
         lines.append(tr("What repeats in {seconds} s (the last of each kind):", seconds=f"{seconds:.1f}"))
         lines += repetitions

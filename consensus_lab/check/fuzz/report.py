@@ -234,7 +234,7 @@ def investigate(
     elif error.repaired is None:  # a safety invariant was violated
         result = _shorten_violation(player, run, error.violation, events)
     else:  # the run made no progress, although its faults were repaired after `error.repaired` steps
-        result = _shorten_stall(player, run, error.violation, error.repaired, events)
+        result = _shorten_stall(player, run, error, error.repaired, events)
 
     story = Story(
         cast,
@@ -282,9 +282,12 @@ def _shorten_violation(player: Player, run: Moves, original_violation: Violation
     return ShortenedRun(steps, str(violation), _heading(violation), Failed(violation.invariant.name))
 
 
-def _shorten_stall(player: Player, run: Moves, violation: Violation, repair_index: int, events: int) -> ShortenedRun:
+def _shorten_stall(
+    player: Player, run: Moves, error: InvariantViolated, repair_index: int, events: int
+) -> ShortenedRun:
     """Shorten a run that makes no progress, although its faults were repaired after `repair_index` steps."""
-    shortener = StallShortener(player, run, min(repair_index, len(run)), violation)
+    missed_deadline = error.seconds if isinstance(error, Stalled) and not error.flooded else None
+    shortener = StallShortener(player, run, min(repair_index, len(run)), error.violation, missed_deadline)
     stall = shortener.shortened(events) if events else shortener.unshortened()
     steps = steps_to_keep(stall)
     heading = _heading(stall.violation)

@@ -488,6 +488,7 @@ class Stall:
     since: int  # the index of the step from which on no fault happens
     violation: Violation
     waiting: tuple[Waiting, ...]
+    missed_deadline: float | None = None  # the seconds that the run had for progress, if it is known to have used them
 
 
 class StallShortener:
@@ -497,9 +498,14 @@ class StallShortener:
     the run is *continued fairly*: the links work, the nodes that were up at the end are up, every message arrives and
     every timer fires. A livelock may depend on which node draws the short waits, so each node's timers keep to the part
     of their range that they used in the original run.
+
+    If a deadline has ended the original run, `missed_deadline` is its length in seconds.
     """
 
-    def __init__(self, player: Player, original: Moves, since: int, violation: Violation) -> None:
+    def __init__(
+        self, player: Player, original: Moves, since: int, violation: Violation, missed_deadline: float | None = None
+    ) -> None:
+        self.missed_deadline = missed_deadline
         self.player = player
         self.original = original
         self.since = since
@@ -511,7 +517,9 @@ class StallShortener:
         final_world = player.world_after(original)
         repaired_world = player.world_after(original[:since])
         self.down = {address for address, machine in final_world.machines.items() if not machine.up}
-        self.patience = max(final_world.now - repaired_world.now, MIN_PATIENCE)  # how long to wait for progress
+        # How long to wait for progress. A shorter run must get at least as much time as the original run had.
+        allowed_time = round((missed_deadline or 0) * MICROSECONDS_PER_SECOND)
+        self.patience = max(final_world.now - repaired_world.now, allowed_time, MIN_PATIENCE)
         self.timer_biases = _timer_biases(original, since)
         # `loses` says whether the repair drops all messages that are still in flight. That is allowed only on datagram
         # links (BAG), and only if the original run lost messages, too.
@@ -529,7 +537,7 @@ class StallShortener:
             if _is_fault_or_repair(move.pick.choice):
                 since = max(since, index + 1)
         waiting = self._who_waits(self.original, _requests_in(self.original))
-        return Stall(steps_of(self.original), since, self.violation, waiting)
+        return Stall(steps_of(self.original), since, self.violation, waiting, self.missed_deadline)
 
     def shortened(self, events: int) -> Stall:
         """Find a short run that stalls, within a budget of `events`. If none is found, return the original run."""
@@ -628,7 +636,8 @@ class StallShortener:
             pick = next(fair_picks, None)
             has_used_all_events = len(moves) - repaired_at >= events
             if pick is None or _time_of(pick) > deadline or has_used_all_events:
-                return Stall(steps_of(moves), repaired_at, violation, self._who_waits(moves, requests))
+                missed_deadline = None if has_used_all_events else self.missed_deadline
+                return Stall(steps_of(moves), repaired_at, violation, self._who_waits(moves, requests), missed_deadline)
             if not self.player.add(moves, pick):
                 return None
 

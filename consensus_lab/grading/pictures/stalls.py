@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Hashable, Iterator
 
 from consensus_lab.check.fuzz.shortening import Stall
@@ -12,7 +12,7 @@ from consensus_lab.kernel import Address, Note, Send
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.events import content_of
 from consensus_lab.narrator.origins import Origins
-from consensus_lab.narrator.stuck import last_timers
+from consensus_lab.narrator.stuck import all_sleep, last_timers, late_timers
 from consensus_lab.presentation.comparison import Action
 from consensus_lab.sim import Deliver, Fire
 
@@ -30,8 +30,12 @@ def endless_part(stall: Stall, run: Origins) -> Iterator[Action]:
     without_timer = list(last_timers(stall.steps, end, stall.violation.witness).values())
     for sentence in without_timer[:MOST_WITHOUT_TIMER]:
         yield Action("does", sentence)
+    for sentence in late_timers(stall.steps, stall.violation.witness, stall.missed_deadline)[:MOST_WITHOUT_TIMER]:
+        yield Action("does", sentence)
     if end.quiet:
         yield Action("does", tr("Nothing more happens: no messages are in flight, and no timers are running."))
+        return
+    if not stall.steps or all_sleep(stall.steps):
         return
 
     named = re.findall(r"\w+", stall.violation.witness, re.ASCII)
@@ -55,9 +59,26 @@ def _repeated_steps(stall: Stall, run: Origins, waiting: Address) -> list[int]:
             sent_kinds = frozenset(type(effect.message) for effect in step.asked if isinstance(effect, Send))
             alike[type(content_of(step.choice)), sent_kinds, _dullness(run, number, waiting)].append(number)
 
-    examples = [numbers[0] for numbers in alike.values() if len(numbers) >= LEAST_REPETITIONS]
+    examples = []
+    for numbers in alike.values():
+        examples += _repetitions_among(numbers, run)[:1]
     examples.sort(key=lambda number: _dullness(run, number, waiting))
     return sorted(examples[:MOST_REPEATED])
+
+
+def _repetitions_among(numbers: list[int], run: Origins) -> list[int]:
+    """Those of these similar steps that one server takes again and again, with the same sender and kinds of effects.
+
+    Several servers that each decide once do not repeat anything, and neither does one that counts each vote once.
+    """
+
+    def signature(number: int) -> Hashable:
+        step = run.step(number)
+        sender = step.choice.sender if isinstance(step.choice, Deliver) else None
+        return run.actor(number), sender, frozenset(type(effect) for effect in step.asked)
+
+    counts = Counter(signature(number) for number in numbers)
+    return [number for number in numbers if counts[signature(number)] >= LEAST_REPETITIONS]
 
 
 def _dullness(run: Origins, number: int, waiting: Address) -> int:

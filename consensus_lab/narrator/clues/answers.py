@@ -15,7 +15,10 @@ from consensus_lab.narrator.events import content_of, sends
 from consensus_lab.narrator.origins import Announced, Origins
 from consensus_lab.narrator.values import written
 from consensus_lab.scenarios.causes import writes
-from consensus_lab.sim import Deliver, Fire, Submit
+from consensus_lab.sim import Deliver, Fire, Submit, Sync
+
+MOST_USUAL_STEPS = 200
+"""A run without faults is followed for at most this many steps, to see who decides in it."""
 
 # -- an answer that needs the consent of every server ------------------------------------------------------------------
 # The model is atomic commit: the answer is Commit, and the *objector* is a server that has not agreed to it.
@@ -53,7 +56,8 @@ def _blame_for_veto(run: Origins, answer: Announced, objector: Address) -> Suspe
             yield Suspect(source_step, tr("It announces {answer} before its record is on disk.", **placeholders))
     else:
         is_caused_by_message = source_step in run.sending_steps  # and not by a timeout, for example
-        if not objector_sending_steps or not is_caused_by_message:
+        has_consent = bool(objector_sending_steps) and not _has_only_asked(run, objector_sending_steps, answer.value)
+        if not has_consent or not is_caused_by_message:
             reason = "{suspect} decides {answer}, although {node} may be against it."
             yield Suspect(source_step, tr(reason, suspect=run.actor(source_step), **placeholders))
         for number in _arrivals_of_differing_replies(run, source_step, objector_sending_steps):
@@ -69,6 +73,32 @@ def _blame_for_veto(run: Origins, answer: Announced, objector: Address) -> Suspe
     reason = "{suspect} helps to bring about {answer}, although {node} is not ready for it."
     last_help = max(objector_sending_steps, default=source_step)
     yield Suspect(last_help, tr(reason, suspect=run.actor(last_help), **placeholders))
+
+
+def _has_only_asked(run: Origins, objector_sending_steps: list[int], value: object) -> bool:
+    """Whether the objector is a coordinator that has done nothing in these steps but ask for votes.
+
+    That is no consent to the answer `value`, so the coordinator may still abort. The first server of a chain also
+    sends a message on the client's request, but that message is its vote. The two differ in who usually decides.
+    """
+    if not all(isinstance(run.step(number).choice, Submit) for number in objector_sending_steps):
+        return False
+    return _usual_deciders(run, value) == {run.actor(objector_sending_steps[0])}
+
+
+def _usual_deciders(run: Origins, value: object) -> set[Address]:
+    """The nodes that decide this value without being told to, in a run without faults and timeouts."""
+    steps = []
+    world = run.start
+    for _ in range(MOST_USUAL_STEPS):
+        move = next((move for move in world.moves() if isinstance(move, Submit | Deliver | Sync)), None)
+        if move is None:
+            break
+        steps.append(world.step(move))
+        world = steps[-1].world
+    usual = Origins(run.start, steps)
+    sources = [_source_of(usual, answer.decided_in, value) for answer in usual.answers if answer.value == value]
+    return {usual.actor(number) for number in sources}
 
 
 def _arrivals_of_differing_replies(run: Origins, source_step: int, objector_sending_steps: list[int]) -> Iterator[int]:

@@ -15,6 +15,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.clues import Suspect, Suspects, as_symptoms
 from consensus_lab.narrator.events import content_of
 from consensus_lab.narrator.origins import Announced, Origins, log_index_of
+from consensus_lab.narrator.stuck import slow_timer, wait_of
 from consensus_lab.narrator.values import written
 from consensus_lab.presentation.server_logs import logs_of
 from consensus_lab.scenarios.causes import writes
@@ -41,6 +42,7 @@ def _symptoms(run: Origins, waiting: Address) -> Suspects:
     end = len(run.steps)
     yield from _entry_given_up(run, waiting)
     yield from _no_timer_left(run, waiting)
+    yield from _waits_too_long(run, waiting)
     leaders = [server for server in run.servers if server != waiting and run.leads(server, after=end)]
     # If a client waits, any server may be the one that its leader needs for a majority.
     for server in [waiting] if waiting in run.servers else run.servers:
@@ -132,15 +134,43 @@ def _first_missing_entry(run: Origins, server: Address) -> Announced | None:
 def _no_timer_left(run: Origins, waiting: Address) -> Suspects:
     """Suspect a server that has no timer running at the end of the run, because it will never retry anything.
 
-    If the waiting node is a server, we examine only that one. Otherwise we examine all servers.
+    If the waiting node is a server, we examine only that one. Otherwise we examine all that may need a timer.
     """
     last_world = run.world_after(len(run.steps))
-    servers = [waiting] if waiting in run.servers else run.servers
+    servers = [waiting] if waiting in run.servers else _users_of_timers(run)
     for server in servers:
         machine = last_world.machines[server]
         if machine.up and not machine.timers:
             number = _last_chance_for_a_timer(run, server)
             yield Suspect(number, _lack_of_timer(run, server, number), node=server)
+
+
+def _users_of_timers(run: Origins) -> list[Address]:
+    """The servers that have had a timer in this run, followed by the other servers of the same classes.
+
+    A server of any other class, such as an acceptor, is probably meant to do without timers. If no server has had a
+    timer, we cannot tell which of them should have, and return them all.
+    """
+    worlds = [run.start, *(step.world for step in run.steps)]
+    with_timers = [server for server in run.servers if any(world.machines[server].timers for world in worlds)]
+    if not with_timers:
+        return list(run.servers)
+    processes = run.start.cast.processes
+    classes = {type(processes[server]) for server in with_timers}
+    alike = [server for server in run.servers if server not in with_timers and type(processes[server]) in classes]
+    return with_timers + alike
+
+
+def _waits_too_long(run: Origins, waiting: Address) -> Suspects:
+    """Suspect the step in which a waiting server has set a long timer, such as a backoff without a proper cap."""
+    armed = slow_timer(run.steps, waiting) if waiting in run.servers else None
+    if armed is None:
+        return
+    numbers = range(len(run.steps) + 1)  # from 0, because the timer may have been set when the server started
+    set_in = next(number for number in numbers if armed in run.world_after(number).machines[waiting].timers)
+    reason = "It sets the timer {timer} to {wait}, and no other timer of {node} is due sooner."
+    timer = type(armed.timer).__name__
+    yield Suspect(set_in, tr(reason, timer=timer, wait=wait_of(armed), node=waiting), node=waiting)
 
 
 def _lack_of_timer(run: Origins, server: Address, number: int) -> str:
