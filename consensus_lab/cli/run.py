@@ -95,7 +95,8 @@ def command(
     """Run SCENARIO, which is a story's name or a .txt or .py file, and print every step and the result.
 
     You can also run a ZooKeeper client recipe (FILE.py:RECIPE), or a story as it was in an earlier release
-    (STORY@RELEASE).
+    (STORY@RELEASE). A protocol without a script runs without faults until it has reached its goals, for at most 200
+    steps.
 
     The exit code is 0 if the script runs to the end and every invariant that was checked holds, 1 if the run fails, and
     2 if the input is invalid.

@@ -5,7 +5,7 @@ long after the decision.
 from dataclasses import dataclass
 
 from consensus_lab.grading.projects import bug
-from consensus_lab.kernel import Recovered, message, upon
+from consensus_lab.kernel import message, upon
 from consensus_lab.protocols.atomic_commit import Abort
 from solution import Overdue, Server, VoteRequest
 
@@ -81,7 +81,6 @@ class ForgetsItsOwnAbort(Server):
             ctx.append(record)
             self.restore(record)
 
-    @upon(Recovered)
     def resume(self, recovered, ctx):
         is_fresh = self.verdict is None and not self.prepared
         if is_fresh and self.me != self.servers[0]:
@@ -107,6 +106,44 @@ class RollsBackAfterAWeek(Server):
     @upon(GiveUp)
     def give_up(self, timer, ctx):
         self.conclude(Abort(), ctx)
+
+
+@bug("Loss")
+class BeginsAfterItsAbort(Server):
+    """the coordinator starts the vote when Begin comes, although it has given up"""
+
+    def begin(self, begin, ctx):
+        if self.willing:
+            self.verdict = None
+        super().begin(begin, ctx)
+
+
+@bug("Loss")
+class AdvisesAnAbort(Server):
+    """a participant that has not voted yet answers a question with Abort, and may
+    still vote yes
+    """
+
+    def answer(self, question, ctx):
+        is_participant = self.me != self.servers[0]
+        if is_participant and self.verdict is None and not self.prepared:
+            ctx.reply(Abort())
+        else:
+            super().answer(question, ctx)
+
+
+@bug("Everything")
+@dataclass
+class BacksOffBeyondTheDeadline(Server):
+    """caps the delay between its questions at 30 seconds"""
+
+    delay: float = 1.0
+
+    def lose_patience(self, timer, ctx):
+        super().lose_patience(timer, ctx)
+        if self.prepared:
+            self.delay = min(2 * self.delay, 30.0)
+            ctx.set_timer(Overdue(), self.delay)
 
 
 @bug("Cooperation")

@@ -41,6 +41,9 @@ def test_a_right_design_passes_every_required_stage(design: Answer):
     report = graded(COMMIT, design)
     assert (report.status, report.max_score, report.borrowed) == ("pass", 100, ())
     assert report.score == (110 if design.module == "solution" else 100)
+    remarks = [result.message for result in report.results if result.status == "pass" and result.message]
+    assert remarks == []
+    assert [report.judged[stage]["searches"] for stage in ("Loss", "Crashes", "Everything")] == [7, 7, 7]
 
 
 @pytest.mark.sample(every=4)

@@ -63,6 +63,28 @@ def test_a_protocol_with_infinitely_many_states_gets_a_smaller_search_that_is_co
     assert (tally["searches"], notes.remarks) == (1, [])
 
 
+@dataclass
+class NeverGivesUp(SOLUTION.Server):
+    """Every timeout repeats all messages, with a backoff, so very many equal messages can be in flight."""
+
+    delay: float = 1.0
+
+    @upon(SOLUTION.Overdue)
+    def lose_patience(self, timer, ctx):
+        ctx.broadcast(self.others, SOLUTION.Question())
+        if self.me == self.servers[0]:
+            ctx.broadcast(self.others, SOLUTION.VoteRequest())
+        if self.prepared:
+            ctx.send(self.servers[0], SOLUTION.Yes())
+        self.delay = min(2 * self.delay, 8.0)
+        ctx.set_timer(SOLUTION.Overdue(), self.delay)
+
+
+def test_a_protocol_that_keeps_resending_is_searched_to_the_end_within_a_small_budget():
+    survives_every_schedule([cast(3, server=NeverGivesUp)], states=60_000, crashes=1, timeouts=2)
+    assert (tally["searches"], notes.remarks) == (1, [])
+
+
 def test_a_complete_search_is_counted_and_needs_no_remark():
     survives_every_schedule([cast(2, server=SOLUTION.Server)], crashes=1, timeouts=1)
     assert (tally["searches"], notes.remarks) == (1, [])
