@@ -129,6 +129,8 @@ class ShellCommand(click.Command):
             if isinstance(param, click.Option) and not param.is_flag:
                 options_with_value.update(param.opts)
         has_address = False
+        # Without a path, as in `config -c "ls /"`, a word that could be a command is the name of a host.
+        may_begin_with_command = "-server" in args or any(word.startswith("/") for word in args)
         numbered_args = enumerate(args)
         for position, word in numbered_args:
             if word == "--":
@@ -136,7 +138,7 @@ class ShellCommand(click.Command):
             if word in options_with_value:
                 next(numbered_args, None)  # skips the value
             elif not word.startswith("-"):
-                if has_address or word in command_names():
+                if has_address or (may_begin_with_command and word in command_names()):
                     return position
                 has_address = True
         return None
@@ -235,8 +237,8 @@ def _servers_and_command(servers: str | None, words: Sequence[str], *, has_lines
     """Return the address for `zk shell`, and the words of its command, if it has one. `servers` is that of -server."""
     from consensus_lab.zookeeper.shell.shell import command_names
 
-    # Together with -c, the first word can only be a host, even if it has the name of a command, such as `config`.
-    if servers is None and words and (has_lines or words[0] not in command_names()):
+    # Alone or together with -c, the first word is a host, even if it has the name of a command, such as `config`.
+    if servers is None and words and (has_lines or len(words) == 1 or words[0] not in command_names()):
         servers, *words = words
     if words and has_lines:
         raise BadInput(f"-c cannot be combined with a command in the arguments, such as {cited(words[0])}")

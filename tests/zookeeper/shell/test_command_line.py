@@ -9,6 +9,7 @@ from click.testing import CliRunner, Result
 
 from consensus_lab.cli import main
 from consensus_lab.old_versions.shell_scripts import describe_change
+from consensus_lab.zookeeper import commands
 from tests.zookeeper.serve.serving import serving
 
 
@@ -38,6 +39,20 @@ def test_an_option_after_the_command_belongs_to_the_command(host: str) -> None:
     assert shell(*options, "create", "-c", "/container").stderr == "Created /container\n"
     assert shell(host, "-r", "create", "/minus", "--", "-e").exit_code == 0
     assert shell(host, "-c", "get /minus").stdout == "-e\n"
+
+
+@pytest.mark.parametrize("arguments", [("config",), ("config", "-c", "ls /"), ("config", "--lang", "en")])
+def test_a_host_may_have_the_name_of_a_command(arguments: tuple[str, ...], monkeypatch: pytest.MonkeyPatch) -> None:
+    read = []
+
+    def stop_before_connecting(*given, **options):
+        read.append(servers_and_command(*given, **options))
+        raise SystemExit(0)
+
+    servers_and_command = commands._servers_and_command
+    monkeypatch.setattr(commands, "_servers_and_command", stop_before_connecting)
+    shell(*arguments)
+    assert read == [("config", [])]
 
 
 def test_a_command_without_an_address_goes_to_the_local_server(host: str, monkeypatch: pytest.MonkeyPatch) -> None:
