@@ -173,6 +173,14 @@ def test_a_link_is_not_a_submission(tmp_path: Path) -> None:
         submission_in(tmp_path)
 
 
+def test_the_wheel_has_the_version_of_the_code_and_not_of_its_installation(monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr(kits, "__version__", "99.0.0")
+    monkeypatch.setattr(kits, "_package_with", lambda course: {})
+    with zipfile.ZipFile(io.BytesIO(kits.wheel())) as wheel:
+        metadata = message_from_bytes(wheel.read("consensus_lab-99.0.0.dist-info/METADATA"))
+    assert metadata["Version"] == "99.0.0"
+
+
 def test_kits_pin_what_is_installed_and_require_what_came_after_the_installation(tmp_path: Path, monkeypatch):
     project = '[project]\nname = "consensus-lab"\ndependencies = ["hypothesis>=1", "modern>=1", "newcomer>=2"]\n'
     (tmp_path / "pyproject.toml").write_text(project, "utf-8")

@@ -87,6 +87,8 @@ def wheel(*own: Lesson) -> bytes:
 
     info_folder = f"consensus_lab-{__version__}.dist-info"
     metadata = _with_pinned_dependencies(installed.read_text("METADATA") or "")
+    # After `git pull` in a checkout, pip's record still has the old version. pip rejects a wheel with two versions.
+    metadata = re.sub(r"^Version: .*", f"Version: {__version__}", metadata, count=1, flags=re.MULTILINE)
     entry_points = installed.read_text("entry_points.txt") or ""
     files[f"{info_folder}/METADATA"] = metadata.encode()
     files[f"{info_folder}/entry_points.txt"] = entry_points.encode()
