@@ -44,3 +44,31 @@ def test_the_board_shows_no_votes_where_nobody_was_asked():
 
 def test_a_participant_that_gives_up_is_not_said_to_ask():
     assert "asks" not in last_slide("aborts-alone").sentence
+
+
+@pytest.mark.parametrize(
+    ("last_step", "outcome"),
+    [
+        ("run until p2.state = READY\nsync p2", "decided Abort(T1)"),
+        ("run until p2.state = PRECOMMIT\nsync p2", "undecided"),
+    ],
+    ids=["before PreCommit", "after PreCommit"],
+)
+def test_three_phase_commit_blocks_after_a_total_failure_once_precommit_is_written(last_step, outcome, tmp_path):
+    nodes = ("coordinator", "p1", "p2")
+    lines = [
+        "title: Every node crashes and restarts",
+        "protocol: three-phase-commit",
+        "cast: variant=termination",
+        "",
+        "submit coordinator Begin",
+        last_step,
+        *(f"crash {node}" for node in nodes),
+        *(f"recover {node}" for node in nodes),
+        "run for 20 s",
+        *(f"expect {node} {outcome}" for node in nodes),
+    ]
+    story = tmp_path / "story.txt"
+    story.write_text("\n".join(lines), "utf-8")
+    end = load_scenario(str(story)).perform().end
+    assert bool(end.decisions) == (outcome != "undecided")

@@ -26,3 +26,13 @@ def test_only_a_no_op_copes_with_every_hole():
 def test_the_lost_command_goes_into_slot_four():
     log = load_scenario("multi-paxos/hole").perform().end.processes["s2"].decisions
     assert [in_short(log[slot]) for slot in sorted(log)] == ["x=red", "no-op", "z=blue", "y=green"]
+
+
+def test_with_the_snapshot_in_the_promise_blue_goes_into_slot_2(tmp_path):
+    broken = scenario_files()["multi-paxos/promise-without-snapshot"].read_text("utf-8")
+    with_correct_servers = re.sub(r", server=\S+", "", broken)
+    until_blue_is_requested, _, _ = with_correct_servers.partition("run until s3.applied = 1")
+    story = tmp_path / "story.txt"
+    story.write_text(until_blue_is_requested + "expect s3.store = {x: red}\nrun until s3.applied = 2\n", "utf-8")
+    leader = load_scenario(str(story)).perform().end.processes["s3"]
+    assert leader.store == {"x": "blue"}
