@@ -33,6 +33,7 @@ FIRST_WALKS = RandomWalks(seed=1, count=300)
 """Random walks reach the ends of runs sooner than a search does, so they reveal the future of most local states."""
 REDUCED = "; messages that no rule will ever handle are delivered immediately"
 """The clause with which a verdict says that it rests on this reduction."""
+NOT_REDUCED = "; no message is delivered early, because a claim reads the number of faults"
 PacketSets = dict[LocalState, int]
 """A set of packets for each local state. Each set is an integer with one bit for each packet."""
 
@@ -178,18 +179,23 @@ class ReducedSearch(BreadthFirstSearch):
     def _settles_claim(self, states: list[int]) -> bool:
         """Return whether one of these states violates an invariant or reaches the goal. If so, set `found`."""
         decisive_state = self.evaluator.first_decisive(states)
-        if decisive_state is None and self.evaluator.shows_rest:
-            # An invariant reads whether anything is in flight. A state may look as if nothing were, only because its
-            # ignored messages were removed. So also check each state as if something were in flight.
-            for state in states:
-                not_at_rest = self.evaluator.visible(state) & ~AT_REST_BIT
-                if self.evaluator.settles(not_at_rest):
-                    decisive_state = state
-                    break
+        if decisive_state is None and (self.evaluator.shows_rest or self.evaluator.claim.when_quiescent):
+            decisive_state = next(filter(self._may_settle_with_ignored_messages, states), None)
         if decisive_state is None:
             return False
         self.found = FoundRun(decisive_state, trail=())  # no steps: the full search that follows finds them
         return True
+
+    def _may_settle_with_ignored_messages(self, state: int) -> bool:
+        """Return whether this state might settle the claim if the ignored messages were still in flight.
+
+        With them, the state would not be at rest. It might also be quiescent, because a node that sends one of them
+        again and again would make no progress. A wrong yes does no harm, since the full search has the last word.
+        """
+        not_at_rest = self.evaluator.visible(state) & ~AT_REST_BIT
+        if not self.evaluator.settles(not_at_rest):
+            return False
+        return not self.evaluator.claim.when_quiescent or self.space.quiescent(state, ignores_sending=True)
 
     def _record_rule_error(self, states: Iterable[int]) -> None:
         """Note that a rule has raised. Any state will do, because the full search that follows finds the run."""
@@ -204,6 +210,9 @@ def search_without_ignored_messages(
 
     If that finds a counterexample or reaches the goal, a full search follows, because only that gives the shortest run.
     """
+    if space.most_outage_losses:
+        # A crash can lose even an ignored message, which a claim that counts the faults would notice.
+        return run_search("auto", space, new_evaluator(), budget, on_progress), NOT_REDUCED
     # Random walks come first. They reveal many states of each node, from which `Futures` predicts what it will ignore.
     walks = run_to_its_end(FIRST_WALKS.search(space, new_evaluator(), budget, on_progress, roots=None))
     has_found_a_state = walks.found is not None
