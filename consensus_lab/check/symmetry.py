@@ -626,6 +626,8 @@ class OrbitSearch(BreadthFirstSearch):
         """Drop the states that look to the invariants like one that was checked already, or like another of these."""
         if self.evaluator.claim.when_quiescent:
             return states  # states that look the same may still differ in whether they are quiescent
+        if self.evaluator.sees:
+            return states  # `sees` may name a node, so states that look the same may differ once they are renamed
         by_visible_part = {}
         for state in states:
             visible = self.evaluator.visible(state)
