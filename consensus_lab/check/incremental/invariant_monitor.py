@@ -10,7 +10,7 @@ from typing import Any, NoReturn, TypeVar
 
 from consensus_lab.check.incremental.observations import Numbered, Observation, ObservedNode, ObservedRun
 from consensus_lab.check.incremental.reads import ASPECTS, Answer, Aspect, Question, Raised
-from consensus_lab.check.incremental.run_key import InvariantIndex
+from consensus_lab.check.incremental.run_key import FIELD_MASK, InvariantIndex
 from consensus_lab.kernel import Address, Decision, Process, Violation
 from consensus_lab.kernel.invariant import Commute, Unseen
 from consensus_lab.language.bad_input import BadInput
@@ -348,6 +348,10 @@ class InvariantMonitor:
         """
         answer = self._evaluate(question)
         if question.has_new_reads:
+            raise NewRead
+        if answer.number > FIELD_MASK:
+            # A summary with a mutable result gets a new number each time, so in a long search it outgrows its field
+            # and would corrupt the next one. A new layout starts the numbers again.
             raise NewRead
         self.index.answers += 1  # counts the results that were computed
         if not answer.may_change:  # a mutable result is not cached
