@@ -112,7 +112,7 @@ class AtLeast:
     search begins again and counts up to 5. Arithmetic needs the exact number, so it raises Unseen.
     """
 
-    counted_by: ClassVar[Callable[[int], Aspect]] = TimeoutCount
+    counted_by: ClassVar[type[TimeoutCount | OutageLossCount]] = TimeoutCount
 
     def __init__(self, least: int, outside_counter: int) -> None:
         self._least = least
@@ -127,7 +127,7 @@ class AtLeast:
             self._refuse()  # no search counts that far
         # Ask for a new search that counts far enough to answer this comparison.
         rounded_up = -int(-number // 1)  # the ceiling of the number
-        raise AspectNotTracked(type(self).counted_by(rounded_up - self._outside_counter))
+        raise AspectNotTracked(self.counted_by(rounded_up - self._outside_counter))
 
     def _refuse(self, *_: object) -> NoReturn:
         self._needs_exact_number()
