@@ -1,8 +1,13 @@
 """What the chapters on two- and three-phase commit say of their sliders and wrong attempts is true of the runs."""
 
+import re
+from pathlib import Path
+
 import pytest
+from click.testing import CliRunner
 
 from consensus_lab.board.deck import deck_of
+from consensus_lab.cli import main
 from consensus_lab.protocols.three_phase_commit.teaching.widgets import crash_or_partition
 from consensus_lab.protocols.two_phase_commit.teaching.widgets import crash_in_two_phases
 from consensus_lab.scenarios.scenario import load_scenario
@@ -72,3 +77,15 @@ def test_three_phase_commit_blocks_after_a_total_failure_once_precommit_is_writt
     story.write_text("\n".join(lines), "utf-8")
     end = load_scenario(str(story)).perform().end
     assert bool(end.decisions) == (outcome != "undecided")
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("edition", ["pages", "zh"])
+def test_the_searches_with_a_withdrawal_end_as_the_chapter_says(edition, tmp_path, monkeypatch):
+    chapter = (Path(__file__).parents[2] / "site" / edition / "three-phase-commit.md").read_text(encoding="utf-8")
+    commands = re.findall(r"^consensus-lab (check .*withdrawal.*)$", chapter.replace("\\\n", ""), re.MULTILINE)
+    monkeypatch.chdir(tmp_path)
+    late_lock, as_on_the_card = (CliRunner().invoke(main, [*line.split(), "--seconds", "900"]) for line in commands)
+    assert late_lock.output.startswith("Money from nothing: coordinator committed")
+    assert "p1 crashes." in late_lock.output
+    assert as_on_the_card.output.startswith("proved within this bound")
