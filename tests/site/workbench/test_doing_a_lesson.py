@@ -95,6 +95,8 @@ def run_and_the_verdict_are_in_sight_at_every_size(student):
         student.browser.execute_script("scrollTo(0, 0)")
         wanted = [".work-run", ".work-verdict h2", *["#panel-board .work-harm", ".cm-scroller"] * (width > 400)]
         assert [each for each in wanted if not student.sees(each)] == [], (width, height)
+    look(student.browser, width=1366, height=330)  # The picture is now taller than its panel.
+    assert student.sees("#panel-board .work-harm")
     look(student.browser)
 
 
