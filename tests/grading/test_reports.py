@@ -155,7 +155,12 @@ def test_a_late_record_is_not_called_wrong(mistake, tmp_path):
     assert "must be on disk before" in headline(failure_of(*mistake, tmp_path))
 
 
-# -- await, and the names of a lesson ----------------------------------------------------------------------------------
+def test_a_truncation_at_the_wrong_zxid_is_not_called_missing(tmp_path):
+    mistake = ("06", "TruncatingFollower", "Truncated(trunc.zxid)", "Truncated(self.history.last_logged)")
+    assert "it wrote Truncated(1.1), which is the wrong zxid" in headline(failure_of(*mistake, tmp_path))
+
+
+# -- await -------------------------------------------------------------------------------------------------------------
 
 
 def test_a_forgotten_await_is_not_blamed_on_the_number_of_variables(tmp_path):

@@ -310,6 +310,12 @@ def test_a_forgotten_await_is_named_with_its_line(tmp_path, line, call):
     assert advice_for(RECIPE + line, tmp_path) == f"An await is missing before {call}(...) (exercise.py, line 7)."
 
 
+def test_a_callback_that_is_declared_awaitable_needs_its_await(tmp_path):
+    code = "from collections.abc import Awaitable, Callable\nDo = Callable[[], Awaitable[None]]\n"
+    code += "class Mine:\n    async def work(self, do: Do, log: Callable[[], None]): log(); do()"
+    assert advice_for(code, tmp_path) == "An await is missing before do(...) (exercise.py, line 4)."
+
+
 def test_a_watcher_alone_on_its_line_lacks_its_await(tmp_path):
     advice = advice_for(RECIPE + "changed = Watcher(); changed", tmp_path)
     assert advice == "An await is missing before changed (exercise.py, line 7)."

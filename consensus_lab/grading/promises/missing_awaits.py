@@ -40,12 +40,17 @@ def missing_awaits(code: ast.AST, loaded: ModuleType) -> Iterator[ast.Call | ast
 
 
 def _coroutine_names(code: ast.AST, loaded: ModuleType) -> list[str]:
-    """The names under which this code can call coroutines: those of its module, and its own and inherited methods."""
+    """The names of the coroutines that this code can call: its module's functions, its methods, and its callbacks."""
     names = [name for name, value in vars(loaded).items() if iscoroutinefunction(value)]
     for node in ast.walk(code):
         if isinstance(node, ast.ClassDef) and hasattr(loaded, node.name):
             members = getmembers_static(getattr(loaded, node.name))
             names += [f"self.{name}" for name, value in members if iscoroutinefunction(value)]
+        elif isinstance(node, ast.arg) and node.annotation:
+            # The parameter's type may be an alias, such as ``Do = Callable[[bytes], Awaitable[object]]``.
+            annotation = ast.unparse(node.annotation)
+            if "Awaitable[" in str(getattr(loaded, annotation, annotation)):
+                names.append(node.arg)
     return names
 
 

@@ -686,12 +686,22 @@ def _check_cut_on_disk(
     node: SingleNode, epoch: int, expected_log: tuple[Zxid, ...]
 ) -> None:
     """Once the follower has entered the epoch, a crash must not undo the truncation."""
+    cuts = [record for record in node.turn.written if isinstance(record, m.Truncated)]
     node.hears(LEADER, NEWLEADER(Zxid(epoch, 0)))
     log_after_crash = node.restored(node.journal).log
-    why = tr(
-        "The truncation must also be on disk. After a crash, the log would be {log}.",
-        log=Short(log_after_crash),
-    )
+    if cuts and cuts[-1].zxid != node.process.history.last_logged:
+        why = tr(
+            "When TRUNC arrived, it wrote Truncated({zxid}), which is the wrong zxid. "
+            "After a crash, the log would be {log}.",
+            zxid=Short(cuts[-1].zxid),
+            log=Short(log_after_crash),
+        )
+    else:
+        why = tr(
+            "The truncation must also be on disk. After a crash, the log would be "
+            "{log}.",
+            log=Short(log_after_crash),
+        )
     node.must(
         log_after_crash == expected_log,
         why,
