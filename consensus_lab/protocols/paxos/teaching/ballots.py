@@ -52,7 +52,10 @@ def table(view: View) -> Grid:
     acceptors = addresses(view, Acceptor)
     all_ballots = _all_ballots(view)
     first_chosen = [vote.ballot for vote in invariants.chosen(view)[:1]]
-    ballots = sorted({*all_ballots[-MOST_BALLOTS:], *first_chosen})
+    groups = _two_quorums(view)
+    framed_ballots = {group.column for group in groups}
+    # A frame needs its column, however old that ballot is.
+    ballots = sorted({*all_ballots[-MOST_BALLOTS:], *first_chosen, *framed_ballots})
 
     cells: dict[tuple[str, Ballot], Chip] = {}
     for address in acceptors:
@@ -61,8 +64,6 @@ def table(view: View) -> Grid:
             if chip is not None:
                 cells[address, ballot] = chip
 
-    groups = _two_quorums(view)
-    framed_ballots = {group.column for group in groups}
     columns = {}
     for ballot in ballots:
         # A frame already shows who is counted, so its column needs no tally.
