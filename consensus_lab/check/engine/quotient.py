@@ -4,6 +4,9 @@ A protocol that counts its ballots up is never in the same state twice. But it d
 same except that all ballots are higher by one amount. So each state is *normalized*: all of its counted numbers are
 lowered until the lowest one is 1. Ballots 7 and 8, for example, become 1 and 2.
 
+One step does not treat all such states alike: a node that knows no ballot yet begins at 1, which is behind 7 and 8 but
+not behind 1 and 2. So before a search reports a proof, it is repeated with a quotient that `keeps_first_numbers`.
+
 Journals never stop growing, either. So two journals count as equal if replaying them gives the same process.
 """
 
@@ -27,10 +30,16 @@ class Quotient:
     state's integer that hold the node and the messages to it.
     """
 
-    def __init__(self, space: Space, recurrence: Recurrence, apart: int) -> None:
+    def __init__(self, space: Space, recurrence: Recurrence, apart: int, *, keeps_first_numbers: bool = False) -> None:
+        """With `keeps_first_numbers`, numbers are lowered only when they are more than `apart` above 1.
+
+        Up to there, states keep their real numbers. Beyond it, a node that begins at 1 is outside the bound anyway.
+        """
         self.space = space
         self.recurrence = recurrence
         self.apart = apart  # the largest allowed difference between the counted numbers of one state
+        self.keeps_first_numbers = keeps_first_numbers
+        self.has_lowered = False  # whether any state was changed so far
         # Messages can be replaced only where each has a single counter: not in FIFO queues, and not with duplicates.
         can_replace_messages = space.bound.network != "fifo" and not space.bound.duplicates
         self.normalizes = bool(recurrence.counted) and can_replace_messages
@@ -52,10 +61,12 @@ class Quotient:
         if not numbers:
             return state, 0
         lowest_number = min(numbers)
-        if max(numbers) - lowest_number > self.apart:
+        highest_number = max(numbers)
+        if highest_number - lowest_number > self.apart:
             return None
-        amount = lowest_number - 1
+        amount = max(highest_number - self.apart - 1, 0) if self.keeps_first_numbers else lowest_number - 1
         if amount:
+            self.has_lowered = True
             for node, masked_state in enumerate(masked_states):
                 state += self._cached_lowering_delta(node, masked_state, amount)
         return state, amount

@@ -35,7 +35,7 @@ FEWEST_WORLDS = 30
 MOST_WORLDS = 800
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, repr=False)
 class Case:
     """A generated protocol with all of its worlds."""
 
@@ -44,7 +44,7 @@ class Case:
     limits: Limits
     visits: list[Visit]
 
-    def __str__(self) -> str:
+    def __repr__(self) -> str:
         return f"case_of({self.seed}), on {self.cast.links.value} links, within {self.limits}"
 
     def situations(self, count: int, *, of_the_run: bool = True) -> Iterator[Situation]:

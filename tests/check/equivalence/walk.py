@@ -42,7 +42,7 @@ def decisions_of(view: View, node: Address) -> tuple[Any, ...]:
     return without_repeats(value for decider, value in view.decisions if decider == node)
 
 
-@dataclass(eq=False)
+@dataclass(eq=False, repr=False)  # a generated repr would follow every path through the successors
 class Visit:
     """A world, the limits that the run to it has used, and the step by which the walk first came here."""
 
