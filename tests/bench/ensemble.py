@@ -3,6 +3,8 @@
 Run: ``make bench ARGS=ensemble``. $PARTS chooses, as in PARTS=write,million, and each part takes a few minutes.
 
     load        requests a second, and the processor time for one request              `ensemble_load.py`
+    raft        the same with `--log raft`, beside our last release
+    multi-paxos the same with `--log multi-paxos`
     write       single writes of 60 to 100 MB, and one above the limit                 `ensemble_sizes.py`
     catch_up    the memory for catching up on 1 GB of log, and for restarting with it
     million     the processor time for a start with a million nodes
@@ -15,13 +17,22 @@ from __future__ import annotations
 
 import os
 import tempfile
+from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 
 from tests.bench.ensemble_load import load
 from tests.bench.ensemble_sizes import catch_up, million, write
 from tests.bench.zookeeper import lacks_programs
 
-PARTS = {"load": load, "write": write, "catch_up": catch_up, "million": million}
+PARTS: dict[str, Callable[[Path], None]] = {
+    "load": load,
+    "raft": partial(load, log="raft"),
+    "multi-paxos": partial(load, log="multi-paxos"),
+    "write": write,
+    "catch_up": catch_up,
+    "million": million,
+}
 
 
 def main() -> None:

@@ -4,7 +4,8 @@ For each kind of request, with the clients at the leader and at a follower: requ
 processor time that each server took for one request, which hardly depends on other programs. Before that, the leader is
 killed a few times, to see how long the others need until one of them leads.
 $CELLS chooses kinds, as in CELLS=set, and $ROUNDS how often each is measured. With AGAINST=release, three servers of
-our last release stand in the place of Apache's. This is the part `load` of `ensemble.py`.
+our last release stand in the place of Apache's. This is the part `load` of `ensemble.py`. Its parts `raft` and
+`multi-paxos` do the same with servers on those logs, always beside our last release.
 """
 
 from __future__ import annotations
@@ -20,6 +21,7 @@ from pathlib import Path
 from statistics import median
 from typing import NamedTuple
 
+from tests.bench.log_servers import on_log
 from tests.bench.zookeeper import AGAINST_RELEASE, RIVAL, WARM_UP, markdown_line, plain_line, resident, with_spread
 from tests.ensemble.servers import APACHE, OURS, RELEASED, Ensemble, ensemble
 from tests.patience import PATIENCE
@@ -53,21 +55,22 @@ class Figures(NamedTuple):
     memory: float  # MiB of all three together
 
 
-def load(folder: Path) -> None:
-    """Print a line for each kind of request and place of the clients."""
+def load(folder: Path, log: str = "") -> None:
+    """Print a line for each kind of request and place of the clients. Without a `log`, the servers use ZAB."""
     chosen = tuple(os.environ.get("CELLS", "").split(","))
     zkload = folder / "zkload"
     subprocess.run(["gcc", "-O2", "-o", zkload, Path(__file__).with_name("zkload.c")], check=True)
-    sides = 3 * (RELEASED if AGAINST_RELEASE else APACHE), 3 * OURS
+    sides = 3 * (RELEASED if AGAINST_RELEASE or log else APACHE), 3 * OURS
     found: dict[str, list[dict[str, Figures]]] = {kinds: [] for kinds in sides}
     waits: dict[str, list[float]] = {kinds: [] for kinds in sides}
     for kinds in sides * ROUNDS:
-        with ensemble(folder / kinds, kinds, "", *AS_INSTALLED) as servers:
+        started = on_log(folder / kinds, kinds, log) if log else ensemble(folder / kinds, kinds, "", *AS_INSTALLED)
+        with started as servers:
             waits[kinds] += [next_leader(servers) for _ in range(KILLS)]
             found[kinds].append(dict(measure(servers, zkload, chosen)))
         shutil.rmtree(folder / kinds)
     line = markdown_line if "--markdown" in sys.argv else plain_line
-    print(line("", list(HEADINGS)))
+    print(line(log, ["release/s", *HEADINGS[1:]] if log else list(HEADINGS)))
     if line is markdown_line:
         print(line("---", ["--:"] * len(HEADINGS)))
     theirs, ours = found.values()

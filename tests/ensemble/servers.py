@@ -22,16 +22,21 @@ from tests.zookeeper.serve.apache import JARS, QUICK
 from tests.zookeeper.serve.wire import four_letters
 
 OURS, APACHE, RELEASED = "o", "a", "r"
-RELEASE = COMMITS["0.5.0"]
+RELEASE = COMMITS["0.6.0"]
 LINES = LocalEnsemble.settings
 LOOK_EVERY = 0.2  # seconds
 LINES_TOLD = 40  # of a server's log, with a failure
 TICK = 2.0  # seconds, as in LINES
 
 
+def released_python() -> list[str]:
+    """The Python that has the package of that release. With -P, it ignores the package in this folder."""
+    return ["env", f"PYTHONPATH={source_of(RELEASE).name}", sys.executable, "-P"]
+
+
 def released_command() -> list[str]:
-    """The command that starts a server of that release. With -P, Python ignores the package in this folder."""
-    return ["env", f"PYTHONPATH={source_of(RELEASE).name}", sys.executable, "-P", "-m", "consensus_lab", "zk", "serve"]
+    """The command that starts a server of that release."""
+    return [*released_python(), "-m", "consensus_lab", "zk", "serve"]
 
 
 @dataclass
