@@ -36,6 +36,7 @@ MB = 1_000_000
 NODE_SIZE = 200_000
 ALL = (1, 2, 3)
 BEHIND = 3
+STUDENTS_LOG = f"{Path(__file__).parents[2] / 'lessons/21_log/solution.py'}:Server"
 
 DISK_FACTOR = 4
 """Multi-Paxos writes each command as a vote and as a decision, both in base64, and may have a snapshot besides."""
@@ -98,7 +99,8 @@ class Servers:
 
     @contextmanager
     def client(self, *sids: int) -> Iterator[KazooClient]:
-        with session(",".join(f"{HOST}:{self.by_number[sid].port}" for sid in sids)) as (client, _):
+        hosts = ",".join(f"{HOST}:{self.by_number[sid].port}" for sid in sids)
+        with session(hosts, in_order=False) as (client, _):
             yield client
 
     def write(self, client: KazooClient, size: int) -> None:
@@ -126,8 +128,8 @@ class Servers:
         status = Path(f"/proc/{self.by_number[sid].process.pid}/status").read_text("utf-8")
         return 1024 * int(re.findall(r"VmHWM:\s+(\d+) kB", status)[0])
 
-    def assert_recovered(self) -> None:
-        """All servers serve again, each has every acknowledged write, and none has outgrown the data."""
+    def assert_all_have_every_write(self) -> None:
+        """All servers serve again, and each has every acknowledged write."""
         self.await_service(*ALL)
         for sid in ALL:
             with self.client(sid) as client:
@@ -136,6 +138,10 @@ class Servers:
                     value, _ = client.retry(client.get, f"/{number}")
                     is_intact = value == value_of(number)
                     assert is_intact, f"node {number} at server {sid}"
+
+    def assert_recovered(self) -> None:
+        """Nothing is lost, and no server has outgrown the data."""
+        self.assert_all_have_every_write()
         data = self.attempted * NODE_SIZE
         disk = max(map(self.disk_of, ALL))
         memory = max(map(self.peak_memory_of, ALL)) - self.idle_memory
@@ -195,6 +201,18 @@ def test_a_server_catches_up_on_more_than_a_frame_can_hold(servers: Servers, amo
     fall_behind(servers, amount(24, soak=100) * MB)
     servers.by_number[BEHIND].start()
     servers.assert_recovered()
+
+
+@pytest.mark.parametrize("servers", [STUDENTS_LOG], indirect=True, ids=["project 21"])
+def test_a_students_log_may_send_a_large_snapshot_as_one_message(servers: Servers, amount: Callable[..., int]) -> None:
+    fall_behind(servers, amount(24, soak=100) * MB)
+    servers.by_number[BEHIND].start()
+    servers.assert_all_have_every_write()
+    logs = {sid: server.log.read_text("utf-8") for sid, server in servers.by_number.items()}
+    assert "snapshot: installed" in logs[BEHIND]
+    # A server takes a snapshot whenever its tree has doubled, so the last one has about half of the data or more.
+    sizes = re.findall(r"snapshot: (\d+) bytes", logs[1] + logs[2])
+    assert max(map(int, sizes)) > 9 * MB
 
 
 def test_the_leader_dies_in_the_middle_of_the_transfer(servers: Servers, amount: Callable[..., int]) -> None:
