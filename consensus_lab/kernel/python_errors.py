@@ -92,7 +92,7 @@ def advice_on(error: BaseException) -> str:
     text = f"{type(error).__name__}: {error_text(error)}"
     if len(text) > LONGEST_ERROR:
         return ""
-    if isinstance(error, TypeError | AttributeError) and "'coroutine'" in text:
+    if isinstance(error, TypeError | AttributeError) and re.search("'coroutine'|coroutine object", text):
         return tr("Is an await missing?")
     if isinstance(error, AttributeError | NameError):
         intended = _intended_name(error)

@@ -53,7 +53,7 @@ class WebWorker(Protocol):
     """What a browser's worker offers in place of an operating system. See player/worker.js."""
 
     def clock(self) -> float:
-        """Seconds of processor time. Pyodide's own `time.process_time` is the time of day."""
+        """Seconds of processor time. Pyodide's own `time.process_time` follows the wall clock, and soon overflows."""
 
     def timer(self, number: int, pause: float) -> float:
         """Send the signal with this `number` every `pause` seconds, or never if that is 0. Returns the previous pause.

@@ -53,6 +53,7 @@ def said_of(code):
         ("ctx.conclude(1)", "Did you mean self.conclude?"),
         ("list(names)", "Is an await missing?"),
         ("names.sort()", "Is an await missing?"),
+        ("a, b = names", "Is an await missing?"),
         ("seats.quorum", "has no quorum"),
         ("seats.server", "has no server"),
         ("A1", "put it in quotes"),
