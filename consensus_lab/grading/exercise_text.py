@@ -118,6 +118,9 @@ def _missing_helpers(original: str, class_name: str, text: str) -> list[str]:
     for node in reversed(parse(original).body):
         defined = _defined_names(node) & needed
         is_missing = not all(_has_definition(text, name) for name in defined)
+        if is_missing and isinstance(node, ast.Try):
+            # This is an import with a fallback for older kits, so the name is assigned in an indented line.
+            is_missing = not all(_has_fallback(text, name) for name in defined)
         if is_missing or class_name in defined:
             needed |= _used_names(node)
         if is_missing:
@@ -128,6 +131,11 @@ def _missing_helpers(original: str, class_name: str, text: str) -> list[str]:
 def _has_definition(text: str, name: str) -> bool:
     """Whether an unindented line of `text` begins a class, a function or an assignment of this name."""
     return re.search(rf"^(class |(async )?def )?{name}\b", text, re.MULTILINE) is not None
+
+
+def _has_fallback(text: str, name: str) -> bool:
+    """Whether `text` assigns this name in the first line of an unindented `except` clause."""
+    return re.search(rf"^except\b.*\n\s+{name} =", text, re.MULTILINE) is not None
 
 
 def first_line_of(node: ast.stmt) -> int:

@@ -10,8 +10,10 @@ from click.testing import CliRunner, Result
 
 from consensus_lab.cli import main
 from consensus_lab.cli.learn_session import LearnSession
-from consensus_lab.grading.exercise_text import class_block
+from consensus_lab.grading.credit.signed_log import orders_for
+from consensus_lab.grading.exercise_text import class_block, with_exercise_of
 from consensus_lab.grading.grade import grade
+from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.reports import FORMATS
 from consensus_lab.grading.workbook import Workbook, open_workbook
 from consensus_lab.sweep.kinds import grade_submission
@@ -122,3 +124,14 @@ def test_every_line_of_the_student_keeps_its_bytes(book: Workbook, head: bytes, 
     assert after.replace(needed, b"").startswith(before)
     assert after.count(b"\n") == after.count(line_end.encode())
     compile(after, "exercise.py", "exec")
+
+
+def test_an_import_with_a_fallback_for_older_kits_is_added_once_and_still_names_the_base_class():
+    lesson = find_lesson("02")
+    original = lesson.read("exercise.py")
+    assert with_exercise_of(original, original, "QuorumBackup") == original
+    added = with_exercise_of("import sys\n", original, "QuorumBackup")
+    namespace: dict[str, object] = {}
+    exec(added, namespace)
+    assert {"PreAbort", "QuorumBackup"} <= set(namespace)
+    assert orders_for(lesson).bases["QuorumBackup"].endswith(".quorum:QuorumParticipant")

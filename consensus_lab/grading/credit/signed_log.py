@@ -113,7 +113,7 @@ def orders_for(lesson: Lesson, **other_fields: Any) -> Orders:
     The exercises and their base classes are read from the lesson's original file, because a submission could lie.
     """
     imported: dict[str, str] = {}  # by the name that exercise.py uses: MODULE:NAME
-    for node in lesson.parsed("exercise.py").body:
+    for node in ast.walk(lesson.parsed("exercise.py")):  # An import that older kits lack is inside a `try`.
         if isinstance(node, ast.ImportFrom):
             for alias in node.names:
                 imported[alias.asname or alias.name] = f"{node.module}:{alias.name}"

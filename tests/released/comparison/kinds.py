@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import NamedTuple
 
-from tests.released.comparison import commands, course, handouts, links, runs, servers
+from tests.released.comparison import commands, course, handouts, kits, links, runs, servers
 from tests.released.comparison.versions import Version
 from tests.released.history import COMMITS
 
@@ -38,6 +38,8 @@ KINDS = {
     "ensemble": Kind(servers.ensemble_names, servers.compare_ensemble, ("zab", "requests")),
     "commands": Kind(lambda release: commands.SESSIONS, commands.compare_commands, ("lists", "grades", "own-protocol")),
     "handout": Kind(handouts.lesson_names, handouts.compare_handout, ()),
+    "kit": Kind(kits.kit_names, kits.compare_kit, ()),
+    "starting-files": Kind(lambda release: ("all",), kits.compare_starting_files, ("all",)),
 }
 
 FURTHER_SAMPLE = (
@@ -45,6 +47,7 @@ FURTHER_SAMPLE = (
     *("story:0.4.0:three-phase-commit/", "playground:0.4.0:boards", "sheets:0.4.0:paxos"),
     *(f"lecture:0.4.0:{name}" for name in KINDS["lecture"].sample),
     "handout:0.5.0:24_workers",
+    "kit:0.5.0:02_three_phase_commit",
 )
 """CI takes each kind's sample from the last two releases. It also keeps these cases, which cover the formats that
 only 0.4.0 wrote, and whatever a later release has once broken."""

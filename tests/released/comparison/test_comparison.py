@@ -119,7 +119,9 @@ def test_it_finds_what_0_5_0_broke(case: str, part: str, versions: Versions, tmp
     assert [each for each in found if fnmatchcase(each.part, part)], "\n".join(map(str, found))
 
 
-@pytest.mark.parametrize(("case", "part"), [("handout:0.5.0:24_workers", "python -m *")])
+@pytest.mark.parametrize(
+    ("case", "part"), [("handout:0.5.0:24_workers", "python -m *"), ("starting-files:0.5.0:all", "02_*")]
+)
 def test_it_finds_what_0_6_0_broke(case: str, part: str, versions: Versions, tmp_path: Path):
     found = compared(case, versions, "0.6.0", tmp_path)
     assert [each for each in found if fnmatchcase(each.part, part)], "\n".join(map(str, found))

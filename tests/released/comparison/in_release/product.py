@@ -1,6 +1,7 @@
 """The version as a whole: where it comes from, its commands, and the questions of its site."""
 
 import json
+import runpy
 import sys
 from typing import Any
 
@@ -47,3 +48,12 @@ def edition_of_problems() -> int:
     from consensus_lab.problems import problem
 
     return getattr(problem, "EDITION", 1)  # 0.4.0 had no editions yet
+
+
+def error_on_import(file: str) -> str:
+    """Why this version cannot import a file. Empty if it can."""
+    try:
+        runpy.run_path(file)
+    except (ImportError, AttributeError) as error:
+        return repr(error)
+    return ""
