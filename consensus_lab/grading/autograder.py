@@ -113,12 +113,11 @@ def _message_for_student(error: BadInput | GraderFailed, hidden_tests: Path | No
 
 def _as_text(report: Report) -> str:
     """The report in Gradescope's format. The temporary folder means nothing to a student, so paths leave it out."""
-    reason = why_release_cannot_judge(report)
-    if reason:
-        return without_tests(reason)
     temporary_folder = Path(report.submission).parent
+    reason = why_release_cannot_judge(report)
     # In a `strict` report, the exercises that the file lacks, or leaves to the library, have failed.
-    return gradescope(report.strict()).replace(f"{temporary_folder}/", "")
+    text = without_tests(reason) if reason else gradescope(report.strict())
+    return text.replace(f"{temporary_folder}/", "")
 
 
 def main(home: Path, lesson: str) -> None:

@@ -29,6 +29,7 @@ from consensus_lab.grading.reports import Report, with_safety_first, without_rep
 from consensus_lab.grading.runner.child_process import ChildProcesses, Start, last_line, started
 from consensus_lab.grading.runner.control import excuse_faults, has_control, our_answer
 from consensus_lab.grading.runner.events import Ending, Events, results_of
+from consensus_lab.grading.runner.later_release import with_later_release_excused
 from consensus_lab.grading.runner.stages import StagesInParallel
 from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.workbook import Workbook
@@ -121,7 +122,9 @@ def grade(
             # If an error recurs with our own solution in a control run, it is not the student's fault.
             control_orders = replace(plain_orders, is_additional=is_additional, briefly=False)
             excuse_faults(events, partial(control_run, children, control_orders))
-    return grading.report(grading.runs)
+    report = grading.report(grading.runs)
+    # Only official marks are given on another installation than the student's own.
+    return with_later_release_excused(report) if orders.strict else report
 
 
 def grade_stages(
@@ -145,8 +148,12 @@ def grade_stages(
             excuse_faults(events, partial(control_run, children, plain_orders))
         return events
 
+    def report_on(events: Events) -> Report:
+        report = grading.report([events])
+        return with_later_release_excused(report) if strict else report
+
     def tell_listener(events: Events) -> None:
-        listener.stage_has_ended(grading.report([events]))
+        listener.stage_has_ended(report_on(events))
 
     # A warm process saves each stage the second that a new interpreter needs for its imports.
     starting = warm_start(lesson.folder / LESSON_TESTS, workers) if len(stages) > 1 else nullcontext(started)
@@ -158,7 +165,7 @@ def grade_stages(
     has_other_tests = not orders.only and not set(events.offered) <= set(stages)
     if has_other_tests:
         return grade(book, strict=strict, **order_fields)
-    return grading.report([events])
+    return report_on(events)
 
 
 def _require_pytest() -> None:

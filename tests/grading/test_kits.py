@@ -216,3 +216,15 @@ def test_a_file_that_imports_from_a_later_release_is_not_judged(tmp_path: Path, 
         assert told["tests"] == []
     else:
         assert "0 of 9 points" in told["output"]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("options", "status", "exit_code"), [(["--strict"], "unjudged", 3), ([], "error", 1)])
+def test_the_command_of_the_github_kit_does_not_judge_such_a_file_either(
+    tmp_path: Path, options: list[str], status: str, exit_code: int
+):
+    file = tmp_path / "exercise.py"
+    file.write_text(f"from consensus_lab.kernel import Later\n{LESSON.read('solution.py')}", "utf-8")
+    graded = CliRunner().invoke(main, ["grade", str(file), *options, "--json", str(tmp_path / "grade.json")])
+    assert (json.loads((tmp_path / "grade.json").read_bytes())["status"], graded.exit_code) == (status, exit_code)
+    assert ("later release" in " ".join(graded.output.split())) == (status == "unjudged")

@@ -8,6 +8,7 @@ message names both causes. Either way, no answer has been judged.
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 
 from consensus_lab import __version__
 from consensus_lab.grading.reports import Report
@@ -26,10 +27,23 @@ NOT_JUDGED = (
 
 def why_release_cannot_judge(report: Report) -> str:
     """Explain that the submission imports something which this release lacks. Empty if that is not what happened."""
-    for error in report.errors:
-        for pattern in MISSING_IMPORTS:
-            found = pattern.search(error)
-            if found:
-                path = [found["module"], found.groupdict().get("name")]
-                return tr(NOT_JUDGED, name=".".join(filter(None, path)), release=__version__)
+    if not report.results or report.results[0].status not in ("error", "unjudged"):
+        return ""
+    # A file that can't be loaded has the same error in every test. It is the last line of the message.
+    error = report.results[0].message.rpartition("\n")[2]
+    for pattern in MISSING_IMPORTS:
+        found = pattern.search(error)
+        if found:
+            path = [found["module"], found.groupdict().get("name")]
+            advice = tr(NOT_JUDGED, name=".".join(filter(None, path)), release=__version__)
+            return f"{advice}\n{error}"
     return ""
+
+
+def with_later_release_excused(report: Report) -> Report:
+    """The same report, except that no test counts as judged if the file imports something which this release lacks."""
+    reason = why_release_cannot_judge(report)
+    if not reason:
+        return report
+    results = tuple(replace(result, status="unjudged", message=reason) for result in report.results)
+    return replace(report, results=results, errors=())
