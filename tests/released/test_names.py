@@ -5,9 +5,11 @@ import inspect
 import re
 from collections import defaultdict
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
+from consensus_lab.check.linearizability import MODELS
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from tests.released.conftest import RELEASES
 from tests.released.record import members_of
@@ -87,3 +89,13 @@ def test_a_star_imports_everything_from_an_old_path():
     found: dict[str, Any] = {}
     exec("from consensus_lab.zookeeper.opcodes import *", found)
     assert found["OpCode"] is OpCode
+
+
+def test_the_table_of_models_can_be_changed_like_the_dictionary_that_it_was():
+    before = MODELS.copy()
+    with patch.dict(MODELS, mine=MODELS["kv"]):
+        del MODELS["znode"]
+        assert set(MODELS) ^ set(before) == {"mine", "znode"}
+        assert "znode" not in MODELS
+        assert (MODELS | {"more": None})["mine"] is before["kv"]
+    assert dict(MODELS) == before

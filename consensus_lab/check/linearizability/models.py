@@ -7,7 +7,7 @@ the call cannot take effect in this state. States are hashable values.
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable, Hashable, Iterator, Mapping
+from collections.abc import Callable, Hashable, Iterator, Mapping, MutableMapping
 from dataclasses import dataclass
 from functools import cache
 from typing import Any, ClassVar
@@ -259,22 +259,46 @@ class Queue(Model):
         return waiting[1:], waiting[0]
 
 
-class ModelsByName(Mapping[str, type[Model]]):
+class ModelsByName(MutableMapping[str, type[Model]]):
     """Maps the name of a model to its class: first the general models, and then those that protocols bring along.
 
     A protocol declares its models under `models` in its descriptor, the file protocol.toml. Such a model is imported
-    only when it is looked up.
+    only when it is looked up. A program can add a model of its own, as it would to a dictionary.
     """
 
     def __init__(self, *general: type[Model]) -> None:
         self._general = {model.name: model for model in general}
+        self._deleted: set[str] = set()  # A descriptor can't be changed, so its model is hidden instead.
+
+    def __setitem__(self, name: str, model: type[Model]) -> None:
+        self._general[name] = model
+        self._deleted.discard(name)
+
+    def __delitem__(self, name: str) -> None:
+        if name not in list(self):
+            raise KeyError(name)
+        self._general.pop(name, None)
+        self._deleted.add(name)
+
+    def copy(self) -> dict[str, type[Model]]:
+        return dict(self)
+
+    def __or__(self, other: Mapping[str, type[Model]]) -> dict[str, type[Model]]:
+        return {**self, **other}
+
+    def __ror__(self, other: Mapping[str, type[Model]]) -> dict[str, type[Model]]:
+        return {**other, **self}
+
+    def __ior__(self, other: Mapping[str, type[Model]]) -> ModelsByName:  # type: ignore[misc]  # `|` gives a dict
+        self.update(other)
+        return self
 
     def __getitem__(self, name: str) -> type[Model]:
         """Raises KeyError for an unknown name, and BadInput if a descriptor's reference is wrong."""
         if name in self._general:
             return self._general[name]
         for descriptor in course_then_others():  # the built-in protocols first, and then the installed ones
-            if name in descriptor.models:
+            if name in descriptor.models and name not in self._deleted:
                 model: type[Model] = descriptor.code_of_type(descriptor.models[name], type)  # imports the class
                 return model
         raise KeyError(name)
@@ -282,7 +306,7 @@ class ModelsByName(Mapping[str, type[Model]]):
     def __iter__(self) -> Iterator[str]:
         declared = [name for descriptor in course_then_others() for name in descriptor.models]
         distinct_names = dict.fromkeys([*self._general, *declared])
-        return iter(distinct_names)
+        return (name for name in distinct_names if name not in self._deleted)
 
     def __len__(self) -> int:
         return sum(1 for _ in self)
