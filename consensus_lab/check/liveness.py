@@ -285,7 +285,18 @@ class LivenessSearch(LimitedSearch):
         return self._progress_with(len(graph.states), graph.generated, graph.depth, graph.frontier, graph.left_out)
 
     def run(self) -> None:
-        """Search, and leave the result in `found` and `stopped`. Even after a limit, look for a cycle once more."""
+        """Search, and leave the result in `found` and `stopped`."""
+        self._search_graph()
+        quotient = self.graph.quotient
+        if self.found is None and not self.stopped and quotient.has_lowered:
+            # Lowering the numbers at once gives the shortest runs, but hides those in which a node begins to count
+            # late. A proof has to cover them, too.
+            exact_at_first = Quotient(self.space, quotient.recurrence, quotient.apart, keeps_first_numbers=True)
+            self.graph = StateGraph(self.space, exact_at_first, self.graph.reaches_goal)
+            self._search_graph()
+
+    def _search_graph(self) -> None:
+        """Explore `graph`. Even after a limit, look for a cycle once more."""
         try:
             self._explore()
         except LimitReached as limit:

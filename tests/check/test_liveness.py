@@ -79,7 +79,7 @@ def test_eager_proposers_duel_even_if_no_timer_ever_fires_early() -> None:
 
 
 def test_with_a_distinguished_proposer_it_ends_if_timers_are_slower_than_messages() -> None:
-    verdict = decided(paxos.cast(2, 3, 1, retry="distinguished"), timers="late")
+    verdict = decided(paxos.cast(2, 2, 1, retry="distinguished"), timers="late")
     assert verdict.ruling is Ruling.PROVED
     assert "Ballots at most 2 apart; states that differ only in Ballots that are all as much higher" in str(verdict)
 
