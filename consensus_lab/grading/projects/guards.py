@@ -500,7 +500,7 @@ VERBS: dict[type, tuple[str, ...]] = {
 
 TOO_MANY = "{rule} floods the system: it asks for {count:,} effects in one step, most of them {kind} ({place})."
 TOO_LARGE = (
-    "{rule} creates a {kind} of more than {most} MB ({place}). A real server rejects a message or a record of that "
+    "{rule} creates a {kind} of more than {most} MB ({place}). No run here needs a message or a record of that "
     "size. Split it into several smaller ones."
 )
 TOO_MUCH = "{rule} fills the memory: the field {field} has grown far larger than any run here needs ({place})."
@@ -531,7 +531,7 @@ class Floods:
                 continue
             previous_content = content
             self._effect_counts[type(content), type(effect), class_name, rule] += 1
-            # LONGEST is the size of the largest message that a real server accepts.
+            # LONGEST is the size of the largest message that a real server sends in one frame.
             if type(effect) is not SetTimer and is_larger(content, limit=LONGEST, bytes_per_item=1):
                 return self._describe_too_large(class_name, rule, effect)
 
