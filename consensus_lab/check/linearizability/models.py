@@ -289,7 +289,7 @@ class ModelsByName(MutableMapping[str, type[Model]]):
     def __ror__(self, other: Mapping[str, type[Model]]) -> dict[str, type[Model]]:
         return {**other, **self}
 
-    def __ior__(self, other: Mapping[str, type[Model]]) -> ModelsByName:  # type: ignore[misc]  # `|` gives a dict
+    def __ior__(self, other: Mapping[str, type[Model]]) -> ModelsByName:
         self.update(other)
         return self
 
