@@ -36,7 +36,7 @@ def exploration_of(cast: Cast, limits: Limits, **settings: Any) -> Exploration:
 # -- the states of each engine -----------------------------------------------------------------------------------------
 
 
-def _never_settled(space: Space) -> StateEvaluator:
+def never_settled(space: Space) -> StateEvaluator:
     return StateEvaluator(space, Sometimes(lambda _: False))
 
 
@@ -48,7 +48,7 @@ def _states_in_python(search_class: type[BreadthFirstSearch], space: Space) -> s
             states.update(new_states)
             return False
 
-    search = Collecting(space, _never_settled(space), Budget(MOST_STATES), None, None)
+    search = Collecting(space, never_settled(space), Budget(MOST_STATES), None, None)
     search.run()
     assert not search.stopped
     assert search.found is None, "a rule has raised"
@@ -71,7 +71,7 @@ def numpy_states(space: Space) -> set[int]:
             states.update(self.columns.states(new_states.table, np.arange(len(new_states))))
             return False
 
-    search = Collecting(space, _never_settled(space), Budget(MOST_STATES), None, None, workers=1)
+    search = Collecting(space, never_settled(space), Budget(MOST_STATES), None, None, workers=1)
     search.run()
     assert not search.stopped
     _free_tables_now_and_then()

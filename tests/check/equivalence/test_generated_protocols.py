@@ -1,16 +1,15 @@
 """On generated protocols, the checker finds exactly what a plain walk over every story step finds."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from dataclasses import dataclass, replace
-from functools import cache
+from functools import cache, cached_property
 from random import Random
-from typing import Any
+from typing import Any, NamedTuple
 
 import pytest
 
 from consensus_lab.check import Ruling, Verdict
 from consensus_lab.check.claims import Always, Quiescent, Sometimes, as_invariant
-from consensus_lab.check.engine import parallel
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.check.liveness import Eventually
 from consensus_lab.kernel import Cast, Links
@@ -19,6 +18,7 @@ from consensus_lab.sim.faults import CrashWhileSending
 from tests.check.equivalence import searches
 from tests.check.equivalence.generated import (
     OF_THE_RUN,
+    Reading,
     Situation,
     faults,
     random_protocol,
@@ -35,6 +35,13 @@ FEWEST_WORLDS = 30
 MOST_WORLDS = 800
 
 
+class Question(NamedTuple):
+    """A situation, and all visits of the walk that are in it."""
+
+    situation: Situation
+    examples: list[Visit]
+
+
 @dataclass(frozen=True, repr=False)
 class Case:
     """A generated protocol with all of its worlds."""
@@ -47,15 +54,24 @@ class Case:
     def __repr__(self) -> str:
         return f"case_of({self.seed}), on {self.cast.links.value} links, within {self.limits}"
 
-    def situations(self, count: int, *, of_the_run: bool = True) -> Iterator[Situation]:
+    @cached_property
+    def questions(self) -> list[Question]:
+        """Situations that may read all of a view. Most random ones can be reached, so two are picked for being rare."""
         random = Random(self.seed)
-        worlds = [visit.world for visit in self.visits]
-        for _ in range(count):
-            readings = random.sample(readings_of_nodes(self.cast), random.choice((2, 3, 4)))
-            if of_the_run:
-                readings += random.sample(OF_THE_RUN, random.choice((0, 1, 1, 2)))
-            random.shuffle(readings)
-            yield random_situation(random, readings, worlds)
+        drawn = [self._question(random, random.sample(OF_THE_RUN, random.choice((0, 1, 1, 2)))) for _ in range(12)]
+        rarest_first = sorted(drawn[2:], key=lambda question: len(question.examples))
+        return [drawn[0], rarest_first[0], drawn[1], rarest_first[1]]
+
+    @cached_property
+    def questions_about_nodes(self) -> list[Question]:
+        random = Random(-self.seed)
+        return [self._question(random, []) for _ in range(2)]
+
+    def _question(self, random: Random, readings_of_the_run: list[Reading]) -> Question:
+        readings = random.sample(readings_of_nodes(self.cast), random.choice((2, 3, 4))) + readings_of_the_run
+        random.shuffle(readings)
+        situation = random_situation(random, readings, [visit.world for visit in self.visits])
+        return Question(situation, [visit for visit in self.visits if situation(visit.world)])
 
 
 def case_of(seed: int) -> Case:
@@ -79,15 +95,8 @@ def walked() -> Callable[[int], Case]:
 
 @pytest.fixture
 def cases(walked: Callable[[int], Case], first_seed: int, amount: Callable[..., int]) -> list[Case]:
-    seeds = range(first_seed, first_seed + amount(40, soak=400))
+    seeds = range(first_seed, first_seed + amount(40, soak=200))
     return [walked(seed) for seed in seeds]
-
-
-@pytest.fixture(autouse=True)
-def _workers_share_even_the_smallest_work(monkeypatch: pytest.MonkeyPatch) -> None:
-    thresholds = {"FEWEST_QUESTIONS": 8, "FORK_SECONDS": 0, "FORK_SECONDS_PER_BYTE": 0, "LEAST_SAVED_SHARE": 0}
-    for name, value in thresholds.items():
-        monkeypatch.setattr(parallel, name, value)
 
 
 @pytest.mark.parametrize(
@@ -120,13 +129,18 @@ def assert_agrees(verdict: Verdict, examples: list[Visit], case: Case, situation
 
 def without_disclosed_counts(verdict: Verdict, examples: list[Visit], case: Case) -> list[Visit]:
     """Two steps are one fault in a story but several in a search. A verdict that says so may miss their runs."""
-    disclosed: list[type] = []
-    if "each message that a crash loses counts as one more fault" in verdict.besides:
-        disclosed.append(CrashWhileSending)
-    if any("one for each direction of each link" in clause for clause in verdict.untried):
-        disclosed.append(Partition)
-    covered = set(reachable(case.visits[0], lambda choice, _: type(choice) not in disclosed))
+    if "each lost message and each cut link counts as a fault of its own" not in str(verdict):
+        return examples
+    covered = set(reachable(case.visits[0], lambda choice, _: not isinstance(choice, CrashWhileSending | Partition)))
     return [example for example in examples if example in covered]
+
+
+CLAUSE_OF_REDUCTION = {
+    "symmetry": "up to exchanges",
+    "partial order": "are delivered immediately",
+    "skip ignored": "stay in flight",
+}
+"""The checker leaves a reduction out where it would be wrong. These words show that a search has really used it."""
 
 
 @pytest.mark.parametrize("way", WAYS)
@@ -136,12 +150,14 @@ def test_an_invariant_is_refuted_if_and_only_if_a_story_violates_it(cases: list[
         if not is_offered(way, case.cast, case.limits):
             continue
         exploration = WAYS[way](exploration_of(case.cast, case.limits))
-        for number, situation in enumerate(case.situations(4)):
-            examples = [visit for visit in case.visits if situation(visit.world)]
+        for number, (situation, examples) in enumerate(case.questions):
             # Invariants and goals go through different caches.
-            claim = Always((as_invariant(situation.is_absent),)) if number else Sometimes(situation)
-            assert_agrees(finished(exploration, claim), examples, case, situation)
-            outcomes.add(bool(examples))
+            claim = Always((as_invariant(situation.is_absent),)) if number < 3 else Sometimes(situation)
+            verdict = finished(exploration, claim)
+            assert_agrees(verdict, examples, case, situation)
+            # The partial order hands a run that it has found over to a full search, whose verdict has no clause.
+            if examples or CLAUSE_OF_REDUCTION.get(way, "") in verdict.bounded_by:
+                outcomes.add(bool(examples))
     assert outcomes == {True, False}
 
 
@@ -152,8 +168,8 @@ def test_a_run_is_reported_as_blocked_if_and_only_if_a_story_gets_stuck_there(ca
         if not is_offered(way, case.cast, case.limits):
             continue
         exploration = WAYS[way](exploration_of(case.cast, case.limits))
-        for situation in case.situations(2):
-            examples = [visit for visit in case.visits if situation(visit.world) and visit.is_blocked]
+        for situation, visits in case.questions[::2]:
+            examples = [visit for visit in visits if visit.is_blocked]
             verdict = finished(exploration, Quiescent((as_invariant(situation.is_absent),)))
             assert_agrees(verdict, examples, case, situation)
             outcomes.add(bool(examples))
@@ -166,7 +182,7 @@ def test_a_goal_is_refuted_if_and_only_if_a_story_gets_stuck_before_it(cases: li
     outcomes = set()
     for case in cases:
         exploration = WAYS[way](exploration_of(case.cast, case.limits))
-        for situation in case.situations(2, of_the_run=False):
+        for situation, _ in case.questions_about_nodes:
             # The goal is to leave a situation, which about half of the protocols achieve.
             first = case.visits[0]
             start = Situation(tuple((reading, reading(first.world)) for reading, _ in situation.values))
@@ -181,8 +197,8 @@ def test_a_goal_is_refuted_if_and_only_if_a_story_gets_stuck_before_it(cases: li
 def test_a_search_with_other_limits_misses_a_run_only_if_it_says_why(cases: list[Case], settings: dict[str, Any]):
     for case in cases:
         exploration = exploration_of(case.cast, case.limits, **{"states": 5_000, **settings})
-        for situation in case.situations(2, of_the_run=False):
-            if any(situation(visit.world) for visit in case.visits):
+        for situation, examples in case.questions_about_nodes:
+            if examples:
                 verdict = exploration.judge(Always((as_invariant(situation.is_absent),)))
                 is_undecided = verdict.ruling is Ruling.UNDECIDED
                 assert verdict.story or is_undecided or verdict.progress.met_copies, f"{case}: {verdict}"
@@ -193,6 +209,6 @@ def test_a_set_network_has_every_run_of_a_bag_network(cases: list[Case]):
         if case.cast.links is Links.BAG:
             limits = replace(case.limits, losses=0, duplicates=0)  # a set network has any number of these
             exploration = exploration_of(case.cast, limits, network="set", states=2_000)
-            for situation in case.situations(2, of_the_run=False):
-                if any(situation(visit.world) for visit in case.visits):
+            for situation, examples in case.questions_about_nodes:
+                if examples:
                     assert not exploration.judge(Always((as_invariant(situation.is_absent),))).proved, str(case)

@@ -13,7 +13,7 @@ from consensus_lab.check.claims import Always, Quiescent, as_invariant
 from consensus_lab.check.incremental import InvariantMonitor
 from consensus_lab.check.incremental.reads import Answer, Question, SummaryQuestion
 from consensus_lab.check.incremental.run_key import FIELD_MASK
-from consensus_lab.kernel import Cast, Context, Links, Process, View, message, upon
+from consensus_lab.kernel import Cast, Context, Links, Process, Recovered, View, message, upon
 from tests.check.equivalence.searches import WAYS, assert_is_a_story, exploration_of, finished, is_offered
 from tests.check.equivalence.story_steps import Limits
 from tests.check.equivalence.walk import walk
@@ -137,6 +137,13 @@ class Teller(Process):
 
 
 @dataclass
+class Restarter(Receiver):
+    @upon(Recovered)
+    def remind_itself(self, recovered: Recovered, ctx: Context) -> None:
+        ctx.send(ctx.me, Note())
+
+
+@dataclass
 class WritesTwice(Process):
     @upon(Go)
     def write(self, go: Go, ctx: Context) -> None:
@@ -192,6 +199,11 @@ TRAPS = {
     "equal nodes that a rule tells apart": Trap(
         cast_of(asked="aa", a=Forwarder(frozenset("bc")), b=Receiver(), c=Receiver()),
         lambda view: field_of(view, "b", "numbers"),
+    ),
+    "a message to itself on a restart": Trap(
+        cast_of(Links.FIFO, a=Restarter()),
+        lambda view: field_of(view, "a", "numbers"),
+        Limits(crashes=1),
     ),
     "half of an unforced write": Trap(cast_of(a=WritesTwice()), lambda view: len(view.journal("a")) == 1),
 }
