@@ -113,12 +113,15 @@ def _load_cast(target: str, words: str, main_file: str, files: tuple[tuple[str, 
             path = Path(folder, name)
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text(text, encoding="utf-8", newline="")
-            # The checker later reads the source of the invariants, when this folder is gone. So cache the source.
-            linecache.cache[str(path)] = (len(text), None, text.splitlines(keepends=True), str(path))
         original_path = _path_in(target)
         copied_path = str(Path(folder, main_file))
         copied_target = copied_path + target.removeprefix(original_path)
         cast = cast_of(copied_target, read_parameters(words))
+        # The checker reads the source of the invariants when this folder is gone, so cache it. This must come after
+        # the loading, which removes a file from the cache.
+        for name, text in files:
+            file_name = str(Path(folder, name))
+            linecache.cache[file_name] = (len(text), None, text.splitlines(keepends=True), file_name)
         # `unlisted` warns of invariants that the file defines, but the cast does not use.
         return LoadedCast(cast, copied_path, original_path, unlisted(cast))
 
