@@ -24,6 +24,8 @@ from consensus_lab.check.story import Story
 from consensus_lab.kernel import Cast
 
 WITHIN = "within this bound"
+TOO_MANY_COPIES = "any step that sends a message while too many equal ones are in flight, unless you raise --copies"
+STOPPED_BY_COPIES = "no step was taken, because each would put too many equal messages in flight, so raise --copies"
 EVERY_CLAIM = "every claim"
 """The name in an `Unjudged` whose reason applies to all invariants."""
 
@@ -44,9 +46,11 @@ class Unjudged(NamedTuple):
     why: str
 
 
-def untried_by_search(cast: Cast, bound: Bound) -> tuple[str, ...]:
+def untried_by_search(cast: Cast, bound: Bound, progress: Progress) -> tuple[str, ...]:
     """Name what a story or a viewer can do with this cast, but no search does, although the bound seems to allow it."""
     untried = []
+    if progress.met_copies:
+        untried.append(TOO_MANY_COPIES)
     if cast.requests:
         untried.append(f"more requests from outside than the {len(cast.requests)} that the cast lists")
     else:
@@ -55,6 +59,10 @@ def untried_by_search(cast: Cast, bound: Bound) -> tuple[str, ...]:
         untried.append("the crash of a client, because only servers crash in a search")
     if bound.cuts:
         untried.append("a partition that needs more cuts, one for each direction of each link that it breaks")
+    if bound.timers == "late":
+        untried.append("a paused node, and a message or a disk that is slower than a timer")
+    if bound.steps is not None and (bound.cuts or (bound.crashes and bound.network == "bag")):
+        untried.append("a story that fits into these steps only because one step loses several messages or links")
     if cast.heartbeats:
         untried.append("heartbeats, which these nodes do not send")
     return tuple(untried)

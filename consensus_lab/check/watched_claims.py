@@ -107,7 +107,7 @@ class WatchedTest:
         if self.highest_count + 1 < self.source.limit:
             return f"the count in {place} was never above {self.highest_count}"
         members = shortened(", ".join(sorted(self.members)))
-        return f"{place} never had more to count than {with_short_class_names(members)}"
+        return f"{place} never counted anything but these values: {with_short_class_names(members)}"
 
 
 # -- finding the tests in a function -----------------------------------------------------------------------------------

@@ -42,6 +42,10 @@ GUESSED_ENCODING = (
     '{path} is not in UTF-8, so it was read as {encoding}. If "{example}" looks wrong, save it as "CSV UTF-8".'
 )
 NO_HEADING = '{path} has no column heading such as Name, so each line was read as one name, beginning with "{name}".'
+NEEDS_HEADINGS = (
+    '{path} needs a column heading such as Name, because the row "{row}" could be one name or several columns. Add a '
+    "first line with a heading for each column"
+)
 SPLIT_AT_SPACES = "{path} was split into columns at its spaces: {cells}"
 UNCLEAR_ROW = (
     'the row "{row}" in {path} does not fit the headings "{headings}". Separate the columns with commas, and put a '
@@ -73,8 +77,11 @@ def read_table(path: Path, tell: Callable[[str], object] = lambda sentence: None
         return _TypedList(path, headings, tell).repaired([row for row in rows if row != headings])
 
     # Without a known heading, the only unambiguous text is one with a single column, which must then hold the names.
-    if not lines or '"' in text or ANY_SEPARATOR.search(text):
+    if not lines or '"' in text:
         return no_table
+    for line in lines:
+        if ANY_SEPARATOR.search(line):
+            raise BadInput(tr(NEEDS_HEADINGS, path=path, row=line[:MAX_QUOTED_LENGTH]))
     tell(tr(NO_HEADING, path=path, name=lines[0][:MAX_QUOTED_LENGTH]))
     return [["name"], *([line] for line in lines)]
 

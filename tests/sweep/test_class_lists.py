@@ -47,6 +47,7 @@ def test_a_name_is_put_together(read, text):
     [
         ("", "lists no students"),
         ("1,Ada\n2,Bob\n", "needs a column heading"),
+        ("Grace Hopper\nLovelace, Ada\n", 'the row "Lovelace, Ada" could be one name or several columns'),
         ('Name\n"Ada\nBob\n', "quotes must be balanced"),
         ("PK\3\4\0\0", "CSV UTF-8"),
         ("Name\nМария\n", "CSV UTF-8"),

@@ -143,12 +143,18 @@ WARNED = {  # a right claim can look the same, so these are proved, but with a w
     ),
     "a default hides a wrong field": (
         {LEADERS: 'sorted({getattr(each, "who", None) for each in view.decisions})'},
-        "never had more to count than None",
+        "never counted anything but these values: None",
     ),
-    "the claim is off by one": ({"len(leaders) > 1": "len(leaders) > 2"}, "never had more to count than 'a', 'b'"),
-    "only one node stands": ({', ("b", Stand())': ","}, "never had more to count than 'a'"),
-    "so does one in a list": (AS_A_LIST | {', ("b", Stand())': ","}, "never had more to count than 'a'"),
-    "a list is off by one": (AS_A_LIST | {"len(leaders) > 1": "len(leaders) > 2"}, "more to count than 'a', 'b'"),
+    "the claim is off by one": (
+        {"len(leaders) > 1": "len(leaders) > 2"},
+        "never counted anything but these values: 'a', 'b'",
+    ),
+    "only one node stands": ({', ("b", Stand())': ","}, "never counted anything but these values: 'a'"),
+    "so does one in a list": (AS_A_LIST | {', ("b", Stand())': ","}, "never counted anything but these values: 'a'"),
+    "a list is off by one": (
+        AS_A_LIST | {"len(leaders) > 1": "len(leaders) > 2"},
+        "anything but these values: 'a', 'b'",
+    ),
     "a sum that stays at zero": ({"len(leaders) > 1": "sum(me == 'A' for me in leaders) >= 2"}, "never above 0"),
     "the claim misspells two nodes": ({"len(leaders) > 1": "'A' in leaders and 'B' in leaders"}, "never reached"),
     "a pair that never forms": ({"len(leaders) > 1": "any(x == 'A' and x for x in leaders)"}, "never reached"),
@@ -159,12 +165,12 @@ WARNED = {  # a right claim can look the same, so these are proved, but with a w
     ),
     "a helper is off by one": (
         {"len(leaders) > 1": "many(leaders)", "def cast": "def many(nodes): return len(nodes) > 2\ndef cast"},
-        "never had more to count than 'a', 'b'",
+        "never counted anything but these values: 'a', 'b'",
     ),
     "a lambda is off by one": (
         {"@invariant(": "one = invariant(", "\ndef one(view):": f"(lambda view: 'two' if len({LEADERS}) > 2 else None)"}
         | {"\n    leaders =": "\ndef unused(view):\n    leaders ="},
-        "never had more to count than 'a', 'b'",
+        "never counted anything but these values: 'a', 'b'",
     ),
     "the claim swallows an exception": (
         {"    if len(leaders) > 1:": "    try: leaders.sort()\n    except Exception: return\n    if len(leaders) > 1:"},

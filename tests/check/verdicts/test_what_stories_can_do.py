@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 import pytest
 from click.testing import CliRunner
 
-from consensus_lab.check import Falsified, explore
+from consensus_lab.check import Falsified, NotProved, explore
 from consensus_lab.cli import main
 from consensus_lab.kernel import Cast, Context, Disconnected, Links, Process, Start, message, upon
 from consensus_lab.protocols import three_phase_commit, two_phase_commit
@@ -161,16 +161,40 @@ def test_an_ignored_message_is_not_kept_where_that_would_hide_a_run(setting):
 
 def test_a_proof_names_what_it_has_not_tried():
     cast = replace(collector(), processes={"a": Collector(), "c": Collector()}, clients=("c",), heartbeats=print)
-    verdict = explore(cast, crashes=1, cuts=1).always(lambda view: len(view.decisions) < 3)
+    verdict = explore(cast, crashes=1, cuts=1, timers="late", steps=20).always(lambda view: len(view.decisions) < 3)
     untried = [line for line in str(verdict).splitlines() if line.startswith("  untried:")]
-    topics = ["requests", "crash of a client", "partition", "heartbeats", "through a set"]
+    topics = ["requests", "crash of a client", "partition", "paused", "these steps", "heartbeats", "through a set"]
     assert len(untried) == len(topics)
     assert all(topic in line for topic, line in zip(topics, untried, strict=True))
 
 
 def test_a_proof_names_nothing_that_does_not_apply():
-    (only,) = explore(two_phase_commit.cast(1)).always().untried
+    (only,) = explore(two_phase_commit.cast(1), timeouts=0, copies=2).always().untried
     assert only == "more requests from outside than the 1 that the cast lists"
+
+
+@dataclass
+class SendsTwice(Process):
+    @upon(Go)
+    def send(self, go: Go, ctx: Context) -> None:
+        ctx.send(ctx.me, Note())
+        ctx.send(ctx.me, Note())
+        ctx.decide("sent")
+
+    @upon(Overdue)
+    def wake(self, overdue: Overdue, ctx: Context) -> None:
+        ctx.decide("woken")
+
+
+def test_a_proof_says_that_it_has_skipped_steps_with_too_many_equal_messages():
+    cast = Cast("toy", {"a": SendsTwice()}, (("a", Go()), ("a", Overdue())))
+    assert "raise --copies" in explore(cast).always(lambda view: "sent" not in decisions(view)).untried[0]
+    assert explore(cast, copies=2).sometimes(lambda view: "sent" in decisions(view)).proved
+
+
+def test_nothing_is_proved_if_the_limit_on_copies_forbids_every_step():
+    with pytest.raises(NotProved, match=r"no step was taken.*raise --copies"):
+        explore(Cast("toy", {"a": SendsTwice()}, (("a", Go()),))).always(lambda view: not view.decisions)
 
 
 SELLS_TWICE = """
@@ -211,3 +235,4 @@ def test_a_proof_for_the_cast_of_a_failing_story_says_that_the_story_fails():
     result = CliRunner().invoke(main, ["check", "three-phase-commit/crash-while-telling", "--timers", "late"])
     assert result.exit_code == 0
     assert "weak:     the story itself violates AC1, in a run that this search has not covered" in result.output
+    assert "try --crashes 1" in result.output

@@ -247,7 +247,7 @@ def _check_sent(
     if is_optional and not answers:
         return
     why = tr(
-        "No promise forbids it, so {nodes} must receive {answer}.",
+        "The acceptor has promised no higher ballot, so {nodes} must receive {answer}.",
         nodes=", ".join(sorted(receivers)),
         answer=Short(answer),
     )
