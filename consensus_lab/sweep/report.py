@@ -63,6 +63,8 @@ def report_lines(sweep: Sweep, ignored: Iterable[Path] = ()) -> Iterator[str]:
     all_seeds_passed = sweep.work.kind == "seeds" and tally.done and not tally.failures
     if all_seeds_passed and not tally.counters["decisions"]:
         yield "  " + tr("no node ever decided, so little was tested")
+    if sweep.work.kind == "bounds" and tally.counters["proved"]:
+        yield "  " + tr("a proof leaves some runs out: 'consensus-lab check' with the same bound lists them")
     for lost_batch in sweep.lost:
         item_names = one_line(", ".join(lost_batch["items"]))
         yield f"  not done: {item_names}: {lost_batch['why']}"

@@ -26,6 +26,7 @@ def test_a_grid_of_bounds_is_swept() -> None:
     shown = sweep("bounds", "two-phase-commit", "--crashes", "0-1", "--losses", "0-1", "--workers", 1)
     assert shown.exit_code == 0
     assert shown.output.startswith("4 bounds: 4 proved, ")
+    assert "a proof leaves some runs out" in shown.output
 
 
 @pytest.mark.long
