@@ -215,4 +215,4 @@ def test_an_inconclusive_search_suggests_one_that_finishes(arguments: str):
 def test_the_suggested_default_keeps_the_users_rules_but_not_the_size_of_the_cast():
     done = invoke("check", "three-phase-commit", "--cast", "variant=course,participants=5", "--states", "50")
     expected = "check three-phase-commit --cast participants=3,variant=course --crashes 1 --timers late"
-    assert suggested_in(done.output)[-1] == expected.split()
+    assert suggested_in(done.output)[-1] == [*expected.split(), "--states", "4000000"]
