@@ -232,7 +232,7 @@ def calm_decisions(cast: Cast, seed: int = 0) -> DecisionCounts:
     try:
         world = World.of(cast)
         picker = Seeded(seed)
-        for step in steps_of(world, picker, until=lambda world: is_finished(world, picker)):
+        for step in steps_of(world, picker, until=lambda world: is_finished(world, picker, in_real_time=True)):
             world = step.world
     except RuleFailed as error:
         raise ClusterError(str(error)) from error

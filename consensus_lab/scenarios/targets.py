@@ -235,20 +235,21 @@ def _say_what_is_unfinished(stage: Stage) -> None:
         stage.stops_before(pick.choice.node, timer=type(pick.choice.timer).__name__)
 
 
-def is_finished(world: World, picker: Picker) -> bool:
+def is_finished(world: World, picker: Picker, *, in_real_time: bool = False) -> bool:
     """Whether a run without faults has done its work. It may never end by itself, because heartbeats go on.
 
     No message, write or request may be pending. A protocol with goals must then have reached them, however long it
     has to wait for a timer. Unless it is a service with requests, we also require that no step is due in the next half
-    second.
+    second. A run that will be repeated `in_real_time` waits only for the goals of a service, because another
+    protocol's timer may take hours.
     """
     cast = world.cast
     if not world.at_rest:
         return False
-    if open_goals(world):
-        return False
     if cast.service and cast.requests and cast.eventually:
-        return True
+        return not open_goals(world)
+    if not in_real_time and open_goals(world):
+        return False
     if not cast.requests:
         # An election has no requests, and it pauses before its end. So it is finished only when all nodes have decided.
         deciders = {decision.node for decision in world.decisions}
