@@ -30,7 +30,7 @@ BUILT_SITE = ("tests/site/test_", "tests/site/workbench/")
 browser, and the snapshots of Python in that browser."""
 OFTEN_WAITING = ("tests/ensemble/", "tests/interop/", "tests/zookeeper/")
 """Their real servers leave a core unused, which the worker of the built site can take. At the end nobody could."""
-FIRST = (*BUILT_SITE, "tests/site/", *OFTEN_WAITING, "tests/grading/")
+FIRST = (*BUILT_SITE, "tests/site/", *OFTEN_WAITING, "tests/released/", "tests/grading/")
 """A run begins with these, in this order. They take longest, so no worker is left alone with them at the end."""
 
 running_a_quick_test = False
