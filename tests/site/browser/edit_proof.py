@@ -68,7 +68,7 @@ def _attack(protocol, variant, number):
     if isinstance(how, int):
         failure = Campaign(cast, menu_of(cast)).run(range(50_000, 50_000 + how // 10), events=how)
         return str(failure.error) if failure else ""
-    verdict = cast.invariants and explore(cast, states=80_000, engine="python", **how).judge(Always(cast.invariants))
+    verdict = cast.invariants and explore(cast, states=150_000, engine="python", **how).judge(Always(cast.invariants))
     return verdict.finding if verdict and verdict.ruling is Ruling.FALSIFIED else ""
 
 

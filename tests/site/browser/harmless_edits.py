@@ -24,9 +24,6 @@ HARMLESS = {
             "The figure's variant forces both decisions anyway. In the others it costs a write."
         ),
     },
-    "three-phase-commit": {
-        "Participant.acknowledge: `ctx.sender == self.coordinator` made True": "A peer has no rule for an Ack.",
-    },
     "voting": {  # its second condition; the same edits of the first one are refuted or are not made
         "Acceptor.vote: `proposal not in self.votes` made True": ONLY_WORDS,
         "Acceptor.vote: `proposal not in self.votes` made False": ONLY_WORDS,

@@ -120,7 +120,7 @@ def test_a_mistake_that_the_story_and_its_claims_overlook_is_refuted(change, say
         ((COMMITS, "Participant.refuse_late", "ctx.reply", "str"), "'send No(T1) -> coordinator', and yours do not"),
         ((COMMITS, "Coordinator.restore", "isinstance(record, Commit)", "True"), "state = State.ABORT"),
         ((PING, "Caller.conclude", "if self", "if True or self"), "your rules then lead to 'decide "),
-        (("three-phase-commit/commits", "Coordinator.tell", "if self", "if True or self"), "state = State.DONE"),
+        ((COMMITS, "Coordinator.tell", "if isinstance", "if True or isinstance"), "state = State.DONE"),
     ],
 )
 @pytest.mark.sample(every=3)
@@ -131,9 +131,14 @@ def test_a_broken_promise_that_no_claim_states_is_not_green(change, says):
 
 
 def test_a_decision_that_leaves_before_its_record_is_not_green():
-    story, rule = "three-phase-commit/commits", "Participant.refuse"
-    text = edit(story, rule, "ctx.force", "str").text + "\n    ctx.force(Abort(tx))"
-    assert "a different order" in verdict_on(Edit(story, rule, "", text)).details[0]
+    rule = "Participant.refuse"
+    text = edit(COMMITS, rule, "self.write(Abort(tx), ctx)", "pass").text + "\n    self.write(Abort(tx), ctx)"
+    assert "a different order" in verdict_on(Edit(COMMITS, rule, "", text)).details[0]
+
+
+def test_no_edit_is_green_while_one_crash_splits_the_first_attempt_at_three_phase_commit():
+    found = verdict_on(edit("three-phase-commit/commits", "Participant.acknowledge", "if ctx", "if True or ctx"))
+    assert (found.ruling, found.inherited) == ("falsified", True)
 
 
 @pytest.mark.parametrize("protocol", [name for name, each in built_in().items() if each.edits.proof])
