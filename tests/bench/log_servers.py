@@ -11,7 +11,6 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from consensus_lab.zookeeper.serve.faults.child import NO_ANSWER_NEEDED
-from consensus_lab.zookeeper.serve.faults.reports import Switches
 from consensus_lab.zookeeper.serve.on_log.ensemble import FIRST_START, PROGRAM, LogEnsemble
 from tests.ensemble.servers import RELEASED, Ensemble, released_python
 
@@ -32,7 +31,8 @@ class OnLog(Ensemble):
             process = subprocess.Popen(command, bufsize=0, stdin=subprocess.PIPE, stdout=output, stderr=output)
         self.running[sid] = process
         # A server waits for its first order, and stops when its standard input is closed.
-        first_order = json.dumps([NO_ANSWER_NEEDED, "switch", Switches()])
+        no_faults: list[object] = []  # Each release has its own fields for faults, and fills in their defaults.
+        first_order = json.dumps([NO_ANSWER_NEEDED, "switch", no_faults])
         assert process.stdin is not None
         process.stdin.write(f"{first_order}\n".encode())
 
