@@ -15,15 +15,17 @@ def requirements(*extras: str) -> list[str]:
     return [*project["dependencies"], *(line for extra in extras for line in project["optional-dependencies"][extra])]
 
 
-def environment(folder: Path, version: str, *wanted: str) -> str:
+def environment(folder: Path, version: str, *wanted: str, by_its_pip: bool = False) -> str:
     """A new environment with these packages; its interpreter.
 
     Our own pip, which is compiled already, fills it in a third of the time. But pip reads conditions such as
     `python_version < "3.13"` for the Python that runs it, so it would leave out packages that an older one needs.
+    It would also choose the wrong pins for a Python that has its own in constraints.txt, which needs `by_its_pip`.
     """
     python = str(folder / "bin" / "python")
     numbers = version_of(needs_python(version))
-    by_our_pip, numbered = sys.version_info[:2] <= numbers, ".".join(map(str, numbers))
+    by_our_pip = sys.version_info[:2] <= numbers and not by_its_pip
+    numbered = ".".join(map(str, numbers))
     subprocess.run([needs_python(version), "-m", "venv", *["--without-pip"] * by_our_pip, folder], check=True)
     options = ["--quiet", "--no-compile", "--disable-pip-version-check"]
     if by_our_pip:
