@@ -169,7 +169,7 @@ class FairCycleSearch:
     def _strong_obligations(self, numbers: Iterable[int]) -> set[Obligation]:
         """Return what fairness demands for the timeouts that are possible in any of these states.
 
-        This concerns only "late" timers, which can fire only when nothing else can happen. They are possible only now
+        This concerns only "late" timers, which wait for all messages and all disk writes. They are possible only now
         and then, so weak fairness would never force them to fire. They get strong fairness instead.
         """
         if self.graph.space.bound.timers != "late" or self.fairness not in ("message", "both"):

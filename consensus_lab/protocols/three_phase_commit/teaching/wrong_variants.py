@@ -6,7 +6,7 @@ the invariant that fails there. The model checker finds the bug too: within the 
 of `search`, its shortest counterexample has `steps` steps.
 
 The searches assume the world that the protocol was made for: a timer fires only when
-nothing else can happen, so that silence means a crash (Skeen, 1981). In any other world
+nothing is in flight, so that silence means a crash (Skeen, 1981). In any other world
 the correct protocol fails, too. Only the variant with quorums needs no such assumption.
 """
 
@@ -66,7 +66,7 @@ def acknowledged_is_written(view: View) -> str | None:
 
 
 # The searches that several wrong variants share. A "late" timer fires only when nothing
-# else can happen.
+# is in flight.
 NO_FAULT = RefutingSearch({"timers": "late"})
 A_CRASH = RefutingSearch({"timers": "late", "crashes": 1})
 TWO_CRASHES = RefutingSearch({"timers": "late", "crashes": 2})
