@@ -59,7 +59,7 @@ def untried_by_search(cast: Cast, bound: Bound, progress: Progress) -> tuple[str
         untried.append("the crash of a client, because only servers crash in a search")
     if bound.cuts:
         untried.append("a partition that needs more cuts, one for each direction of each link that it breaks")
-    if bound.timers == "late":
+    if bound.timers == "late" and bound.network != "set":  # there, a timer does overtake messages
         untried.append("a paused node, and a message or a disk that is slower than a timer")
     if bound.steps is not None and (bound.cuts or (bound.crashes and bound.network == "bag")):
         untried.append("a story that fits into these steps only because one step loses several messages or links")

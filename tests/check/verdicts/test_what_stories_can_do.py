@@ -82,6 +82,8 @@ def test_a_cut_loses_a_datagram_for_good():
 def test_a_late_timer_does_not_wait_for_a_message_on_a_set_network():
     exploration = explore(sender_and_waiter(), timers="late", network="set")
     assert run_to(exploration, lambda view: "Overdue" in decisions(view)) == ["fire b Overdue()"]
+    proof = exploration.always(lambda view: len(view.decisions) < 2)
+    assert "slower than a timer" not in str(proof)
 
 
 def test_a_late_timer_does_not_wait_for_a_request():
