@@ -22,6 +22,9 @@
 
     start() { return this.#python.start(); }
 
+    // Does all that can be done before the reader asks for a verdict. Call it while they are still typing.
+    warmUp() { return this.start(); }
+
     // Ends the grading or call that runs, and those that wait. A download goes on, and so does the start of Python.
     stop() {
       this.#stopper.abort(new DOMException(lab.tr("Stopped."), "AbortError"));
