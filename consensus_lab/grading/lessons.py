@@ -39,6 +39,8 @@ FILES = ("README.md", "exercise.py", "test_exercise.py", "hints.md", "conftest.p
 """The files that are copied for a student, besides the lesson's own modules."""
 CHINESE = ("README.zh.md", "hints.zh.md")
 """The handouts in Chinese. A lesson may have them, and then a student gets them, too."""
+STEPS = "steps.toml"
+"""The lesson's steps, if it has any. The package `steps` reads this file."""
 
 # These three files are not copied for a student.
 SOLUTIONS = "solution.py"

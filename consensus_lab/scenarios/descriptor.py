@@ -598,6 +598,15 @@ def read(file: Path, package: str = "", _modified: int = 0) -> Protocol:
     return replace(subject, when=when, folder=file.parent, package=package)
 
 
+def from_toml(cls: type[Loaded], file: Path) -> Loaded:
+    """Read another TOML file whose keys are the fields of a dataclass. Raises BadInput with the key that is wrong."""
+    try:
+        value: Loaded = _convert(cls, tomllib.loads(read_text(file)), path="")
+    except (ValueError, RecursionError) as error:
+        raise BadInput(f"{file}: {error}") from None
+    return value
+
+
 def placeholders_in(pattern: str) -> list[str]:
     """The placeholders in a pattern of `typed`, from left to right: ``set WORD VALUE`` has WORD and VALUE."""
     return re.findall("|".join(PARTS), pattern)
@@ -630,8 +639,8 @@ def _check_typed_form(pattern: str, message: str) -> None:
 
 def _convert_fields(cls: type, table: Mapping[str, Any], path: str) -> dict[str, Any]:
     """Convert each value of a TOML table to the type of the field with its name. Raises ValueError."""
-    # These two fields say where the file was found, so the file itself cannot set them.
-    not_keys = ("folder", "package") if cls is Protocol else ()
+    # These fields say where the file was found, so the file itself cannot set them.
+    not_keys = ("folder", "package") if cls is Protocol else ("file",)
     hints = {key: hint for key, hint in cls.__annotations__.items() if key not in not_keys}
     unknown = sorted(table.keys() - hints.keys())
     if unknown:

@@ -28,9 +28,10 @@ class Role(Enum):
 ENGINES = {
     Role.SIMULATOR: """
         __init__ exit_codes installation language kernel presentation sim scenarios narrator check board problems
-        old_versions protocols site.__init__ site.browser site.sources
+        old_versions protocols site.__init__ site.browser site.sources steps.__init__ steps.rerun
     """,
     Role.GRADER: """
+        steps.files steps.methods steps.replay turns.__init__ turns.files
         grading net check.lint old_versions.single_call site.browser.grading site.browser.lesson_boards
         check.fuzz.adversary check.fuzz.duel check.fuzz.relay check.fuzz.scene check.fuzz.storms
         check.fuzz.features check.fuzz.moves check.fuzz.search check.fuzz.strategies check.fuzz.turns
@@ -59,7 +60,7 @@ def roles_in(subject: Protocol) -> dict[str, Role]:
     roles = {subject.package: Role.SIMULATOR}
     for part in ("teaching.exercises", *subject.browser.for_grader):
         roles[subject.absolute(part)] = Role.GRADER
-    for part in ("teaching.widgets", *subject.browser.left_out):
+    for part in ("teaching.widgets", "teaching.turns", *subject.browser.left_out):
         roles[subject.absolute(part)] = Role.LEFT_OUT
     return roles
 

@@ -35,12 +35,14 @@ from consensus_lab.scenarios.script import PROSE, header_of, read_beats
 from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.site.downloads import Role, role_of
 from consensus_lab.site.widgets import Widget
+from consensus_lab.steps.files import steps_of
 from consensus_lab.tui.describe import role
 from consensus_lab.tui.keys import BOARD_GROUPS, GROUPS, LECTURE_GROUPS, SHOW_GROUPS, START_GROUPS, TOUR_GROUPS
 from consensus_lab.tui.next_steps import GROUPS as STEP_GROUPS
 from consensus_lab.tui.screens.reports import SIGNS
 from consensus_lab.tui.screens.settings import VERBS
 from consensus_lab.tui.widgets.space_time import STATUS_SIGNS
+from consensus_lab.turns.files import load_turn, turns_of
 from consensus_lab.zookeeper.teaching import client_reference
 from consensus_lab.zookeeper.teaching.explained import WITHOUT_NUMBER
 from consensus_lab.zookeeper.teaching.simulation.messages import CHANGES, KINDS, Exists, GetChildren, GetData
@@ -130,7 +132,8 @@ def of_protocol(name: str) -> Iterator[Sentence]:
     yield from of_code(str(own.folder), of=name)
     yield from _reasons(name)
     yield from _of_zookeeper() if name == "zookeeper" else ()
-    yield from (sentence._replace(in_simulator=False) for sentence in (*of_lessons(name), *of_solutions(name)))
+    of_exercises = (*of_lessons(name), *of_solutions(name), *of_steps(name), *of_turns(name))
+    yield from (sentence._replace(in_simulator=False) for sentence in of_exercises)
 
 
 def lesson_folders(subject: str) -> list[Path]:
@@ -170,7 +173,11 @@ def _in_text(path: Path) -> Iterator[str]:
     words = dict(pair for _, line in header if (pair := key_of(line)))
     yield from (prose(words[key]) for key in PROSE if key in words)
     yield from (goal for _, goal in read_goals(words.get("goals", "")))
-    for beat in read_beats("\n".join(line for _, line in steps)):
+    yield from _in_script("\n".join(line for _, line in steps))
+
+
+def _in_script(text: str) -> Iterator[str]:
+    for beat in read_beats(text):
         if beat.text.startswith(">"):
             yield beat.text[1:].strip()
         elif beat.text.startswith("fold "):
@@ -284,6 +291,29 @@ def of_solutions(subject: str = "") -> Iterator[Sentence]:
         for exercise in lesson.exercises[:1] if lesson.is_project else lesson.exercises:
             for text in filter(None, lesson.solution(exercise).reasons.split("\n\n")):
                 yield Sentence(" ".join(text.split()), f"{path.parent.name}, {exercise.name}")
+
+
+def of_steps(subject: str) -> Iterator[Sentence]:
+    """The texts of the steps of a subject's lessons, in paragraphs."""
+    for folder in lesson_folders(subject):
+        steps = steps_of(Lesson(folder))
+        for step in steps.all:
+            yield from _paragraphs((step.title, step.situation, step.harm, step.rule), f"the step {step.name}")
+        yield from _paragraphs([steps.ending], f"{folder.name}, after the last step")
+
+
+def of_turns(protocol: str) -> Iterator[Sentence]:
+    for name in turns_of(protocol):
+        turn = load_turn(name)
+        yield from _paragraphs([turn.question], f"the turn {name}")
+        for move in turn.moves:
+            narration = _in_script(turn.run_file(move).read_text(encoding="utf-8"))
+            yield from _paragraphs((move.text, *narration, move.why), f"the turn {name}, {move.name}")
+
+
+def _paragraphs(texts: Iterable[str], where: str) -> Iterator[Sentence]:
+    for text in texts:
+        yield from (Sentence(" ".join(part.split()), where) for part in text.split("\n\n") if part.strip())
 
 
 def of_code(*folders: str, of: str = "") -> Iterator[Sentence]:

@@ -59,7 +59,7 @@ def test_a_file_has_its_role(path: str, role: Role):
 
 def test_each_entry_names_something():
     """After a move, a stale entry would silently give a module the role of its package."""
-    by_convention = (".teaching.exercises", ".teaching.widgets")
+    by_convention = (".teaching.exercises", ".teaching.turns", ".teaching.widgets")
     paths = [REPO / name.replace(".", "/") for name in roles_of_course() if not name.endswith(by_convention)]
     assert [path for path in paths if not path.is_dir() and not path.with_suffix(".py").is_file()] == []
 

@@ -42,9 +42,10 @@ from consensus_lab.sim.reading import BadChoice, read_choice
 from consensus_lab.site.browser.editable_rules import Editable, editable_rules, listed
 from consensus_lab.site.browser.edited_rules import Edits, failure_text, line_in_rule
 from consensus_lab.site.browser.offers import experiments_in, offers_in, settings_for
-from consensus_lab.site.browser.repair import rerun, shows_harm, verdict_on
+from consensus_lab.site.browser.repair import shows_harm, verdict_on
 from consensus_lab.site.browser.schedules import cast_named, search, usual_bound
 from consensus_lab.site.browser.trials import OnProgress
+from consensus_lab.steps.rerun import rerun
 
 MOST_STEPS = 20_000
 """The limit on the steps of one run. Each step keeps its world, and opening a link takes them all again.

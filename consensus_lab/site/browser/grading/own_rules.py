@@ -26,6 +26,7 @@ from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import is_recipe, load_module
 from consensus_lab.sim.trace_files import write_whole
+from consensus_lab.steps.methods import is_unwritten
 
 FILE = "my_rules.py"
 FILE_HEADER = '''\
@@ -240,6 +241,8 @@ def own_board(book: Workbook, exercise: Exercise | None = None) -> Scenario:
     if first.role == RECIPE:
         parameters = [(RECIPE, quoted(f"{book.exercise.absolute()}:{first.exercise.name}"))]
     else:
+        plan = _with_written_parts(book, plan)
+        assert plan.cast is not None
         parameters = _joined_classes(book, plan.cast, plan.parts)
     board = anew(plan.cast, parameters=parameters)
     name = translated(board.title) if first.role != RECIPE else first.exercise.name
@@ -249,6 +252,23 @@ def own_board(book: Workbook, exercise: Exercise | None = None) -> Scenario:
         numbers = tr(", ").join(str(part.exercise.number) for part in plan.parts)
         title = tr("{protocol} with your rules (exercises {numbers})", protocol=name, numbers=numbers)
     return Scenario(title, board.cast, board.script, name=board.name)
+
+
+def _with_written_parts(book: Workbook, plan: OwnBoard) -> OwnBoard:
+    """Leave out the exercises that the student has not begun, so that the library's rules take their place.
+
+    If none is begun, all stay, and the board reports the first missing rule.
+    """
+    text = book.text
+    written = [part for part in plan.parts if not is_unwritten(text, book.lesson, part.exercise.name)]
+    if not written or len(written) == len(plan.parts):
+        return plan
+    if plan.parts[0].role == PART:
+        return plan._replace(parts=tuple(written))
+    cast, fitting = _best_cast(
+        written
+    )  # The plan may have a variant only for an exercise that is left out.
+    return plan._replace(cast=cast, parts=tuple(fitting))
 
 
 def _joined_classes(book: Workbook, cast: Cast, parts: Sequence[Part]) -> list[tuple[str, str]]:

@@ -1,0 +1,72 @@
+"""Tests the parts that a step has. `consensus-lab lesson check` and this project's tests use it."""
+
+from __future__ import annotations
+
+import shutil
+import tempfile
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+from consensus_lab.grading.grade import grade
+from consensus_lab.grading.lessons import SOLUTIONS, Lesson
+from consensus_lab.grading.reports import Report
+from consensus_lab.grading.workbook import start
+from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.steps.files import Step
+from consensus_lab.steps.methods import starting_method, with_method
+from consensus_lab.steps.replay import Replay, replay, story_of
+from consensus_lab.turns.checking import problems_of as problems_of_turn
+from consensus_lab.turns.files import load_turn
+from consensus_lab.turns.stalls import misses_goal
+
+
+def problems_of(lesson: Lesson, step: Step, grader: Callable[..., Report] = grade) -> Iterator[str]:
+    """Yield a sentence for each way in which a step would mislead a learner."""
+    try:
+        if step.story:
+            yield from _problems_of_story(step)
+        if step.turn:
+            yield from problems_of_turn(load_turn(step.turn))
+        if step.exercise:
+            with tempfile.TemporaryDirectory() as folder:
+                yield from _problems_of_exercise(lesson, step, Path(folder) / lesson.name, grader)
+    except BadInput as error:
+        yield str(error)
+
+
+def _problems_of_story(step: Step) -> Iterator[str]:
+    story = story_of(step.story)
+    if not story.violations and not misses_goal(story.end, step.goal):
+        advice = "if its harm is a stall, name what never happens in the key goal"
+        yield f"the story {step.story} does no harm; {advice}"
+
+
+def _problems_of_exercise(lesson: Lesson, step: Step, folder: Path, grader: Callable[..., Report]) -> Iterator[str]:
+    book = start(lesson, folder)
+    book.write(with_method(book.text, lesson, step.exercise, starting_method(lesson, step)))
+    results = grader(book, only=step.exercise, briefly=True).results
+    if all(result.status == "pass" for result in results):
+        yield f"the starting code passes the tests of {step.exercise}"
+
+    is_same_story = step.story and not step.replay
+    if step.start and is_same_story:
+        faulty = replay(lesson, step, book.exercise)
+        assert faulty is not None
+        if faulty.error:
+            yield f"the starting code fails in the story: {faulty.error}"
+        elif not _harm_in(faulty, step):
+            yield "the starting code does no harm in the story, so it is not the rule that the learner has seen fail"
+
+    if (lesson.folder / SOLUTIONS).is_file():
+        # The copy stands beside the learner's file, so that it imports the same copies of the lesson's modules.
+        solution = Path(shutil.copy(lesson.folder / SOLUTIONS, folder))
+        solved = replay(lesson, step, solution)
+        if solved and (solved.error or _harm_in(solved, step)):
+            yield f"the solution fails in the story: {solved.error or _harm_in(solved, step)}"
+
+
+def _harm_in(run: Replay, step: Step) -> str:
+    if run.harm:
+        return run.harm
+    is_stalled = not step.replay and misses_goal(run.deck.world(run.deck.last), step.goal)
+    return f"this never happens: {step.goal}" if is_stalled else ""

@@ -1,0 +1,106 @@
+"""Reads the steps of a lesson from its file steps.toml."""
+
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from consensus_lab.grading.lessons import STEPS, Exercise, Lesson, lessons
+from consensus_lab.scenarios.descriptor import from_toml
+from consensus_lab.scenarios.user_files import BadInput, suggest
+from consensus_lab.turns.files import NAME, located_story
+
+
+@dataclass(frozen=True)
+class Step:
+    """One rule, from the harm that its absence does to the learner's own version of it. Any part may be missing.
+
+    The texts are Markdown in English. Show `title` through `translated`, and the others through `in_paragraphs`.
+    """
+
+    name: str  # saved progress and the anchors of pages refer to it, so it never changes
+    title: str = ""
+    situation: str = ""  # introduces the step where no chapter does: in the terminal, and on a teacher's own page
+    story: str = ""  # the run that fails, for `load_scenario`
+    harm: str = ""  # says what has gone wrong in that run, without giving away the turn; also only without a chapter
+    goal: str = ""  # if the harm is a stall: the claim that never becomes true in that run, such as "p1 decided"
+    turn: str = ""  # for `load_turn`
+    exercise: str = ""  # the name of a class in exercise.py
+    start: str = ""  # the faulty method with which the editor opens; by default, the blank of exercise.py
+    replay: str = ""  # the story that runs on the learner's rule, if it is not `story`
+    cast: str = ""  # changes to the cast of that story, besides the learner's class
+    rule: str = ""  # the rule in words, which stays covered until the learner has answered or skipped the turn
+    further: bool = False  # whether it stands under "Going further", after the learner's protocol has run
+
+    @property
+    def replayed_story(self) -> str:
+        return self.replay or self.story
+
+    def exercise_in(self, lesson: Lesson) -> Exercise | None:
+        return lesson.exercise_named(self.exercise) if self.exercise else None
+
+
+@dataclass(frozen=True)
+class Steps:
+    """The contents of steps.toml."""
+
+    step: tuple[Step, ...] = ()
+    core: bool = False  # whether the lesson belongs to the core path; this counts only for a built-in lesson
+    ending: str = ""  # is shown after the last main step, with the offer to run the learner's protocol
+
+    @property
+    def all(self) -> tuple[Step, ...]:
+        return self.step
+
+    @property
+    def main(self) -> tuple[Step, ...]:
+        """The steps that lead to the learner's own protocol."""
+        return tuple(step for step in self.step if not step.further)
+
+    def named(self, name: str) -> Step:
+        """Raises BadInput if there is no such step."""
+        by_name = {step.name: step for step in self.step}
+        if name not in by_name:
+            advice = suggest(name, by_name) if by_name else f"the lesson has no steps in a file {STEPS}"
+            raise BadInput(f"there is no step {name!r}; {advice}")
+        return by_name[name]
+
+
+def steps_of(lesson: Lesson) -> Steps:
+    """The steps of a lesson, which may have none. Raises BadInput."""
+    file = lesson.folder / STEPS
+    if not file.is_file():
+        return Steps()
+    steps = from_toml(Steps, file)
+    for step in steps.all:
+        mistake = _mistake_in(step, steps, lesson)
+        if mistake:
+            raise BadInput(f"{file}, step {step.name!r}: {mistake}")
+    return replace(steps, step=tuple(_with_paths(step, lesson.folder) for step in steps.all))
+
+
+def core_path() -> tuple[Lesson, ...]:
+    """The lessons whose main steps a newcomer takes after the tour, in order."""
+    return tuple(lesson for lesson in lessons() if steps_of(lesson).core)
+
+
+def _mistake_in(step: Step, steps: Steps, lesson: Lesson) -> str:
+    """Say what is wrong with the keys of a step. Empty if nothing is."""
+    if not NAME.fullmatch(step.name):
+        return "a name may only have lowercase letters, digits and hyphens"
+    if sum(other.name == step.name for other in steps.all) > 1:
+        return "two steps have this name"
+    if not step.title.strip():
+        return "the key title is missing"
+    if not (step.story or step.turn or step.exercise):
+        return "a step needs at least one of the keys story, turn and exercise"
+    if (step.start or step.replay) and not step.exercise:
+        return "the keys start and replay need the key exercise"
+    with_a_rule = [exercise.name for exercise in lesson.exercises if exercise.rule]
+    if step.exercise and step.exercise not in with_a_rule:
+        return f"exercise.py has no exercise {step.exercise}; {suggest(step.exercise, with_a_rule)}"
+    return ""
+
+
+def _with_paths(step: Step, folder: Path) -> Step:
+    """A step names its own files relative to the lesson's folder."""
+    turn = str(folder / step.turn) if step.turn.lower().endswith(".toml") else step.turn
+    return replace(step, story=located_story(step.story, folder), replay=located_story(step.replay, folder), turn=turn)

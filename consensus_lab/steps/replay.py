@@ -1,0 +1,95 @@
+"""Plays the story of a step on the learner's rule.
+
+The result is a picture and never a verdict, because a rule that does nothing also survives most stories.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from consensus_lab.board.deck import Deck, story_narration_of
+from consensus_lab.grading.lessons import Lesson
+from consensus_lab.kernel import Cast
+from consensus_lab.kernel.cast import quoted
+from consensus_lab.kernel.trace import BadText, read_parameters
+from consensus_lab.language.sentences import translated
+from consensus_lab.scenarios.catalogue import recast, roles
+from consensus_lab.scenarios.scenario import Performance, load_scenario
+from consensus_lab.scenarios.time_limit import rule_limit
+from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.steps.files import Step
+from consensus_lab.steps.rerun import Rerun, first_violation, rerun
+
+
+@dataclass(frozen=True)
+class Replay:
+    """A story's run on another rule. Its deck ends at the harm or before the error, if there is one."""
+
+    deck: Deck
+    first: int  # the first round in which it differs from the story, or 0 if it does not
+    harm: str = ""  # the violated invariant, as a sentence in the reader's language
+    error: str = ""  # what the rule has raised in the step after the last round, as a sentence
+
+
+def story_of(name: str) -> Performance:
+    """Play a story that a step names. Raises BadInput."""
+    story = load_scenario(name).perform()
+    if story.failure:
+        raise BadInput(story.failure)
+    return story
+
+
+def replay(lesson: Lesson, step: Step, file: Path) -> Replay | None:
+    """Run the step's story on the exercise's class in `file`, which is a learner's exercise.py or a solution.py.
+
+    Returns None if the step has no story to run. Raises BadInput if the file cannot be loaded. This runs the learner's
+    code in this process. A rule that never ends is stopped, and counts as an error.
+    """
+    if not step.exercise or not step.replayed_story:
+        return None
+    story = story_of(step.replayed_story)
+    with rule_limit():
+        run = rerun(story, _cast_with(lesson, step, story.scenario.cast, file))
+    violated = first_violation(run)
+    if violated is None:
+        harm = ""
+        error = translated(str(run.failure)) if run.failure else ""
+    else:
+        step_count, violation = violated
+        harm = violation.in_words
+        error = ""
+        run = replace(run, steps=run.steps[:step_count])
+
+    shared = _shared_steps(run, story)
+    # The story's narration, questions and title speak of its own rule, so they could be false here.
+    narration = story_narration_of(story).up_to(shared)
+    narration = narration._replace(title=step.title, captions={}, polls={}, variant="", sound=(), topics=story.topics)
+    deck = Deck(run.start, run.steps, narration)
+    first = deck.round_of(shared + 1) if shared < min(len(run.steps), len(story.trace)) else 0
+    return Replay(deck, first, harm, error)
+
+
+def _cast_with(lesson: Lesson, step: Step, cast: Cast, file: Path) -> Cast:
+    """The story's cast, in which the class from `file` plays its role. It checks the story's invariants."""
+    library_class = getattr(load_module(lesson.folder / "exercise.py"), step.exercise).__mro__[1]
+    fitting = [role for role, role_class in roles(cast.protocol) if issubclass(library_class, role_class)]
+    if not fitting:
+        raise BadInput(f"{step.exercise} has no role in {step.replayed_story}")
+    try:
+        changes = dict(read_parameters(step.cast))
+    except BadText as error:
+        raise BadInput(f"the cast of the step {step.name}: {error}") from None
+    changes[fitting[0]] = f"{quoted(str(file.absolute()))}:{step.exercise}"
+    return replace(recast(cast, changes), invariants=cast.invariants, requests=cast.requests)
+
+
+def _shared_steps(run: Rerun, story: Performance) -> int:
+    """The number of steps at the beginning that are the same in both runs, with the same effects."""
+    count = 0
+    for step, original in zip(run.steps, story.trace, strict=False):
+        if (step.choice, step.asked) != (original.choice, original.asked):
+            break
+        count += 1
+    return count

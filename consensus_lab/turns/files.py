@@ -1,0 +1,120 @@
+"""Reads a turn from its file, ``turns/NAME.toml``. The stored run of each move is beside it, in ``NAME.MOVE.txt``."""
+
+import re
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from consensus_lab.scenarios.descriptor import descriptor, from_toml
+from consensus_lab.scenarios.user_files import BadInput, suggest
+
+FOLDER = "turns"
+"""The folder of a protocol's turns, beside that of its stories."""
+NAME = re.compile(r"[a-z0-9]+(-[a-z0-9]+)*")
+"""The form of the names of moves and steps, which become parts of file names and addresses."""
+MOST_MOVES = 4
+"""No more moves fit below the board in a terminal of 80x24."""
+
+
+@dataclass(frozen=True)
+class Move:
+    """One thing that the node can do. Its texts are in English, so pass them to `translated` before showing them."""
+
+    name: str
+    text: str = ""  # what the learner chooses, such as "Abort, and release the lock"
+    # The class whose rule makes this move: FILE.py:CLASS, or a reference such as "teaching.turns.moves:Waits". The
+    # protocol's own move has none.
+    rule: str = ""
+    why: str = ""  # explains what the move's run has shown
+
+    @property
+    def is_protocols(self) -> bool:
+        return not self.rule
+
+
+@dataclass(frozen=True)
+class Turn:
+    """A moment of a story at which a node has a choice. The fields up to `move` are the keys of its file."""
+
+    story: str  # a story of the same protocol, PROTOCOL/NAME, or a file
+    before: str = ""  # the beginning of the step in which the node acts; " #2" selects the second such step
+    cast: str = ""  # changes to the story's cast, besides giving the node's role its usual class
+    question: str = ""  # tells the learner what the node knows, and asks for its move
+    harm: tuple[str, ...] = ()  # the invariants that a client would notice; by default, all that the story checks
+    goal: str = ""  # a claim such as "p1 decided"; a move stalls if only the protocol's move leads there
+    synchronous: bool = False  # whether the protocol assumes that messages always arrive before timers run out
+    move: tuple[Move, ...] = ()
+
+    file: Path | None = None  # not a key: where the turn was read from
+
+    @property
+    def moves(self) -> tuple[Move, ...]:
+        """The moves, in the order in which the learner sees them."""
+        return self.move
+
+    @property
+    def protocols_move(self) -> Move:
+        return next(move for move in self.moves if move.is_protocols)
+
+    @property
+    def path(self) -> Path:
+        assert self.file is not None
+        return self.file
+
+    def run_file(self, move: Move) -> Path:
+        """The file with the stored run of a move."""
+        return self.path.with_name(f"{self.path.stem}.{move.name}.txt")
+
+
+def turns_of(protocol: str) -> dict[str, Path]:
+    """The files of a protocol's turns, by names such as ``two-phase-commit/in-doubt``."""
+    folder = descriptor(protocol).material(FOLDER)
+    files = sorted(folder.glob("*.toml")) if folder else []
+    return {f"{protocol}/{file.stem}": file for file in files}
+
+
+def load_turn(name: str) -> Turn:
+    """Read a turn, given as ``PROTOCOL/NAME`` or as the path of its file. Raises BadInput."""
+    if name.lower().endswith(".toml"):
+        return _read(Path(name), protocol="")
+    protocol = name.partition("/")[0]
+    known = turns_of(protocol)
+    if name not in known:
+        advice = suggest(name, known) if known else "a turn is named PROTOCOL/NAME, or is a file that ends in .toml"
+        raise BadInput(f"there is no turn {name!r}; {advice}")
+    return _read(known[name], protocol)
+
+
+def located_story(name: str, folder: Path, protocol: str = "") -> str:
+    """Complete the name of a story that a file in `folder` mentions, so that `load_scenario` finds it."""
+    if name.lower().endswith((".txt", ".py")):
+        return str(folder / name)
+    return f"{protocol}/{name}" if protocol and "/" not in name else name
+
+
+def _read(file: Path, protocol: str) -> Turn:
+    turn = from_toml(Turn, file)
+    mistake = _mistake_in(turn)
+    if mistake:
+        raise BadInput(f"{file}: {mistake}")
+    return replace(turn, story=located_story(turn.story, file.parent, protocol), file=file)
+
+
+def _mistake_in(turn: Turn) -> str:
+    """Say what is wrong with the keys of a turn. Empty if nothing is."""
+    if not turn.before.strip():
+        return "the key before is missing; it names the step in which the node acts, such as 'fire p2 Timeout'"
+    if not turn.question.strip():
+        return "the key question is missing"
+    if not 2 <= len(turn.moves) <= MOST_MOVES:
+        return f"a turn needs 2 to {MOST_MOVES} tables [[move]], but this one has {len(turn.moves)}"
+    names = [move.name for move in turn.moves]
+    for move in turn.moves:
+        if not NAME.fullmatch(move.name):
+            return f"the name {move.name!r} may only have lowercase letters, digits and hyphens"
+        if names.count(move.name) > 1:
+            return f"two moves have the name {move.name}"
+        if not move.text.strip():
+            return f"the move {move.name} has no text"
+    if sum(move.is_protocols for move in turn.moves) != 1:
+        return "exactly one move must have no key rule, namely the protocol's own move"
+    return ""

@@ -1,0 +1,108 @@
+"""Plays the stored run of a move. The verdict is computed from that run each time, so it cannot contradict the run."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import Literal
+
+from consensus_lab.board.deck import Deck, story_narration_of
+from consensus_lab.language.sentences import in_paragraphs, tr
+from consensus_lab.presentation.facts import called
+from consensus_lab.scenarios.narration import Fold
+from consensus_lab.scenarios.scenario import Performance
+from consensus_lab.scenarios.script import TextScript, read_beats
+from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.sim import Sync
+from consensus_lab.turns.files import Move, Turn
+from consensus_lab.turns.moments import Moment
+from consensus_lab.turns.stalls import misses_goal
+
+Result = Literal["protocol", "violation", "stall", "no harm found"]
+SEARCH_COMMAND = "consensus-lab lesson turns"
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """What follows from a move. Show the rounds of `deck` from `first` to the last, and then `verdict` and `why`."""
+
+    move: Move
+    result: Result
+    run: Performance
+    index: int  # of the step in which the node moves
+    deck: Deck
+
+    @property
+    def first(self) -> int:
+        """The round in which the node moves."""
+        return self.deck.round_of(self.index + 1)
+
+    @property
+    def is_harmful(self) -> bool:
+        return self.result in ("violation", "stall")
+
+    @property
+    def verdict(self) -> str:
+        """One or two sentences in the reader's language. They never call a move safe, because nothing was proved."""
+        if self.result == "protocol":
+            return tr("This is the protocol's move.")
+        if self.result == "violation":
+            return tr("This move can do harm.")
+        if self.result == "no harm found":
+            return tr("This is not the protocol's move. A search found no harm, which does not prove that it is safe.")
+        return tr("This move can stall the protocol.")
+
+    @property
+    def why(self) -> str:
+        """The author's explanation, in the reader's language."""
+        return in_paragraphs(self.move.why)
+
+
+def outcome_of(moment: Moment, move: Move) -> Outcome:
+    """Play the stored run of a move. Raises BadInput if it is missing, or does not fit the turn."""
+    file = moment.turn.run_file(move)
+    if not file.is_file():
+        raise BadInput(f"{file} is missing; '{SEARCH_COMMAND} {moment.turn.path}' searches for this run")
+    story = moment.story.scenario
+    cast = moment.cast_for(move)
+    script = TextScript(str(file), story.title, cast, beats=read_beats(read_text(file)))
+    # The story's title and variant speak of its own faulty rule, which this run does not have.
+    run = replace(story, title=move.text, cast=cast, script=script.perform, path=file, variant="").perform()
+    if run.failure:
+        raise BadInput(run.failure)
+    index = moment.index_in(run.start, run.trace)
+    if index is None:
+        raise BadInput(f"{file}: up to its move, this run must look exactly like the story to {moment.node}")
+    result = _result_of(moment.turn, move, run)
+    return Outcome(move, result, run, index, _deck_of(moment, result, run, index))
+
+
+def _result_of(turn: Turn, move: Move, run: Performance) -> Result:
+    if move.is_protocols:
+        if run.violations:
+            _, violation = run.violations[0]
+            raise BadInput(f"{turn.run_file(move)}: the protocol's own move violates {violation.invariant.name}")
+        return "protocol"
+    if run.violations:
+        return "violation"
+    return "stall" if misses_goal(run.end, turn.goal) else "no harm found"
+
+
+def _deck_of(moment: Moment, result: Result, run: Performance, index: int) -> Deck:
+    """The slides of a move's run, in which the move has a round of its own."""
+    narration = story_narration_of(run)
+    topics = dict(narration.topics)
+    for cursor, introduced in moment.topics.items():
+        topics[cursor] = topics.get(cursor, frozenset()) | introduced
+    end = index + 1
+    if end < len(run.trace) and run.trace[end].choice == Sync(moment.node):
+        end += 1  # The write belongs to the move.
+    is_folded_by_author = index in narration.folds
+    folds = narration.folds if is_folded_by_author else {index: Fold(), end: Fold(), **narration.folds}
+    node = called(moment.node)
+    if result == "protocol":
+        variant = ""
+    elif result == "no harm found":
+        variant = tr("changed: {node} makes this move", node=node)
+    else:
+        variant = tr("broken: {node} makes this move", node=node)
+    return Deck(run.start, run.trace, narration._replace(topics=topics, folds=folds, variant=variant))
