@@ -1,0 +1,33 @@
+"""Every step and turn of the course is true."""
+
+import pytest
+
+from consensus_lab.grading.lessons import lessons
+from consensus_lab.scenarios.descriptor import built_in
+from consensus_lab.steps import checking
+from consensus_lab.steps.files import steps_of
+from consensus_lab.turns.files import load_turn, turns_of
+
+STEPS = {f"{lesson.short}/{step.name}": (lesson, step) for lesson in lessons() for step in steps_of(lesson).all}
+TURNS = [name for protocol in built_in() for name in turns_of(protocol)]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", STEPS)
+def test_the_parts_of_a_step_show_what_they_claim(name):
+    assert list(checking.problems_of(*STEPS[name])) == []
+
+
+def test_every_turn_belongs_to_a_step():
+    assert sorted(TURNS) == sorted({step.turn for _, step in STEPS.values() if step.turn})
+
+
+@pytest.mark.parametrize("name", TURNS)
+def test_a_turn_fits_a_small_terminal_and_explains_each_move(name):
+    turn = load_turn(name)
+    assert len(turn.question) <= 150
+    for move in turn.moves:
+        assert len(move.text) <= 70
+        assert 0 < len(move.why) <= 150
+    stored = {file.name for file in turn.path.parent.glob(f"{turn.path.stem}.*.txt")}
+    assert stored == {turn.run_file(move).name for move in turn.moves}
