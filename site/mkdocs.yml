@@ -33,6 +33,7 @@ extra_javascript: # in this order: plain scripts, because modules do not load fr
   - player/words.js
   - player/loading.js
   - player/access.js
+  - player/keys.js
   - player/lesson/storage.js
   - player/course.js
   - player/story.js

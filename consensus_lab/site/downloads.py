@@ -42,7 +42,7 @@ ENGINES = {
         board.svg.still_table
         check.engine.numpy_search check.engine.hash_tables check.engine.parallel
         check.lint.targets check.lint.trial check.lint.second_interpreter
-        grading.authoring grading.autograder grading.projects.project_check
+        grading.tasks grading.authoring grading.autograder grading.projects.project_check
     """,
 }
 """The modules and packages of each role, below `consensus_lab`. Whatever no entry covers is left out."""

@@ -264,13 +264,6 @@ def needs_servers(lesson: Lesson) -> bool:
     return not lesson.own and bool(_english_metadata(lesson.name).get("needs_servers"))
 
 
-def handout_that_explains_context() -> str:
-    """Return the handout that has the table of the methods of `ctx`. Lessons without such a table borrow it."""
-    # Exactly one lesson has this key in its front matter.
-    [lesson] = [lesson for lesson in lessons() if _english_metadata(lesson.name).get("explains_context")]
-    return whole_handout(lesson)
-
-
 def hints(lesson: Lesson) -> str:
     """Return the lesson's hints in Markdown, each in a box of its own that is closed at first."""
     # In hints.md, each exercise has a heading "## ", and each of its hints a heading "### ".

@@ -6,29 +6,22 @@ The texts of each lesson go into JavaScript files, so that the page can show the
 from __future__ import annotations
 
 import hashlib
-import inspect
 import json
 import re
-import textwrap
 from contextlib import suppress
 from functools import cache, lru_cache
 from html import escape
 from typing import Any
 
-from consensus_lab.grading import is_of_grader
 from consensus_lab.grading.lessons import Exercise, Lesson
+from consensus_lab.grading.tasks import available_calls, task_of
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.site.browser.completions import members_of
 from consensus_lab.site.browser.grading.own_rules import own_boards
-from consensus_lab.site.handouts import (
-    CHAPTERS,
-    convert_markdown,
-    handout_that_explains_context,
-    whole_handout,
-)
+from consensus_lab.site.handouts import CHAPTERS, convert_markdown, whole_handout
 
 FOLDER = "work"
 CLICKABLE_KINDS = {"Prediction": "prediction", "Adversary": "game"}
@@ -67,20 +60,20 @@ def described(lesson: Lesson) -> dict[str, Any]:
         "uses": lesson.uses,
         "shipped": shipped_code,
         "handout": as_html(handout, "handout"),
-        "exercises": [_described_exercise(lesson, exercise, handout, namespace) for exercise in lesson.exercises],
+        "exercises": [_described_exercise(lesson, exercise, handout) for exercise in lesson.exercises],
         "members": {name: members_of(value) for name, value in namespace.items() if isinstance(value, type)},
     }
 
 
-def _described_exercise(lesson: Lesson, exercise: Exercise, handout: str, namespace: dict[str, Any]) -> dict[str, Any]:
-    """Return what the page shows of one exercise. `namespace` has the global names of exercise.py."""
+def _described_exercise(lesson: Lesson, exercise: Exercise, handout: str) -> dict[str, Any]:
+    """Return what the page shows of one exercise."""
     task = TABLES_OF_CHOICES.sub("", task_of(exercise, handout))
     if exercise.base in CLICKABLE_KINDS:
         # This exercise is answered by clicks, so the student needs no instructions for writing code.
         task = TYPING_INSTRUCTION.sub("", task)
         calls_html = ""
     else:
-        calls_html = as_html(_available_calls(lesson, exercise, handout, namespace), "calls")
+        calls_html = as_html(available_calls(lesson, exercise, handout), "calls")
     hints = []
     for hint in lesson.hints(exercise):
         heading, _, body = hint.partition("\n")
@@ -96,60 +89,6 @@ def _described_exercise(lesson: Lesson, exercise: Exercise, handout: str, namesp
         "calls": calls_html,
         "hints": hints,
     }
-
-
-def _available_calls(lesson: Lesson, exercise: Exercise, handout: str, namespace: dict[str, Any]) -> str:
-    """Return Markdown that lists what an exercise's code can use: tables of calls, and the imported message classes.
-
-    The tables come from the handout, except those that are already part of an exercise's task. `namespace` has the
-    global names of exercise.py.
-    """
-    all_tasks = "".join(task_of(other, handout) for other in lesson.exercises)
-    tables = [table for table in _tables_of_calls(handout) if table not in all_tasks]
-    if not lesson.is_project:
-        # Show a table of the methods of `ctx` exactly if the exercise uses `ctx`. If necessary, borrow the table.
-        if not _uses_context(namespace[exercise.name]):
-            tables = [table for table in tables if "`ctx." not in table]
-        elif not any("`ctx." in table for table in tables):
-            tables += _tables_of_calls(handout_that_explains_context())
-
-    all_tables = "".join(tables)
-    unlisted_forms = []  # constructor calls, such as `Vote(term)`, that no table mentions
-    for value in namespace.values():
-        if isinstance(value, type) and _is_value(value):
-            fields = ", ".join(inspect.signature(value).parameters)
-            form = f"`{value.__name__}({fields})`"
-            if form not in all_tables:
-                unlisted_forms.append(form)
-    paragraphs = list(tables)
-    if unlisted_forms:
-        paragraphs.append(tr("Messages, records and other values: {forms}", forms=", ".join(unlisted_forms)))
-    return "\n".join(paragraphs).strip()
-
-
-def _uses_context(exercise_class: type) -> bool:
-    """Return whether any method that the student writes in this class has a parameter `ctx`."""
-    methods = [member for member in vars(exercise_class).values() if inspect.isfunction(member)]
-    return any("ctx" in inspect.signature(method).parameters for method in methods)
-
-
-def _tables_of_calls(handout: str) -> list[str]:
-    """Return the Markdown tables in which at least a third of the rows begin with a call, such as `ctx.send(...)`."""
-    tables = []
-    for table in re.findall(r"(?:^\|.*\n)+", handout, re.MULTILINE):
-        rows = table.count("\n") - 2  # The first two lines are the table's header.
-        rows_with_call = len(re.findall(r"^\| `[^|]*\(", table, re.MULTILINE))
-        if 3 * rows_with_call >= rows:
-            tables.append(table)
-    return tables
-
-
-def _is_value(candidate: type) -> bool:
-    """Return whether a class is a frozen dataclass or a named tuple, as messages are, and is not the grader's own."""
-    dataclass_options = getattr(candidate, "__dataclass_params__", None)
-    is_frozen_dataclass = getattr(dataclass_options, "frozen", False)
-    is_named_tuple = hasattr(candidate, "_fields")
-    return (is_frozen_dataclass or is_named_tuple) and not is_of_grader(candidate.__module__)
 
 
 def solutions(lesson: Lesson) -> dict[str, str]:
@@ -270,22 +209,3 @@ def _folded(text: str) -> str:
     """Return the text inside a closed <details> element with the title "With the installed program"."""
     summary = f"<summary>{tr('With the installed program')}</summary>"
     return f'\n\n<details class="work-installed" markdown>{summary}\n\n{text.strip()}\n\n</details>\n\n'
-
-
-def task_of(exercise: Exercise, readme: str) -> str:
-    """Return the part of a handout about one exercise: the section with its number, or the list item with its name."""
-    text = readme + "\n"
-    section_pattern = (
-        rf"^### (?:\d+\. .*\D)?{exercise.number}\. .*\n"  # a heading with its number, perhaps after other numbers
-        r"((?:(?!###? ).*\n)*)"  # the lines up to the next heading
-    )
-    if section := re.search(section_pattern, text, re.MULTILINE):
-        return section[1]
-    item_pattern = (
-        rf"^\d+\. \*\*`?{exercise.name}\b.*?\*\*"  # a numbered item that begins with the name in bold
-        r"(.*\n(?: .*\n|\n)*)"  # the rest of its line, and the indented or empty lines below
-    )
-    item = re.search(item_pattern, text, re.MULTILINE)
-    item_text = item[1] if item else ""
-    first_paragraph, _, rest = item_text.partition("\n\n")
-    return f"{first_paragraph.strip()}\n\n{textwrap.dedent(rest)}"
