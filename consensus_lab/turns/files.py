@@ -1,10 +1,11 @@
 """Reads a turn from its file, ``turns/NAME.toml``. The stored run of each move is beside it, in ``NAME.MOVE.txt``."""
 
+import os
 import re
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from consensus_lab.scenarios.descriptor import descriptor, from_toml
+from consensus_lab.scenarios.descriptor import descriptor, descriptors, from_toml
 from consensus_lab.scenarios.user_files import BadInput, suggest
 
 FOLDER = "turns"
@@ -75,13 +76,24 @@ def turns_of(protocol: str) -> dict[str, Path]:
 def load_turn(name: str) -> Turn:
     """Read a turn, given as ``PROTOCOL/NAME`` or as the path of its file. Raises BadInput."""
     if name.lower().endswith(".toml"):
-        return _read(Path(name), protocol="")
+        return _read(Path(name), _protocol_with(Path(name)))
     protocol = name.partition("/")[0]
     known = turns_of(protocol)
     if name not in known:
         advice = suggest(name, known) if known else "a turn is named PROTOCOL/NAME, or is a file that ends in .toml"
         raise BadInput(f"there is no turn {name!r}; {advice}")
     return _read(known[name], protocol)
+
+
+def _protocol_with(file: Path) -> str:
+    """The name of the installed protocol that has this file among its turns. Empty if there is none."""
+    folder = Path(os.path.abspath(file)).parent
+    if folder.name == FOLDER and os.path.isdir(folder):
+        for subject in descriptors():
+            own_folder = subject.material(FOLDER)
+            if own_folder and own_folder.samefile(folder):
+                return subject.name
+    return ""
 
 
 def located_story(name: str, folder: Path, protocol: str = "") -> str:

@@ -5,11 +5,13 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass, fields, replace
+from pathlib import Path
 
 from consensus_lab.kernel import Address, Cast
+from consensus_lab.kernel.cast import PACKAGE_PREFIX, quoted
 from consensus_lab.kernel.trace import BadText, read_parameters
 from consensus_lab.scenarios.catalogue import recast, roles
-from consensus_lab.scenarios.descriptor import descriptor_of
+from consensus_lab.scenarios.descriptor import Protocol, descriptor_of
 from consensus_lab.scenarios.scenario import Performance, load_scenario
 from consensus_lab.scenarios.script import claiming
 from consensus_lab.scenarios.script_runner import switched_on
@@ -49,9 +51,8 @@ class Moment:
         cast = self.start.cast
         if move.is_protocols:
             return cast
-        is_file = move.rule.rpartition(":")[0].endswith(".py")
-        reference = located(move.rule, self.turn.path.parent) if is_file else descriptor_of(cast).absolute(move.rule)
         try:
+            reference = _class_reference(move.rule, self.turn.path.parent, descriptor_of(cast))
             process = recast(cast, {self.role: reference}).processes[self.node]
         except BadInput as error:
             raise BadInput(f"{self.turn.path}, move {move.name}: {error}") from None
@@ -87,6 +88,20 @@ class Moment:
             return process is other
         # The class of a move may add fields of its own, which do not count.
         return all(getattr(process, field.name) == getattr(other, field.name) for field in fields(process))
+
+
+def _class_reference(rule: str, folder: Path, subject: Protocol) -> str:
+    """Complete the key `rule` of a move in this folder, so that a cast can load its class. Raises BadInput."""
+    module, _, name = rule.rpartition(":")
+    if module.endswith(".py") or module.startswith(PACKAGE_PREFIX):
+        return located(rule, folder)
+    if not module or subject.folder is None:
+        raise BadInput(f"write the rule as FILE.py:CLASS, and not as {rule!r}")
+    if subject.package.startswith(PACKAGE_PREFIX):
+        return subject.absolute(rule)
+    # A cast imports modules by name only from this package, so a class of any other package is named by its file.
+    file = subject.folder / f"{module.replace('.', '/')}.py"
+    return f"{quoted(str(file))}:{name}"
 
 
 def is_noticed(choice: Choice) -> bool:
