@@ -37,7 +37,7 @@ from consensus_lab.presentation.comparison import Comparison
 from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim.trace_files import command
-from consensus_lab.site.browser.grading.own_rules import own_boards
+from consensus_lab.steps.own_rules import own_boards
 
 if TYPE_CHECKING:
     from consensus_lab.board.terminal import Span

@@ -31,7 +31,7 @@ from consensus_lab.scenarios.debugging import breakpoints
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim.trace_files import command as play_command
 from consensus_lab.sim.trace_files import write_whole
-from consensus_lab.site.browser.grading.own_rules import own_board, own_command
+from consensus_lab.steps.own_rules import own_board, own_command
 
 
 class LearnGroup(Group):

@@ -39,7 +39,7 @@ from consensus_lab.language.command_lines import shell_word, words_of
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.comparison import Comparison
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.site.browser.grading.own_rules import board_for, own_boards
+from consensus_lab.steps.own_rules import board_for, own_boards
 from consensus_lab.tui.screens.again import in_terminal
 
 if TYPE_CHECKING:

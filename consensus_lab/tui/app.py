@@ -38,7 +38,6 @@ from consensus_lab.tui.comparison import CompareBoards, CompareScreen, Partner, 
 from consensus_lab.tui.keys import GROUPS, bindings
 from consensus_lab.tui.next_steps import NextStep
 from consensus_lab.tui.opening import load_again, open_session
-from consensus_lab.tui.palette import Command, Palette
 from consensus_lab.tui.preferences import Preferences
 from consensus_lab.tui.questions import Question, answer, questions
 from consensus_lab.tui.quiz import VOTING_KEYS, Votes
@@ -55,6 +54,7 @@ from consensus_lab.tui.screens.dialog import (
     close_dialogs,
 )
 from consensus_lab.tui.screens.failure import failure_screen
+from consensus_lab.tui.screens.palette import Command, Palette
 from consensus_lab.tui.screens.reports import SIGNS, coverage_dialog, help_dialog, invariants_dialog
 from consensus_lab.tui.screens.settings import PartitionEditor, fields_dialog, hide_dialog, links
 from consensus_lab.tui.screens.stepping import SteppingScreen

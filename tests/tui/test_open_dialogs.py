@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from consensus_lab.tui.palette import Palette
 from consensus_lab.tui.screens.dialog import close_dialogs
+from consensus_lab.tui.screens.palette import Palette
 from tests.tui.screens import do, on_screen, running, scenario
 
 pytestmark = pytest.mark.long

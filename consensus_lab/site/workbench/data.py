@@ -20,8 +20,8 @@ from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.site.browser.completions import members_of
-from consensus_lab.site.browser.grading.own_rules import own_boards
 from consensus_lab.site.handouts import CHAPTERS, convert_markdown, whole_handout
+from consensus_lab.steps.own_rules import own_boards
 
 FOLDER = "work"
 CLICKABLE_KINDS = {"Prediction": "prediction", "Adversary": "game"}

@@ -36,9 +36,9 @@ from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim.pickers import Seeded
 from consensus_lab.sim.trace_files import Filing, filing
-from consensus_lab.site.browser.grading.own_rules import PART, Part, casts_of, class_in_role, further_casts_of, parts_of
 from consensus_lab.site.browser.trial_plans import trials_for
 from consensus_lab.site.browser.trials import RAISES, ExhaustiveTrial, Trial, TrialOutcome
+from consensus_lab.steps.own_rules import PART, Part, casts_of, class_in_role, further_casts_of, parts_of
 
 NO_RUNS = "The simulator has no place for {name}, so there is no whole run to search."
 NONE_FOUND = (

@@ -35,7 +35,7 @@ FILE_HEADER = '''\
 from importlib import import_module
 from pathlib import Path
 
-from consensus_lab.site.browser.grading.own_rules import joined, listing
+from consensus_lab.steps.own_rules import joined, listing
 from consensus_lab.scenarios.user_modules import load_module
 
 exercise = load_module(Path({exercise!r}))
@@ -265,9 +265,7 @@ def _with_written_parts(book: Workbook, plan: OwnBoard) -> OwnBoard:
         return plan
     if plan.parts[0].role == PART:
         return plan._replace(parts=tuple(written))
-    cast, fitting = _best_cast(
-        written
-    )  # The plan may have a variant only for an exercise that is left out.
+    cast, fitting = _best_cast(written)  # The plan may have a variant only for an exercise that is left out.
     return plan._replace(cast=cast, parts=tuple(fitting))
 
 

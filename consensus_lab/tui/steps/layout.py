@@ -1,0 +1,65 @@
+"""The parts that all pages of a step share: a heading, a picture with words below it, and the keys."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+from consensus_lab.board.slide import Slide
+from consensus_lab.board.terminal import Span, draw_picture
+from consensus_lab.language.line_breaks import columns
+from consensus_lab.tui.board.menus import Pressed
+from consensus_lab.tui.board.sheet import GAP, MARGIN, Sheet
+from consensus_lab.tui.steps.prose import paragraph
+
+WIDEST = 110
+"""Longer lines are hard to read."""
+TALLEST_PICTURE = 26
+"""Below a taller picture, the words would be far from what they describe."""
+LOWEST_PICTURE = 8
+"""If the words leave less room than this, the page scrolls."""
+Offer = tuple[str, str]
+"""The words for a key, such as "← back", and its action."""
+
+
+def heading(title: str, status: str, width: int) -> Sheet:
+    """A title at the left, and a status at the right."""
+    gap = max(width - 2 * MARGIN - columns(title) - columns(status), GAP)
+    return Sheet().flow([(Span(title, bold=True), None), (Span(status, "grey"), None)], width, gap)
+
+
+def key_row(main: Offer, others: Iterable[Offer], width: int) -> Sheet:
+    """The key that comes next as a button, and then the other keys."""
+    words, action = main
+    parts = [(Span(f" {words} ", bold=True, filled=True), Pressed(action) if action else None)]
+    parts += [(Span(words, "grey"), Pressed(action) if action else None) for words, action in others]
+    return Sheet().flow(parts, width, gap=2)
+
+
+def words_of(slide: Slide, width: int) -> Sheet:
+    """What has happened in a round, and its narration."""
+    words = Sheet().say(slide.sentence, width, bold=True)
+    return words.add(paragraph(slide.narration, width)).say(slide.scene.stuck, width, "amber")
+
+
+def most_rows(slides: Sequence[Slide], width: int) -> int:
+    """The rows to keep for the words of a run, so that its picture does not jump from round to round."""
+    return max(len(words_of(slide, width).lines) for slide in slides)
+
+
+def picture_page(
+    head: Sheet, slide: Slide, words: Sheet, keys: Sheet, width: int, height: int, *, progress: float = 1
+) -> Sheet:
+    """A picture between a head and some words. It gets the rows that are left, and the keys stay in the last ones."""
+    free_rows = height - len(head.lines) - len(words.lines) - len(keys.lines)
+    rows = max(min(free_rows, TALLEST_PICTURE), LOWEST_PICTURE)
+    picture = Sheet(list(draw_picture(slide, width, rows, progress=progress).lines))
+    page = Sheet().add(head).add(picture)
+    if len(page.lines) + words.written() + len(keys.lines) > height and len(words.lines) <= height // 2:
+        # The picture scrolls, so that the words can be read without scrolling.
+        return page.above(words.to(words.written()).add(keys), height)
+    return page.add(words).above(keys, height)
+
+
+def centered(sheet: Sheet, width: int) -> Sheet:
+    """Move a sheet that was made for at most WIDEST columns to the middle of a window."""
+    return sheet.indented(max(width - WIDEST, 0) // 2)

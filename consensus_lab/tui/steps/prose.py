@@ -1,0 +1,120 @@
+"""Sets the Markdown of a lesson's texts as lines of a sheet: paragraphs, lists, tables and code."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
+
+from consensus_lab.board.terminal import Span
+from consensus_lab.board.terminal.canvas import colored
+from consensus_lab.language.line_breaks import WIDE, breaks
+from consensus_lab.tui.board.sheet import MARGIN, Line, Sheet
+
+CODE_TONE = "teal"
+FENCE = re.compile(r"^[ \t]*```.*\n?", re.MULTILINE)
+LINK = re.compile(r"\[([^]]+)]\([^)\s]+\)")
+MARKED = re.compile(r"`(?P<code>[^`]+)`|\*\*(?P<strong>.+?)\*\*|(?<!\*)\*(?P<emphasis>[^*\s][^*]*)\*")
+ITEM = re.compile(r"^\s*([-*]|\d+\.) +", re.MULTILINE)
+BREAK_IN_CHINESE = re.compile(rf"(?<=[{WIDE}])\s*\n\s*(?=[{WIDE}])")
+"""Chinese has no blanks between its words, so a line break in the source must not become one."""
+
+
+def prose(markdown: str, width: int, *, is_tight: bool = False) -> Sheet:
+    """A text with a blank line between its blocks, unless it `is_tight`."""
+    sheet = Sheet()
+    for block in _blocks(markdown, width):
+        if sheet.lines and not is_tight:
+            sheet.lines.append([])
+        sheet.add(block)
+    return sheet
+
+
+def paragraph(text: str, width: int, tone: str = "ink", *, bold: bool = False, label: str = "") -> Sheet:
+    """One paragraph of Markdown. A `label`, such as a bullet, hangs at its left."""
+    one_line = " ".join(BREAK_IN_CHINESE.sub("", text).split())
+    return _wrapped(_spans(LINK.sub(r"\1", one_line), tone, bold), width, Span(label, tone, bold))
+
+
+def verbatim(text: str, width: int, tone: str = CODE_TONE) -> Sheet:
+    """Lines that keep their indentation and have no markup, such as code."""
+    sheet = Sheet()
+    for line in text.expandtabs(4).splitlines():
+        words = line.lstrip()
+        indentation = " " * min(len(line) - len(words), width // 2)
+        sheet.add(_wrapped([Span(words, tone)], width, Span(indentation)) if words else Sheet([[]]))
+    return sheet
+
+
+def _blocks(markdown: str, width: int) -> Iterator[Sheet]:
+    for index, part in enumerate(FENCE.split(markdown)):
+        is_code = index % 2 == 1
+        if is_code:
+            yield verbatim(part, width - 2).indented(2)
+            continue
+        for block in re.split(r"\n\s*\n", part.strip()):
+            if block.startswith("|"):
+                yield _table(block, width)
+            elif block.startswith("#"):
+                heading, _, rest = block.lstrip("# ").partition("\n")
+                yield paragraph(heading, width, bold=True).add(_text(rest, width))
+            elif block:
+                yield _text(block, width)
+
+
+def _text(block: str, width: int) -> Sheet:
+    """A paragraph, a list, or a paragraph that leads into a list."""
+    introduction, *parts = ITEM.split(block)
+    sheet = paragraph(introduction, width)
+    for marker, item in zip(parts[::2], parts[1::2], strict=True):
+        sheet.add(paragraph(item, width, label=f"{marker} " if marker[0].isdecimal() else "• "))
+    return sheet
+
+
+def _table(block: str, width: int) -> Sheet:
+    """A table becomes a list of its rows, because a narrow window has no room for columns."""
+    sheet = Sheet()
+    _header, _ruler, *rows = [*block.splitlines(), "", ""]
+    for row in filter(None, rows):
+        cells = [cell.strip().replace(r"\|", "|") for cell in re.split(r"(?<!\\)\|", row)]
+        sheet.add(paragraph(": ".join(filter(None, cells)), width, label="• "))
+    return sheet
+
+
+def _spans(text: str, tone: str, bold: bool) -> Line:
+    spans: Line = []
+    position = 0
+    for marked in MARKED.finditer(text):
+        spans += colored(text[position : marked.start()], tone, bold)
+        if marked["code"]:
+            spans.append(Span(marked["code"], CODE_TONE, bold))
+        elif marked["strong"]:
+            spans += _spans(marked["strong"], tone, bold=True)
+        else:
+            spans += _spans(marked["emphasis"], tone, bold)
+        position = marked.end()
+    return spans + colored(text[position:], tone, bold)
+
+
+def _wrapped(spans: Sequence[Span], width: int, label: Span) -> Sheet:
+    """Break styled text into lines. The first begins with the label, and the others are indented as far."""
+    text = "".join(span.text for span in spans)
+    if not text:
+        return Sheet()
+    room = max(width - 2 * MARGIN - len(label.text), 10)
+    sheet = Sheet()
+    for start, end in pairwise([0, *breaks(text, room), len(text)]):
+        visible_end = start + len(text[start:end].rstrip())
+        left = Span(" " * len(label.text)) if sheet.lines else label
+        sheet.lines.append([Span(" " * MARGIN), left, *_part(spans, start, visible_end)])
+    return sheet
+
+
+def _part(spans: Sequence[Span], start: int, end: int) -> Iterator[Span]:
+    """The spans of the characters from `start` to `end`."""
+    position = 0
+    for span in spans:
+        text = span.text[max(start - position, 0) : max(end - position, 0)]
+        if text:
+            yield span._replace(text=text)
+        position += len(span.text)
