@@ -22,6 +22,8 @@ HEADING = re.compile(
     ''',
     re.VERBOSE | re.MULTILINE,
 )
+QUESTION = re.compile(r"""raise NotImplementedError\((?:\s*f?"[^"\n]*"|\s*f?'[^'\n]*')*,?\s*\)""")
+"""The statement that stands in for a missing rule."""
 
 
 class _Body(NamedTuple):
@@ -53,20 +55,19 @@ def with_method(text: str, lesson: Lesson, exercise: str, method: str) -> str:
     # Even a line that the learner has not indented gets the class's indentation, and so stays inside the class.
     lines = [body.indent + line if line.strip() else "" for line in _tidy(method).split("\n")]
     before, after = text[: body.start], text[body.end :].lstrip("\n")
-    if not before.endswith("\n"):
-        before += "\n"
+    if body.start == body.end:  # The class has no methods, so `before` ends with the blank lines below it.
+        before = before.rstrip("\n") + "\n\n"
     return before + "\n".join(lines) + ("\n\n" + after if after else "")
 
 
 def is_unwritten(text: str, lesson: Lesson, exercise: str) -> bool:
     """Whether a file lacks this exercise, or still has the blank that the lesson came with."""
     method = method_in(text, exercise)
-    if method is None or method == method_in(lesson.read("exercise.py"), exercise):
+    blank = method_in(lesson.read("exercise.py"), exercise) or ""
+    if method is None or method == blank:
         return True
-    # The blank of an earlier release may be worded differently. Beside it there are only comments and assertions.
-    code = re.sub(r"raise NotImplementedError\(.*", "", method, flags=re.DOTALL)
-    statements = re.sub(r"^(async )?def [^)]*\)[^:]*:|^\s*(#|assert ).*", "", code, flags=re.MULTILINE)
-    return code != method and not statements.strip() and method.count("def ") == 1
+    # The blank of an earlier release may ask its question in other words.
+    return QUESTION.sub("", method) == QUESTION.sub("", blank) and QUESTION.search(method) is not None
 
 
 def editor_text(text: str, lesson: Lesson, step: Step) -> str:

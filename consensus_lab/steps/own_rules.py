@@ -237,12 +237,12 @@ def own_board(book: Workbook, exercise: Exercise | None = None) -> Scenario:
     if plan is None or plan.cast is None:
         raise BadInput(tr("The code of {lesson} does not run as the nodes of a free board.", lesson=book.lesson.name))
 
+    plan = _with_written_parts(book, plan)
+    assert plan.cast is not None
     first = plan.parts[0]
     if first.role == RECIPE:
         parameters = [(RECIPE, quoted(f"{book.exercise.absolute()}:{first.exercise.name}"))]
     else:
-        plan = _with_written_parts(book, plan)
-        assert plan.cast is not None
         parameters = _joined_classes(book, plan.cast, plan.parts)
     board = anew(plan.cast, parameters=parameters)
     name = translated(board.title) if first.role != RECIPE else first.exercise.name

@@ -1,0 +1,20 @@
+"""After the main steps, the learner's protocol runs, although the lesson's other exercises are still blank."""
+
+import pytest
+
+from consensus_lab.grading.lessons import lessons
+from consensus_lab.grading.workbook import start
+from consensus_lab.site.browser.grading.own_rules import own_board
+from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.methods import method_in, with_method
+
+
+@pytest.mark.parametrize("lesson", [each for each in lessons() if steps_of(each).all], ids=lambda each: each.short)
+def test_the_rules_of_the_main_steps_run_with_the_librarys_other_rules(lesson, tmp_path):
+    book = start(lesson, tmp_path)
+    written = {step.exercise for step in steps_of(lesson).main if step.exercise}
+    for name in written:
+        book.write(with_method(book.text, lesson, name, method_in(lesson.read("solution.py"), name)))
+    processes = own_board(book).cast.processes.values()
+    running = {base.__name__ for process in processes for base in type(process).__mro__}
+    assert running & {exercise.name for exercise in lesson.exercises} == written

@@ -1,0 +1,45 @@
+"""At a turn, the learner sees only what the node can know, and the search assumes nothing else."""
+
+from dataclasses import replace
+
+import pytest
+
+from consensus_lab.check.fuzz.shortening import Player, steps_of
+from consensus_lab.presentation.picture import Chip, Grid
+from consensus_lab.sim import Pick
+from consensus_lab.turns.causal_past import causal_past
+from consensus_lab.turns.files import load_turn
+from consensus_lab.turns.moments import moment_of
+from consensus_lab.turns.viewpoint import UNKNOWN, slide_of
+from tests.steps.test_shipped_steps import TURNS
+
+
+def test_the_causal_past_of_a_participant_in_doubt_lacks_the_other_vote_and_the_decision():
+    moment = moment_of(load_turn("two-phase-commit/in-doubt"))
+    assert [str(moment.past[index].choice) for index in causal_past(moment)] == [
+        "submit coordinator Begin(T1)",
+        "deliver coordinator -> p2 VoteRequest(T1)",
+        "sync p2",
+    ]
+
+
+@pytest.mark.parametrize("name", TURNS)
+def test_the_picture_of_a_turn_says_nothing_about_other_nodes(name):
+    moment = moment_of(load_turn(name))
+    scene = slide_of(moment).scene
+    for card in scene.cards:
+        if card.name != moment.node:
+            assert (card.badge, card.status, card.standing.facts, card.standing.tally) == (Chip(), "up", (), None)
+    if isinstance(scene.board.body, Grid):
+        assert {chip for (row, _), chip in scene.board.body.cells.items() if row != moment.node} <= {UNKNOWN}
+    assert {arrow.to for arrow in scene.arrows} <= {moment.node}
+    assert not scene.alarm
+    assert not scene.cuts
+
+
+@pytest.mark.parametrize("name", TURNS)
+def test_a_run_that_the_node_cannot_tell_from_the_story_has_the_same_picture(name):
+    moment = moment_of(load_turn(name))
+    picks = [Pick(moment.past[index].choice, moment.past[index].now) for index in causal_past(moment)]
+    other_run = replace(moment, past=steps_of(Player(moment.start.cast).exactly(picks)))
+    assert slide_of(other_run).scene == slide_of(moment).scene
