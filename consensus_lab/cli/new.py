@@ -14,7 +14,7 @@ import click
 from consensus_lab.board.lectures.reading import in_present_format, load_lecture
 from consensus_lab.board.lectures.runs import runs_of
 from consensus_lab.cli import group_with_examples
-from consensus_lab.grading.lessons import FILES, is_secret
+from consensus_lab.grading.lessons import FILES, STEPS, is_secret
 from consensus_lab.grading.workbook import writing
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import protocols
@@ -72,12 +72,15 @@ def lesson(name: str) -> None:
     """Create a small lesson in a new folder with the next free number: 01_NAME, or 02_NAME if there is a lesson 01.
 
     The lesson contains a README, two exercises with tests, hints and solutions, and the protocol that the exercises are
-    about. It works as it is, and you can edit it to make it your own.
+    about. It also has one step, in which a learner sees a run fail, picks a server's move, and then writes the rule.
+    It works as it is, and you can edit it to make it your own.
 
     The exit code is 0 on success, and 2 if the name cannot be used or the folder already exists.
     """
     folder, files = create_numbered(name, "lesson", extra_templates={"my_protocol.py": "protocol/protocol.py.txt"})
     click.echo(f"{folder} has {', '.join(files)}.")
+    click.echo(f"\n{STEPS} describes one step, with a failing story, a turn and an exercise. To try its parts:\n")
+    click.echo(f"  consensus-lab play {folder}/votes-twice.txt\n  consensus-lab lesson turns {folder}")
     print_next_steps(f"lesson check {folder}", f"grade {folder}", f"learn start {folder} STUDENT")
 
 
@@ -154,7 +157,9 @@ def create_numbered(name: str, kind: str, extra_templates: Mapping[str, str]) ->
 
     templates = {}
     for path in sorted((TEMPLATES / kind).iterdir()):
-        templates[path.name.removesuffix(".txt")] = f"{kind}/{path.name}"
+        # A template such as exercise.py.txt has a second suffix, so that no tool mistakes it for a file of ours.
+        has_second_suffix = path.stem.endswith((".py", ".md", ".toml"))
+        templates[path.stem if has_second_suffix else path.name] = f"{kind}/{path.name}"
     templates.update(extra_templates)
     replacements = {
         "01_my_protocol": folder.name,  # This must be replaced before "my_protocol", which it contains.

@@ -11,10 +11,12 @@ A project is a lesson whose exercises are stages, which are read from its tests:
 from __future__ import annotations
 
 import ast
+import glob
 import importlib.util
 import inspect
 import os
 import re
+import tomllib
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cached_property
@@ -174,7 +176,24 @@ class Lesson:
     def files(self) -> tuple[str, ...]:
         """All files that are copied for a student."""
         chinese = [name for name in CHINESE if (self.folder / name).is_file()]
-        return (*FILES, *chinese, *self.guides, *self.modules)
+        return (*FILES, *chinese, *self.guides, *self.modules, *self.step_files)
+
+    @property
+    def step_files(self) -> tuple[str, ...]:
+        """The names of steps.toml and of the stories, turns and stored runs that it needs from the lesson's folder.
+
+        The classes that these files name are among the `modules`. A file with a mistake is listed all the same.
+        """
+        if not (self.folder / STEPS).is_file():
+            return ()
+        names = [STEPS]
+        for name in _files_named_in(self.folder / STEPS):
+            names.append(name)
+            if name.lower().endswith(".toml"):  # a turn, which has a story, and a run TURN.MOVE.txt for each move
+                turn = self.folder / name
+                names += _files_named_in(turn)
+                names += sorted(run.name for run in self.folder.glob(f"{glob.escape(turn.stem)}.*.txt"))
+        return tuple(name for name in dict.fromkeys(names) if not is_secret(name))
 
     def in_my_language(self, file: str) -> str:
         """The name of a file's translation, such as README.zh.md, or `file` if there is none for the reader."""
@@ -291,6 +310,22 @@ class Lesson:
             if lesson == self:
                 return successor
         return None
+
+
+def _files_named_in(file: Path) -> list[str]:
+    """The stories and turns that steps.toml or a turn names, as far as they are files in the same folder."""
+    try:
+        table = tomllib.loads(read_text(file))
+    except (BadInput, ValueError, RecursionError):
+        return []  # Whoever reads the file in earnest reports its mistake.
+    steps = table.get("step")
+    tables = steps if isinstance(steps, list) else [table]
+    names = []
+    for keys in tables:
+        if isinstance(keys, dict):
+            names += [Path(str(keys[key])) for key in ("story", "replay", "turn") if key in keys]
+    files = [name for name in names if name.suffix.lower() in (".txt", ".toml")]
+    return [name.name for name in files if name.parent == Path() and os.path.isfile(file.parent / name)]
 
 
 def _methods_of(node: ast.ClassDef) -> list[Function]:

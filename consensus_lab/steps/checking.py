@@ -11,8 +11,10 @@ from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import SOLUTIONS, Lesson
 from consensus_lab.grading.reports import Report
 from consensus_lab.grading.workbook import start
+from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.steps.files import Step
+from consensus_lab.steps.handed_out import missing_for_students
 from consensus_lab.steps.methods import starting_method, with_method
 from consensus_lab.steps.replay import Replay, replay, story_of
 from consensus_lab.turns.checking import problems_of as problems_of_turn
@@ -23,15 +25,24 @@ from consensus_lab.turns.stalls import misses_goal
 def problems_of(lesson: Lesson, step: Step, grader: Callable[..., Report] = grade) -> Iterator[str]:
     """Yield a sentence for each way in which a step would mislead a learner."""
     try:
-        if step.story:
-            yield from _problems_of_story(step)
-        if step.turn:
-            yield from problems_of_turn(load_turn(step.turn))
+        with rule_limit():
+            problems = list(_problems_of_runs(lesson, step))
+        yield from problems
         if step.exercise:
             with tempfile.TemporaryDirectory() as folder:
                 yield from _problems_of_exercise(lesson, step, Path(folder) / lesson.name, grader)
     except BadInput as error:
         yield str(error)
+
+
+def _problems_of_runs(lesson: Lesson, step: Step) -> Iterator[str]:
+    for file in missing_for_students(lesson, step):
+        advice = "keep a step's files in the lesson's folder itself, and apart from its solutions and wrong answers"
+        yield f"the step needs {file}, which students do not get; {advice}"
+    if step.story:
+        yield from _problems_of_story(step)
+    if step.turn:
+        yield from problems_of_turn(load_turn(step.turn))
 
 
 def _problems_of_story(step: Step) -> Iterator[str]:

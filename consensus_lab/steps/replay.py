@@ -11,14 +11,14 @@ from pathlib import Path
 from consensus_lab.board.deck import Deck, story_narration_of
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.kernel import Cast
-from consensus_lab.kernel.cast import quoted
+from consensus_lab.kernel.cast import protocol_reference, quoted
 from consensus_lab.kernel.trace import BadText, read_parameters
 from consensus_lab.language.sentences import translated
 from consensus_lab.scenarios.catalogue import recast, roles
 from consensus_lab.scenarios.scenario import Performance, load_scenario
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.scenarios.user_modules import load_class
 from consensus_lab.steps.files import Step
 from consensus_lab.steps.rerun import Rerun, first_violation, rerun
 
@@ -49,9 +49,9 @@ def replay(lesson: Lesson, step: Step, file: Path) -> Replay | None:
     """
     if not step.exercise or not step.replayed_story:
         return None
-    story = story_of(step.replayed_story)
+    story = story_of(_story_beside(file, lesson, step))
     with rule_limit():
-        run = rerun(story, _cast_with(lesson, step, story.scenario.cast, file))
+        run = rerun(story, _cast_with(step, story.scenario.cast, file))
     violated = first_violation(run)
     if violated is None:
         harm = ""
@@ -71,17 +71,29 @@ def replay(lesson: Lesson, step: Step, file: Path) -> Replay | None:
     return Replay(deck, first, harm, error)
 
 
-def _cast_with(lesson: Lesson, step: Step, cast: Cast, file: Path) -> Cast:
+def _story_beside(file: Path, lesson: Lesson, step: Step) -> str:
+    """The story to run on the class in `file`. If the lesson brings the story with it, this is the student's copy.
+
+    The student's file imports the copies of the lesson's modules that stand beside it. The story must use the same
+    copies, because a message of one copy of a module does not match the rules of another.
+    """
+    story = Path(step.replayed_story)
+    copy = file.with_name(story.name)
+    return str(copy) if story.parent == lesson.folder and copy.is_file() else step.replayed_story
+
+
+def _cast_with(step: Step, cast: Cast, file: Path) -> Cast:
     """The story's cast, in which the class from `file` plays its role. It checks the story's invariants."""
-    library_class = getattr(load_module(lesson.folder / "exercise.py"), step.exercise).__mro__[1]
-    fitting = [role for role, role_class in roles(cast.protocol) if issubclass(library_class, role_class)]
+    reference = f"{quoted(str(file.absolute()))}:{step.exercise}"
+    answer = load_class(reference)
+    fitting = [role for role, role_class in roles(protocol_reference(cast)) if issubclass(answer, role_class)]
     if not fitting:
         raise BadInput(f"{step.exercise} has no role in {step.replayed_story}")
     try:
         changes = dict(read_parameters(step.cast))
     except BadText as error:
         raise BadInput(f"the cast of the step {step.name}: {error}") from None
-    changes[fitting[0]] = f"{quoted(str(file.absolute()))}:{step.exercise}"
+    changes[fitting[0]] = reference
     return replace(recast(cast, changes), invariants=cast.invariants, requests=cast.requests)
 
 

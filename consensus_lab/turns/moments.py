@@ -8,7 +8,7 @@ from dataclasses import dataclass, fields, replace
 from pathlib import Path
 
 from consensus_lab.kernel import Address, Cast
-from consensus_lab.kernel.cast import PACKAGE_PREFIX, quoted
+from consensus_lab.kernel.cast import PACKAGE_PREFIX, protocol_reference, quoted
 from consensus_lab.kernel.trace import BadText, read_parameters
 from consensus_lab.scenarios.catalogue import recast, roles
 from consensus_lab.scenarios.descriptor import Protocol, descriptor_of
@@ -136,7 +136,7 @@ def moment_of(turn: Turn) -> Moment:
 
 def role_of(cast: Cast, node: Address) -> str:
     """The parameter of a cast that takes the class of this node. Raises BadInput if it has none."""
-    for role, role_class in roles(cast.protocol):
+    for role, role_class in roles(protocol_reference(cast)):
         if isinstance(cast.processes[node], role_class):
             return role
     raise BadInput(f"the function 'cast' of {cast.protocol} has no parameter that takes another class for {node}")

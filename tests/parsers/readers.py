@@ -5,17 +5,24 @@ from __future__ import annotations
 import struct
 from collections.abc import Callable
 from contextlib import suppress
+from dataclasses import replace
+from functools import cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
 from consensus_lab.board.lectures.reading import read_lecture
 from consensus_lab.cli.new import filled
+from consensus_lab.grading.lessons import STEPS, Lesson
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.protocols.zab.messages import ACK, PING, REQUEST, Zxid
 from consensus_lab.scenarios.user_files import decoded
+from consensus_lab.steps.files import steps_of
 from consensus_lab.sweep.class_list import read_class_list
 from consensus_lab.sweep.gradebook import Gradebook
+from consensus_lab.turns.files import load_turn
+from consensus_lab.turns.moments import Moment, moment_of
+from consensus_lab.turns.outcomes import outcome_of
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.requests import REQUEST_RECORDS, decode_request
 from consensus_lab.zookeeper.core.session_opening import decode_greeting
@@ -67,6 +74,7 @@ autopurge.purgeInterval=24h
 4lw.commands.whitelist=stat, ruok
 """
 PASSWORDS = b'Server { /* users */ DigestLoginModule required user_a="b\\"c" user_d=e; };'
+IN_DOUBT = load_turn("two-phase-commit/in-doubt")
 RECORDED = (EXAMPLE / "server1" / "requests.jsonl").read_bytes()
 
 
@@ -160,6 +168,36 @@ def read_slides(data: bytes) -> None:
         assert all(part.heading or len(part.stretches) == 1 + (part.kind == "beside") for part in lecture.parts)
 
 
+def read_steps(data: bytes) -> None:
+    with TemporaryDirectory() as folder:
+        Path(folder, "exercise.py").write_text(filled("lesson/exercise.py.txt", {}), "utf-8")
+        Path(folder, STEPS).write_bytes(data)
+        lesson = Lesson(Path(folder))
+        assert STEPS in lesson.files
+        with suppress(BadInput):
+            assert all(step.name and step.title for step in steps_of(lesson).all)
+
+
+def read_turn(data: bytes) -> None:
+    with TemporaryDirectory() as folder, suppress(BadInput):
+        Path(folder, "turn.toml").write_bytes(data)
+        turn = load_turn(str(Path(folder, "turn.toml")))
+        assert turn.run_file(turn.protocols_move).parent == Path(folder)
+
+
+def read_stored_run(data: bytes) -> None:
+    with TemporaryDirectory() as folder, suppress(BadInput):
+        moment = moment_in_doubt()
+        turn = replace(moment.turn, file=Path(folder, "turn.toml"))
+        turn.run_file(turn.protocols_move).write_bytes(data)
+        assert outcome_of(replace(moment, turn=turn), turn.protocols_move).verdict
+
+
+@cache
+def moment_in_doubt() -> Moment:
+    return moment_of(IN_DOUBT)
+
+
 def read_requests(data: bytes) -> None:
     with suppress(BadInput):
         for life in Joining([read_events(data, "any.jsonl")]).lives:
@@ -205,6 +243,9 @@ READERS = {
         read_class,
     ),
     "lecture": Reader([filled("lecture.txt", {}).encode()], read_slides),
+    "steps.toml": Reader([filled("lesson/steps.toml.txt", {}).encode()], read_steps),
+    "turn": Reader([IN_DOUBT.path.read_bytes()], read_turn),
+    "stored-run": Reader([IN_DOUBT.run_file(IN_DOUBT.protocols_move).read_bytes()], read_stored_run),
     "requests.jsonl": Reader([RECORDED], read_requests),
     "recorded-frame": Reader([GREETING, *REQUESTS[::4]], record_frame),
     "server": Reader([framed(request) for request in REQUESTS], serve),
