@@ -32,7 +32,7 @@ from consensus_lab.site.lectures import (
     with_lectures,
 )
 from consensus_lab.site.page_frame import framed
-from consensus_lab.site.pages import expand, may_have_file, parts_of, story_files, title_of
+from consensus_lab.site.pages import expand, lesson_data, may_have_file, parts_of, story_files, title_of
 from consensus_lab.site.publishing.contents import Contents
 from consensus_lab.site.publishing.repository import with_address
 from consensus_lab.site.search import search_settings, with_search_terms
@@ -129,7 +129,7 @@ class Edition:
             return []
         if page in self._lectures:
             return [*map(story_files, stories_of_lecture(self._lectures[page])), self._lecture_part(page)]
-        return [*parts_of(self._source(page)), *self._lesson_parts(page)]
+        return list(dict.fromkeys([*parts_of(self._source(page)), *self._lesson_parts(page)]))
 
     def _is_left_out(self, page: str) -> bool:
         return bool(self.contents.only) and page not in self.contents.only
@@ -142,8 +142,7 @@ class Edition:
         lesson = self._lessons.get(page)
         if lesson is None or handouts.needs_servers(lesson):
             return []
-        name = str(lesson.folder.resolve()) if lesson.own else lesson.name
-        return [Part(self.language, Product.LESSON, (name,))]
+        return [lesson_data(lesson)]
 
     def _source(self, page: str) -> str:
         """Return a page that still has its markers."""
@@ -226,7 +225,7 @@ class Edition:
         """Return the script with the translations that the figures need: of their own texts, and of their stories."""
         words = translations(self.language, "player")
         for part in self.parts:
-            if part.product is Product.TEXT and part.kind == "trace":
+            if part.product is Product.TEXT and part.kind in ("trace", "step"):
                 words.update(get(part).words)
         words_json = json.dumps(words, ensure_ascii=False, separators=(",", ":"))
         # The local server's pages load this script again when further figures have arrived, so it only adds words.

@@ -17,6 +17,7 @@ from consensus_lab.site.figures import anchor
 from consensus_lab.site.lectures import published_lectures, with_lectures
 from consensus_lab.site.page_frame import OPENING
 from consensus_lab.site.sources import SOURCES, BuildFailed, body_of, metadata_of, read_page, with_entry
+from consensus_lab.site.workbench.step_markers import STEP_MARKER, sections_with_steps, story_in_marker
 
 RUNS = SOURCES / "lessons"
 """The folder with what the site adds to each lesson's handout."""
@@ -112,6 +113,7 @@ def page(lesson: Lesson) -> str:
     parts = [
         f'<p class="chapter-number" data-search-exclude><b>✎ {number}</b></p>',
         *sections[:2],  # the introduction, and the section that sets the scene
+        _steps(lesson),
         body_of(additions),
         *sections[2:],  # the exercises
         f"## {tr('How to begin')} {{#how-to-begin}}",
@@ -125,6 +127,14 @@ def page(lesson: Lesson) -> str:
         text = with_entry(text, key, value)
     source = "" if lesson.own else f"lessons/{lesson.name}/{readme}"
     return with_entry(text, "source", source)
+
+
+def _steps(lesson: Lesson) -> str:
+    """Return the steps of a teacher's lesson. Those of our own lessons stand in the chapters."""
+    try:
+        return sections_with_steps(lesson) if lesson.own else ""
+    except BadInput as error:
+        raise BuildFailed(str(error)) from error
 
 
 def _how_to_begin(lesson: Lesson) -> str:
@@ -197,7 +207,9 @@ def _links_to_figures(additions: str) -> dict[str, str]:
 @cache
 def _figures_of(chapter: Path, _modified: int) -> list[str]:
     """Return the stories that a chapter shows. `_modified` makes the cache miss after an edit."""
-    return FIGURE.findall(read_page(chapter))
+    text = read_page(chapter)
+    in_steps = [story_in_marker(arguments) for arguments in STEP_MARKER.findall(text)]
+    return [*FIGURE.findall(text), *filter(None, in_steps)]
 
 
 def invitation(lesson: Lesson) -> str:

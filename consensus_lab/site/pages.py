@@ -9,6 +9,7 @@ from functools import partial
 
 from consensus_lab.board.costs import cost_table
 from consensus_lab.board.rules_card import card_html
+from consensus_lab.grading.lessons import Lesson, lessons
 from consensus_lab.language.catalogue import ENGLISH
 from consensus_lab.language.sentences import language, translated
 from consensus_lab.scenarios.descriptor import Marker, Protocol, course_then_others
@@ -22,6 +23,9 @@ from consensus_lab.site.sources import BuildFailed, body_of
 from consensus_lab.site.statechart import statechart, transition_table
 from consensus_lab.site.tables import contrast_table, history_figure, invariant_list, judged_history, problem_table
 from consensus_lab.site.widgets.figures import widget_figure, widget_files
+from consensus_lab.site.workbench.step_html import ending_html, step_html
+from consensus_lab.site.workbench.step_markers import STEP, STEPS_END, lesson_in_marker, story_in_marker
+from consensus_lab.site.workbench.step_runs import step_files
 
 MARKER = re.compile(r"^<!--\s*(?P<kind>[\w-]+):\s*(?P<arguments>.*?)\s*-->$", re.MULTILINE)
 FIGURE_ID = re.compile(r'<figure [^>]*\bid="([^"]+)"')
@@ -30,6 +34,8 @@ FIGURE_ID = re.compile(r'<figure [^>]*\bid="([^"]+)"')
 # Each comment shows the arguments of the marker in capitals.
 KINDS: Mapping[str, Callable[..., str]] = {
     "trace": figure,  # PROTOCOL/SCENARIO, perhaps a FIELD that marks a node while it is set, and perhaps "no-quiz"
+    STEP: step_html,  # a LESSON, and the NAME of one of its steps
+    STEPS_END: ending_html,  # LESSON
     "widget": widget_figure,  # the NAME of a function in `widgets`
     "dial": widget_figure,  # its name in version 0.4.0
     "scenarios": scenario_list,  # PROTOCOL
@@ -54,6 +60,7 @@ KINDS: Mapping[str, Callable[..., str]] = {
 """The function that expands each kind of marker, with its arguments. Subjects can add more kinds."""
 FILE_MAKERS: Mapping[str, Callable[..., dict[str, str]]] = {
     "trace": figure_files,
+    STEP: step_files,
     "widget": widget_files,
     "tour": tour_files,
 }
@@ -81,13 +88,21 @@ def marker_text(part: Part) -> Made:
     except TypeError:
         raise BuildFailed(f"the marker '{part.kind}' cannot take {' '.join(part.arguments)!r}") from None
     text = expander(*part.arguments)
-    if part.kind == "trace" and part.language != ENGLISH:
-        return Made(text, words=_translations_of_story(part.arguments[0]))
+    shown_story = _story_in(part.kind, part.arguments)
+    if shown_story and part.language != ENGLISH:
+        return Made(text, words=_translations_of_story(shown_story))
     return Made(text)
 
 
+def _story_in(kind: str, arguments: tuple[str, ...]) -> str:
+    """Return the story that a marker shows as a figure, or "" if it shows none."""
+    if kind == STEP:
+        return story_in_marker(arguments)
+    return arguments[0] if kind == "trace" and arguments else ""
+
+
 def _expander_of(part: Part) -> Callable[..., str]:
-    if part.kind in ("trace", "scenarios"):
+    if part.kind in ("trace", STEP, "scenarios"):
         return partial(KINDS[part.kind], on_page=part.on_page)
     if part.kind in KINDS:
         return KINDS[part.kind]
@@ -122,10 +137,18 @@ def story_files(name: str) -> Part:
     return Part(language(), Product.FILES, (name,), "trace")
 
 
+def lesson_data(lesson: Lesson) -> Part:
+    """Return the part with a lesson's texts and solutions, which its page and its steps share."""
+    name = lesson.name if lesson in lessons() else str(lesson.folder.resolve())
+    return Part(language(), Product.LESSON, (name,))
+
+
 def may_have_file(part: Part, path: str) -> bool:
     """Return whether the file with this path can be among a marker's files, without making them."""
     if part.kind == "trace":
         return path.startswith(f"{FOLDER}/{file_stem(part.arguments[0])}.")
+    if part.kind == STEP:
+        return path.startswith(f"{FOLDER}/step.") and f".{part.arguments[-1]}." in path
     if part.kind == "widget":
         return path.startswith(f"{FOLDER}/widget.{part.arguments[0]}.")
     if part.kind == "tour":
@@ -153,10 +176,10 @@ def _text_part(marker: re.Match[str], stories: Sequence[str]) -> Part:
     on_page: Sequence[str] = ()
     if kind == "scenarios":
         on_page = stories
-    elif kind == "trace" and arguments:
+    elif shown_story := _story_in(kind, arguments):
         # A figure's id depends only on the stories with the same short name. So adding a figure to a page leaves the
         # others in the cache.
-        short_name = arguments[0].rpartition("/")[2]
+        short_name = shown_story.rpartition("/")[2]
         on_page = [name for name in stories if name.rpartition("/")[2] == short_name]
     return Part(language(), Product.TEXT, arguments, kind, tuple(on_page))
 
@@ -165,12 +188,28 @@ def _file_parts(kind: str, arguments: tuple[str, ...]) -> list[Part]:
     """Return the part with a marker's files. Most markers have none."""
     if kind in ("trace", "playground"):
         return [story_files(name) for name in arguments[:1]]
+    if kind in (STEP, STEPS_END):
+        return _file_parts_of_steps(kind, arguments)
     if kind in ("widget", "dial"):
         return [Part(language(), Product.FILES, (name,), "widget") for name in arguments[:1]]
     is_of_subject = kind not in KINDS and kind in subject_markers()
     if kind == "tour" or (is_of_subject and subject_markers()[kind][1].files):
         return [Part(language(), Product.FILES, arguments, kind)]
     return []
+
+
+def _file_parts_of_steps(kind: str, arguments: tuple[str, ...]) -> list[Part]:
+    """Return the parts with the files of a step's story, of its lesson, and of its other runs."""
+    try:
+        lesson = lesson_in_marker(arguments[0])
+    except (BadInput, IndexError):  # The text of the marker reports this mistake, together with its line.
+        return []
+    parts = [lesson_data(lesson)]
+    if shown_story := _story_in(kind, arguments):
+        parts.insert(0, story_files(shown_story))
+    if kind == STEP and len(arguments) == 2:
+        parts.append(Part(language(), Product.FILES, arguments, kind))
+    return parts
 
 
 def expand(text: str, page: str, get: Callable[[Part], Made] = marker_text, source: str = "") -> str:
@@ -221,5 +260,5 @@ def title_of(text: str) -> str:
 
 def stories_of(text: str) -> list[str]:
     """Return the stories that one page shows as figures, in their order."""
-    markers = [marker for marker in MARKER.finditer(text) if marker["kind"] == "trace" and marker["arguments"]]
-    return [marker["arguments"].split()[0] for marker in markers]
+    stories = [_story_in(marker["kind"], tuple(marker["arguments"].split())) for marker in MARKER.finditer(text)]
+    return [name for name in stories if name]

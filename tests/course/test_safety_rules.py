@@ -22,7 +22,9 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.check.wrong_variants import bank
+from consensus_lab.language.catalogue import speaking
 from consensus_lab.scenarios.descriptor import built_in
+from consensus_lab.site.workbench.step_markers import with_rules
 from tests.conftest import REPO
 
 TABLES = {
@@ -67,7 +69,9 @@ def comparable(text: str) -> str:
 
 @cache
 def main_text(chapter: str, language: str) -> str:
-    return main_text_of((REPO / "site" / FOLDERS[language] / f"{chapter}.md").read_text("utf-8"))
+    page = (REPO / "site" / FOLDERS[language] / f"{chapter}.md").read_text("utf-8")
+    with speaking(language):
+        return main_text_of(with_rules(page))
 
 
 def variants_in(source: str) -> set[str]:

@@ -17,6 +17,7 @@ from consensus_lab.site.book.back_matter import bibliography, index, page_of, so
 from consensus_lab.site.book.citations import number_figures
 from consensus_lab.site.book.figures import chart_title, story_figure, widget_figure
 from consensus_lab.site.book.front_matter import copyright_page, list_of_figures, preface, title_page
+from consensus_lab.site.book.steps import unfold_steps
 from consensus_lab.site.book.titles import Titles
 from consensus_lab.site.book.typography import curl_quotes, fit_inline_code, fit_listings, mark_chinese_emphasis
 from consensus_lab.site.chapters import PATHS, Chapter, emblem, question_of
@@ -173,6 +174,7 @@ def _fit_for_paper(text: Tag, chapter: Chapter, address: str) -> None:
     omitted_tabs = _stack_tabs(text)
     for fold in text.select(".write-first, .write-first > details"):
         fold.unwrap()  # On paper, the code that answers an exercise cannot be folded away.
+    unfold_steps(text)
     _reword_opening(text)
     _draw_figures(text, chapter)
     number_figures(text, chapter.number)

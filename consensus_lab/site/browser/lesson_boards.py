@@ -53,11 +53,11 @@ def with_prints(performance: Performance) -> Json:
     return {"data": data, "deck": export_deck(deck_of(performance))}
 
 
-def _exported_run(deck: Deck) -> Json:
-    """Export the steps and the rounds of a deck for the site's player."""
+def exported_run(deck: Deck, first: int = 0) -> Json:
+    """Export the steps of a deck for the site's player, and its rounds from number `first` on."""
     # `export` needs a performance, so wrap the steps in a scenario whose script only hands them over.
     scenario = Scenario("", deck.start.cast, lambda stage: stage.steps.extend(deck.steps))
-    return {"data": translated_in(export(scenario.perform())), "deck": export_deck(deck)}
+    return {"data": translated_in(export(scenario.perform())), "deck": export_deck(deck, first)}
 
 
 @cache
@@ -101,7 +101,7 @@ def prediction(workbook: Workbook, exercise: str, place: int | None = None, clai
         "chosen": answers_by_story.get(story.name),
         "advice": story.advice,
         # The pictures of all rounds, or up to the question.
-        "run": _exported_run(question.whole if is_solved else question.beginning),
+        "run": exported_run(question.whole if is_solved else question.beginning),
         "round": question.end if is_solved else question.beginning.last,
     }
 
@@ -150,7 +150,7 @@ def game(workbook: Workbook, exercise: str, place: int = 0, lines: Sequence[str]
         "marks": [other.game.is_won(other.stage) or None for other in matches],
         "told": translated(match.game.name),
         "offers": [_offer(choice, stage.world) for choice in allowed],
-        "run": _exported_run(deck),
+        "run": exported_run(deck),
         "round": deck.last,
     }
 

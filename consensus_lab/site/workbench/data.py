@@ -13,7 +13,8 @@ from functools import cache, lru_cache
 from html import escape
 from typing import Any
 
-from consensus_lab.grading.lessons import Exercise, Lesson
+from consensus_lab.grading.exercise_text import class_block
+from consensus_lab.grading.lessons import SOLUTIONS, Exercise, Lesson
 from consensus_lab.grading.tasks import available_calls, task_of
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import scenario_files
@@ -91,6 +92,18 @@ def _described_exercise(lesson: Lesson, exercise: Exercise, handout: str) -> dic
     }
 
 
+def has_written_solution(lesson: Lesson, exercise: Exercise) -> bool:
+    """Return whether the lesson's folder has a solution.py that answers this exercise."""
+    if not (lesson.folder / SOLUTIONS).is_file():
+        return False
+    return lesson.is_project or class_block(lesson.read(SOLUTIONS), exercise.name) is not None
+
+
+def withholds_solution(lesson: Lesson, exercise: Exercise) -> bool:
+    """Return whether a teacher has left out this solution. The library's method must not stand in for it then."""
+    return lesson.own and not has_written_solution(lesson, exercise)
+
+
 def solutions(lesson: Lesson) -> dict[str, str]:
     """Return the HTML of each exercise's solution, by the exercise's name.
 
@@ -99,7 +112,9 @@ def solutions(lesson: Lesson) -> dict[str, str]:
     exercises = lesson.exercises[:1] if lesson.is_project else lesson.exercises
     html_by_name = {}
     for exercise in exercises:
-        with suppress(BadInput):  # The solution may be withheld.
+        if withholds_solution(lesson, exercise):
+            continue
+        with suppress(BadInput):  # A project has no solution in an installation for students.
             solution = lesson.solution(exercise)
             markdown = f"{solution.reasons}\n\n```python\n{solution.rule}\n```"
             html_by_name[exercise.name] = as_html(markdown, "solution")

@@ -32,6 +32,7 @@ HOME = Path("/home/pyodide")
 LATE_IMPORTS = (
     f"{__package__}.verdicts",
     f"{__package__}.folders",
+    f"{__package__}.step_replay",
     "consensus_lab.site.browser.lesson_boards",
     "consensus_lab.grading.pictures.cases",
     "consensus_lab.grading.pictures.counterexamples",

@@ -1,0 +1,42 @@
+"""Prints the steps of a chapter: the failing run, the turn as a question, and the rule. The listings come later."""
+
+from __future__ import annotations
+
+import json
+
+from bs4 import BeautifulSoup, Tag
+
+from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.language.sentences import tr
+from consensus_lab.site.workbench.data import as_html
+
+
+def unfold_steps(text: Tag) -> None:
+    """Make the parts of each step ordinary parts of its chapter, and print the steps' listings after the rules card.
+
+    The answers to a turn are in a fold, so they move to the appendix like all other answers.
+    """
+    listings = [_listing_of(step) for step in text.select("lesson-step")]
+    for element in text.select(".step:has(lesson-ending), .step-exercise"):
+        element.extract()
+    for wrapper in text.select(".step, lesson-step, .step-story"):
+        wrapper.unwrap()
+    if not any(listings):
+        return
+    introduction = tr("Here are the rules of this chapter in Python, as the exercises of its lesson ask for them.")
+    html = BeautifulSoup(f"<p>{introduction}</p>{''.join(listings)}", "html.parser")
+    if card := text.select_one(".rules-card"):
+        card.insert_after(html)
+    else:
+        text.select("h2[id^=questions], #in-short")[0].insert_before(html)
+
+
+def _listing_of(step: Tag) -> str:
+    """Return the HTML of the method that a step asks for, or "" if the step has no exercise."""
+    facts = json.loads(str(step["data-facts"]))
+    if "exercise" not in facts:
+        return ""
+    lesson = find_lesson(facts["lesson"])
+    exercise = lesson.exercise_named(facts["exercise"]["name"])
+    title = f"{exercise.base}.{exercise.rule}"
+    return as_html(f'```python title="{title}"\n{lesson.solution(exercise).rule}\n```', "listing")

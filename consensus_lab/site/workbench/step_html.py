@@ -1,0 +1,138 @@
+"""Makes the HTML of a step, and of the ending of a lesson's steps.
+
+The HTML is complete without scripts, and the book is made from it. The scripts in `player/step/` rearrange it, and load
+the runs that `step_runs.py` makes.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from html import escape
+from typing import Any
+
+from consensus_lab.board.deck import Deck, deck_of
+from consensus_lab.grading.lessons import Exercise, Lesson
+from consensus_lab.language.sentences import in_paragraphs, tr, translated
+from consensus_lab.presentation.facts import called
+from consensus_lab.site.figures import figure, performed, poster_picture
+from consensus_lab.site.workbench.data import as_html, withholds_solution
+from consensus_lab.site.workbench.step_markers import has_figure, lesson_in_marker, step_in_marker
+from consensus_lab.site.workbench.step_runs import has_run_of_solution, round_of_harm, stem_of
+from consensus_lab.steps.files import Step, steps_of
+from consensus_lab.steps.methods import starting_method
+from consensus_lab.steps.replay import story_of
+from consensus_lab.turns.files import load_turn
+from consensus_lab.turns.moments import moment_of
+from consensus_lab.turns.outcomes import outcome_of
+
+Json = dict[str, Any]
+
+
+def step_html(lesson_argument: str, name: str, *, on_page: Sequence[str] = ()) -> str:
+    """Return a step, followed by its rule. `on_page` lists stories of the page, as for a figure. Raises BadInput."""
+    lesson, step = step_in_marker(lesson_argument, name)
+    facts: Json = {"lesson": lesson.name, "name": step.name, "files": stem_of(lesson, step)}
+    parts = []
+    if step.story:
+        html, facts["story"] = _story(lesson, step, on_page)
+        parts.append(f'<div class="step-story">{html}</div>')
+    if step.turn:
+        html, facts["turn"] = _turn(step)
+        parts.append(f'<div class="step-turn">{html}</div>')
+    if exercise := step.exercise_in(lesson):
+        html, facts["exercise"] = _exercise(lesson, step, exercise)
+        parts.append(f'<div class="step-exercise" data-search-exclude>{html}</div>')
+    card = _element("lesson-step", f"step-{step.name}", facts, "\n".join(parts))
+    if not step.rule:
+        return card
+    return f'{card}\n\n<blockquote class="step-rule" markdown>\n\n{in_paragraphs(step.rule)}\n\n</blockquote>'
+
+
+def _element(tag: str, anchor: str, facts: Json, html: str) -> str:
+    """Return one of our custom elements. Markdown does not know them, and leaves one alone only inside a <div>."""
+    attribute = escape(json.dumps(facts, ensure_ascii=False))
+    return f'<div class="step" id="{anchor}"><{tag} data-facts="{attribute}">\n{html}\n</{tag}></div>'
+
+
+def _story(lesson: Lesson, step: Step, on_page: Sequence[str]) -> tuple[str, Json]:
+    """Return the figure of the failing story, and what the scripts need to know about it."""
+    story = performed(step.story) if has_figure(step) else story_of(step.story)
+    deck = deck_of(story)
+    title = translated(story.scenario.title)
+    asks = bool(story.polls) and not step.turn  # A turn takes the place of the story's own question.
+    if has_figure(step):
+        options = () if asks else ("no-quiz",)
+        html = figure(step.story, *options, on_page=on_page)
+    else:
+        html = _figure_of_own_story(deck, title, stem_of(lesson, step))
+    if lesson.own and step.harm:  # A chapter says this in its own words.
+        html += f'<div class="step-harm">{as_html(in_paragraphs(step.harm), "harm")}</div>'
+    return html, {"title": title, "asks": asks, "harm": round_of_harm(deck)}
+
+
+def _figure_of_own_story(deck: Deck, title: str, stem: str) -> str:
+    harm = round_of_harm(deck)
+    picture = poster_picture(deck.slide(harm), stem, alt=deck.sentence(harm))
+    caption = f'<figcaption><h6 role="presentation">{escape(title)}</h6></figcaption>'
+    return f'<figure class="story">{caption}<div class="story-picture">{picture}</div></figure>'
+
+
+def _turn(step: Step) -> tuple[str, Json]:
+    """Return the turn as a question whose answers are folded away, and what the scripts need to know about it."""
+    turn = load_turn(step.turn)
+    moment = moment_of(turn)
+    node = called(moment.node)
+    choices = ""
+    answers = ""
+    moves = []
+    for move in turn.moves:
+        outcome = outcome_of(moment, move)
+        choices += f"<li>{_inline(translated(move.text))}</li>"
+        answers += f"<li><strong>{escape(outcome.verdict)}</strong> <span>{_inline(outcome.why)}</span></li>"
+        moves.append({"name": move.name, "isProtocols": move.is_protocols, "isHarmful": outcome.is_harmful})
+    who = escape(tr("Be {node}", node=node))
+    summary = escape(tr("What follows from each move of {node}", node=node))
+    html = (
+        f'<p class="step-question"><b>{who}{tr(".")}</b> <span>{_inline(in_paragraphs(turn.question))}</span></p>'
+        f'<ol class="step-choices">{choices}</ol>'
+        f'<details class="tip" data-search-exclude><summary>{summary}</summary><ol>{answers}</ol></details>'
+    )
+    return html, {"title": tr("Be {node}", node=node), "moves": moves}
+
+
+def _inline(markdown: str) -> str:
+    """Convert a short text to HTML that can stand inside a line."""
+    paragraphs = as_html(markdown, "step").removeprefix("<p>").removesuffix("</p>")
+    return paragraphs.replace("</p>\n<p>", "<br>")
+
+
+def _exercise(lesson: Lesson, step: Step, exercise: Exercise) -> tuple[str, Json]:
+    """Return the sentence that stands in for the editor, and what the scripts need to open that."""
+    link = f'<a href="lesson-{lesson.short}.html">{escape(lesson.title)}</a>'
+    sentence = tr(
+        "You can write this rule as exercise {number} of the lesson {lesson}.", number=exercise.number, lesson=link
+    )
+    facts = {
+        "name": exercise.name,
+        "rule": exercise.rule,
+        "start": starting_method(lesson, step),
+        "startsFaulty": bool(step.start),
+        "replays": bool(step.replayed_story),
+        "isSameRun": not step.replay,
+        "hasSolution": not withholds_solution(lesson, exercise),
+        "hasRunOfSolution": has_run_of_solution(lesson, step),
+    }
+    return f"<p>{sentence}</p>", facts
+
+
+def ending_html(lesson_argument: str) -> str:
+    """Return the text after a lesson's main steps, and the offer to run the learner's protocol. Raises BadInput."""
+    lesson = lesson_in_marker(lesson_argument)
+    steps = steps_of(lesson)
+    rules = []
+    for step in steps.all:
+        if exercise := step.exercise_in(lesson):
+            rules.append({"step": step.name, "name": exercise.name, "rule": exercise.rule, "further": step.further})
+    text = f'<div class="step-ending">{as_html(in_paragraphs(steps.ending), "ending")}</div>'
+    return _element("lesson-ending", f"run-my-{lesson.short}", {"lesson": lesson.name, "rules": rules}, text)

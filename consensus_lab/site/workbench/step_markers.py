@@ -1,0 +1,82 @@
+"""Reads and writes the markers ``<!-- step: LESSON NAME -->`` and ``<!-- steps-end: LESSON -->``."""
+
+from __future__ import annotations
+
+import re
+from contextlib import suppress
+from pathlib import Path
+from urllib.parse import quote, unquote
+
+from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
+from consensus_lab.language.sentences import in_paragraphs, tr, translated
+from consensus_lab.scenarios.catalogue import scenario_files
+from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.steps.files import Step, steps_of
+
+STEP = "step"
+STEPS_END = "steps-end"
+OWN = "folder:"
+"""In the markers that the build writes for a teacher's lesson, LESSON is this word and the quoted path."""
+STEP_MARKER = re.compile(r"^<!--\s*step:\s*(?P<lesson>\S+)\s+(?P<name>\S+)\s*-->$", re.MULTILINE)
+
+
+def lesson_in_marker(argument: str) -> Lesson:
+    """Return the lesson that a marker names. Raises BadInput."""
+    if argument.startswith(OWN):
+        return Lesson(Path(unquote(argument.removeprefix(OWN))), own=True)
+    for lesson in lessons():  # No lesson of the user's may take the place of ours in a chapter.
+        if argument in (lesson.short, lesson.name):
+            return lesson
+    return find_lesson(argument)
+
+
+def step_in_marker(lesson_argument: str, name: str) -> tuple[Lesson, Step]:
+    """Return the step that a marker names, with its lesson. Raises BadInput."""
+    lesson = lesson_in_marker(lesson_argument)
+    return lesson, steps_of(lesson).named(name)
+
+
+def has_figure(step: Step) -> bool:
+    """Return whether a step's story is an ordinary figure. A story in the lesson's own folder cannot be taken over."""
+    return step.story in scenario_files()
+
+
+def story_in_marker(arguments: tuple[str, ...]) -> str:
+    """Return the story that a step's marker shows as an ordinary figure, or "" if there is none.
+
+    A mistake in the marker is reported later, when the marker is expanded and its line is known.
+    """
+    if len(arguments) == 2:
+        with suppress(BadInput):
+            _, step = step_in_marker(*arguments)
+            return step.story if has_figure(step) else ""
+    return ""
+
+
+def with_rules(page: str) -> str:
+    """Return a page in which the rule of each step takes the place of its marker. Those rules are main text."""
+
+    def rule_of(marker: re.Match[str]) -> str:
+        _, step = step_in_marker(marker["lesson"], marker["name"])
+        return in_paragraphs(step.rule)
+
+    return STEP_MARKER.sub(rule_of, page)
+
+
+def sections_with_steps(lesson: Lesson) -> str:
+    """Return a section of Markdown for each step of a teacher's lesson, which has no chapter. Raises BadInput."""
+    steps = steps_of(lesson)
+    argument = OWN + quote(str(lesson.folder.resolve()))
+
+    def section(step: Step) -> str:
+        heading = f"## {translated(step.title)} {{#about-{step.name}}}"
+        return f"{heading}\n\n{in_paragraphs(step.situation)}\n\n<!-- {STEP}: {argument} {step.name} -->"
+
+    sections = [section(step) for step in steps.main]
+    if steps.ending or any(step.exercise for step in steps.main):
+        sections.append(f"<!-- {STEPS_END}: {argument} -->")
+    further = [section(step) for step in steps.all if step.further]
+    if further:
+        sections.append(f"## {tr('Going further')} {{#steps-going-further}}")
+        sections += [f"#{text}" for text in further]  # Their headings move down by one level.
+    return "\n\n".join(sections)
