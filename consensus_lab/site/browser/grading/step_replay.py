@@ -11,7 +11,7 @@ from consensus_lab.steps.replay import replay
 
 
 def replayed(workbook: Workbook, step: str) -> dict[str, Any] | None:
-    """Return the run for the player, from the round in which the rule first makes a difference. None if there is none."""
+    """Return the run from the round in which the rule first makes a difference. None if the step has no story."""
     lesson = workbook.lesson
     run = replay(lesson, steps_of(lesson).named(step), workbook.exercise)
     if run is None:
