@@ -131,7 +131,7 @@ def still_picture(name: str, size: Size = WIDE) -> str | None:
 
 
 class Cover(NamedTuple):
-    """What a story's figure shows on paper and without scripts: a quiz question, if any, and the result."""
+    """What a story's figure shows on paper: a quiz question, if any, and the result."""
 
     question_round: int | None  # the number of the round in which the story first asks its reader a question
     result_round: int  # the number of the round whose picture is shown as the result
@@ -178,6 +178,14 @@ def _next_narrated_round(deck: Deck, after: int) -> int:
     return deck.last
 
 
+def resting_round(deck: Deck, has_quiz: bool) -> int:
+    """Return the round that a figure shows until the reader moves it: its first question, or else its key round."""
+    questions_by_step = deck.telling.polls
+    if has_quiz and questions_by_step:
+        return deck.round_of(min(questions_by_step))
+    return deck.decisive
+
+
 def figure(name: str, *options: str, on_page: Sequence[str] = ()) -> str:
     """Return the HTML of a player for one story. The player loads the steps itself when it scrolls into view.
 
@@ -201,7 +209,7 @@ def figure(name: str, *options: str, on_page: Sequence[str] = ()) -> str:
         narration += performance.captions.get(step_count, [])
     narration_items = "".join(f"<li>{escape(translated(sentence))}</li>" for sentence in narration)
 
-    # The summary may answer the story's question, so the class "story-asks" tells the player to leave it out.
+    # The summary may answer the story's question, so the class "story-asks" hides it on a screen.
     classes = "story story-asks" if performance.polls and has_quiz else "story"
     data_attributes = f'data-story="{name}" data-file="{shared_file}.js" data-rounds="{local_file}.rounds.js"'
     if not has_quiz:
@@ -212,6 +220,7 @@ def figure(name: str, *options: str, on_page: Sequence[str] = ()) -> str:
 <figcaption><h6 role="presentation" id="title-{_name_in_ids(name, on_page)}">{title}</h6>
 <span class="story-summary">{summary}</span></figcaption>
 <trace-player {data_attributes} data-held="{held}" data-search-exclude>
+{_at_rest(language(), name, local_file, has_quiz)}
 {_poster(name, local_file, has_quiz)}
 <details class="story-text"><summary>{tr("The story in words")}</summary><p>{summary}</p>
 <ol>{narration_items}</ol>
@@ -265,8 +274,36 @@ def with_stop(title: str) -> str:
     return title if title.endswith(("?", "\N{FULLWIDTH QUESTION MARK}")) else title + tr(".")
 
 
+@lru_cache(maxsize=1 << 10)
+def _at_rest(_language: str, name: str, file: str, has_quiz: bool) -> str:
+    """Return the static HTML that a screen shows until the player has started, or without JavaScript.
+
+    It has the round on which the player will rest. If the poster shows more than that, a closed fold follows, and the
+    style sheet shows the poster while that fold is open.
+    """
+    deck = _deck_of_story(name)
+    slide = deck.slide(resting_round(deck, has_quiz))
+    poll = slide.question if has_quiz else None
+    image = poster_picture(slide, file + _suffix_of_round(name, slide.at), alt=slide.sentence)
+    words = f"<p>{escape(slide.narration)}</p>"
+    if slide.at > 0:  # The sentence of the start only says that nothing has happened yet.
+        words = f"<p><strong>{escape(slide.headline or slide.sentence)}</strong></p>{words}"
+    fold_label = tr("Whole run") if _still_of_story(name) else ""
+    if poll:
+        words += f"<p><strong>{escape(poll.question)}</strong> {escape(' / '.join(poll.answers))}</p>"
+        fold_label = tr("Show the answer")
+    fold = f'<details class="story-reveal"><summary>{fold_label}</summary></details>' if fold_label else ""
+    return f'<div class="story-rest">{image}{words}</div>{fold}'
+
+
+def _suffix_of_round(name: str, number: int) -> str:
+    """Return what the files with the picture of a round add to the poster's name: nothing, if the poster shows it."""
+    is_on_poster = not _still_of_story(name) and number == cover_of(_deck_of_story(name)).result_round
+    return "" if is_on_poster else f".round-{number}"
+
+
 def _poster(name: str, file: str, has_quiz: bool) -> str:
-    """Return the static HTML that replaces the player on paper, without JavaScript, and until the player has started.
+    """Return the static HTML that replaces the player on paper, and that a reader without JavaScript can unfold.
 
     It has the story's quiz question, if there is one, then a picture, and then the answer. The picture is the still
     picture of the whole run, whose numbered notes tell the story. If the story has none, it is the picture of one
@@ -331,6 +368,9 @@ def figure_files(name: str, *options: str) -> dict[str, str]:
             files[f"{stem}.{suffix}"] = svg_of(drawings[size], standalone=True)
         else:
             files[f"{stem}.{suffix}"] = svg(deck.slide(cover.result_round), size, standalone=True)
+        for number in {resting_round(deck, has_quiz=True), resting_round(deck, has_quiz=False)}:
+            if of_round := _suffix_of_round(name, number):
+                files[f"{stem}{of_round}.{suffix}"] = svg(deck.slide(number), size, standalone=True)
     files[f"{stem}.rounds.js"] = rounds_script(name, player_data)
     if language() == "en":
         # The steps are the same in all languages, so only the English site has these files.

@@ -12,6 +12,8 @@
       this.figure = player.closest("figure");
       this.story = player.dataset.story;
       this.free = this.figure.classList.contains("playground");
+      // In a chapter with steps, the reader writes rules only in the steps, where the exercise's tests judge them.
+      this.editsRules = !document.querySelector("[data-has-steps]");
       this.edits = {}; // the reader's rules: {"Acceptor.promise": source}
       this.edition = {}; // whose rules and story these are: `Edition` in consensus_lab/site/browser/links.py
       this.button = lab.action("lab-take", TAKE, () => this.take());
@@ -115,10 +117,10 @@
         this.handles ||= new lab.Handles(this);
         this.panel ||= new lab.Panel(this);
         if (other) this.panel.fill(answer);
-        this.panel.editor.mark();
-        this.panel.schedules.show();
+        this.panel.editor?.mark();
+        this.panel.schedules?.show();
         this.panel.undo.forget();
-        this.panel.repair.take(answer);
+        this.panel.repair?.take(answer);
         this.put(0, verdict?.place || differs || (stopped ? null : place));
         if (mayScroll && !stopped?.line && (edited || !this.free)) this.panel.reveal();
         if (stopped?.line) this.say(stopped.why, stopped.line);

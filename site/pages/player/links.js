@@ -57,7 +57,12 @@
   // The buttons come after the code, so that nobody reaches them without passing all of it.
   function consent(laboratory, run) {
     const box = lab.element("div", "lab-panel lab-consent"), buttons = lab.element("div", "lab-row");
-    const open = (edits) => async () => { box.remove(); if (await laboratory.take({ ...run, edits })) laboratory.panel.editor.show(); };
+    const open = (edits) => async () => {
+      box.remove();
+      if (!await laboratory.take({ ...run, edits })) return;
+      if (Object.keys(edits).length) laboratory.figure.querySelector(".lab-rules")?.setAttribute("open", ""); // the playground's fold
+      laboratory.panel.editor.show();
+    };
     box.append(lab.element("p", "lab-status", lab.tr("This link contains code that someone has written. It has not run yet.")),
       lab.element("p", "", lab.tr("It would run in your browser, where it could use the network and change what this site has stored. Read it, and run it only if you trust it.")));
     for (const [name, source] of Object.entries(run.edits)) box.append(lab.element("strong", "", name), lab.element("pre", "lab-linked", source));
@@ -74,7 +79,7 @@
     return [...document.querySelectorAll("figure.story trace-player")].find((player) => player.dataset.story === story)?.closest("figure");
   }
 
-  // The page no longer has the link's figure. The playground can show any run.
+  // The page no longer has the link's figure, or has no editor for the link's rules. The playground can show any run.
   function openInPlayground(text) {
     const address = new URL(`playground.html#board&run=${text}`, location.href).href;
     if (address !== location.href) location.replace(address);
@@ -93,8 +98,10 @@
     figure.querySelector(".lab-consent")?.remove();
     try {
       const run = await reading;
-      if (Object.keys(run.edits).length) player.prepend(consent(laboratory, run));
-      else if (await laboratory.take(run)) laboratory.panel.editor.show();
+      const hasEdits = Object.keys(run.edits).length > 0;
+      if (hasEdits && !laboratory.editsRules) openInPlayground(text);
+      else if (hasEdits) player.prepend(consent(laboratory, run));
+      else if (await laboratory.take(run)) laboratory.panel.editor?.show();
     } catch (error) {
       laboratory.refuseLink(error instanceof BadLink ? error.message : lab.tr("It is damaged, or part of it was cut off when it was copied."));
     }

@@ -1,6 +1,6 @@
 // Around a figure that was taken over. Below the picture: what can be chosen, what happened, and the branches. Beside it,
 // or further below in a narrow window: a rule to edit, and the search of every schedule. The playground has the choices
-// beside the picture, and folds the rules away.
+// beside the picture, and folds the rules away. A chapter with steps has only what is below the picture.
 (function (lab) {
   "use strict";
 
@@ -17,7 +17,7 @@
       this.requests = new lab.Requests(laboratory);
       this.undo = new lab.Undo(laboratory);
       this.split = new lab.Split(laboratory);
-      this.repair = new lab.Repair(laboratory);
+      if (laboratory.editsRules) this.repair = new lab.Repair(laboratory);
       this.start = lab.element("div");
       this.runs = lab.element("div", "lab-row");
       this.runs.append(this.branches, lab.action("lab-link", lab.tr("Copy a link to this run"), () => laboratory.trying(() => this.copy())),
@@ -30,14 +30,19 @@
 
     aroundStory() {
       const { player, figure, handles } = this.laboratory, below = lab.element("div", "lab-panel");
-      this.rules = lab.element("div", "lab-panel lab-side");
       this.runs.append(lab.action("lab-leave", lab.tr("Back to the story"), () => this.leave()));
       const more = lab.element("div", "lab-more-actions");
       more.append(this.requests.box, this.start);
       this.runs.prepend(this.undo.button);
-      below.append(this.repair.box, this.status, handles.row, this.split.box, more, this.runs);
-      player.after(below, this.rules);
+      below.append(this.status, handles.row, this.split.box, more, this.runs);
+      player.after(below);
+      player.showAllControls(true);
+      player.moreButton.hidden = true;
       figure.classList.add("lab-open");
+      if (!this.laboratory.editsRules) return;
+      this.rules = lab.element("div", "lab-panel lab-side");
+      below.prepend(this.repair.box);
+      below.after(this.rules);
       addEventListener("resize", () => this.widen());
       this.widen();
     }
@@ -62,10 +67,12 @@
     // The parts that depend on the protocol.
     fill({ rules, kinds, settings }) {
       const { laboratory } = this, { figure, story } = laboratory;
-      this.editor = new lab.Editor(laboratory, rules);
-      this.schedules = new lab.Schedules(laboratory, kinds);
+      if (laboratory.editsRules) {
+        this.editor = new lab.Editor(laboratory, rules);
+        this.schedules = new lab.Schedules(laboratory, kinds);
+        this.rules.replaceChildren(this.editor.box, this.schedules.box);
+      }
       this.anew = new lab.Anew(laboratory, settings);
-      this.rules.replaceChildren(this.editor.box, this.schedules.box);
       this.start.replaceChildren(this.anew.box);
       if (!laboratory.free) return;
       const boards = figure.querySelector(".lab-boards"), command = figure.querySelector(".story-command");
@@ -104,7 +111,7 @@
       lab.listIn(this.branches, branches.map(({ name }) => name), (index) => lab.action("lab-branch", "", () => open(index)));
       [...this.branches.children].forEach((tab, index) => tab.setAttribute("aria-pressed", index === on));
       player.dataset.branches = branches.length;
-      this.repair.show();
+      this.repair?.show();
       const isTold = branch.isStory && !Object.keys(laboratory.edits).length; // a title often says how its story ends
       this.heading.textContent = origin.fresh || origin.trial ? branch.title : isTold ? this.title : lab.tr("A branch of the story “{title}”", branch);
       // A free board's title names the variant that runs, unless it only repeats the choice of the protocol.
@@ -147,7 +154,7 @@
       const hint = lab.tr("Click a node or a message to break it. At the end of a run, the next button lets the run continue by itself.");
       this.status.textContent = line ? `${lab.tr("Line {number} of your rule", { number: line })}: ${text}` : text || hint;
       this.status.classList.toggle("lab-hint", !text);
-      if (line) this.editor.select(line);
+      if (line) this.editor?.select(line);
     }
   }
 

@@ -1,6 +1,6 @@
 // <trace-player>: a story with its controls. Each keeps its own place, timer and keys.
-// It has two views of one moment: the board moves by rounds, and the diagram by steps. It opens at the beginning of
-// its story. Its cover is the story's still, which shows the whole run at once.
+// It has two views of one moment: the board moves by rounds, and the diagram by steps. Until the reader moves it, it rests
+// on its story's first question, or else on the key round. Its cover is the story's still, which shows the whole run at once.
 (function (lab) {
   "use strict";
 
@@ -14,6 +14,7 @@
     pause: "M6.5 5h4v14h-4zM13.5 5h4v14h-4z", step: "M7 5v14l10-7z", next: "M4 5v14l7-7zM12 5v14l7-7z", last: "M5 5v14l9-7zM15.5 5H18v14h-2.5z",
   };
   const KEYS = { ArrowRight: "step", ArrowLeft: "back", n: "next", Home: "first", End: "last", " ": "play", e: "view", s: "view", d: "details" };
+  const PAGE_KEYS = "ArrowLeft ArrowRight d e"; // these also work without the focus (keys.js)
 
   class TracePlayer extends HTMLElement {
     connectedCallback() {
@@ -42,10 +43,19 @@
 
     get showsStill() { return Boolean(this.cover && this.deck.still); }
 
+    // The round for a reader who only scrolls by. `resting_round` in consensus_lab/site/figures.py chooses the same one.
+    get restingRound() { return this.question.unansweredRound ?? this.deck.decisive; }
+
+    // Shows a round out of turn. The main button then leads to the start of the story.
+    rest(round = this.restingRound) {
+      Object.assign(this, { round, position: this.deck.rounds[round].cursor, cover: false, isResting: round > 0 });
+      this.show();
+    }
+
     // Turns to the cover.
     reveal() {
       const round = this.deck.decisive;
-      Object.assign(this, { round, position: this.deck.rounds[round].cursor, cover: true });
+      Object.assign(this, { round, position: this.deck.rounds[round].cursor, cover: true, isResting: false });
       this.show();
     }
 
@@ -64,9 +74,29 @@
       this.story = new lab.Story({ ...(this.given ? data : this.retold(data)), held });
       this.build();
       this.addEventListener("keydown", (event) => this.key(event));
+      this.addEventListener("page-key", ({ detail: key }) => this.act(KEYS[key]));
+      this.dataset.pageKeys = PAGE_KEYS;
       new ResizeObserver(() => this.resized()).observe(this);
       if (story) this.laboratory = new lab.Laboratory(this);
+      const isInText = !this.given && !this.figure.matches(".playground");
+      if (isInText || this.startsBrief) this.hideExtraControls();
       this.draw();
+      if (isInText) this.rest();
+    }
+
+    // Puts all but the buttons that move by rounds behind "More", except those that the figure's section names in bold.
+    hideExtraControls() {
+      const named = boldWordsAround(this.figure);
+      for (const button of this.querySelectorAll(".tp-tools button, .tp-do-play")) {
+        button.classList.toggle("tp-named", named.has(button.textContent || button.title));
+      }
+      this.moreButton.hidden = false;
+      this.showAllControls(false);
+    }
+
+    showAllControls(wanted) {
+      this.toggleAttribute("data-brief", !wanted);
+      this.moreButton.ariaExpanded = String(wanted);
     }
 
     // All languages share the file of the steps. The page has the title and the narration in its own, in the same order.
@@ -81,7 +111,7 @@
       const before = this.round;
       if (deck !== this.deck) this.drawnFor = null;
       this.load(data, deck);
-      Object.assign(this, { position, round, cover: false });
+      Object.assign(this, { position, round, cover: false, isResting: false });
       this.draw(round === before + 1);
     }
 
@@ -96,7 +126,7 @@
       this.steps.field.setAttribute("aria-label", lab.tr("Arrow keys step, space plays, Home and End jump."));
       const { stage, legend, alarm } = this.steps;
       this.body.append(this.board.field, stage, legend, this.words(), alarm, this.controls());
-      this.insertBefore(this.body, this.querySelector("details"));
+      this.insertBefore(this.body, this.querySelector(".story-text"));
     }
 
     controls() {
@@ -121,7 +151,9 @@
       this.detailsButton = lab.action("tp-details", lab.tr("Details"), () => this.act("details"));
       this.detailsButton.title = lab.tr("Also show what the text has not introduced yet (d)");
       tools.append(this.whole, this.detailsButton, legend, ...[...this.querySelectorAll(".story-text")].map(opener), this.toggle);
-      bar.append(...Object.values(this.buttons), this.speedChoice(), progress, tools);
+      this.moreButton = lab.action("tp-unfold", lab.tr("More"), () => this.showAllControls(this.hasAttribute("data-brief")));
+      this.moreButton.hidden = true;
+      bar.append(...Object.values(this.buttons), this.speedChoice(), progress, this.moreButton, tools);
       return bar;
     }
 
@@ -159,7 +191,9 @@
       if (!this.onBoard) return this.steps.words(place);
       const introduces = place === 0 && !this.live && !this.deck.rounds[0].narration && !this.question.all.length;
       const asked = this.question.isOff && this.deck.rounds[place].question; // the next narration answers it, also without a quiz
-      return [...this.board.words(place), ...(introduces ? this.coverWords() : []), ...(asked ? [lab.coloured("tp-narration", asked.question)] : [])];
+      const opensWithQuestion = place === 0 && this.question.at(0); // which says more than "Nothing has happened yet"
+      const told = this.board.words(place).filter((part) => !(opensWithQuestion && part.matches(".tp-sentence")));
+      return [...told, ...(introduces ? this.coverWords() : []), ...(asked ? [lab.coloured("tp-narration", asked.question)] : [])];
     }
 
     coverWords() {
@@ -186,9 +220,9 @@
       if (action === "play") return this.timer ? this.stop() : this.play();
       if (action === "details") return this.onBoard && this.toggleDetails();
       this.stop();
-      if (action === "whole") { if (this.cover) this.goRound(0); else this.reveal(); return this.focusPicture(); }
+      if (action === "whole") { if (this.cover) this.rest(); else this.reveal(); return this.focusPicture(); }
       if (action === "view") return this.switchTo(this.onBoard ? "steps" : "board");
-      if (this.cover && ["step", "next"].includes(action)) return this.move(0);
+      if ((this.cover || this.isResting) && ["step", "next"].includes(action)) return this.move(0);
       if (action === "step" && this.place === this.end && this.live) return this.laboratory.goOn();
       const { first } = this.story;
       const next = this.onBoard ? this.round + 1 : Math.min(first + this.story.nextNews(this.position - first), this.question.next(this.position));
@@ -203,7 +237,7 @@
       if (this.laboratory?.fetches({ step }, () => this.go(step))) return;
       if (this.live && this.story.frames !== this.laboratory.branch.data.frames) this.load(this.laboratory.branch.data, this.deck);
       const rounds = this.deck.round_of ?? this.story.data.round_of;
-      Object.assign(this, { position: step, round: rounds[step - this.story.first], cover: false });
+      Object.assign(this, { position: step, round: rounds[step - this.story.first], cover: false, isResting: false });
       this.show();
     }
 
@@ -211,7 +245,7 @@
       const before = this.cover ? null : this.round;
       const at = Math.min(Math.max(round, 0), this.deck.rounds.length - 1);
       if (this.laboratory?.fetches({ round: at }, () => this.goRound(at))) return;
-      Object.assign(this, { round: at, position: this.deck.rounds[at].cursor, cover: false });
+      Object.assign(this, { round: at, position: this.deck.rounds[at].cursor, cover: false, isResting: false });
       this.show(this.round - 1 === before);
     }
 
@@ -221,7 +255,8 @@
       if (this.live) this.load(this.laboratory.branch.data, this.deck);
       const inside = [this.board.field, this.steps.stage].some((part) => part.contains(document.activeElement));
       this.stop();
-      Object.assign(this, { view, cover: false, drawnFor: null });
+      Object.assign(this, { view, cover: false, isResting: false, drawnFor: null });
+      this.showAllControls(true); // among them is the way back
       this.draw();
       if (inside || (this.contains(document.activeElement) && !document.activeElement.offsetParent)) this.focusPicture();
     }
@@ -233,7 +268,7 @@
       if (lab.playing && lab.playing !== this) lab.playing.stop();
       lab.playing = this;
       this.endless = endless;
-      if (this.cover || (this.place === this.end && !endless)) this.move(0);
+      if (this.cover || this.isResting || (this.place === this.end && !endless)) this.move(0);
       this.tick();
     }
 
@@ -308,6 +343,7 @@
       this.toggleAttribute("data-still", this.showsStill);
       Object.assign(this.dataset, { position: this.position, round: this.round ?? "" });
       this.toggleAttribute("data-cover", cover);
+      this.toggleAttribute("data-resting", Boolean(this.isResting));
       this.question.show();
       renew(this.caption, cover ? this.coverWords() : this.wordsAt(place));
       if (this.onBoard) this.board.show(onward); else this.steps.show();
@@ -317,7 +353,7 @@
     }
 
     showControls() {
-      const { place, end, cover, onBoard } = this, values = { place, count: end };
+      const { place, end, cover, onBoard, isResting } = this, values = { place, count: end };
       const what = onBoard ? this.deck.rounds[place].name : this.story.headline(place - this.story.first);
       this.whole.hidden = !this.deck.still || !onBoard || Boolean(this.laboratory?.branch);
       this.whole.setAttribute("aria-pressed", cover);
@@ -327,12 +363,26 @@
       // A student's run is counted by steps, as in its verdict, also while the board moves by rounds.
       this.count.textContent = this.countsSteps ? lab.tr("step {step}/{steps}", { step: this.position, steps: this.story.total }) : `${place} / ${end}`;
       this.scrub.setAttribute("aria-valuetext", `${lab.tr("{place} of {count}", values)}: ${what}`);
-      this.onward.textContent = cover ? lab.tr("Replay") : onBoard ? lab.tr("Next") : lab.tr("Step");
-      name(this.buttons.step, onBoard && !cover ? lab.tr("Next round") : this.onward.textContent);
+      const nextLabel = onBoard ? lab.tr("Next") : lab.tr("Step");
+      const leadsToStart = cover || isResting;
+      this.onward.textContent = leadsToStart ? lab.tr("Watch from the start") : nextLabel;
+      name(this.buttons.step, onBoard && !leadsToStart ? lab.tr("Next round") : this.onward.textContent);
       for (const name of ["first", "back"]) this.buttons[name].setAttribute("aria-disabled", place === 0);
-      const over = !cover && place === end; // a figure that was taken over goes on by itself
+      const over = !leadsToStart && place === end; // a figure that was taken over goes on by itself
       for (const name of ["step", "next", "last"]) this.buttons[name].setAttribute("aria-disabled", over && !(name === "step" && this.live));
     }
+  }
+
+  // The bold words between the heading before a figure and the heading after it, or in the fold that holds the figure.
+  function boldWordsAround(figure) {
+    const words = new Set();
+    for (const direction of ["previousElementSibling", "nextElementSibling"]) {
+      for (let part = figure[direction]; part && !part.matches("h1, h2, h3"); part = part[direction]) {
+        const bold = part.matches("p, ul, ol") ? part.querySelectorAll("strong") : [];
+        for (const { textContent } of bold) words.add(textContent.replace(/\s+/g, " "));
+      }
+    }
+    return words;
   }
 
   // Only what is new is put in place, because a screen reader says it.
@@ -362,10 +412,11 @@
 
   // Shows a run that is no figure of the page, in place of all that `holder` holds, and promises its player.
   // `data` comes from scenarios/spacetime.py and `deck` from board/svg/export.py. It opens at the round of `step`, or at its end.
-  async function showRun(holder, { data, deck, step = data.frames.length, title = "", summary = "" }) {
+  // If it is `brief`, most of its controls are behind "More".
+  async function showRun(holder, { data, deck, step = data.frames.length, title = "", summary = "", brief = false }) {
     const figure = lab.element("figure", "story"), caption = lab.element("figcaption"), heading = lab.element("h6", "", title);
     const rounds = deck.rounds.map((round) => ({ ...round, question: null }));
-    const player = Object.assign(document.createElement("trace-player"), { given: [data, { ...deck, rounds }], countsSteps: true });
+    const player = Object.assign(document.createElement("trace-player"), { given: [data, { ...deck, rounds }], countsSteps: true, startsBrief: brief });
     heading.setAttribute("role", "presentation");
     caption.append(heading, " ", lab.element("span", "story-summary", summary));
     if (!title) caption.style.display = "none";

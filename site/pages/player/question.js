@@ -1,6 +1,6 @@
 // A story's questions, each asked before the figure shows the answer. Until the reader has answered, or goes on, the steps
 // ahead are hidden. Nobody is asked twice.
-// The text below a figure discusses the answer to its first question, so it is veiled while that question is open.
+// The text below a figure discusses the answer to its first question, so it is veiled until the reader has answered or passed it.
 (function (lab) {
   "use strict";
 
@@ -27,6 +27,12 @@
       return question ? { ...question, after: cursor } : undefined;
     }
 
+    // The round of the story's first question, unless the reader has answered it, passed it or seen its answer.
+    get unansweredRound() {
+      const round = this.isOff || this.seen ? -1 : this.player.deck.rounds.findIndex(({ question }) => question);
+      return round < 0 || this.done.has(this.player.deck.rounds[round].cursor) ? undefined : round;
+    }
+
     // The position of the next question that is still open.
     next(position) {
       return Math.min(...this.all.map(({ after }) => after).filter((after) => after > position && !this.done.has(after)), Infinity);
@@ -47,11 +53,13 @@
       const ahead = this.all.some(({ after }) => after >= player.position && !this.done.has(after));
       player.steps.stage.classList.toggle("tp-asked", ahead);
       this.seen ||= player.cover; // the still shows the answer
-      this.veil(this.open && this.asked.after === this.all[0]?.after && !this.seen);
+      const [first] = this.all;
+      const isUnanswered = Boolean(first) && !this.done.has(first.after) && player.position <= first.after;
+      this.veil(isUnanswered && !this.seen && !player.live);
     }
 
-    // Blurs the page from the figure to the next one, or to the second heading. The text keeps its room, and a screen
-    // reader still reads it. A button on the veil lifts it, and so does a link in it that gets the focus.
+    // Blurs the page from the figure to the next figure, step or heading. The text keeps its room, and a screen reader
+    // still reads it. A button on the veil lifts it, and so does a click on the text, or a link in it that gets the focus.
     veil(wanted) {
       if (Boolean(this.veiled) === (wanted && !this.lifted)) return;
       if (this.veiled) {
@@ -62,14 +70,16 @@
       }
       const { figure } = this.player, lift = () => { this.lifted = true; this.veil(false); };
       this.veiled = [];
-      for (let part = figure.nextElementSibling, heads = 0; part && !part.matches("figure, details") && (heads += part.matches("h2")) < 2; part = part.nextElementSibling) {
+      for (let part = figure.nextElementSibling; part && !endsVeil(part, this.veiled); part = part.nextElementSibling) {
         part.classList.add("tp-veiled");
-        part.addEventListener("focusin", () => { if (this.veiled) lift(); }, { once: true });
+        for (const type of ["focusin", "click"]) part.addEventListener(type, () => { if (this.veiled) lift(); }, { once: true });
         this.veiled.push(part);
       }
       this.lifter = lab.element("div", "tp-lifter");
       this.lifter.append(lab.action("", lab.tr("Read on without answering"), lift));
       if (this.veiled.length) figure.after(this.lifter);
+      // A link or a search has led the reader to these very words.
+      if (this.veiled.some((part) => part.matches(":target, :has(:target, mark[data-md-highlight])"))) lift();
     }
 
     ask({ question, answers }) {
@@ -96,6 +106,7 @@
     answer(chosen) {
       const { after, right } = this.asked;
       this.done.add(after);
+      this.player.isResting = false; // the next round now shows the answer
       this.mark(chosen);
       const verdict = lab.element("span", "tp-verdict", chosen === right ? lab.tr("Right.") : lab.tr("Not this time."));
       const on = lab.action("tp-go-on", lab.tr("Show me"), () => { this.player.act("step"); this.player.focusPicture(); });
@@ -105,6 +116,12 @@
       on.focus({ preventScroll: true });
       this.player.show();
     }
+  }
+
+  // If the figure ends its section, the next section discusses it.
+  function endsVeil(part, veiled) {
+    if (part.matches("h2, h3")) return veiled.length > 0;
+    return part.matches("figure, details, [class*=step], :has(figure, [data-page-keys])") || part.localName.includes("step");
   }
 
   function head(question) {
