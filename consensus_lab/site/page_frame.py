@@ -8,13 +8,16 @@ A page describes its frame in its front matter:
     summary: [A participant in doubt cannot decide alone.]
     lesson: two-phase-commit        # or a list of lessons
 
+A line such as ``<!-- exercise znodes Guard -->`` in its text becomes a link to that exercise of that lesson.
+
 The pages of lessons get their front matter from `handouts`.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
+from contextlib import suppress
 from html import escape
 from typing import Any
 
@@ -22,6 +25,7 @@ from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.sentences import tr
 from consensus_lab.problems.catalogue import kinds_by_chapter
 from consensus_lab.scenarios.free.boards import free_boards
+from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.chapters import above_title, chapters
 from consensus_lab.site.lectures import slides_links
 from consensus_lab.site.sources import FRONT, BuildFailed, body_of, metadata_of
@@ -30,6 +34,11 @@ KEYS = {"minutes", "before", "goals", "summary", "lesson"}
 """A page gets a frame if its front matter has any of these keys."""
 OPENING = "<!-- opening -->"
 """Marks the place for a page's goals. Without it, they go right below the title."""
+STEP = re.compile(r"^<!--\s*step:\s*(?P<lesson>\S+)", re.MULTILINE)
+"""The marker of a step, in which the reader writes a rule of a lesson without leaving the chapter."""
+EXERCISE = re.compile(r"^<!-- exercise (?P<lesson>\S+) (?P<name>\w+) -->$", re.MULTILINE)
+HAS_STEPS = "<div hidden data-has-steps></div>"
+"""Tells `player/laboratory.js` that the page's figures need no editor and no verdicts of their own."""
 
 
 def framed(text: str, page: str, titles: Mapping[str, str]) -> str:
@@ -45,7 +54,7 @@ def framed(text: str, page: str, titles: Mapping[str, str]) -> str:
     earlier_pages = (*metadata.get("before", ()), *metadata.get("instead", ()))
     problems += [f"there is no page {other} to read before it" for other in earlier_pages if other not in titles]
     front_matter = FRONT.match(text)
-    body = body_of(text)
+    body = EXERCISE.sub(lambda marker: link_to_exercise(marker["lesson"], marker["name"], page), body_of(text))
     title = re.search(r"^# .*\n", body, re.MULTILINE)
     if problems or title is None or front_matter is None:
         raise BuildFailed(f"{page}: {'; '.join(problems) or 'there is no title'}")
@@ -56,7 +65,19 @@ def framed(text: str, page: str, titles: Mapping[str, str]) -> str:
     before_goals, _, after_goals = after_title.rpartition(OPENING)  # Without the marker, `before_goals` is empty.
     goals = opening(metadata, titles, name)
     content = through_title + before_goals + goals + after_goals
-    return f"{front_matter[0]}{above_title(name)}{content}\n\n{closing(metadata, name)}"
+    in_steps = lessons_in_steps(text)
+    if in_steps:
+        content += f"\n\n{HAS_STEPS}"
+    return f"{front_matter[0]}{above_title(name)}{content}\n\n{closing(metadata, name, in_steps)}"
+
+
+def lessons_in_steps(text: str) -> set[str]:
+    """Return the short names of the lessons whose steps a page has."""
+    short_names = set()
+    for marker in STEP.finditer(text):
+        with suppress(BadInput):  # An unknown lesson is reported with its line when the marker is expanded.
+            short_names.add(find_lesson(marker["lesson"]).short)
+    return short_names
 
 
 def opening(metadata: Mapping[str, Any], titles: Mapping[str, str], page_name: str) -> str:
@@ -95,8 +116,11 @@ def playground_link(page_name: str) -> str:
     return f'<span class="screen">{link}</span> '
 
 
-def closing(metadata: Mapping[str, Any], page_name: str) -> str:
-    """Return what follows a page's text: the summary, problems to practice, its lessons' exercises, and a checkbox."""
+def closing(metadata: Mapping[str, Any], page_name: str, in_steps: Collection[str] = ()) -> str:
+    """Return what follows a page's text: the summary, problems to practice, its lessons' exercises, and a checkbox.
+
+    The lessons `in_steps` get only a link, because the reader has met their exercises in the text.
+    """
     parts = []
     if summary_items := "".join(f"- {point}\n" for point in metadata["summary"]):
         parts.append(f"## {tr('In short')} {{#in-short}}\n\n{summary_items}\n")
@@ -105,7 +129,8 @@ def closing(metadata: Mapping[str, Any], page_name: str) -> str:
     if page_name in kinds_by_chapter():
         parts.append(f"## {tr('Practice')} {{#practise}}\n\n{tr('Each problem is generated from a new run.')}\n\n")
         parts.append(f'<div class="practise" data-chapter="{page_name}"></div>\n\n')
-    parts += [exercises(lesson) for lesson in lessons_of(metadata)]
+    for lesson in lessons_of(metadata):
+        parts.append(link_to_whole_lesson(lesson) if lesson in in_steps else exercises(lesson))
     checkbox = f'<input type="checkbox" data-page="{escape(page_name)}">'
     parts.append(f'<label class="course-done">{checkbox} {tr("I have worked through this page")}</label>\n')
     return "".join(parts)
@@ -115,6 +140,33 @@ def lessons_of(metadata: Mapping[str, Any]) -> list[str]:
     """Return the names of the lessons that follow a page. Its front matter may give one name or a list."""
     names = metadata.get("lesson", [])
     return [names] if isinstance(names, str) else list(names)
+
+
+def link_to_exercise(lesson_name: str, class_name: str, page: str) -> str:
+    """Return a paragraph that opens an exercise in its lesson's editor. The book leaves it out. Raises BuildFailed."""
+    try:
+        lesson = find_lesson(lesson_name)
+    except BadInput as error:
+        raise BuildFailed(f"{page}: {error}") from None
+    exercise = next((exercise for exercise in lesson.exercises if exercise.name == class_name), None)
+    if exercise is None:
+        raise BuildFailed(f"{page}: the lesson {lesson_name} has no exercise {class_name}")
+    label = tr("Lesson {lesson}, exercise {number}", lesson=int(lesson.name[:2]), number=exercise.number)
+    link = f'<a href="lesson-{lesson.short}.html#do&amp;exercise={exercise.number}">✎ {label}</a>'
+    return f'<p class="course-exercise screen" data-search-exclude>{link} {escape(exercise.question)}</p>'
+
+
+def link_to_whole_lesson(name: str) -> str:
+    """Return a sentence that says what a lesson's page adds to its steps."""
+    lesson = find_lesson(name)
+    sentence = tr(
+        "The rules that you write in this chapter belong to [Lesson {number}, {title}]({page}). "
+        "There you can see your whole file, grade all its exercises and hand it in.",
+        number=int(lesson.name[:2]),
+        title=lesson.title,
+        page=f"lesson-{lesson.short}.md",
+    )
+    return f"{sentence}\n\n"
 
 
 def exercises(name: str) -> str:

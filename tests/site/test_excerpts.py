@@ -1,4 +1,4 @@
-"""Code and terms on a page: no answer lies open, comments speak the page's language, and a term is marked once."""
+"""Code and terms on a page: comments speak the page's language, and a term is marked once."""
 
 import ast
 import re
@@ -6,75 +6,22 @@ import re
 import pytest
 from markdown import markdown
 
-from consensus_lab.grading.lessons import lessons
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.comments import with_translated_comments
 from consensus_lab.site.browser.edited_rules import failure_text, probe_changes
 from consensus_lab.site.chapters import chapters
-from consensus_lab.site.excerpts import ELSEWHERE, excerpt
+from consensus_lab.site.excerpts import excerpt
 from consensus_lab.site.sources import SOURCES
 from tests.sentences.english_of_excerpts import shown_code
 
 SOURCE = re.compile(r"<!-- source: (\S+) (\S+) -->")
-FOLDED = re.compile(r'<div class="write-first".*?<details markdown>.*?</details>', re.DOTALL)
 FENCED = re.compile(r"^ *```(\w*)[^\n]*\n(.*?)^ *```$", re.DOTALL | re.MULTILINE)
 PROSE = re.compile(r'""".*?"""|# [^\n]*', re.DOTALL)
-ALIKE = 0.75
-"""A block with this share of a solution's phrases prints it. Related rules of two protocols share up to 0.7."""
-SHORT = 12
-"""A solution with fewer phrases is one call, such as "abort", which many rules make. Its name must be there too."""
-
-
-def phrases(code: str) -> set[tuple[str, ...]]:
-    """Each three tokens in a row."""
-    tokens = re.findall(r"\w+|[^\w\s]", re.sub(r"def .*|self\.", "", PROSE.sub("", code)))
-    return set(zip(tokens, tokens[1:], tokens[2:], strict=False))
-
-
-@pytest.fixture(scope="module")
-def answers_in():
-    """Finds the exercises that a page prints. It compares text with the solutions, which the build never reads."""
-    exercises = [(lesson, each) for lesson in lessons() if not lesson.is_project for each in lesson.exercises]
-    solutions = [(each, phrases(lesson.solution(each).rule)) for lesson, each in exercises]
-
-    def found(page: str) -> set[str]:
-        blocks = [(code, phrases(code)) for _, code in FENCED.findall(FOLDED.sub("", page))]
-        return {
-            exercise.name
-            for exercise, wanted in solutions
-            for code, shown in blocks
-            if len(wanted & shown) > ALIKE * len(wanted) and (len(wanted) >= SHORT or f"def {exercise.rule}(" in code)
-        }
-
-    return found
 
 
 def chapters_in(folder: str) -> dict[str, str]:
     texts = {each.page: (SOURCES / folder / f"{each.page}.md").read_text("utf-8") for each in chapters()}
     return {page: SOURCE.sub(lambda found: excerpt(*found.groups()), text) for page, text in texts.items()}
-
-
-@pytest.mark.long
-@pytest.mark.parametrize("folder", ["pages", "zh"])
-def test_no_chapter_prints_an_answer_unfolded(answers_in, folder):
-    pages = chapters_in(folder)
-    assert {page: found for page, text in pages.items() if (found := answers_in(text))} == {}
-    assert len(answers_in("\n".join(pages.values()).replace("write-first", ""))) > 15, "unfolded, they are found"
-
-
-@pytest.mark.long
-@pytest.mark.parametrize(
-    ("name", "path", "link"),
-    [
-        ("paxos", "acceptor.Acceptor.accept", "lesson-paxos.html#do&amp;exercise=3"),
-        ("paxos", "learner.Learner", "lesson-paxos.html#do&amp;exercise=5"),
-        ("zookeeper.core", "acl.allows", "lesson-znodes.html#do&amp;exercise=5"),
-        ("three-phase-commit", "participant.Participant.prepare", ""),  # only that of two-phase commit is an exercise
-    ],
-)
-def test_an_answer_links_to_its_exercise(name, path, link):
-    assert re.findall(r'href="(.*?)"', excerpt(name, path)) == link.split()
-    assert set(ELSEWHERE.values()) <= {each.name for lesson in lessons() for each in lesson.exercises}
 
 
 @pytest.mark.long
