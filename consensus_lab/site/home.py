@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
+from functools import cache
 from html import escape
+from typing import Any
 
 from consensus_lab.board.slide import Frame
 from consensus_lab.board.svg import NARROW, WIDE, svg
@@ -14,14 +16,16 @@ from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.language.sentences import tr
 from consensus_lab.site.chapters import Chapter, chapters, emblem, question_of
 from consensus_lab.site.figures import FOLDER, poster_picture, rounds_script
-from consensus_lab.site.page_frame import lessons_of
-from consensus_lab.site.sources import SOURCES, BuildFailed, cache_by_language, metadata_of, read_page
+from consensus_lab.site.page_frame import lessons_in_steps, lessons_of
+from consensus_lab.site.sources import SOURCES, BuildFailed, cache_by_language, metadata_of, read_page, read_yaml
 
 TOUR_FILE = f"{FOLDER}/{TOUR}"
 SHORT_PATH = re.compile(
     r'<div class="course-path[^>]* data-path="(?P<name>[\w-]+)"[^>]*>(?P<links>.*?)</div>', re.DOTALL
 )
-"""A short path on the home page, which is a row of links to its pages."""
+"""A row of links on the home page. All rows with the same name together are one short path."""
+MENU = ""
+"""The name of the path that goes through all pages in the order of the menu."""
 
 
 # -- the tour ----------------------------------------------------------------------------------------------------------
@@ -82,23 +86,81 @@ def tour_files() -> dict[str, str]:
 
 
 def path_neighbors(home: str, page: str, titles: Mapping[str, str]) -> str:
-    """Return a hidden element for each short path that has this page, which names the pages before and after it.
+    """Return what the paths add to the end of a page. `home` is the text of the home page.
 
-    `home` is the text of the home page. `player/paths.js` uses these elements for the links at the foot of the page,
-    if the reader has chosen that path. A path begins and ends at the home page.
+    Each path that has this page adds a hidden element, which names the pages before and after it. `player/paths.js`
+    uses that of the reader's path for the links at the foot of the page. A short path begins and ends at the home page.
+    All paths skip the page of a lesson whose steps are in a chapter.
     """
-    elements = ""
-    for path in SHORT_PATH.finditer(home):
-        pages = ["index", *re.findall(r"\]\(([\w-]+)\.md\)", path["links"]), "index"]
-        if page not in pages[1:-1]:
-            continue
-        position = pages.index(page)
-        attributes = f'data-on-path="{path["name"]}"'
-        for direction, neighbor in (("prev", pages[position - 1]), ("next", pages[position + 1])):
-            title = tr("Home") if neighbor == "index" else titles[neighbor]
-            attributes += f' data-{direction}="{neighbor}.html" data-{direction}-title="{escape(title)}"'
-        elements += f"\n\n<div hidden {attributes}></div>\n"
-    return elements
+    skipped = _pages_of_lessons_in_steps()
+    added = _invitation_after(page, home)
+    for name, pages in short_paths(home).items():
+        if page in pages:
+            added += _neighbors_element(name, _neighbors(page, ["index", *pages, "index"], skipped), titles)
+    menu = _menu()
+    if page in menu[1:-1]:
+        # The theme's own links follow the menu, so only those that lead to a skipped page need to be replaced.
+        usual = _neighbors(page, menu, skipped=())
+        wanted = _neighbors(page, menu, skipped)
+        changed = {direction: neighbor for direction, neighbor in wanted.items() if neighbor != usual[direction]}
+        if changed:
+            added += _neighbors_element(MENU, changed, titles)
+    return added
+
+
+def short_paths(home: str) -> dict[str, list[str]]:
+    """Return the pages of each short path on the home page, by the path's name."""
+    paths: dict[str, list[str]] = {}
+    for row in SHORT_PATH.finditer(home):
+        paths.setdefault(row["name"], []).extend(re.findall(r"\]\(([\w-]+)\.md\)", row["links"]))
+    return paths
+
+
+def _pages_of_lessons_in_steps() -> set[str]:
+    pages = set()
+    for chapter in chapters():
+        text = read_page(SOURCES / "pages" / f"{chapter.page}.md")
+        pages |= {f"lesson-{name}" for name in lessons_in_steps(text)}
+    return pages
+
+
+@cache
+def _menu() -> list[str]:
+    return _pages_in_menu(read_yaml(SOURCES / "mkdocs.yml")["nav"])
+
+
+def _pages_in_menu(entry: str | list[Any] | dict[str, Any]) -> list[str]:
+    """Return the pages below an entry of mkdocs.yml's menu, in which "LESSON name" stands for a lesson's page."""
+    if isinstance(entry, str):
+        return [entry.removesuffix(".md").replace("LESSON ", "lesson-")]
+    children = entry.values() if isinstance(entry, dict) else entry
+    return [page for child in children for page in _pages_in_menu(child)]
+
+
+def _neighbors(page: str, pages: Sequence[str], skipped: Collection[str]) -> dict[str, str]:
+    """Return the nearest pages before and after `page` that are not skipped, under the theme's names for them."""
+    visited = [other for other in pages if other == page or other not in skipped]
+    position = visited.index(page)
+    return {"prev": visited[position - 1], "next": visited[position + 1]}
+
+
+def _neighbors_element(path: str, neighbors: Mapping[str, str], titles: Mapping[str, str]) -> str:
+    attributes = f'data-on-path="{path}"'
+    for direction, neighbor in neighbors.items():
+        title = tr("Home") if neighbor == "index" else titles[neighbor]
+        attributes += f' data-{direction}="{neighbor}.html" data-{direction}-title="{escape(title)}"'
+    return f"\n\n<div hidden {attributes}></div>\n"
+
+
+def _invitation_after(page: str, home: str) -> str:
+    """Return a box with the row of the home page whose attribute `data-after` names this page, or else ""."""
+    for row in SHORT_PATH.finditer(home):
+        if f'data-after="{page}"' in row[0]:
+            heading = tr("Where to go from here")
+            whole_course = tr("Or go back for [the chapters that this path has skipped](index.md#the-course).")
+            content = f"**{heading}**\n\n{row[0]}\n\n{whole_course}"
+            return f'\n\n<div class="path-invitation screen" data-search-exclude markdown>\n\n{content}\n\n</div>\n'
+    return ""
 
 
 # -- the map -----------------------------------------------------------------------------------------------------------

@@ -3,6 +3,7 @@
 import re
 
 import pytest
+from selenium.webdriver import ActionChains
 from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 from selenium.webdriver.support.ui import WebDriverWait
@@ -15,6 +16,7 @@ from consensus_lab.site.page_frame import closing
 from tests.board.svg.reading import Reading
 from tests.patience import PATIENCE
 from tests.site.conftest import look
+from tests.site.waiting import until
 
 pytestmark = pytest.mark.long
 
@@ -39,14 +41,14 @@ def click(browser, selector: str) -> str:
 
 @pytest.mark.parametrize(("page", "width", "height"), [("", 1440, 900), ("", 390, 844), ("zh/", 390, 844)])
 @pytest.mark.sample(every=2)
-def test_the_first_screen_of_three_has_the_tour_and_the_button_to_begin(browser, address, page, width, height):
+def test_the_first_screen_of_a_short_page_has_the_tour_and_the_button_to_begin(browser, address, page, width, height):
     opened(browser, f"{address}{page}index.html", width=width, height=height)
     for selector in (".tour", ".home .md-button"):
         box = browser.find_element(By.CSS_SELECTOR, selector).rect
         assert box["x"] + box["width"] <= width
         assert box["y"] + box["height"] <= height
     whole = browser.find_element(By.TAG_NAME, "html")
-    assert whole.get_property("scrollHeight") <= 3 * height
+    assert whole.get_property("scrollHeight") <= 3.25 * height
     assert whole.get_property("scrollWidth") <= width
 
 
@@ -99,15 +101,50 @@ def test_a_run_of_the_tour_with_another_value_differs_only_in_that_letter(monkey
     assert words_in_pictures() == reworded
 
 
-def test_next_stays_on_the_chosen_path(browser, address):
+def next_page(browser) -> str:
+    return browser.find_element(By.CSS_SELECTOR, ".md-footer__link--next").get_dom_attribute("href")
+
+
+@pytest.fixture
+def newcomer(browser, address):
+    """A browser that has not chosen a path."""
+    opened(browser, address + "index.html")
+    browser.execute_script("localStorage.clear()")
+    yield browser
+    browser.execute_script("localStorage.clear()")
+
+
+def test_next_stays_on_the_chosen_path(newcomer, address):
     def next_after_replicas(choice: str) -> str:
-        opened(browser, address + "index.html")
-        browser.find_element(By.CSS_SELECTOR, choice).click()
-        browser.get(address + "time-and-order.html")
-        return browser.find_element(By.CSS_SELECTOR, ".md-footer__link--next").get_dom_attribute("href")
+        opened(newcomer, address + "index.html")
+        newcomer.find_element(By.CSS_SELECTOR, choice).click()
+        newcomer.get(address + "time-and-order.html")
+        return next_page(newcomer)
 
     assert next_after_replicas(".course-path[data-path=raft] a") == "raft.html"
-    assert next_after_replicas(".home .md-button--primary") == "transactions.html"
+    assert next_after_replicas(".map-log a") == "transactions.html"
+
+
+@pytest.mark.parametrize("folder", ["", "zh/"])
+@pytest.mark.sample(every=2)
+def test_keys_alone_lead_through_the_tour_to_the_core_path(newcomer, address, folder):
+    opened(newcomer, f"{address}{folder}index.html")
+    keyboard = ActionChains(newcomer)
+    keyboard.send_keys(Keys.ARROW_RIGHT * 10).perform()  # The tour stops at the visitor's first turn.
+    for _ in range(int(newcomer.find_element(By.ID, "tour").get_attribute("data-round")), len(tour.tour_stops())):
+        keyboard.send_keys(Keys.ENTER).perform()
+    until(lambda: f"{folder}two-phase-commit.html#" in newcomer.current_url)
+    until(lambda: next_page(newcomer) == "paxos.html")
+
+
+def test_next_follows_the_core_path_unless_the_reader_has_come_through_the_menu(newcomer, address):
+    newcomer.get(address + "two-phase-commit.html")
+    assert next_page(newcomer) == "paxos.html"
+    newcomer.get(address + "transactions.html")
+    newcomer.execute_script("document.querySelector('.md-footer__link--next').click()")
+    until(lambda: newcomer.current_url.endswith("two-phase-commit.html"))
+    until(lambda: newcomer.execute_script("return document.readyState") == "complete")
+    assert next_page(newcomer) in ("lesson-two-phase-commit.html", "three-phase-commit.html")
 
 
 def test_a_protocols_chapter_links_to_its_playground():

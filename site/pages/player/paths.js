@@ -1,31 +1,43 @@
 // Keeps "Next" and "Previous" on the short path that the reader has chosen on the home page. The build marks each page
-// of such a path with its neighbors (consensus_lab/site/home.py). Without a choice, they follow the menu.
+// of such a path with its neighbors (consensus_lab/site/home.py). Without a choice, they follow the core path.
 (function (lab) {
   "use strict";
 
   const script = /** @type {HTMLScriptElement} */ (document.currentScript);
   // The key contains the site's path, so two courses on one host do not collide.
   const KEY = `consensus-lab:${new URL("../", script.src).pathname}:path`;
-  const LINKS_THAT_CHOOSE = ".home .md-button--primary, .tour-end a, .map a, .course-path[data-path] a";
+  const CORE = "core";
+  const MENU = ""; // the path through all pages
+  const LINKS_THAT_CHOOSE = ".home a[data-path], .map a, .course-path[data-path] a";
 
   /** @param {MouseEvent} event */
   function rememberChoice(event) {
-    const link = event.target instanceof Element ? event.target.closest(LINKS_THAT_CHOOSE) : null;
-    if (!link) return;
-    const shortPath = link.closest("[data-path]")?.getAttribute("data-path") ?? "";
+    const link = event.target instanceof Element ? event.target.closest("a") : null;
+    if (link?.matches(LINKS_THAT_CHOOSE)) choose(link.closest("[data-path]")?.getAttribute("data-path") ?? MENU);
+    // A reader who works through the menu must not be led off it where it crosses the core path.
+    else if (link?.matches(".md-footer__link--next") && chosenPath() === null && !neighborsOn(CORE)) choose(MENU);
+  }
+
+  /** @param {string} path */
+  function choose(path) {
     try {
-      localStorage.setItem(KEY, shortPath);
+      localStorage.setItem(KEY, path);
     } catch {
-      // The storage is full or forbidden, so the links go on following the menu.
+      // The storage is full or forbidden, so the links go on following the core path.
     }
   }
 
   function chosenPath() {
     try {
-      return localStorage.getItem(KEY) ?? "";
+      return localStorage.getItem(KEY);
     } catch {
-      return "";
+      return null;
     }
+  }
+
+  /** @param {string} path */
+  function neighborsOn(path) {
+    return document.querySelector(`[data-on-path="${CSS.escape(path)}"]`);
   }
 
   /**
@@ -34,7 +46,8 @@
    * @param {string} label
    */
   function redirect(neighbors, direction, label) {
-    const address = neighbors.getAttribute(`data-${direction}`) ?? "";
+    const address = neighbors.getAttribute(`data-${direction}`);
+    if (!address) return;
     const title = neighbors.getAttribute(`data-${direction}-title`) ?? "";
     // The theme's keys n and p follow the links in the page's head.
     document.querySelector(`link[rel=${direction}]`)?.setAttribute("href", address);
@@ -48,9 +61,14 @@
   document.addEventListener("click", rememberChoice);
   document.addEventListener("auxclick", rememberChoice); // the middle button, which opens a new tab
 
-  const neighbors = document.querySelector(`[data-on-path="${CSS.escape(chosenPath())}"]`);
-  if (neighbors) {
-    redirect(neighbors, "prev", lab.tr("Back on your path"));
-    redirect(neighbors, "next", lab.tr("Next on your path"));
+  const path = chosenPath() ?? CORE;
+  const onShortPath = path === MENU ? null : neighborsOn(path);
+  const inMenu = neighborsOn(MENU);
+  if (onShortPath) {
+    redirect(onShortPath, "prev", lab.tr("Back on your path"));
+    redirect(onShortPath, "next", lab.tr("Next on your path"));
+  } else if (inMenu) {
+    redirect(inMenu, "prev", lab.tr("Previous page"));
+    redirect(inMenu, "next", lab.tr("Next page"));
   }
 })(window.ConsensusLab);

@@ -64,6 +64,8 @@
       this.box.querySelector(".tour-picture")?.replaceChildren(this.board.field);
       this.box.append(controls, this.ending);
       this.box.addEventListener("keydown", (event) => this.pressKey(event));
+      this.box.dataset.pageKeys = "ArrowLeft ArrowRight"; // see keys.js
+      this.box.addEventListener("page-key", (event) => this.pressArrow(/** @type {CustomEvent} */ (event).detail));
       this.board.field.addEventListener("click", (/** @type {MouseEvent} */ event) => this.clickPicture(event));
       this.go(0);
       new ResizeObserver(() => this.fitWidth().catch(console.error)).observe(this.box);
@@ -101,8 +103,18 @@
         event.preventDefault(); // or the same key would also press the button that gets the focus
         this.goOn();
       }
-      if (event.key === "ArrowLeft") this.go(this.round - 1);
-      if (event.key === "ArrowRight" && !this.action && !this.isOver) this.goOn();
+      this.pressArrow(event.key);
+      // A key that is held down would go on to follow the link at the tour's end, before anyone has read it.
+      if (event.repeat && this.isOver && event.key === "Enter") event.preventDefault();
+    }
+
+    /** @param {string} key */
+    pressArrow(key) {
+      if (key === "ArrowLeft") this.go(this.round - 1);
+      if (key !== "ArrowRight" || this.isOver) return;
+      // The arrow does not take the visitor's turn. It leads to the button, so that Enter does.
+      if (this.action) this.nextButton.focus({ preventScroll: true });
+      else this.goOn();
     }
 
     /** @param {MouseEvent} event */
@@ -124,8 +136,10 @@
       this.nextButton.classList.toggle("tour-turn", Boolean(this.action));
       this.nextButton.classList.toggle("tour-again", this.isOver);
       this.ending.hidden = !this.isOver;
-      if (this.isOver) this.ending.scrollIntoView({ block: "nearest" });
-      else if (isOnward) this.box.scrollIntoView({ block: "nearest" });
+      if (this.isOver) {
+        this.ending.querySelector("a")?.focus({ preventScroll: true }); // so that Enter leads on
+        this.ending.scrollIntoView({ block: "nearest" });
+      } else if (isOnward) this.box.scrollIntoView({ block: "nearest" });
     }
 
     nextLabel() {
