@@ -4,31 +4,35 @@ from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 from selenium.webdriver.support.ui import Select
 
+from consensus_lab.site.figures import figure
 from tests.patience import PATIENCE
 from tests.site.waiting import until
 
 STARTS = 4 * PATIENCE  # Python is 14 MB, and begins with nothing in memory
-RENEW_FIGURES = """
-  if (location.href !== arguments[0]) return false;
-  return (async () => {
-    window.asSent ??= new DOMParser().parseFromString(await (await fetch(location.href)).text(), "text/html");
-    scrollTo(0, 0);
-    for (const figure of document.querySelectorAll("figure.story:has(.tp)")) {
-      figure.replaceWith(document.importNode(asSent.getElementById(figure.id), true));
-    }
-    return true;
-  })();
+HOST = "reading.html"
+"""A light page, whose text the tests replace."""
+REPLACE_TEXT = """
+  scrollTo(0, 0);
+  document.querySelector(".md-content__inner").innerHTML = arguments[0];
 """
 
 
-def open_with_new_figures(browser, page: str) -> None:
-    """A chapter takes long to load. So if it is open already, only its figures are replaced by untouched ones."""
-    if not browser.execute_script(RENEW_FIGURES, page):
-        browser.get(page)
+def open_figures(browser, address: str, *markers: str, more: str = "") -> None:
+    """Show a page with new figures, whichever chapters have them, each followed by a paragraph. `more` is added HTML.
+
+    A marker is a story's name, perhaps with options. The page is loaded only once, so its Python keeps running.
+    """
+    if browser.current_url != address + HOST:
+        browser.get(address + HOST)
+    figures = [f"{figure(*marker.split())}<p>This paragraph discusses the run.</p>" for marker in markers]
+    browser.execute_script(REPLACE_TEXT, "".join(figures) + more)
 
 
 class Player:
-    """One player on the page, as a reader uses it: at the start of its steps or of its board, or untouched."""
+    """One player on the page, as a reader uses it: at the start of its steps or its board, or untouched.
+
+    Unless it is untouched, it shows all its controls.
+    """
 
     def __init__(self, browser, story: str, view: str = "steps") -> None:
         self.browser = browser
@@ -37,7 +41,7 @@ class Player:
         seek = "player.closest('figure').scrollIntoView(); return 'position' in player.dataset"
         self.until(lambda: self.run(seek))  # again and again: what comes into sight above it may push it away
         if view != "untouched":
-            self.run("player.go(0); player.switchTo(arguments[1])", view)
+            self.run("player.go(0); player.switchTo(arguments[1]); player.showAllControls(true)", view)
 
     def run(self, script: str, *arguments):
         return self.browser.execute_script(f"const player = arguments[0]; {script}", self.root, *arguments)
@@ -86,6 +90,7 @@ class Figure:
         self.player = self.find("trace-player")
         browser.execute_script("arguments[0].scrollIntoView()", self.root)
         self.until(lambda: self.find(".lab-note"))
+        self.do("showAllControls(true)")
 
     def take_over(self) -> "Figure":
         self.find(".lab-take").click()

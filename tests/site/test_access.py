@@ -15,7 +15,7 @@ from consensus_lab.site.handouts import with_menu
 from tests.conftest import missing
 from tests.site.conftest import look
 from tests.site.menu import pages_in
-from tests.site.player import Player
+from tests.site.player import Player, open_figures
 
 pytestmark = pytest.mark.long
 
@@ -96,10 +96,10 @@ def test_no_page_has_a_violation(browser, anew, address, axe, width, scheme, amo
     assert not found, "\n".join(f"{page}: {violations}" for page, violations in found.items())
 
 
-@pytest.mark.parametrize(("page", "story"), [("distribution", "answered"), ("zab", "four-ways")])
-def test_an_event_of_a_still_is_named_by_the_words_that_it_shows(browser, address, axe, page, story):
+@pytest.mark.parametrize(("protocol", "story"), [("ping", "answered"), ("zab", "four-ways")])
+def test_an_event_of_a_still_is_named_by_the_words_that_it_shows(browser, address, axe, protocol, story):
     """Somebody who controls the page by voice says these words. An event with a note has its number and its text."""
-    browser.get(f"{address}{page}.html")
+    open_figures(browser, address, f"{protocol}/{story}")
     Player(browser, story, "untouched").run("player.act('whole')")
     browser.execute_async_script(SETTLE)
     events = browser.find_elements(By.CSS_SELECTOR, "svg.still [role=button]")

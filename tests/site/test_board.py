@@ -13,7 +13,7 @@ from consensus_lab.site.build import SOURCES
 from consensus_lab.site.figures import performed
 from tests.patience import PATIENCE
 from tests.site.conftest import look
-from tests.site.player import Figure, Player, open_with_new_figures
+from tests.site.player import Figure, Player, open_figures
 
 pytestmark = pytest.mark.long
 
@@ -58,7 +58,7 @@ def first_arrival_at_p1(deck) -> int:
 
 @pytest.fixture
 def page(browser, address):
-    open_with_new_figures(browser, address + "two-phase-commit.html")
+    open_figures(browser, address, f"{COMMITS} lock", "two-phase-commit/one-phase lock no-quiz")
     return browser
 
 
@@ -71,14 +71,16 @@ def test_a_figure_fits_the_window_in_every_round_with_all_text_whole(
 ):
     look(browser, width=width, height=height)
     browser.get(f"{address}{folder}{name}.html")
-    stories = browser.execute_script("return [...document.querySelectorAll('figure.story')].map((each) => each.id)")
+    stories = [each.get_attribute("id") for each in browser.find_elements(By.CSS_SELECTOR, "figure[id^=story-]")]
     players = (Player(browser, story.removeprefix("story-"), "untouched") for story in stories[1 :: amount(10, soak=1)])
     assert stories
     assert [fault for player in players for fault in player.run(MEASURE)] == []
 
 
-def test_a_figure_opens_at_its_beginning_and_then_goes_round_by_round(page, amount):
+def test_a_figure_rests_on_its_key_round_and_then_goes_round_by_round(page, amount):
     deck, player = deck_of(performed(COMMITS)), Player(page, "commits", "untouched")
+    assert player.round == deck.decisive > 0
+    player.press("Watch from the start")
     assert (player.round, player.position) == (0, 0)
     for at in range(1, deck.last + 1)[: amount(2, soak=deck.last)]:
         player.press("Next round")
@@ -169,10 +171,11 @@ def test_a_receiver_changes_after_its_token_has_arrived_unless_the_reader_asks_f
 
 
 def test_a_link_to_a_step_opens_the_board_at_its_round(browser, address):
-    browser.get(address + "two-phase-commit.html?step=6#story-commits")
-    player = Player(browser, "commits", "untouched")
-    player.until(lambda: player.position == 6)
-    assert (player.root.get_attribute("data-view"), player.round) == ("board", deck_of(performed(COMMITS)).round_of(6))
+    browser.get(address + "distribution.html?step=2#story-answered")
+    deck, player = deck_of(performed("ping/answered")), Player(browser, "answered", "untouched")
+    player.until(lambda: player.position == 2)
+    assert (player.root.get_attribute("data-view"), player.round) == ("board", deck.round_of(2))
+    assert player.find(".tp-do-step").text == "Next"
 
 
 def test_an_element_that_is_reported_twice_at_once_is_opened_once(browser, site):
@@ -187,19 +190,26 @@ def test_an_element_that_is_reported_twice_at_once_is_opened_once(browser, site)
     assert browser.execute_script(twice, (site / "player" / "loading.js").read_text("utf-8")) == 1
 
 
-def test_without_scripts_there_is_the_still_and_the_story_in_words(browser, address, site):
-    story = performed("two-phase-commit/only-informed-lost")
+def test_without_scripts_there_is_the_question_and_in_folds_the_still_and_the_story_in_words(browser, address, site):
+    story = performed("ping/request-lost")
+    [poll] = story.polls.values()
+    answer = f"Answer: {poll.answers[poll.right]}"
     browser.execute_cdp_cmd("Emulation.setScriptExecutionDisabled", {"value": True})
     try:
         browser.get("about:blank")  # if this page were open already, a new fragment would not load it again
-        browser.get(address + "two-phase-commit.html#story-only-informed-lost")
-        figure = browser.find_element(By.ID, "story-only-informed-lost")
-        picture = figure.find_element(By.TAG_NAME, "img")
-        wanted = (story.scenario.title, "Answer: only wait")  # they are laid out when they come into sight
+        browser.get(address + "distribution.html#story-request-lost")
+        figure = browser.find_element(By.ID, "story-request-lost")
+        asking, picture = figure.find_elements(By.TAG_NAME, "img")
+        wanted = (story.scenario.title, poll.question)  # they are laid out when they come into sight
         WebDriverWait(browser, PATIENCE).until(lambda _: all(text in figure.text for text in wanted))
+        WebDriverWait(browser, PATIENCE).until(lambda _: asking.get_property("naturalWidth"))
+        assert [text for text in (answer, story.scenario.summary) if text in figure.text] == []
+        assert not picture.is_displayed()
+        figure.find_element(By.CSS_SELECTOR, ".story-reveal summary").click()
+        assert answer in figure.text
         assert picture.is_displayed()
         assert all(note in picture.get_attribute("alt") for note in still_of(story).notes)
-        assert picture.get_property("naturalWidth") > 0
+        WebDriverWait(browser, PATIENCE).until(lambda _: picture.get_property("naturalWidth"))
     finally:
         browser.execute_cdp_cmd("Emulation.setScriptExecutionDisabled", {"value": False})
     assert len(figure.find_elements(By.CSS_SELECTOR, ".story-text li")) == sum(map(len, story.captions.values()))

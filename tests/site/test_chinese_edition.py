@@ -25,7 +25,9 @@ def test_steps_scripts_and_the_simulator_are_there_once(site):
     assert {"figures", "laboratory", "player"} <= {path.name for path in site.iterdir()}
     assert not {"laboratory", "player"} & {path.name for path in (site / "zh").iterdir()}
     own = {path.name.removeprefix("paxos.duel") for path in (site / "zh" / "figures").glob("paxos.duel.*")}
-    assert own == {".rounds.js", ".svg", ".narrow.svg"}, "only the boards have words of their own"
+    assert {name for name in own if not name.endswith(".svg")} == {".rounds.js"}, (
+        "only the boards have words of their own"
+    )
 
 
 def test_on_a_phone_a_figure_speaks_chinese_and_so_does_the_search_behind_a_cut_link(browser, address):

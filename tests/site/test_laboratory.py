@@ -1,11 +1,13 @@
 """A figure that a reader takes over: the real simulator, in a real browser."""
 
 import pytest
+from markdown import markdown
 from selenium.webdriver import ActionChains
 from selenium.webdriver.common.keys import Keys
 
+from consensus_lab.site.excerpts import excerpt
 from tests.site.conftest import look
-from tests.site.player import Figure
+from tests.site.player import Figure, open_figures
 from tests.site.test_playground import packed
 
 pytestmark = pytest.mark.long
@@ -16,7 +18,8 @@ VOTE = "def vote(self, request, ctx):\n    self.refuse(request.tx, ctx)  # <b>no
 @pytest.fixture(scope="module")
 def taken(chromium, address) -> Figure:
     look(chromium, width=1440)
-    chromium.get(address + "two-phase-commit.html")
+    listing = markdown(excerpt("two-phase-commit", "participant.Participant.vote"), extensions=["pymdownx.superfences"])
+    open_figures(chromium, address, "two-phase-commit/commits lock", more=listing)
     return Figure(chromium, "commits").take_over()
 
 

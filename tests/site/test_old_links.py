@@ -1,10 +1,12 @@
 """Links of earlier releases in a real browser."""
 
 import pytest
+from selenium.webdriver.common.by import By
 
+from consensus_lab.site.page_frame import HAS_STEPS
 from tests.site.browser.test_old_links import COMMITS, HASTY, TIMEOUT, link
 from tests.site.conftest import drain, look
-from tests.site.player import Figure
+from tests.site.player import Figure, open_figures
 from tests.site.test_playground import packed
 from tests.site.waiting import until
 
@@ -26,7 +28,7 @@ def go_to(browser, figure_id: str, run: str) -> None:
 
 def test_an_old_link_with_an_edited_rule_is_a_whole_figure_on_the_simulator_of_its_release(browser, address):
     look(browser, width=1440)
-    browser.get(f"{address}two-phase-commit.html")
+    open_figures(browser, address, "two-phase-commit/one-phase", COMMITS)
     other = Figure(browser, "one-phase").take_over()
     assert archives_fetched(browser) == []
 
@@ -70,3 +72,22 @@ def test_a_link_finds_its_figure_by_the_story_or_else_opens_in_the_playground(br
     board = Figure(browser).started()
     assert board.choices == TIMEOUT
     board.said(".lab-variant", "A branch of the story")  # its own title says that the transaction commits
+
+
+def test_a_chapter_with_steps_takes_only_faults_and_sends_an_edited_rule_to_the_playground(browser, address):
+    open_figures(browser, address, COMMITS, more=HAS_STEPS)
+    figure = Figure(browser, "commits")
+    figure.find(".lab-take").click()
+    figure.until(lambda: figure.find(".lab-network"))
+    assert figure.choose("[data-node=p2]", "crash it") == "crash p2"
+    assert figure.root.find_elements(By.CSS_SELECTOR, ".lab-editor, .lab-check, .lab-repair-verdict") == []
+
+    go_to(browser, "story-commits", packed(**link(2, TIMEOUT, HASTY)))
+    until(lambda: "playground.html#board&run=" in browser.current_url)
+    board = Figure(browser)
+    board.until(lambda: board.find(".lab-agree"))
+    board.find(".lab-agree").click()
+    assert board.started().do("laboratory.edits") == HASTY
+    assert board.find(".lab-text").is_displayed()
+    board.find(".lab-check").click()
+    board.until(lambda: "counterexample" in board.texts(".lab-branch"))

@@ -8,7 +8,7 @@ import pytest
 from selenium.webdriver import ActionChains, Keys
 
 from tests.site.conftest import Quiet, drain, look
-from tests.site.player import Figure
+from tests.site.player import Figure, open_figures
 from tests.site.test_access import axe  # noqa: F401
 from tests.site.test_hosts_and_browsers import page_with
 from tests.site.waiting import until
@@ -114,7 +114,8 @@ def laboratory(browser, monkeypatch):
 
 def test_a_figure_waits_for_python_and_then_runs_an_edited_rule(browser, address, laboratory):
     laboratory["manifest.json"] = json.dumps({"build": "", "sizes": {}, "missing": "pyodide"})
-    browser.get(address + "two-phase-commit.html")
+    browser.get("about:blank")  # An earlier test may have left a page whose Python is running.
+    open_figures(browser, address, "ping/answered", "ping/refused", "two-phase-commit/commits")
     figure = Figure(browser, "commits")
     figure.find(".lab-take").click()
     figure.said(".lab-note", "(Pyodide) could not be downloaded")

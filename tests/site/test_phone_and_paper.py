@@ -14,7 +14,7 @@ from consensus_lab.board.svg import svg
 from consensus_lab.site.figures import cover_of, performed, still_picture
 from tests.conftest import missing
 from tests.site.conftest import look
-from tests.site.player import Player
+from tests.site.player import Player, open_figures
 
 pytestmark = pytest.mark.long
 
@@ -36,7 +36,7 @@ TOGETHER = """
 @pytest.mark.parametrize(("page", "story"), [("two-phase-commit", "commits"), ("paxos", "duel"), ("zab", "normal")])
 def test_a_phone_shows_the_button_the_step_and_the_state_together(browser, address, page, story):
     look(browser, width=390, height=844)
-    browser.get(address + page + ".html")
+    open_figures(browser, address, f"{page}/{story}")
     player = Player(browser, story)
     for position in range(1, player.length, 5):
         browser.execute_script("arguments[0].go(arguments[1])", player.root, position)

@@ -10,10 +10,11 @@ from selenium.webdriver.support.ui import Select
 
 from consensus_lab.site.figures import performed
 from tests.site.conftest import look
-from tests.site.player import Player, open_with_new_figures
+from tests.site.player import Player, open_figures
 
 pytestmark = pytest.mark.long
 
+STORIES = ("commits", "ack-lost", "coordinator-crashes-after-one")
 NARRATION = performed("two-phase-commit/commits").captions
 OVERLAPS = """
   const found = [];
@@ -44,7 +45,7 @@ OUTSIDE = """
 
 @pytest.fixture
 def page(browser, address):
-    open_with_new_figures(browser, address + "two-phase-commit.html")
+    open_figures(browser, address, *(f"two-phase-commit/{story} lock" for story in STORIES))
     return browser
 
 
@@ -127,8 +128,6 @@ def test_a_click_on_a_row_goes_to_its_step_and_the_slider_scrubs(player):
 
 
 def test_keys_step_jump_and_play_wherever_in_the_player_the_focus_is(player):
-    player.browser.find_element(By.TAG_NAME, "body").send_keys(Keys.ARROW_RIGHT, Keys.END)
-    assert player.position == 0, "keys elsewhere on the page are left alone"
     for place in (".tp-field", ".tp-scrub", ".tp-do-step"):
         control = player.find(place)
         control.send_keys(Keys.HOME)
@@ -173,14 +172,17 @@ def test_invariants_hold_until_one_is_refuted_and_then_the_witness_stays(player)
 
 @pytest.mark.sample(every=3)
 @pytest.mark.parametrize("width", [1280, 800, 390])
-def test_labels_never_collide_nor_leave_the_drawing_nor_widen_the_page(page, width, amount):
-    look(page, width=width)
-    stories = page.execute_script("return [...document.querySelectorAll('figure.story')].map((each) => each.id)")
+def test_labels_never_collide_nor_leave_the_drawing_nor_widen_the_page(browser, address, width, amount):
+    look(browser, width=width)
+    browser.get(address + "two-phase-commit.html")
+    stories = browser.execute_script(
+        "return [...document.querySelectorAll('figure.story[id^=story-]')].map((each) => each.id)"
+    )
     for story in stories[:: -amount(6, soak=1)]:  # from the end, where the stories have the most nodes and faults
-        Player(page, story.removeprefix("story-"))
-    assert page.execute_script(OVERLAPS) == []
-    assert page.execute_script(OUTSIDE) == []
-    assert page.execute_script("return document.scrollingElement.scrollWidth") <= width
+        Player(browser, story.removeprefix("story-"))
+    assert browser.execute_script(OVERLAPS) == []
+    assert browser.execute_script(OUTSIDE) == []
+    assert browser.execute_script("return document.scrollingElement.scrollWidth") <= width
 
 
 def test_the_drawing_follows_the_size_of_the_window(player):

@@ -8,7 +8,7 @@ from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.site.figures import performed
 from tests.site.conftest import look
-from tests.site.player import Player, open_with_new_figures
+from tests.site.player import Player, open_figures
 
 pytestmark = pytest.mark.long
 
@@ -27,7 +27,7 @@ LADDER = (
 
 @pytest.fixture
 def player(browser, address) -> Player:
-    open_with_new_figures(browser, address + "paxos.html")
+    open_figures(browser, address, "paxos/value-adopted")
     return Player(browser, "value-adopted")
 
 
@@ -85,6 +85,8 @@ def test_on_the_board_nothing_in_sight_has_the_answer_until_the_reader_has_chose
     browser.get(address + "watches.html")
     player = Player(browser, "watch-fires-once", "untouched")
     figure = player.root.find_element(By.XPATH, "..")
+    assert (player.position, asked(player)) == (after, True), "it rests on its question"
+    player.press("Watch from the start")
     assert player.round == 0
     while not asked(player):
         assert [text for text in (story.summary, "invariant") if text in figure.text] == []

@@ -11,16 +11,12 @@ from consensus_lab.board.deck import deck_of
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.site.figures import cover_of, figure, performed
 from tests.site.conftest import look
-from tests.site.player import Player, open_with_new_figures
+from tests.site.player import Player, open_figures
+from tests.site.waiting import until
 
 pytestmark = pytest.mark.long
 
 STORY = "paxos/value-adopted"
-
-
-def opened(browser, address) -> Player:
-    open_with_new_figures(browser, address + "paxos.html")
-    return Player(browser, "value-adopted", "untouched")
 
 
 def cover(name: str = STORY):
@@ -28,14 +24,16 @@ def cover(name: str = STORY):
 
 
 def test_the_answer_is_veiled_while_the_question_is_open_and_the_events_of_the_still_open_the_board(browser, address):
-    open_with_new_figures(browser, address + "two-phase-commit.html")
+    open_figures(browser, address, "two-phase-commit/aborts-alone lock")
     player = Player(browser, "aborts-alone", "untouched")
-    answer = browser.find_element(By.XPATH, "//p[contains(., 'is enough to break the rule: Ann has paid')]")
-    assert answer.value_of_css_property("filter") == "none"
-    player.run("player.goRound(arguments[1])", cover("two-phase-commit/aborts-alone").question_round)
+    answer = browser.find_element(By.CSS_SELECTOR, "figure ~ p")
+    assert player.round == cover("two-phase-commit/aborts-alone").question_round
     assert "blur" in answer.value_of_css_property("filter")
+    player.press("Watch from the start")
+    assert "blur" in answer.value_of_css_property("filter"), "the question is still ahead"
     player.run("player.figure.nextElementSibling.querySelector('button').click()")
     assert answer.value_of_css_property("filter") == "none"
+    player.find(".tp-unfold").click()
     player.find(".tp-whole").click()
     events = player.root.find_elements(By.CSS_SELECTOR, ".still [role=button]")
     next(event for event in events if "timeout" in event.get_property("textContent")).click()
@@ -45,8 +43,8 @@ def test_the_answer_is_veiled_while_the_question_is_open_and_the_events_of_the_s
     assert "A client asks the coordinator" in player.text(".tp-caption")
 
 
-def test_without_scripts_the_question_comes_before_the_picture_and_the_answer_after_it():
-    before, after = figure(STORY).partition("<details")[0].split("<picture>")
+def test_on_paper_the_question_comes_before_the_picture_and_the_answer_after_it():
+    before, after = figure(STORY).partition('"story-picture"')[2].partition("<details")[0].split("<picture>")
     assert "Which value will p2 propose?" in before
     assert "Answer: red" in after
     assert escape(cover().narration) in after
@@ -57,14 +55,14 @@ def test_the_answer_is_not_shown_by_a_round_that_is_about_something_else(name):
     assert cover(name).result_round == cover(name).question_round + 1 != deck_of(performed(name)).decisive
 
 
-def test_python_does_not_scroll_sideways_on_a_phone_and_a_folded_answer_opens_its_exercise(browser, address):
+def test_python_does_not_scroll_sideways_on_a_phone_and_a_section_opens_its_exercise(browser, address):
     look(browser, width=360, height=780)
-    player = opened(browser, address)
+    browser.get(address + "tree.html")
     beyond = """for (const each of document.querySelectorAll("details")) each.open = true;
       return [...document.querySelectorAll(".language-python code")].map((it) => it.scrollWidth - it.clientWidth)"""
-    assert set(player.run(beyond)) == {0}
-    browser.get(browser.find_element(By.CSS_SELECTOR, '.write-first a[href$="=3"]').get_attribute("href"))
-    player.until(lambda: browser.execute_script("return ConsensusLab.lesson.bench?.exercise?.name") == "VotingAcceptor")
+    assert set(browser.execute_script(beyond)) == {0}
+    browser.get(browser.find_element(By.CSS_SELECTOR, '.course-exercise a[href$="=3"]').get_attribute("href"))
+    until(lambda: browser.execute_script("return ConsensusLab.lesson.bench?.exercise?.name") == "VersionProcessor")
 
 
 @pytest.mark.parametrize(

@@ -36,8 +36,8 @@ def test_it_makes_the_same_pages(site, successor):
 
 
 def test_its_figures_can_be_stepped(browser, address, successor):
-    browser.get(f"{address.removesuffix('course/')}{successor.name}/two-phase-commit.html")
-    player = Player(browser, "commits", "board")
+    browser.get(f"{address.removesuffix('course/')}{successor.name}/distribution.html")
+    player = Player(browser, "answered", "board")
     player.keys(Keys.ARROW_RIGHT, Keys.ARROW_RIGHT)
     assert player.round == 2
 

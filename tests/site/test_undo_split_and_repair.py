@@ -4,7 +4,7 @@ import pytest
 from selenium.webdriver import ActionChains
 from selenium.webdriver.common.keys import Keys
 
-from tests.site.player import Figure
+from tests.site.player import Figure, open_figures
 
 pytestmark = pytest.mark.long
 
@@ -53,7 +53,7 @@ def test_a_split_is_dragged_or_ticked_and_undo_takes_changes_back(browser, addre
 
 
 def test_a_repair_pays_off(browser, address):
-    browser.get(address + "raft.html")
+    open_figures(browser, address, "raft/figure-8-without-rule")
     figure = Figure(browser, "figure-8-without-rule").take_over()
     rule = "CommitsOldTerms.may_commit"
     assert figure.find(".lab-text").get_dom_attribute("data-rule") == rule
