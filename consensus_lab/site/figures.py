@@ -284,7 +284,10 @@ def _at_rest(_language: str, name: str, file: str, has_quiz: bool) -> str:
     deck = _deck_of_story(name)
     slide = deck.slide(resting_round(deck, has_quiz))
     poll = slide.question if has_quiz else None
-    image = poster_picture(slide, file + _suffix_of_round(name, slide.at), alt=slide.sentence)
+    suffix = _suffix_of_round(name, slide.at)
+    if not suffix and not poll:
+        return ""  # The poster shows this very round.
+    image = poster_picture(slide, file + suffix, alt="")  # The words below it say what it shows.
     words = f"<p>{escape(slide.narration)}</p>"
     if slide.at > 0:  # The sentence of the start only says that nothing has happened yet.
         words = f"<p><strong>{escape(slide.headline or slide.sentence)}</strong></p>{words}"

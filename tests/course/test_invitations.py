@@ -31,9 +31,8 @@ EXPERIMENTS = """
 consistency | Try to put the four operations | each_history_of_the_page_is_one_step_down
 disk | lose a write that it has acknowledged | recovery_loses_only_a_half_written_entry
 disk | Choose how many of the other two | a_member_serves_only_with_a_majority_and_after_it_has_caught_up
-distribution | to choose the next steps yourself | losing_delaying_and_crashing_breaks_no_claim
 distribution | Try all six cases | four_fates_look_the_same_and_two_of_them_book_the_seat
-distribution | Take over each of the two figures | only_the_copies_that_refuse_are_proved
+distribution | In each of the two figures | only_the_copies_that_refuse_are_proved
 distribution | change `ConsistentCopy.refuse` so that it answers | there_is_no_third_way
 ensemble | Type `kill leader` | each_word_of_the_pages_table_reaches_a_client_and_the_board_and_the_trace_follow
 ensemble | Type `advance 10` | each_word_of_the_pages_table_reaches_a_client_and_the_board_and_the_trace_follow
@@ -55,7 +54,7 @@ services | Move the moment of the change | a_change_between_two_reads_tears_the_
 sessions | Make the network cut longer | only_a_paused_client_believes_in_a_session_that_is_over
 sessions | Choose a cut of 8 seconds | the_endings_of_an_outage
 transactions | Move the slider to set the isolation level | the_table_and_the_widget_show_the_anomalies_that_can_happen
-transactions | at the start of a figure above | each_figure_of_transactions_gets_the_verdict_of_its_level
+transactions | in a figure above | each_figure_of_transactions_gets_the_verdict_of_its_level
 tree | Type these commands in order | the_commands_to_try_answer_and_change_what_the_page_says
 two-phase-commit | Replace every `ctx.force` with `ctx.append` | without_forced_writes_a_crash_breaks_two_phase_commit
 three-phase-commit | Move the slider | a_backup_copes_with_every_crash_but_not_with_a_partition
@@ -149,7 +148,7 @@ def test_an_acceptor_without_its_condition_breaks_a_promise():
 
 @pytest.mark.long
 def test_each_figure_of_transactions_gets_the_verdict_of_its_level():
-    above = " ".join(paragraphs("transactions")).partition("at the start of a figure above")[0]
+    above = " ".join(paragraphs("transactions")).partition("in a figure above")[0]
     rulings = [searched(opened(story), START)["ruling"] for story in re.findall(r"trace: (\S+)", above)]
     assert rulings == ["proved", "proved", "falsified", "falsified", "falsified", "proved"]
 

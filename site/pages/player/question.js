@@ -70,7 +70,7 @@
       }
       const { figure } = this.player, lift = () => { this.lifted = true; this.veil(false); };
       this.veiled = [];
-      for (let part = figure.nextElementSibling; part && !endsVeil(part, this.veiled); part = part.nextElementSibling) {
+      for (let part = figure.nextElementSibling; part && !endsVeil(part); part = part.nextElementSibling) {
         part.classList.add("tp-veiled");
         for (const type of ["focusin", "click"]) part.addEventListener(type, () => { if (this.veiled) lift(); }, { once: true });
         this.veiled.push(part);
@@ -118,10 +118,8 @@
     }
   }
 
-  // If the figure ends its section, the next section discusses it.
-  function endsVeil(part, veiled) {
-    if (part.matches("h2, h3")) return veiled.length > 0;
-    return part.matches("figure, details, [class*=step], :has(figure, [data-page-keys])") || part.localName.includes("step");
+  function endsVeil(part) {
+    return part.matches("h2, h3, figure, details, .step, :has(figure)");
   }
 
   function head(question) {
