@@ -495,7 +495,9 @@ def part_of(kind: type) -> tuple[str, str]:
         part = _part_in_interface(kind, base_protocols)
         if part is not None:
             return part
-    for name in (*protocols(), *base_protocols, *users_protocols):
+    # A protocol may borrow a role from another, as `voting` does from Paxos. The one that defines the role comes first.
+    defining_first = sorted(protocols(), key=lambda name: name not in base_protocols)
+    for name in (*defining_first, *base_protocols, *users_protocols):
         for role, role_class in roles(name):
             if issubclass(kind, role_class):
                 return name, role

@@ -1,7 +1,11 @@
 """What the board of the attempts before Paxos shows."""
 
 from consensus_lab.board.deck import deck_of
+from consensus_lab.protocols import voting
+from consensus_lab.protocols.paxos.proposer import Proposer as PaxosProposer
+from consensus_lab.scenarios.catalogue import part_of
 from consensus_lab.scenarios.scenario import load_scenario
+from consensus_lab.steps.rerun import rerun
 
 
 def story(name):
@@ -34,3 +38,11 @@ def test_the_majority_that_a_proposer_cannot_rule_out_is_only_a_question():
     assert (feared.rows, feared.caption.text, feared.caption.look) == (("a1", "a3"), "a majority for red?", "dashed")
     assert scene.bubble.text == "The highest reported vote is for red, so I propose red."
     assert tally(deck, deck.decisive, "p2").text == "2 reports in: a majority"
+
+
+def test_a_proposer_of_paxos_lends_its_rule_to_voting_but_still_belongs_to_paxos():
+    story = load_scenario("voting/older-report").perform()
+    assert story.end.processes["p3"].proposal.value == "red"
+    run = rerun(story, voting.cast(3, variant="asking", proposer=PaxosProposer))
+    assert run.world.processes["p3"].proposal.value == "blue"
+    assert part_of(PaxosProposer) == ("paxos", "proposer")

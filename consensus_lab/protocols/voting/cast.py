@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
+from consensus_lab.protocols.paxos.proposer import Proposer as PaxosProposer
 from consensus_lab.protocols.voting.acceptors import (
     Acceptor,
     AcceptsEvery,
@@ -12,7 +13,7 @@ from consensus_lab.protocols.voting.acceptors import (
 from consensus_lab.protocols.voting.invariants import EVENTUALLY, INVARIANTS
 from consensus_lab.protocols.voting.messages import Propose
 from consensus_lab.protocols.voting.proposer import Proposer
-from consensus_lab.protocols.voting.variants import AsksFirst, Reports
+from consensus_lab.protocols.voting.variants import AsksFirst, Reports, choosing_like
 
 VARIANTS = {
     "first": Acceptor,
@@ -32,12 +33,14 @@ def cast(
     *,
     variant: str = "first",
     acceptor: type[Acceptor] | None = None,
+    proposer: type[AsksFirst] | type[PaxosProposer] | None = None,
 ) -> Cast:
     """Proposers p1 ... with the ballots 1 ..., and acceptors a1 ... that accept the
     first, every or a higher proposal.
 
-    With `asking`, proposers ask first. `acceptor` replaces the library's class. Raises
-    ValueError for bad values.
+    With `asking`, proposers ask first. `acceptor` and `proposer` replace the library's
+    classes. Of a proposer of Paxos, only `choose_value` is used. Raises ValueError for
+    bad values.
     """
     # A trace stores these arguments, so that a replay can make the same cast.
     parameters = non_defaults(cast, locals())
@@ -47,7 +50,7 @@ def cast(
     )
     proposer_names = numbered("proposers", "p", proposers)
     acceptor_names = numbered("acceptors", "a", acceptors)
-    proposer_class = AsksFirst if variant == "asking" else Proposer
+    proposer_class = _proposer_class(variant, proposer)
     acceptor_class = acceptor or VARIANTS[variant]
 
     processes: dict[str, Process] = {}
@@ -67,3 +70,14 @@ def cast(
         parameters=parameters,
         eventually=EVENTUALLY,
     )
+
+
+def _proposer_class(
+    variant: str, replacement: type[AsksFirst] | type[PaxosProposer] | None
+) -> type[Proposer]:
+    if replacement is None:
+        return AsksFirst if variant == "asking" else Proposer
+    refuse_unless(variant == "asking", "another proposer needs variant=asking")
+    if issubclass(replacement, PaxosProposer):
+        return choosing_like(replacement)
+    return replacement

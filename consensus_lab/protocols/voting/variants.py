@@ -5,8 +5,12 @@ anything.
 """
 
 from dataclasses import dataclass, field
+from functools import cache
 
 from consensus_lab.kernel import Address, Context, upon
+from consensus_lab.kernel.quorum import Majority
+from consensus_lab.protocols.paxos import messages as paxos
+from consensus_lab.protocols.paxos.proposer import Proposer as PaxosProposer
 from consensus_lab.protocols.voting.acceptors import AcceptsHigher
 from consensus_lab.protocols.voting.messages import Accept, Ask, Propose, Report
 from consensus_lab.protocols.voting.proposer import Proposer
@@ -41,13 +45,39 @@ class AsksFirst(Proposer):
 
     @upon(Report)
     def hear(self, report: Report, ctx: Context) -> None:
-        """When a majority has reported, propose the value of its highest vote, or else
-        the client's.
-        """
+        """Propose a value when a majority has reported."""
         self.reports[ctx.sender] = report.vote
         if self.wish and 2 * len(self.reports) > len(self.acceptors):
             votes = [vote for vote in self.reports.values() if vote]
-            value_by_ballot = {vote.ballot: vote.value for vote in votes}
-            # `wish` is the client's value.
-            value = value_by_ballot[max(value_by_ballot)] if votes else self.wish
-            super().propose(Propose(value), ctx)
+            super().propose(Propose(self.choose_value(votes)), ctx)
+
+    def choose_value(self, votes: list[Accept]) -> str:
+        """The value of the highest vote reported, or else the client's."""
+        return max(votes, key=lambda vote: vote.ballot).value if votes else self.wish
+
+
+@cache
+def choosing_like(paxos_class: type[PaxosProposer]) -> type[AsksFirst]:
+    """A proposer that leaves the choice of its value to a proposer of Paxos.
+
+    A student writes `choose_value` for Paxos before the promise has been derived. This
+    class lets that rule run in stories that have no promises yet.
+    """
+
+    class Borrower(AsksFirst):
+        def choose_value(self, votes: list[Accept]) -> str:
+            if self.proposal is not None:
+                return self.proposal.value  # Paxos chooses only once in each ballot.
+            # Here, the ballot with the number n always belongs to the proposer pn.
+            told = [
+                paxos.Accept(paxos.Ballot(vote.ballot, f"p{vote.ballot}"), vote.value)
+                for vote in votes
+            ]
+            chooser = paxos_class(
+                promise_quorum=Majority(self.acceptors),
+                value=self.wish,
+                ballot=paxos.Ballot(self.ballot, f"p{self.ballot}"),
+            )
+            return str(chooser.choose_value(told))
+
+    return Borrower
