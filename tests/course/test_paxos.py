@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.board.deck import deck_of
+from consensus_lab.grading.lessons import lessons
 from consensus_lab.protocols import paxos
 from consensus_lab.protocols.paxos import invariants
 from consensus_lab.protocols.paxos.messages import Accept, Accepted, Decided, Promise
@@ -15,6 +16,7 @@ from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.sim import Deliver
 from consensus_lab.sim.pickers import Seeded
+from consensus_lab.steps.files import steps_of
 
 COURSE = Path(__file__).parents[2] / "site"
 PAGES = [(COURSE / folder / "paxos.md").read_text("utf-8") for folder in ("pages", "zh")]
@@ -25,14 +27,23 @@ def delivered(steps, kind):
     return [each for each in choices if isinstance(each, Deliver) and isinstance(each.message, kind)]
 
 
+def stories_in(page):
+    """The stories that a page shows, as figures of their own or within steps."""
+    (lesson,) = (each for each in lessons() if each.short == "paxos")
+    story_of_step = {step.name: step.story for step in steps_of(lesson).all}
+    in_steps = [story_of_step[name] for name in re.findall(r"<!-- step: paxos (\S+)", page)]
+    return re.findall(r"<!-- trace: (\S+)", page) + [story for story in in_steps if story]
+
+
 def test_every_story_is_a_figure():
     stories = {name for name in scenario_files() if name.startswith(("voting/", "paxos/"))}
     for page in PAGES:
-        assert set(re.findall(r"<!-- trace: (\S+)", page)) == stories
+        assert set(stories_in(page)) == stories
 
 
-def test_the_worked_example_is_its_run():
-    run = load_scenario("paxos/four-ballots").perform()
+@pytest.mark.parametrize("story", ["paxos/ballots-mixed", "paxos/four-ballots"])
+def test_the_worked_example_is_its_run(story):
+    run = load_scenario(story).perform()
     proposals = sorted({vote for _, vote in invariants.votes(run.end)}, key=lambda vote: vote.ballot)
     assert [each.value for each in proposals] == ["red", "blue", "red", "blue"]
     assert invariants.chosen(run.end) == (proposals[-1],)
@@ -76,7 +87,7 @@ def test_what_it_costs_to_tell_ten_learners(learning, english, chinese):
     ("heading", "word"), [("## Fourth attempt", r"ballot|\b\d\b"), ("## The last rule", "promis|prepare|outbid")]
 )
 def test_no_figure_uses_an_idea_before_the_chapter_derives_it(heading, word):
-    stories = re.findall(r"<!-- trace: (\S+)", PAGES[0][: PAGES[0].index(heading)])
+    stories = stories_in(PAGES[0][: PAGES[0].index(heading)])
     decks = [deck_of(load_scenario(story).perform()) for story in stories]
     slides = [deck.slide(at) for deck in decks for at in range(deck.last + 1)]
     texts = [text for s in slides for text in (s.sentence, s.narration, *(arrow.label for arrow in s.scene.arrows))]
