@@ -13,6 +13,7 @@ from consensus_lab.language.catalogue import speaking
 from consensus_lab.protocols import paxos, zab
 from consensus_lab.protocols.paxos.messages import Accept, Accepted, Ballot, Prepare, Promise
 from consensus_lab.site.handouts import RUNS, page
+from consensus_lab.site.workbench.step_markers import STEP_MARKER, story_in_marker
 from consensus_lab.zookeeper.core.log_names import LogNames
 from consensus_lab.zookeeper.teaching.exercises.recipe_checks import clients
 from consensus_lab.zookeeper.teaching.simulation.live_server import LiveServer, Received
@@ -131,7 +132,9 @@ def test_on_the_site_a_story_is_a_link_to_its_figure_and_no_command(lesson: Less
     links = re.findall(r"\[`([^`]+)`]\(([\w.-]*)#story-", text)
     assert links
     for story, file in links:
-        assert f"<!-- trace: {story} " in ((RUNS.parent / folder / file).read_text("utf-8") if file else text)
+        target = (RUNS.parent / folder / file).read_text("utf-8") if file else text
+        in_steps = [story_in_marker(arguments) for arguments in STEP_MARKER.findall(target)]
+        assert f"<!-- trace: {story} " in target or story in in_steps
 
 
 @pytest.mark.parametrize("lesson", ["two-phase-commit", "paxos", "multi-paxos", "election", "zab", "raft"])

@@ -34,8 +34,11 @@ def quizzes_in(page: Path) -> list[str]:
 
 @pytest.mark.parametrize("chapter", CHAPTERS)
 def test_a_chapter_asks_about_three_questions_and_the_same_ones_in_both_languages(chapter):
-    quizzes = quizzes_in(SITE / "pages" / f"{chapter}.md")
-    assert 2 <= len(quizzes) <= 4
+    page = SITE / "pages" / f"{chapter}.md"
+    quizzes = quizzes_in(page)
+    has_steps = "<!-- step: " in page.read_text("utf-8")  # Its steps ask questions of their own.
+    assert len(quizzes) <= 4
+    assert len(quizzes) >= 2 or has_steps
     assert quizzes == quizzes_in(SITE / "zh" / f"{chapter}.md")
 
 
