@@ -28,7 +28,7 @@ extra:
   alternate: # from the folder of this language to each
     - {name: English, link: "", lang: en}
     - {name: 中文, link: zh/, lang: zh}
-extra_css: [figures/board.css, player/look.css, player/page.css, player/player.css, player/laboratory.css, player/home.css, player/widget.css, player/practise.css, player/shell.css, player/offline.css, player/playground.css, player/slides.css, player/code.css, player/lesson/lesson.css]
+extra_css: [figures/board.css, player/look.css, player/page.css, player/player.css, player/laboratory.css, player/home.css, player/widget.css, player/practise.css, player/shell.css, player/offline.css, player/playground.css, player/slides.css, player/code.css, player/lesson/lesson.css, player/step/step.css]
 extra_javascript: # in this order: plain scripts, because modules do not load from files
   - player/words.js
   - player/loading.js
@@ -70,6 +70,7 @@ extra_javascript: # in this order: plain scripts, because modules do not load fr
   - player/offline-copy.js
   - player/offline.js
   - player/lesson/entry.js
+  - player/step/entry.js
 markdown_extensions:
   - admonition
   - attr_list

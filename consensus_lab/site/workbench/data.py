@@ -22,6 +22,7 @@ from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.site.browser.completions import members_of
 from consensus_lab.site.handouts import CHAPTERS, convert_markdown, whole_handout
+from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.own_rules import own_boards
 
 FOLDER = "work"
@@ -58,6 +59,7 @@ def described(lesson: Lesson) -> dict[str, Any]:
         "playable": "consensus-lab play exercise.py " in handout,
         # The buttons that end the lesson, such as "Run my Raft". A browser cannot run a project's own command.
         "own_boards": [] if lesson.command else [[board.offer, board.number] for board in own_boards(lesson)],
+        "main_exercises": [step.exercise for step in steps_of(lesson).main if step.exercise],
         "uses": lesson.uses,
         "shipped": shipped_code,
         "handout": as_html(handout, "handout"),

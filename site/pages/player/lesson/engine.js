@@ -6,7 +6,7 @@
 
   class Engine {
     constructor(bench) {
-      Object.assign(this, { bench, grader: new lab.Grader(bench.lesson.name), foreign: Boolean(bench.work.linked) });
+      Object.assign(this, { bench, grader: lab.lesson.graderOf(bench.lesson), foreign: Boolean(bench.work.linked) });
       addEventListener("python-progress", ({ detail: { loaded, total } }) => {
         if (this.started) return;
         if (loaded < total) this.say(lab.tr("Loading Python: {percent}%", { percent: Math.floor(100 * loaded / total) }), loaded / total);

@@ -131,5 +131,5 @@
     bench.tell(lab.tr("You can start again. Your previous code has been kept."), bench.versionsButton());
   }
 
-  lab.lesson.files = { offerDownload, offerOpen, exportAll, chooseExport, update, reset };
+  lab.lesson.files = { offerDownload, offerOpen, exportAll, chooseExport, rewrite, update, reset };
 })(window.ConsensusLab);

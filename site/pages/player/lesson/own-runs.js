@@ -1,5 +1,6 @@
 // What the board's tab shows of the student's own code: the picture of a failure, a run in which a wrong rule does harm,
 // and the free board of a finished lesson. Python answers in consensus_lab/site/browser/grading/own_runs.py.
+// A step shows the same. So a `bench` needs only `engine`, `files`, and `showOnBoard(label, ...parts)`.
 (function (lab) {
   "use strict";
 
@@ -18,18 +19,6 @@
   function call(bench, files, name, values = {}) {
     const { grader, foreign } = bench.engine;
     return grader.call(`${OWN_RUNS}:${name}`, { files, foreign, ...values });
-  }
-
-  /**
-   * Opens the board's tab with these contents.
-   * @param {any} bench
-   * @param {string} label
-   * @param {any[]} parts
-   */
-  function showOnBoard(bench, label, ...parts) {
-    Object.assign(bench.tabs.board, { hidden: false, textContent: label });
-    bench.showTab("board");
-    fill(bench.panels.board, ...parts);
   }
 
   /**
@@ -97,7 +86,7 @@
       test.run && button("work-case.work-plain", lab.tr("Step through this case"), () => showFailingRun(false)));
     const remark = isWholeRun
       && make("p.work-aside", lab.tr("This failure is already a whole run with your code, so you can watch it from its start."));
-    showOnBoard(bench, lab.tr("What went wrong"), picture, offers, remark, holder);
+    bench.showOnBoard(lab.tr("What went wrong"), picture, offers, remark, holder);
     const isWide = picture.clientWidth >= NARROWEST_FOR_THREE_PANELS;
     picture.innerHTML = shapesOf(isWide ? test.picture.wide : test.picture.narrow);
   }
@@ -142,7 +131,7 @@
   function showOwnBoard(bench, label, number) {
     const { files } = bench;
     const holder = make("div.work-own");
-    showOnBoard(bench, label, holder);
+    bench.showOnBoard(label, holder);
     const request = call(bench, files, "first_picture", { number });
     return showAnswer(holder, lab.tr("Drawing the run …"), request, async (start) => {
       const player = await showRun(holder, start);

@@ -91,11 +91,12 @@
   }
 
   // An imported record takes the place of this one, whose text and earlier versions stay within reach.
-  function mergeInto(record, { files, edition, known, marks, hints, points, worth, earlier }) {
+  function mergeInto(record, { files, edition, known, marks, hints, points, worth, earlier, steps }) {
     const both = [...record.earlier.splice(0), ...earlier].sort((one, other) => one.time - other.time);
     for (const version of both) keep(record, version);
     replaceIn(record, files, "import");
     Object.assign(record, { edition, known, ...(points && { points, worth }), marks: { ...record.marks, ...marks }, hints: { ...record.hints, ...hints } });
+    if (steps) record.steps = { ...record.steps, ...steps };
   }
 
   Object.assign(lab.lesson, { Work, keep, same, mergeInto });

@@ -2,20 +2,14 @@
 (function (lab) {
   "use strict";
 
-  const { make, button, fill, keep, same } = lab.lesson, MAIN = "exercise.py";
-
-  function checksum(text) {
-    let sum = 0;
-    for (let at = 0; at < text.length; at += 1) sum = (Math.imul(sum, 16777619) ^ text.charCodeAt(at)) >>> 0;
-    return sum;
-  }
+  const { make, button, fill, marks, same } = lab.lesson, MAIN = "exercise.py";
 
   class Workbench {
     file = MAIN;
     running = false;
 
     constructor(lesson, linked) {
-      const work = new lab.lesson.Work(lesson, linked);
+      const work = linked ? new lab.lesson.Work(lesson, linked) : lab.lesson.workOn(lesson);
       Object.assign(this, { lesson, work, verdict: new lab.lesson.Verdict(this) });
       document.body.append(this.box = lab.lesson.layOut(this));
       work.addEventListener("conflict", () => this.tell(lab.tr("This file was changed in two tabs at once. The other version has been kept."), this.versionsButton()));
@@ -47,7 +41,7 @@
       const knowsPoints = work.record.worth && work.record.edition === lesson.edition;
       await this.trying(() => lab.lesson.files.update(this));
       const offered = !knowsPoints && !work.linked && await this.engine.grader.offered().catch(() => null); // Run reports a failure
-      if (offered) work.change((record) => this.rememberPoints(record, offered));
+      if (offered) work.change((record) => marks.rememberPoints(lesson, record, offered));
     }
 
     // -- what is known ---------------------------------------------------------------------------------------------------
@@ -63,8 +57,8 @@
 
     // An extra stage may stay open, but not once it has found a violation of safety.
     get required() {
-      const { marks, worth } = this.work.record;
-      return this.lesson.exercises.filter(({ name, extra }) => (!extra || marks[name]?.unsafe) && worth?.[name]?.[0] !== 0);
+      const { marks: stored, worth } = this.work.record;
+      return this.lesson.exercises.filter(({ name, extra }) => (!extra || stored[name]?.unsafe) && worth?.[name]?.[0] !== 0);
     }
 
     nameOf(exercise) {
@@ -72,17 +66,9 @@
       return this.lesson.project ? lab.tr("Stage {number}: {name}", values) : lab.tr("Exercise {number}: {name}", values);
     }
 
-    // Tells whether the code of an exercise is still that which was graded. All stages of a project judge the same files.
-    stamp(name, files) {
-      const place = !this.lesson.project && lab.classIn(files[MAIN], name);
-      return checksum(place ? files[MAIN].slice(place.from, place.to) : Object.values(files).join("\0"));
-    }
+    stamp(name, files) { return marks.stamp(this.lesson, name, files); }
 
-    markOf({ name }, files = this.files) {
-      const mark = this.work.record.marks[name];
-      if (!mark?.passed) return mark?.written ? "failed" : "open";
-      return mark.stamp === this.stamp(name, files) ? "passed" : "changed";
-    }
+    markOf({ name }, files = this.files) { return marks.markOf(this.lesson, this.work.record, name, files); }
 
     // -- what is shown ---------------------------------------------------------------------------------------------------
 
@@ -136,6 +122,12 @@
         this.panels[name].hidden = name !== shown;
       }
       if (leaves) this.panels[shown].focus();
+    }
+
+    showOnBoard(label, ...parts) {
+      Object.assign(this.tabs.board, { hidden: false, textContent: label });
+      this.showTab("board");
+      fill(this.panels.board, ...parts);
     }
 
     // `run` is the promise of a run, or null for no board. A board that comes late does not replace a newer one.
@@ -200,33 +192,13 @@
       this.verdict.clear();
       try {
         const report = await this.engine.grade(files, all ? "" : this.exercise.name);
-        this.work.change((record) => this.remember(record, report, files));
+        this.work.change((record) => marks.remember(this.lesson, record, report, files));
         this.verdict.show(report, files, graded);
       } catch (error) {
         this.verdict.none(error);
       }
       this.running = false;
       this.show();
-    }
-
-    rememberPoints(record, offered) {
-      record.worth = { ...record.worth, ...offered };
-      record.points = this.lesson.exercises.map(({ name, extra }) => (!extra && record.worth[name]?.[0]) || 0).reduce((sum, points) => sum + points, 0);
-    }
-
-    // As on the command line, an exercise that could not be judged keeps its old mark.
-    remember(record, report, files) {
-      this.rememberPoints(record, report.offered);
-      for (const { name, extra } of this.lesson.exercises) {
-        const tests = report.tests.filter((test) => test.exercise === name), has = (...kinds) => tests.some(({ status }) => kinds.includes(status));
-        if (!tests.length || (has("unjudged") && !has("fail", "error"))) continue;
-        const { passed, earned } = report.exercises[name];
-        record.marks[name] = { passed, earned, extra, written: tests.some((test) => test.status !== "pass" && test.written), stamp: this.stamp(name, files), version: report.versions[name] };
-        if (extra && tests.some((test) => test.unsafe)) record.marks[name].unsafe = true;
-        if (!passed) continue;
-        keep(record, { why: "passed", exercise: name, files: Object.fromEntries(Object.entries(files).filter(([file]) => file in record.files)) });
-        this.persisting ??= navigator.storage?.persist?.().catch(() => {});
-      }
     }
   }
 

@@ -1,0 +1,143 @@
+// The card of a step. It shows one of the step's parts at a time, and covers the rule below it until the turn is answered.
+//
+// A part (story.js, turn.js, writing.js) has a `name`, a `title`, a `subtitle`, `isDone`, its element `box`, and `open`.
+// If it has `update`, that is called whenever the stored work changes.
+(function (lab) {
+  "use strict";
+
+  const { make, button } = lab.lesson;
+  const { StoryPart, TurnPart, WritingPart, bringIntoView } = lab.step;
+
+  class Card {
+    /** @param {HTMLElement} element @param {any} facts @param {any} desk */
+    constructor(element, facts, desk) {
+      this.element = element;
+      this.facts = facts;
+      this.desk = desk;
+      this.frame = /** @type {HTMLElement} */ (element.parentElement);
+      const below = this.frame.nextElementSibling;
+      this.rule = below instanceof HTMLElement && below.matches(".step-rule") ? below : null;
+
+      this.writing = facts.exercise && new WritingPart(this);
+      /** @type {any[]} */
+      this.parts = [facts.story && new StoryPart(this), facts.turn && new TurnPart(this), this.writing].filter(Boolean);
+      this.tabs = this.parts.map((part) => this.#tabFor(part));
+      element.prepend(make("div.step-tabs", { role: "group", "aria-label": lab.tr("The parts of this step") }, this.tabs));
+      for (const part of this.parts) {
+        Object.assign(part.box, { tabIndex: -1, role: "group", ariaLabel: part.title });
+        part.box.classList.add("step-part");
+        if (!part.box.isConnected) element.append(part.box); // Moving the story's player would stop it.
+      }
+      if (this.isCovered) this.#cover();
+
+      this.current = this.parts.find((part) => part.name === this.progress.part) ?? this.parts[0];
+      this.#show(this.#isLinkedToStory ? this.parts[0] : this.current, false);
+      desk.onChange(() => this.#update());
+      addEventListener("hashchange", () => { if (this.#isLinkedToStory) this.#show(this.parts[0], false); });
+    }
+
+    get progress() { return this.desk.progressOf(this.facts.name); }
+
+    /** @param {object} news */
+    note(news) { this.desk.note(this.facts.name, news); }
+
+    get #isLinkedToStory() {
+      const [anchor] = location.hash.slice(1).split("&");
+      return Boolean(anchor) && [...this.element.querySelectorAll(".step-story [id]")].some(({ id }) => id === anchor);
+    }
+
+    // -- the parts -------------------------------------------------------------------------------------------------------
+
+    /** @param {any} part */
+    #tabFor(part) {
+      const label = [make("span.step-tick", { "aria-hidden": "true" }), make("strong", part.title), make("span.step-subtitle")];
+      return button("step-tab", label, () => this.go(part), { "data-part": part.name });
+    }
+
+    /** @param {any} part @param {boolean} byReader */
+    #show(part, byReader) {
+      this.current = part;
+      this.element.dataset.part = part.name;
+      for (const other of this.parts) other.box.hidden = other !== part;
+      if (this.element.contains(lab.playing ?? null)) lab.playing.stop();
+      part.open(byReader);
+      this.#update();
+    }
+
+    /** A reader who goes on to the editor has skipped the turn. @param {any} part */
+    go(part) {
+      this.note(part === this.writing ? { part: part.name, uncovered: true } : { part: part.name });
+      this.#show(part, true);
+    }
+
+    #update() {
+      this.parts.forEach((part, index) => {
+        const [tick, , subtitle] = this.tabs[index].children;
+        part.update?.();
+        tick.textContent = part.isDone ? "✓" : String(index + 1);
+        subtitle.textContent = part.subtitle;
+        this.tabs[index].toggleAttribute("data-done", part.isDone);
+        this.tabs[index].ariaCurrent = part === this.current ? "step" : null;
+      });
+      this.frame.toggleAttribute("data-uncovered", !this.isCovered);
+      if (!this.isCovered) this.lifter?.remove();
+    }
+
+    /**
+     * The button that leads from a part to the next one, or from the last one to the text below the step.
+     * @param {any} part @param {boolean} isMain whether the reader has nothing left to do in this part
+     */
+    onwardButton(part, isMain) {
+      const next = this.parts[this.parts.indexOf(part) + 1];
+      const look = `step-onward.${isMain ? "step-primary" : "step-plain"}`;
+      const arrow = make("span", { "aria-hidden": "true" }, next ? " →" : " ↓");
+      if (!next) return button(look, [lab.tr("Continue"), arrow], () => this.#readOn());
+      return button(look, [next.title, arrow], () => {
+        this.go(next);
+        next.box.focus({ preventScroll: true });
+        this.keepInView();
+      });
+    }
+
+    #readOn() {
+      const next = this.frame.nextElementSibling;
+      if (!(next instanceof HTMLElement)) return;
+      this.uncover();
+      next.tabIndex = -1;
+      next.classList.add("step-landing");
+      next.focus({ preventScroll: true });
+      bringIntoView(next, "start");
+    }
+
+    get headerHeight() { return document.querySelector(".md-header")?.getBoundingClientRect().height ?? 0; }
+
+    /** Scrolls as little as is needed to show the whole card, or else its board. */
+    keepInView() {
+      const fits = this.frame.offsetHeight < innerHeight - this.headerHeight;
+      if (fits) bringIntoView(this.frame);
+      else bringIntoView(this.current === this.writing ? this.frame : this.current.box, "start");
+    }
+
+    // -- the rule in words -----------------------------------------------------------------------------------------------
+
+    get isCovered() {
+      const hasQuestion = Boolean(this.facts.turn || this.facts.story?.asks);
+      const isSought = this.rule?.matches(":has(mark[data-md-highlight])"); // A search has led the reader to these words.
+      return hasQuestion && !this.progress.uncovered && !isSought && !this.writing?.isDone;
+    }
+
+    uncover() { if (!this.progress.uncovered) this.note({ uncovered: true }); }
+
+    #cover() {
+      const skip = () => {
+        this.uncover();
+        Object.assign(/** @type {HTMLElement} */ (this.rule), { tabIndex: -1 }).focus({ preventScroll: true });
+      };
+      const words = make("span", lab.tr("The rule appears here when you have answered."));
+      this.lifter = make("div.step-cover", words, button("step-uncover.step-link", lab.tr("Show it now"), skip));
+      this.rule?.append(this.lifter);
+    }
+  }
+
+  lab.step.Card = Card;
+})(window.ConsensusLab);

@@ -1,0 +1,157 @@
+// What all steps of a lesson share on a page: the stored work, the grader, and the reader's progress.
+// The record is that of the lesson's page (lesson/storage.js). Steps add one entry to it, `steps`.
+(function (lab) {
+  "use strict";
+
+  const { marks, workOn, graderOf } = lab.lesson;
+  const { methods } = lab.step;
+  const MAIN = "exercise.py";
+  const PHONE = "(max-width: 40em), (pointer: coarse) and (max-height: 30em)";
+
+  /**
+   * @typedef {object} Progress
+   * @property {string} [part] the part that the reader has opened last
+   * @property {string[]} [moves] the moves whose verdicts the reader has seen
+   * @property {boolean} [uncovered] whether the turn, or the story's own question, was answered or skipped
+   * @property {boolean} [read] whether the reader has pressed "Show the rule"
+   */
+
+  class Desk {
+    #hasBegun = false;
+    /** A sentence on something that has happened to the stored work. */
+    notice = "";
+
+    /** @param {any} lesson */
+    constructor(lesson) {
+      this.lesson = lesson;
+      this.work = workOn(lesson);
+      this.engine = { grader: graderOf(lesson), foreign: false };
+      this.work.addEventListener("conflict", () => this.tell(conflictNotice()));
+      this.work.addEventListener("damaged", () => this.tell(lab.tr("The stored work on this lesson is damaged. What is left of it is kept.")));
+      addEventListener("beforeunload", (event) => { if (this.work.unsaved) event.preventDefault(); });
+      // Someone who only reads leaves no record.
+      const beginIfStored = () => { if (lab.storage.read(lesson.name).record) this.begin(); };
+      for (const type of ["storage", "pageshow"]) addEventListener(type, beginIfStored);
+      beginIfStored();
+    }
+
+    begin() {
+      if (this.#hasBegun) return;
+      this.#hasBegun = true;
+      this.work.begin();
+    }
+
+    /** @returns {Record<string, string>} */
+    get files() { return this.work.files; }
+
+    get text() { return this.files[MAIN]; }
+
+    get isPhone() { return matchMedia(PHONE).matches; }
+
+    /** @param {string} sentence */
+    tell(sentence) { this.notice = sentence; }
+
+    /** @param {() => void} listener */
+    onChange(listener) { this.work.addEventListener("changed", listener); }
+
+    /** @param {(record: any) => void} how */
+    change(how) {
+      this.begin();
+      this.work.change(how);
+    }
+
+    // -- Python ----------------------------------------------------------------------------------------------------------
+
+    /** Downloads Python while the reader goes on, unless that may cost money. */
+    prefetchPython() {
+      const savesData = /** @type {any} */ (navigator).connection?.saveData;
+      if (!this.isPhone && !savesData && document.querySelector("lesson-step .step-exercise")) this.warmUp();
+    }
+
+    /** A failure is reported when the reader runs a rule. */
+    warmUp() { this.engine.grader.warmUp().catch(() => {}); }
+
+    // -- progress --------------------------------------------------------------------------------------------------------
+
+    /** @param {string} step @returns {Progress} */
+    progressOf(step) { return this.work.record.steps?.[step] ?? {}; }
+
+    /** @param {string} step @param {Progress} news */
+    note(step, news) {
+      this.change((record) => { record.steps = { ...record.steps, [step]: { ...record.steps?.[step], ...news } }; });
+    }
+
+    /**
+     * How far an exercise is. "untested" means that its present code has no verdict.
+     * @param {string} exercise
+     * @returns {"unwritten" | "untested" | "failed" | "passed"}
+     */
+    stateOf(exercise) {
+      const { lesson, files } = this;
+      const { record } = this.work;
+      if (methods.isUnwritten(this.text, lesson.shipped, exercise)) return "unwritten";
+      const mark = record.marks[exercise];
+      const isCurrent = record.edition === lesson.edition && mark?.stamp === marks.stamp(lesson, exercise, files);
+      if (!isCurrent) return "untested";
+      return mark.passed ? "passed" : "failed";
+    }
+
+    // -- the file --------------------------------------------------------------------------------------------------------
+
+    /**
+     * Makes sure that the stored file has an exercise. Work of an earlier release may lack it, and only Python can add it.
+     * @param {string} exercise
+     */
+    async provide(exercise) {
+      this.begin();
+      await lab.lesson.files.update(this);
+      if (methods.methodIn(this.text, exercise) !== null) return;
+      await lab.lesson.files.rewrite(this, "update", (/** @type {string} */ text) => this.engine.grader.reset(text, exercise));
+    }
+
+    /**
+     * Puts a method into the newest stored file, so what another tab has written in other exercises stays.
+     * @param {string} exercise @param {string} method
+     * @param {string | null} seen the method that the file had when this editor last looked
+     */
+    write(exercise, method, seen) {
+      this.change((record) => {
+        const stored = record.files[MAIN];
+        if (methods.methodIn(stored, exercise) !== seen) {
+          lab.lesson.keep(record, { files: record.files, why: "conflict" });
+          this.tell(conflictNotice());
+        }
+        // If another tab has just deleted the class, it comes back, so that nothing that is typed here gets lost.
+        const text = methods.withMethod(stored, exercise, method)
+          ?? methods.withMethod(`${stored.trimEnd()}\n\n\n${this.#shippedClass(exercise)}`, exercise, method);
+        if (text !== stored) record.files = { ...record.files, [MAIN]: text };
+        record.at = exercise;
+      });
+    }
+
+    /** @param {string} exercise */
+    #shippedClass(exercise) {
+      const { from, to } = lab.classIn(this.lesson.shipped, exercise);
+      return `${this.lesson.shipped.slice(from, to)}\n`;
+    }
+
+    /** The address of the lesson's page, on which the whole file is open. @param {string} exercise */
+    addressOf(exercise) {
+      const number = this.lesson.exercises.findIndex((/** @type {any} */ { name }) => name === exercise) + 1;
+      return `lesson-${this.lesson.name.slice(3).replaceAll("_", "-")}.html#do&exercise=${number}`;
+    }
+  }
+
+  function conflictNotice() {
+    return lab.tr("This rule was changed in two tabs at once. The lesson's page keeps the other version under Earlier versions.");
+  }
+
+  /** @type {Map<string, Desk>} */
+  const desks = new Map();
+
+  /** @param {any} lesson */
+  lab.step.deskFor = (lesson) => {
+    if (!desks.has(lesson.name)) desks.set(lesson.name, new Desk(lesson));
+    return desks.get(lesson.name);
+  };
+})(window.ConsensusLab);

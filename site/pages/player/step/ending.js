@@ -1,0 +1,78 @@
+// The end of a lesson's steps. It says whose each rule is, and opens a free board on which those rules run together.
+(function (lab) {
+  "use strict";
+
+  const { make, button, fill } = lab.lesson;
+  const { Bar } = lab.step;
+
+  /** @typedef {{step: string, name: string, rule: string, further: boolean}} Rule */
+
+  class Ending {
+    list = make("ul.step-rules");
+    bar = new Bar();
+    board = make("div.step-own");
+    #shownState = "";
+
+    /** @param {HTMLElement} element @param {{rules: Rule[]}} facts @param {any} desk */
+    constructor(element, facts, desk) {
+      this.desk = desk;
+      this.rules = facts.rules;
+      const [offer, boardNumber] = desk.lesson.own_boards[0] ?? [];
+      this.offer = offer; // such as "Run my Paxos"
+      this.boardNumber = boardNumber;
+      element.append(make("div.step-tally", this.list, this.bar.box, this.board));
+      desk.onChange(() => this.#update());
+      this.#update();
+    }
+
+    /** The board runs every rule that the reader has begun, so a further one is listed as soon as it is begun. */
+    get #listed() { return this.rules.filter(({ name, further }) => !further || this.desk.stateOf(name) !== "unwritten"); }
+
+    #update() {
+      const states = this.#listed.map(({ name }) => this.desk.stateOf(name));
+      const state = JSON.stringify([states, this.#listed.map(({ step }) => this.desk.progressOf(step).read)]);
+      if (this.desk.text !== this.textOnBoard) fill(this.board); // It would show rules that the reader no longer has.
+      if (state === this.#shownState) return;
+      this.#shownState = state;
+      fill(this.list, this.#listed.map((rule) => this.#row(rule)));
+      if (!this.offer) return;
+
+      const isBegun = states.some((each) => each !== "unwritten");
+      const isComplete = states.every((each) => each === "passed");
+      const isDoubtful = states.some((each) => each === "failed" || each === "untested");
+      let sentence = lab.tr("Write at least one of these rules, and you can run it here with the library's other rules.");
+      if (isComplete) sentence = lab.tr("All of these rules are yours, and they pass their tests.");
+      else if (isDoubtful) sentence = lab.tr("Not all of your rules have passed their tests. They run here as they are, and may do harm.");
+      else if (isBegun) sentence = lab.tr("Your rules run here, and the library supplies the others.");
+      const run = button(`step-run-mine.${isDoubtful ? "step-plain" : "step-primary"}`, this.offer, () => this.#run());
+      this.bar.show(isBegun && isComplete ? "good" : "plain", [make("p", sentence)], [isBegun && run]);
+    }
+
+    /** @param {Rule} rule */
+    #row({ step, name, rule }) {
+      const state = this.desk.stateOf(name);
+      /** @type {Record<string, string>} */
+      const words = {
+        passed: lab.tr("Yours, and it passes its tests"),
+        failed: lab.tr("Yours, but it fails a test"),
+        untested: lab.tr("Yours, but not tested yet"),
+        unwritten: this.desk.progressOf(step).read ? lab.tr("The library's, which you have read") : lab.tr("The library's"),
+      };
+      const card = () => /** @type {any} */ (document.querySelector(`#step-${step} > lesson-step`))?.view;
+      const link = make("a", { href: `#step-${step}` }, make("code", rule));
+      link.addEventListener("click", () => card()?.go(card().writing));
+      const sign = state === "passed" ? "✓" : state === "failed" ? "✗" : "";
+      return make("li", { "data-state": state }, make("span.step-tick", { "aria-hidden": "true" }, sign), link, make("span", words[state]));
+    }
+
+    async #run() {
+      const { engine, files, text } = this.desk;
+      const showOnBoard = (/** @type {string} */ _label, /** @type {any[]} */ ...parts) => fill(this.board, ...parts);
+      this.textOnBoard = text;
+      await lab.lesson.showOwnBoard({ engine, files, showOnBoard }, this.offer, this.boardNumber);
+      lab.step.bringIntoView(this.board, "start");
+    }
+  }
+
+  lab.step.Ending = Ending;
+})(window.ConsensusLab);

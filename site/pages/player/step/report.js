@@ -1,0 +1,112 @@
+// Words the grader's report for a step. The grader counts the lines of exercise.py, but the editor has only one method.
+(function (lab) {
+  "use strict";
+
+  const { make, button, listing } = lab.lesson;
+  const { methods } = lab.step;
+  /** A line of the learner's file, as a message names it in English or in Chinese. */
+  const LINE_OF_FILE = /(?<![\w/])exercise\.py(?:, |\W{0,2})(line |第 ?)(\d+)/g;
+  /** The same, or a line that Python names inside a syntax error, as in "after 'if' statement on line 33". */
+  const ANY_LINE = new RegExp(`${LINE_OF_FILE.source}|(on line |at line )(\\d+)`, "g");
+
+  /** Converts between the lines of a graded file and those of the editor. */
+  class Lines {
+    /** @param {string} file @param {string} exercise @param {string} typed the editor's text */
+    constructor(file, exercise, typed) {
+      this.range = methods.linesOf(file, exercise);
+      this.blankLinesAbove = (/^(?:[ \t]*\n)*/.exec(typed)?.[0] ?? "").split("\n").length - 1; // The file does not get these.
+    }
+
+    /** Null if the editor does not hold this line. @param {number} line */
+    inEditor(line) {
+      const { first, last } = this.range;
+      return line >= first && line <= last ? line - first + 1 + this.blankLinesAbove : null;
+    }
+
+    /** @param {string} text */
+    renumbered(text) {
+      return text.replace(ANY_LINE, (whole, word, number, otherWord, otherNumber) => {
+        const line = this.inEditor(Number(number ?? otherNumber));
+        return line === null ? whole : `${word ?? otherWord}${line}`;
+      });
+    }
+
+    /** The first of the editor's lines that a text names. @param {string} text */
+    firstIn(text) {
+      const lines = [...text.matchAll(ANY_LINE)].map((match) => this.inEditor(Number(match[2] ?? match[4])));
+      return lines.find((line) => line !== null) ?? null;
+    }
+  }
+
+  /** @param {any} test */
+  function headingOf(test) {
+    if (test.status === "unjudged") return lab.tr("Not graded");
+    if (test.status === "error") return `✗ ${lab.tr("Python cannot run this code.")}`;
+    return test.written ? `✗ ${lab.tr("Your rule fails a test.")}` : lab.tr("Not written yet");
+  }
+
+  /** @param {string} printed */
+  function prints(printed) {
+    return printed && make("details.step-fold.step-prints", { open: "" }, make("summary", lab.tr("Your code printed")), listing(printed));
+  }
+
+  /** @param {any} report */
+  const warnings = (report) => report.warnings.map((/** @type {string} */ warning) => make("p.step-aside", warning));
+
+  /**
+   * All steps share one file, so a half-typed rule in another step keeps this one from running. Says where that is.
+   * @param {any} writing @param {string} file @param {number} line
+   */
+  function errorElsewhere({ card, facts }, file, line) {
+    const holdsLine = (/** @type {any} */ other) => other?.writing && new Lines(file, other.writing.facts.name, "").range
+      && new Lines(file, other.writing.facts.name, "").inEditor(line) !== null;
+    const other = [...document.querySelectorAll("lesson-step")].map((/** @type {any} */ step) => step.view).find(holdsLine);
+    if (!other) {
+      const link = make("a", { href: card.desk.addressOf(facts.name) }, lab.tr("Open the whole file"));
+      return make("p", lab.tr("The error is outside this method."), " ", link);
+    }
+    const goThere = () => other.writing.goToLine(new Lines(file, other.writing.facts.name, "").inEditor(line));
+    const sentence = lab.tr("The error is in your rule {rule}, which is in the same file.", { rule: other.writing.facts.rule });
+    return make("p", sentence, " ", button("step-elsewhere.step-link", lab.tr("Go there"), goThere));
+  }
+
+  /**
+   * What the bar says about a failed test, and the line of the editor at which it failed.
+   * @param {any} writing @param {any} report @param {any} test
+   * @param {string} file the text of exercise.py that was graded
+   * @param {string} typed the editor's text at that time
+   */
+  function failure(writing, report, test, file, typed) {
+    const lines = new Lines(file, writing.facts.name, typed);
+    const line = test.written ? lines.firstIn(`${test.sentence}\n${test.details}`) : null;
+    const isElsewhere = test.status === "error" && test.file === "exercise.py" && line === null;
+    const details = test.written && test.details
+      && make("details.step-fold", { open: test.status === "error" && "" }, make("summary", lab.tr("Details")), listing(lines.renumbered(test.details)));
+    const words = [
+      make("p.step-heading", headingOf(test)),
+      make("p", lines.renumbered(test.sentence)),
+      isElsewhere && errorElsewhere(writing, file, test.line),
+      ...warnings(report),
+      prints(test.printed || report.printed),
+      details,
+    ];
+    return { words, line };
+  }
+
+  /**
+   * What the bar says when an exercise has passed. After a reload, there is no report any more.
+   * @param {any} desk @param {any} [report]
+   */
+  function success(desk, report) {
+    /** @type {any[]} */
+    const tests = report?.tests ?? [];
+    const hasRunAll = tests.length > 1 && tests.every(({ status }) => status === "pass");
+    const heading = hasRunAll ? lab.tr("Your rule passes all {count} tests.", { count: tests.length }) : lab.tr("Your rule passes its tests.");
+    const rules = desk.lesson.main_exercises;
+    const count = rules.filter((/** @type {string} */ name) => desk.stateOf(name) === "passed").length;
+    const tally = rules.length > 1 && make("p", lab.tr("You have written {count} of {total} rules.", { count, total: rules.length }));
+    return [make("p.step-heading", `✓ ${heading}`), tally, ...(report ? [...warnings(report), prints(report.printed)] : [])];
+  }
+
+  lab.step.report = { failure, success };
+})(window.ConsensusLab);

@@ -1,0 +1,66 @@
+// The first part of a step, "See it fail". It rests on the harm, or on the story's own question if the step has no turn.
+(function (lab) {
+  "use strict";
+
+  const { make } = lab.lesson;
+  const { Bar, storedRun, showRun } = lab.step;
+
+  class StoryPart {
+    name = "story";
+    title = lab.tr("See it fail");
+    bar = new Bar();
+    #isWatched = false;
+
+    /** @param {any} card */
+    constructor(card) {
+      this.card = card;
+      this.facts = card.facts.story;
+      this.box = card.element.querySelector(".step-story");
+      this.box.append(this.bar.box);
+      this.#start().catch(() => card.uncover()); // The picture stays, and it has no question to answer.
+    }
+
+    get subtitle() { return this.facts.title; }
+
+    get isDone() {
+      const { part, uncovered } = this.card.progress;
+      return Boolean(uncovered || (part && part !== this.name));
+    }
+
+    open() { this.#showBar(); }
+
+    async #start() {
+      const player = this.box.querySelector("trace-player") ?? await this.#playerOfOwnStory();
+      await player.ready;
+      const isAsking = this.facts.asks && !this.card.progress.uncovered;
+      if (!player.live) player.rest(isAsking ? player.restingRound : this.facts.harm); // A link may have opened a run here.
+      player.addEventListener("shown", () => this.#follow(player));
+    }
+
+    async #playerOfOwnStory() {
+      await new Promise((resolve) => lab.whenNear(this.card.element, resolve));
+      const run = await storedRun(`${this.card.facts.files}.story.js`);
+      const holder = make("div");
+      this.box.querySelector("figure").replaceWith(holder);
+      return showRun(holder, run, this.facts.asks);
+    }
+
+    /** @param {any} player */
+    #follow(player) {
+      if (this.facts.asks && player.question.unansweredRound === undefined) this.card.uncover();
+      if (!this.#isWatched && !player.isResting && player.round >= this.facts.harm) {
+        this.#isWatched = true;
+        this.#showBar();
+      }
+    }
+
+    /** Until the reader has watched the run, the player's own button is the main one. */
+    #showBar() {
+      if (this.card.parts.length === 1) return;
+      const prompt = this.card.facts.turn ? lab.tr("What would you have done?") : lab.tr("Can you repair the rule?");
+      this.bar.show("plain", [make("p", prompt)], [this.card.onwardButton(this, this.#isWatched)]);
+    }
+  }
+
+  lab.step.StoryPart = StoryPart;
+})(window.ConsensusLab);

@@ -1,0 +1,342 @@
+// The last part of a step, "Write the rule". The editor holds one method of the lesson's exercise.py.
+//
+// Only the exercise's tests give a verdict. While they work, the story is played on the reader's rule, but that is only
+// a picture, because a rule that does nothing also survives most stories. It gives way to the run of a failed test.
+(function (lab) {
+  "use strict";
+
+  const { make, button, fill, built, shapesOf, marks } = lab.lesson;
+  const { Bar, methods, report: wording, storedRun, showRun, play, bringIntoView, reasonOf } = lab.step;
+  const MAIN = "exercise.py";
+  const REPLAY = "consensus_lab.site.browser.grading.step_replay:replayed";
+
+  class WritingPart {
+    name = "exercise";
+    title = lab.tr("Write the rule");
+    bar = new Bar();
+    desktop = make("div.step-desktop"); // holds the editor
+    buttons = make("div.step-buttons");
+    saved = make("span.step-saved");
+    notice = make("p.step-notice", { role: "alert" });
+    hints = make("div.step-hints", { "aria-live": "polite" });
+    solution = make("div.step-solution", { tabindex: -1 });
+    board = make("div.step-result");
+    /** @type {any} */
+    editor = null;
+    /** @type {Promise<void> | null} */
+    #opening = null;
+    /** @type {string | null} The method that the stored file had when the editor last agreed with it. */
+    #seen = null;
+    #isRunning = false;
+    #isSaving = false;
+    #buttonsState = "";
+
+    /** @param {any} card */
+    constructor(card) {
+      this.card = card;
+      this.desk = card.desk;
+      this.engine = card.desk.engine;
+      this.facts = card.facts.exercise;
+      this.exercise = this.desk.lesson.exercises.find((/** @type {any} */ { name }) => name === this.facts.name);
+      const calls = this.exercise.calls
+        && make("details.step-fold.step-calls", make("summary", lab.tr("What you can use")), this.#fromHandout(this.exercise.calls));
+      const task = make("div.step-task", this.#fromHandout(this.exercise.task), calls);
+      const panel = make("div.step-panel", task, this.desktop, make("div.step-toolbar", this.buttons, this.saved), this.notice, this.hints, this.solution);
+      this.box = make("div.step-writing", panel, this.bar.box, this.board);
+      this.box.addEventListener("keydown", (/** @type {KeyboardEvent} */ event) => {
+        if (event.key !== "Enter" || !(event.ctrlKey || event.metaKey) || !this.editor) return;
+        event.preventDefault(); // Otherwise the key also presses the button that has the focus.
+        this.run();
+      });
+    }
+
+    get state() { return this.desk.stateOf(this.facts.name); }
+
+    get isDone() { return this.state === "passed"; }
+
+    get subtitle() {
+      const unwritten = this.card.progress.read ? lab.tr("Read, but not written") : lab.tr("One method in Python");
+      /** @type {Record<string, string>} */
+      const words = { passed: lab.tr("Written, and tested"), failed: lab.tr("Fails a test"), untested: lab.tr("Not tested yet"), unwritten };
+      return words[this.state];
+    }
+
+    /** Adapts a text that was written for the lesson's page. @param {string} html */
+    #fromHandout(html) {
+      const text = built(html);
+      const page = this.desk.addressOf(this.facts.name).split("#")[0];
+      for (const link of text.querySelectorAll('a[href^="#handout-"]')) link.href = `${page}#${link.getAttribute("href").slice("#handout-".length)}`;
+      for (const story of text.querySelectorAll("button[data-play]")) story.replaceWith(make("code", story.textContent));
+      return text;
+    }
+
+    /** @param {boolean} byReader false if the page has only returned to this part after a reload */
+    open(byReader) {
+      this.update();
+      if (byReader) this.desk.prefetchPython();
+      if (this.desk.isPhone && this.state === "unwritten") return;
+      if (byReader) this.openEditor();
+      else lab.whenNear(this.desktop, () => this.openEditor());
+    }
+
+    // -- the editor ------------------------------------------------------------------------------------------------------
+
+    openEditor() {
+      this.#opening ??= this.#makeEditor().catch((error) => {
+        this.#opening = null;
+        fill(this.desktop, make("p.step-note", { role: "alert" }, lab.tr("The editor cannot be opened: {reason}", { reason: reasonOf(error) })));
+      });
+      return this.#opening;
+    }
+
+    async #makeEditor() {
+      const { name, rule, startsFaulty } = this.facts;
+      const { members } = this.desk.lesson;
+      fill(this.desktop, make("p.step-note", lab.tr("One moment …")));
+      await Promise.all([this.desk.provide(name), lab.loadEditor()]);
+      const editor = /** @type {any} */ (document.createElement("code-editor"));
+      Object.assign(editor, { label: lab.tr("Your rule {rule}", { rule }), members: { ...members, "": members[name] } });
+      editor.open(this.#textForEditor());
+      editor.addEventListener("edited", () => this.#save());
+      editor.addEventListener("run", () => this.run());
+      editor.addEventListener("focusin", () => this.desk.warmUp(), { once: true });
+      this.#seen = methods.methodIn(this.desk.text, name);
+      this.caption = make("p.step-caption", startsFaulty && lab.tr("The editor starts with a faulty rule. Repair it."));
+      fill(this.desktop, this.caption, editor);
+      await editor.ready;
+      this.editor = editor;
+      this.update();
+    }
+
+    /** The file keeps its blank until the reader edits or runs the faulty rule. */
+    #textForEditor() {
+      const method = this.state === "unwritten" ? this.facts.start : methods.methodIn(this.desk.text, this.facts.name);
+      return method.trimEnd();
+    }
+
+    #save() {
+      this.#isSaving = true;
+      this.desk.write(this.facts.name, this.editor.value, this.#seen);
+      this.#isSaving = false;
+      this.#seen = methods.methodIn(this.desk.text, this.facts.name);
+    }
+
+    /** @param {number} line */
+    async goToLine(line) {
+      this.card.go(this);
+      await this.openEditor();
+      bringIntoView(this.desktop, "center");
+      this.editor?.goToLine(line);
+    }
+
+    // -- what follows from the stored work, which may also change in another tab -----------------------------------------
+
+    update() {
+      const stored = methods.methodIn(this.desk.text, this.facts.name);
+      if (this.editor && !this.#isSaving && stored !== this.#seen) {
+        this.#seen = stored;
+        this.editor.value = this.#textForEditor();
+      }
+      this.#showButtons();
+      this.#showHints();
+      this.#showSaving();
+      if (this.#isRunning) return;
+      if (this.isDone && this.bar.tone !== "good") {
+        this.#showSuccess();
+      } else if (!this.isDone && this.bar.tone === "good") {
+        this.bar.show("plain", [make("p", lab.tr("Your code has changed since it passed. Run it again."))]);
+        fill(this.board);
+      }
+      this.bar.box.toggleAttribute("data-old", this.bar.tone === "bad" && this.state === "untested" && stored !== this.graded);
+    }
+
+    #showButtons() {
+      const { hints } = this.exercise;
+      const hintCount = this.desk.work.record.hints[this.facts.name] ?? 0;
+      const state = `${Boolean(this.editor)} ${this.#isRunning} ${hintCount} ${this.isDone}`;
+      if (state === this.#buttonsState) return;
+      this.#buttonsState = state;
+
+      const showRule = (/** @type {string} */ look) => this.facts.hasSolution && button(`step-show.${look}`, lab.tr("Show the rule"), () => this.showRule());
+      if (!this.editor) {
+        const write = button("step-anyway.step-link", lab.tr("Write it here anyway"), () => this.openEditor().then(() => this.editor?.focus()));
+        fill(this.buttons, showRule("step-primary"), this.desk.isPhone && write);
+        return;
+      }
+      const run = this.#isRunning
+        ? button("step-run.step-plain", lab.tr("Stop"), () => this.engine.grader.stop())
+        : button(`step-run.${this.isDone ? "step-plain" : "step-primary"}`, lab.tr("Run my rule"), () => this.run(), { title: "Ctrl+Enter", "aria-keyshortcuts": "Control+Enter" });
+      const openHint = () => this.desk.change((/** @type {any} */ record) => { record.hints[this.facts.name] = hintCount + 1; });
+      const hint = hintCount < hints.length && button("step-hint.step-link", hintCount ? lab.tr("Another hint") : lab.tr("Hint"), openHint);
+      fill(this.buttons, run, hint, showRule("step-link"));
+    }
+
+    #showHints() {
+      const count = this.desk.work.record.hints[this.facts.name] ?? 0;
+      for (const { title, html } of this.exercise.hints.slice(this.hints.children.length, count)) {
+        this.hints.append(make("div.step-hint-text", make("strong", title), this.#fromHandout(html)));
+      }
+    }
+
+    #showSaving() {
+      const { work, notice } = this.desk;
+      const isBegun = this.state !== "unwritten";
+      if (this.caption) this.caption.style.visibility = isBegun ? "hidden" : ""; // It keeps its room, so the editor stays where it is.
+      const warning = this.editor ? (work.trouble && lab.tr("Your work is not saved, because this browser cannot store it. Copy your code before you leave.")) || notice : "";
+      if (this.notice.textContent !== warning) this.notice.textContent = warning;
+      const isSaved = Boolean(this.editor) && isBegun && !work.trouble;
+      if (isSaved === this.saved.hasChildNodes()) return;
+      const [before, after] = lab.tr("Saved in your {file}").split("{file}");
+      fill(this.saved, isSaved && [before, make("a", { href: this.desk.addressOf(this.facts.name) }, MAIN), after]);
+    }
+
+    // -- running the rule ------------------------------------------------------------------------------------------------
+
+    async run() {
+      if (this.#isRunning) return;
+      this.#isRunning = true;
+      this.#save();
+      const { files, lesson } = this.desk;
+      const typed = this.editor.value;
+      this.graded = this.#seen;
+      this.editor.markLine(null);
+      this.board.style.minHeight = `${this.board.offsetHeight}px`; // so that the page does not jump between two runs
+      fill(this.board);
+      try {
+        await this.#startPython();
+        const replay = await this.#replay(files);
+        const report = await this.engine.grader.grade(files, { only: this.facts.name, briefly: true });
+        this.desk.change((/** @type {any} */ record) => marks.remember(lesson, record, report, files));
+        if (report.exercises[this.facts.name]?.passed) this.#showSuccess(report);
+        else this.#showFailure(report, files, typed, replay);
+      } catch (error) {
+        const isStopped = error instanceof DOMException && error.name === "AbortError";
+        this.bar.show("plain", isStopped ? [make("p", lab.tr("Stopped."))] : [make("p.step-heading", lab.tr("Not graded")), make("p", reasonOf(error))]);
+        fill(this.board);
+      }
+      this.board.style.minHeight = "";
+      this.#isRunning = false;
+      this.update();
+    }
+
+    async #startPython() {
+      const progress = make("p.step-loading");
+      this.bar.show("busy", [progress]);
+      bringIntoView(this.bar.box);
+      const stopShowing = lab.showLoading(progress);
+      // Unlike `start`, a call ends when the reader presses Stop.
+      await this.engine.grader.call("builtins:bool").finally(stopShowing);
+      this.bar.show("busy", [make("p", lab.tr("The tests are running …"))]);
+    }
+
+    /**
+     * Plays the story on the reader's rule, and returns that run. If the file cannot be run, the tests will say why.
+     * @param {Record<string, string>} files
+     */
+    async #replay(files) {
+      if (!this.facts.replays) return null;
+      const run = await this.engine.grader.call(REPLAY, { files, step: this.card.facts.name }).catch((/** @type {Error} */ error) => {
+        if (error.name === "AbortError") throw error;
+        return null;
+      });
+      if (!run) return null;
+      // The pictures come from a Python in which the reader's code has run.
+      run.deck.rounds = run.deck.rounds.map((/** @type {object} */ round) => lab.withPictures(round, shapesOf));
+      this.#playOnBoard(this.#titleOfReplay, run);
+      return run;
+    }
+
+    get #titleOfReplay() { return this.facts.isSameRun ? lab.tr("The same run, on your rule") : lab.tr("A run on your rule"); }
+
+    /** @param {string} title @param {any} run @param {any[]} offers */
+    async #playOnBoard(title, run, ...offers) {
+      const holder = make("div");
+      fill(this.board, make("div.step-result-title", make("strong", title), offers), holder);
+      const player = await showRun(holder, run);
+      if (!holder.isConnected) return;
+      play(player);
+      this.#bringResultIntoView();
+    }
+
+    /** Scrolls down to the board, but never so far that the verdict above it leaves the window. */
+    #bringResultIntoView() {
+      const { top } = this.bar.box.getBoundingClientRect();
+      if (top < 0 || top > innerHeight) return; // The reader has gone on reading.
+      const fits = this.board.getBoundingClientRect().bottom - top < innerHeight - this.card.headerHeight;
+      bringIntoView(fits ? this.board : this.bar.box, fits ? "nearest" : "start");
+    }
+
+    /** @param {any} [report] */
+    #showSuccess(report) {
+      this.bar.show("good", wording.success(this.desk, report), [this.card.onwardButton(this, true)]);
+    }
+
+    /** @param {any} report @param {Record<string, string>} files @param {string} typed @param {any} replay */
+    #showFailure(report, files, typed, replay) {
+      const test = report.failures.find((/** @type {any} */ failure) => failure.written) ?? report.failures[0];
+      if (!test) throw new Error(lab.tr("A browser cannot run the tests of this exercise."));
+      const { words, line } = wording.failure(this, report, test, files[MAIN], typed);
+      const goToLine = line && button("step-line.step-link", lab.tr("Go to line {line}", { line }), () => this.editor.goToLine(line));
+      this.bar.show(test.status === "unjudged" || !test.written ? "plain" : "bad", words, [goToLine]);
+      this.bar.words.firstChild.append(make("span.step-old", lab.tr("The code has changed since then.")));
+      if (this.editor.value === typed) this.editor.markLine(line);
+
+      // A replay that has survived would look like success, so it is offered only if it shows the harm, too.
+      const harmful = replay?.harm ? replay : null;
+      const hasPicture = test.written && (test.picture || test.run);
+      if (hasPicture) this.#showFailedTest(test, files, harmful);
+      else if (!harmful) fill(this.board);
+    }
+
+    /** @param {any} test @param {Record<string, string>} files @param {any} replay */
+    async #showFailedTest(test, files, replay) {
+      const back = button("step-switch.step-link", lab.tr("The failed test"), () => this.#showFailedTest(test, files, replay));
+      const toReplay = replay && button("step-switch.step-link", this.#titleOfReplay, () => this.#playOnBoard(this.#titleOfReplay, replay, back));
+      const holder = make("div.step-failed");
+      fill(this.board, make("div.step-result-title", make("strong", lab.tr("The failed test")), toReplay), holder);
+      if (test.picture) {
+        const showOnBoard = (/** @type {string} */ _label, /** @type {any[]} */ ...parts) => fill(holder, ...parts);
+        lab.lesson.showFailure({ engine: this.engine, showOnBoard }, test, files);
+        return;
+      }
+      try {
+        const run = await this.engine.grader.draw(test.run);
+        if (holder.isConnected) await lab.lesson.showRun(holder, { ...run, title: "", brief: true });
+      } catch (error) {
+        fill(holder, make("p.step-note", lab.tr("This run cannot be drawn: {reason}", { reason: reasonOf(error) })));
+      }
+    }
+
+    // -- "Show the rule" -------------------------------------------------------------------------------------------------
+
+    /** Needs no Python, and leaves the reader's own code alone. */
+    async showRule() {
+      const { name } = this.desk.lesson;
+      try {
+        const solutions = await lab.fetchStory(`${name}.solutions`, `work/${name}.solutions.js`);
+        const text = this.#fromHandout(solutions[this.facts.name]);
+        text.prepend(...text.querySelectorAll(".highlight")); // first the method, and then its explanation
+        fill(this.solution, make("strong", lab.tr("The rule")), text);
+        this.solution.focus({ preventScroll: true });
+        this.card.note({ read: true });
+        const isFree = !this.#isRunning && !["good", "bad"].includes(this.bar.tone);
+        if (isFree) this.bar.show("plain", [make("p", lab.tr("You have read this rule. You can write it at any time."))], [this.card.onwardButton(this, !this.editor)]);
+        if (this.facts.hasRunOfSolution) await this.#playSolution();
+        bringIntoView(this.solution);
+      } catch (error) {
+        fill(this.solution, make("p.step-note", { role: "alert" }, reasonOf(error)));
+      }
+    }
+
+    /** This run stands beside the rule, and not below the verdict, which is about the reader's own code. */
+    async #playSolution() {
+      const run = await storedRun(`${this.card.facts.files}.rule.js`);
+      const holder = make("div");
+      const title = this.facts.isSameRun ? lab.tr("The same run, on this rule") : lab.tr("A run on this rule");
+      this.solution.append(make("div.step-result", make("div.step-result-title", make("strong", title)), holder));
+      play(await showRun(holder, run));
+    }
+  }
+
+  lab.step.WritingPart = WritingPart;
+})(window.ConsensusLab);
