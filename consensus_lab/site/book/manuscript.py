@@ -25,8 +25,7 @@ from consensus_lab.site.chapters import chapters as every_chapter
 
 ONLY_ON_SCREEN = (
     ".screen, .headerlink, .md-content__button, .md-tags, .course-slides, .course-onward, script, figure.shell, "
-    "details.note, #variants, #variants + p, p:has(> #write-it-yourself), #in-short + ul ~ *, "
-    ".write-first > p, .write-first summary"
+    "details.note, #variants, #variants + p, p:has(> #write-it-yourself), #in-short + ul ~ *"
 )
 """A CSS selector for all that the book leaves out, such as buttons, scripts and folded notes."""
 MANY_TABS = 5
@@ -172,8 +171,6 @@ def _fit_for_paper(text: Tag, chapter: Chapter, address: str) -> None:
     for element in text.select(ONLY_ON_SCREEN):
         element.extract()
     omitted_tabs = _stack_tabs(text)
-    for fold in text.select(".write-first, .write-first > details"):
-        fold.unwrap()  # On paper, the code that answers an exercise cannot be folded away.
     unfold_steps(text)
     _reword_opening(text)
     _draw_figures(text, chapter)

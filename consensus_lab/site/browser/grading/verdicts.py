@@ -34,12 +34,17 @@ FILE_AND_LINE = re.compile(r"(?<![\w/])(\w+\.py)(?:, line |\W{0,2}第 ?)(\d+)")
 """Matches a file in the student's folder and a line number, as a message names them in English or in Chinese."""
 
 
-def verdict(workbook: Workbook, records: list[Json], depth: int, **options: Any) -> Json | None:
+def verdict(
+    workbook: Workbook, records: list[Json], depth: int, editor: Json | None = None, **options: Any
+) -> Json | None:
     """Grade the student's work with these options of `grade`, and return the report for the page.
 
     A browser cannot start processes, so each call of this function can run pytest only once. In that case it returns
     None, and the page calls it again with one more entry in `records`, which has the results of the runs of pytest so
     far. `depth` is the recursion limit for the next run. See "pytest without processes" below.
+
+    The editor of a step holds only a part of the file. `editor` then has the `first` and the `last` line of that part,
+    and the number that the editor shows at its `top`, so that the pictures can count as the editor does.
     """
     processes = [Record(**record) for record in records]
     # The grader first runs the student's code, and may then make control runs for comparison. Read the records in
@@ -56,7 +61,7 @@ def verdict(workbook: Workbook, records: list[Json], depth: int, **options: Any)
         report = grade(workbook, start=start_process, **options).strict()
     except AskAgain:
         return None
-    tests = [_test_entry(result, traces) for result in report.results]
+    tests = [_test_entry(result, traces, editor) for result in report.results]
     exercises = {
         name: {"passed": name in report.passed, "earned": sum(result.earned for result in results)}
         for name, results in report.exercises.items()
@@ -70,11 +75,12 @@ def verdict(workbook: Workbook, records: list[Json], depth: int, **options: Any)
         "tests": tests,
         "survived": workbook.survived(report),  # a sentence on the runs and faults that passed exercises have survived
         "warnings": (*report.halved, *report.warnings),  # `halved` tells where a safety violation cost half the points
+        "halved": report.halved,  # A step shows no points, so it leaves these warnings out.
         "printed": outputs[0] if outputs else "",
     }
 
 
-def _test_entry(result: Result, traces: dict[str, str]) -> Json:
+def _test_entry(result: Result, traces: dict[str, str], editor: Json | None) -> Json:
     """Describe the result of one test for the page."""
     is_attempted = result.written  # False if the student has not written this exercise's rule yet.
     message = without_the_answer(result.message) if is_attempted else without_the_run(result.message)
@@ -89,12 +95,18 @@ def _test_entry(result: Result, traces: dict[str, str]) -> Json:
         "file": file,
         "line": line_number,
         "run": _failed_run(result, traces),
-        "picture": _drawn_picture(result.picture) if result.picture else None,
+        "picture": _drawn_picture(result.picture, editor) if result.picture else None,
     }
 
 
-def _drawn_picture(picture: Comparison) -> Json:
+def _drawn_picture(picture: Comparison, editor: Json | None) -> Json:
     """The three panels of a failure in both layouts, and whether its own run already shows the harm."""
+    if editor:
+        lines = []
+        for line in picture.path.lines:
+            is_in_editor = editor["first"] <= line.number <= editor["last"]
+            lines.append(line._replace(number=line.number - editor["first"] + editor["top"]) if is_in_editor else line)
+        picture = picture._replace(path=picture.path._replace(lines=tuple(lines)))
     return {
         "wide": comparison_svg(picture, WIDE_PICTURE),
         "narrow": comparison_svg(picture, NARROW_PICTURE),

@@ -7,6 +7,21 @@
 
   const { make, button } = lab.lesson;
   const { StoryPart, TurnPart, WritingPart, bringIntoView } = lab.step;
+  /** Text to which a link or a search has led the reader is never hidden. */
+  const SOUGHT = ":target, :has(:target, mark[data-md-highlight])";
+
+  /**
+   * The text below a step, which discusses its answer. As below a figure, it is blurred while the reader is being asked.
+   * @param {Element} element
+   */
+  function discussionAfter(element) {
+    const texts = [];
+    for (let text = element.nextElementSibling; text; text = text.nextElementSibling) {
+      if (text.matches("h1, h2, h3, figure, details, .step, .figure-awaited, :has(figure)")) break;
+      texts.push(text);
+    }
+    return texts;
+  }
 
   class Card {
     /** @param {HTMLElement} element @param {any} facts @param {any} desk */
@@ -28,12 +43,16 @@
         part.box.classList.add("step-part");
         if (!part.box.isConnected) element.append(part.box); // Moving the story's player would stop it.
       }
+      this.discussion = discussionAfter(this.rule ?? this.frame);
       if (this.isCovered) this.#cover();
 
       this.current = this.parts.find((part) => part.name === this.progress.part) ?? this.parts[0];
       this.#show(this.#isLinkedToStory ? this.parts[0] : this.current, false);
       desk.onChange(() => this.#update());
-      addEventListener("hashchange", () => { if (this.#isLinkedToStory) this.#show(this.parts[0], false); });
+      addEventListener("hashchange", () => {
+        if (this.#isLinkedToStory) this.#show(this.parts[0], false);
+        else this.#update();
+      });
     }
 
     get progress() { return this.desk.progressOf(this.facts.name); }
@@ -81,6 +100,8 @@
       });
       this.frame.toggleAttribute("data-uncovered", !this.isCovered);
       if (!this.isCovered) this.lifter?.remove();
+      const isAsking = this.isCovered && (this.current.name === "turn" || !this.facts.turn);
+      for (const text of this.discussion) text.classList.toggle("tp-veiled", isAsking && !text.matches(SOUGHT));
     }
 
     /**
@@ -122,7 +143,7 @@
 
     get isCovered() {
       const hasQuestion = Boolean(this.facts.turn || this.facts.story?.asks);
-      const isSought = this.rule?.matches(":has(mark[data-md-highlight])"); // A search has led the reader to these words.
+      const isSought = this.rule?.matches(SOUGHT);
       return hasQuestion && !this.progress.uncovered && !isSought && !this.writing?.isDone;
     }
 
@@ -136,6 +157,9 @@
       const words = make("span", lab.tr("The rule appears here when you have answered."));
       this.lifter = make("div.step-cover", words, button("step-uncover.step-link", lab.tr("Show it now"), skip));
       this.rule?.append(this.lifter);
+      for (const text of this.discussion) {
+        for (const type of ["click", "focusin"]) text.addEventListener(type, () => { if (text.matches(".tp-veiled")) this.uncover(); });
+      }
     }
   }
 

@@ -7,6 +7,8 @@
   /** The line that begins a class, its docstring, and the blank lines after them. */
   const HEADING = /^class [^:]*:.*\n?(?:\s*?(?<=\n)(?<indent>[ \t]+)[rR]?(?<quotes>"""|''')[^]*?\k<quotes>.*\n?)?(?:[ \t]*\n)*/;
   const TOP_LEVEL_LINE = /\n(?=[A-Za-z_@]|# )/;
+  /** The statement that stands in for a missing rule. */
+  const QUESTION = /raise NotImplementedError\((?:\s*f?"[^"\n]*"|\s*f?'[^'\n]*')*,?\s*\)/g;
 
   /**
    * Where the methods of a class are in a file. Null if the class is missing.
@@ -53,7 +55,8 @@
     const body = bodyOf(text, exercise);
     if (!body) return null;
     const lines = tidy(method).split("\n").map((line) => (line.trim() ? body.indent + line : ""));
-    const before = text.slice(0, body.start).replace(/([^\n])$/, "$1\n");
+    let before = text.slice(0, body.start);
+    if (body.start === body.end) before = before.replace(/\n*$/, "\n\n"); // It ends with the blank lines below an empty class.
     const after = text.slice(body.end).replace(/^\n+/, "");
     return before + lines.join("\n") + (after && `\n\n${after}`);
   }
@@ -64,22 +67,23 @@
    */
   function isUnwritten(file, shipped, exercise) {
     const method = methodIn(file, exercise);
-    if (method === null || method === methodIn(shipped, exercise)) return true;
-    // The blank of an earlier release may be worded differently. Beside it there are only comments and assertions.
-    const code = method.replace(/raise NotImplementedError\([^]*/, "");
-    const statements = code.replace(/^(async )?def [^)]*\)[^:]*:|^\s*(#|assert ).*/gm, "");
-    return code !== method && !statements.trim() && method.split("def ").length === 2;
+    const blank = methodIn(shipped, exercise) ?? "";
+    if (method === null || method === blank) return true;
+    // The blank of an earlier release may ask its question in other words.
+    return method.replace(QUESTION, "") === blank.replace(QUESTION, "") && method.search(QUESTION) >= 0;
   }
 
   /**
-   * The numbers of the first and the last line of a class's methods in a file. Null if the class is missing.
+   * The numbers of the first and the last line of a class's methods in a file, and of the `next` line that is not blank.
    * @param {string} file @param {string} exercise
    */
   function linesOf(file, exercise) {
     const text = withPlainLineBreaks(file);
     const body = bodyOf(text, exercise);
     const lineAt = (/** @type {number} */ offset) => text.slice(0, offset).split("\n").length;
-    return body && { first: lineAt(body.start), last: lineAt(body.end) };
+    if (!body) return { first: 0, last: -1, next: -1 };
+    const blankLength = text.length - body.end - text.slice(body.end).trimStart().length;
+    return { first: lineAt(body.start), last: lineAt(body.end), next: lineAt(body.end + blankLength) };
   }
 
   lab.step.methods = { methodIn, withMethod, isUnwritten, linesOf };

@@ -14,21 +14,30 @@
     /** @param {string} file @param {string} exercise @param {string} typed the editor's text */
     constructor(file, exercise, typed) {
       this.range = methods.linesOf(file, exercise);
-      this.blankLinesAbove = (/^(?:[ \t]*\n)*/.exec(typed)?.[0] ?? "").split("\n").length - 1; // The file does not get these.
+      // The file does not get the blank lines with which the editor may begin, so the method's first line has this number.
+      this.top = (/^(?:[ \t]*\n)*/.exec(typed)?.[0] ?? "").split("\n").length;
     }
 
     /** Null if the editor does not hold this line. @param {number} line */
     inEditor(line) {
       const { first, last } = this.range;
-      return line >= first && line <= last ? line - first + 1 + this.blankLinesAbove : null;
+      return line >= first && line <= last ? line - first + this.top : null;
+    }
+
+    /** Python notices a missing block only at the next statement, which is below the method. @param {string} text */
+    #withUnfinishedEnd(text) {
+      if (!text.includes("expected an indented block")) return text;
+      const { last, next } = this.range;
+      return text.replace(LINE_OF_FILE, (whole, word, number) => (Number(number) === next ? `exercise.py, ${word}${last}` : whole));
     }
 
     /** @param {string} text */
     renumbered(text) {
-      return text.replace(ANY_LINE, (whole, word, number, otherWord, otherNumber) => {
+      const renumbered = this.#withUnfinishedEnd(text).replace(ANY_LINE, (whole, word, number, otherWord, otherNumber) => {
         const line = this.inEditor(Number(number ?? otherNumber));
         return line === null ? whole : `${word ?? otherWord}${line}`;
       });
+      return renumbered.replace(/^line /, "Line ");
     }
 
     /** The first of the editor's lines that a text names. @param {string} text */
@@ -51,22 +60,30 @@
   }
 
   /** @param {any} report */
-  const warnings = (report) => report.warnings.map((/** @type {string} */ warning) => make("p.step-aside", warning));
+  function warnings(report) {
+    /** @type {string[]} */
+    const all = report.warnings;
+    return all.filter((warning) => !report.halved.includes(warning)).map((warning) => make("p.step-aside", warning));
+  }
 
   /**
    * All steps share one file, so a half-typed rule in another step keeps this one from running. Says where that is.
    * @param {any} writing @param {string} file @param {number} line
    */
   function errorElsewhere({ card, facts }, file, line) {
-    const holdsLine = (/** @type {any} */ other) => other?.writing && new Lines(file, other.writing.facts.name, "").range
-      && new Lines(file, other.writing.facts.name, "").inEditor(line) !== null;
-    const other = [...document.querySelectorAll("lesson-step")].map((/** @type {any} */ step) => step.view).find(holdsLine);
+    /** The line in the editor of another step, or null. @param {any} other */
+    function lineIn(other) {
+      const lines = new Lines(file, other.facts.name, "");
+      return lines.inEditor(line === lines.range.next ? lines.range.last : line);
+    }
+    const writings = [...document.querySelectorAll("lesson-step")].map((/** @type {any} */ step) => step.view?.writing);
+    const other = writings.find((each) => each?.desk === card.desk && lineIn(each) !== null);
     if (!other) {
       const link = make("a", { href: card.desk.addressOf(facts.name) }, lab.tr("Open the whole file"));
       return make("p", lab.tr("The error is outside this method."), " ", link);
     }
-    const goThere = () => other.writing.goToLine(new Lines(file, other.writing.facts.name, "").inEditor(line));
-    const sentence = lab.tr("The error is in your rule {rule}, which is in the same file.", { rule: other.writing.facts.rule });
+    const goThere = () => other.goToLine(lineIn(other));
+    const sentence = lab.tr("The error is in your rule {rule}, which is in the same file.", { rule: other.facts.rule });
     return make("p", sentence, " ", button("step-elsewhere.step-link", lab.tr("Go there"), goThere));
   }
 
@@ -74,10 +91,9 @@
    * What the bar says about a failed test, and the line of the editor at which it failed.
    * @param {any} writing @param {any} report @param {any} test
    * @param {string} file the text of exercise.py that was graded
-   * @param {string} typed the editor's text at that time
+   * @param {Lines} lines those of that text
    */
-  function failure(writing, report, test, file, typed) {
-    const lines = new Lines(file, writing.facts.name, typed);
+  function failure(writing, report, test, file, lines) {
     const line = test.written ? lines.firstIn(`${test.sentence}\n${test.details}`) : null;
     const isElsewhere = test.status === "error" && test.file === "exercise.py" && line === null;
     const details = test.written && test.details
@@ -108,5 +124,5 @@
     return [make("p.step-heading", `✓ ${heading}`), tally, ...(report ? [...warnings(report), prints(report.printed)] : [])];
   }
 
-  lab.step.report = { failure, success };
+  lab.step.report = { Lines, failure, success };
 })(window.ConsensusLab);

@@ -44,6 +44,11 @@
     element.scrollIntoView({ block, behavior: wantsMotion() ? "smooth" : "instant" });
   }
 
+  /** @param {number} pixels */
+  function scrollDown(pixels) {
+    scrollBy({ top: pixels, behavior: wantsMotion() ? "smooth" : "instant" });
+  }
+
   /** @param {unknown} error */
   const reasonOf = (error) => (error instanceof Error ? error.message : String(error));
 
@@ -66,5 +71,5 @@
     get tone() { return this.box.dataset.tone; }
   }
 
-  Object.assign(lab.step, { storedRun, showRun, play, bringIntoView, reasonOf, Bar });
+  Object.assign(lab.step, { storedRun, showRun, play, bringIntoView, scrollDown, reasonOf, Bar });
 })(window.ConsensusLab);

@@ -6,9 +6,10 @@
   "use strict";
 
   const { make, button, fill, built, shapesOf, marks } = lab.lesson;
-  const { Bar, methods, report: wording, storedRun, showRun, play, bringIntoView, reasonOf } = lab.step;
+  const { Bar, methods, report: wording, storedRun, showRun, play, bringIntoView, scrollDown, reasonOf } = lab.step;
   const MAIN = "exercise.py";
   const REPLAY = "consensus_lab.site.browser.grading.step_replay:replayed";
+  const MARGIN = 10; // pixels between the edge of the window and what is scrolled into it
 
   class WritingPart {
     name = "exercise";
@@ -197,18 +198,20 @@
       this.#isRunning = true;
       this.#save();
       const { files, lesson } = this.desk;
-      const typed = this.editor.value;
+      const lines = new wording.Lines(files[MAIN], this.facts.name, this.editor.value);
       this.graded = this.#seen;
+      this.solution.querySelector(".step-result")?.remove(); // It would stand between the editor and the verdict.
       this.editor.markLine(null);
       this.board.style.minHeight = `${this.board.offsetHeight}px`; // so that the page does not jump between two runs
       fill(this.board);
       try {
         await this.#startPython();
         const replay = await this.#replay(files);
-        const report = await this.engine.grader.grade(files, { only: this.facts.name, briefly: true });
+        const editor = { ...lines.range, top: lines.top };
+        const report = await this.engine.grader.grade(files, { only: this.facts.name, briefly: true, editor });
         this.desk.change((/** @type {any} */ record) => marks.remember(lesson, record, report, files));
         if (report.exercises[this.facts.name]?.passed) this.#showSuccess(report);
-        else this.#showFailure(report, files, typed, replay);
+        else this.#showFailure(report, files, lines, replay);
       } catch (error) {
         const isStopped = error instanceof DOMException && error.name === "AbortError";
         this.bar.show("plain", isStopped ? [make("p", lab.tr("Stopped."))] : [make("p.step-heading", lab.tr("Not graded")), make("p", reasonOf(error))]);
@@ -258,12 +261,14 @@
       this.#bringResultIntoView();
     }
 
-    /** Scrolls down to the board, but never so far that the verdict above it leaves the window. */
+    /** Scrolls down to the board, but never so far that the editor leaves the window. On a phone, only the verdict must stay. */
     #bringResultIntoView() {
       const { top } = this.bar.box.getBoundingClientRect();
       if (top < 0 || top > innerHeight) return; // The reader has gone on reading.
-      const fits = this.board.getBoundingClientRect().bottom - top < innerHeight - this.card.headerHeight;
-      bringIntoView(fits ? this.board : this.bar.box, fits ? "nearest" : "start");
+      const kept = this.desk.isPhone ? this.bar.box : this.editor;
+      const needed = this.board.getBoundingClientRect().bottom - innerHeight + MARGIN;
+      const possible = kept.getBoundingClientRect().top - this.card.headerHeight - MARGIN;
+      scrollDown(Math.max(Math.min(needed, possible), 0));
     }
 
     /** @param {any} [report] */
@@ -271,15 +276,15 @@
       this.bar.show("good", wording.success(this.desk, report), [this.card.onwardButton(this, true)]);
     }
 
-    /** @param {any} report @param {Record<string, string>} files @param {string} typed @param {any} replay */
-    #showFailure(report, files, typed, replay) {
+    /** @param {any} report @param {Record<string, string>} files @param {any} lines @param {any} replay */
+    #showFailure(report, files, lines, replay) {
       const test = report.failures.find((/** @type {any} */ failure) => failure.written) ?? report.failures[0];
       if (!test) throw new Error(lab.tr("A browser cannot run the tests of this exercise."));
-      const { words, line } = wording.failure(this, report, test, files[MAIN], typed);
+      const { words, line } = wording.failure(this, report, test, files[MAIN], lines);
       const goToLine = line && button("step-line.step-link", lab.tr("Go to line {line}", { line }), () => this.editor.goToLine(line));
       this.bar.show(test.status === "unjudged" || !test.written ? "plain" : "bad", words, [goToLine]);
       this.bar.words.firstChild.append(make("span.step-old", lab.tr("The code has changed since then.")));
-      if (this.editor.value === typed) this.editor.markLine(line);
+      if (this.#seen === this.graded) this.editor.markLine(line);
 
       // A replay that has survived would look like success, so it is offered only if it shows the harm, too.
       const harmful = replay?.harm ? replay : null;
@@ -297,11 +302,13 @@
       if (test.picture) {
         const showOnBoard = (/** @type {string} */ _label, /** @type {any[]} */ ...parts) => fill(holder, ...parts);
         lab.lesson.showFailure({ engine: this.engine, showOnBoard }, test, files);
+        this.#bringResultIntoView();
         return;
       }
       try {
         const run = await this.engine.grader.draw(test.run);
         if (holder.isConnected) await lab.lesson.showRun(holder, { ...run, title: "", brief: true });
+        this.#bringResultIntoView();
       } catch (error) {
         fill(holder, make("p.step-note", lab.tr("This run cannot be drawn: {reason}", { reason: reasonOf(error) })));
       }
@@ -320,6 +327,7 @@
         this.solution.focus({ preventScroll: true });
         this.card.note({ read: true });
         const isFree = !this.#isRunning && !["good", "bad"].includes(this.bar.tone);
+        if (this.facts.hasRunOfSolution && !this.#isRunning && this.isDone) fill(this.board); // One run is enough.
         if (isFree) this.bar.show("plain", [make("p", lab.tr("You have read this rule. You can write it at any time."))], [this.card.onwardButton(this, !this.editor)]);
         if (this.facts.hasRunOfSolution) await this.#playSolution();
         bringIntoView(this.solution);
