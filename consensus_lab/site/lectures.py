@@ -14,9 +14,9 @@ from typing import Any
 from consensus_lab.board.lectures import lecture_files
 from consensus_lab.board.lectures.reading import Segment, load_lecture
 from consensus_lab.board.lectures.runs import SlideRun, notes, played, request_of, runs_of, warnings_of
-from consensus_lab.board.rules_card import table_html
+from consensus_lab.board.rules_card import plain, table_html
 from consensus_lab.board.slide import Frame, Scene, Slide
-from consensus_lab.board.svg.export import export_deck, export_round
+from consensus_lab.board.svg.export import export_deck, export_round, export_rounds
 from consensus_lab.board.svg.still import still_svg
 from consensus_lab.language.sentences import tr
 from consensus_lab.old_versions.lecture_anchors import released_anchors
@@ -41,8 +41,10 @@ from consensus_lab.site.figures import (
     shared,
 )
 from consensus_lab.site.sources import described, with_entry
+from consensus_lab.turns.slides import TurnSlide, turns_in
 
 Json = dict[str, Any]
+SCRIPTS = ("speaker", "slide-turn", "slides")
 
 
 def page_of(name: str) -> str:
@@ -62,7 +64,9 @@ def published_lectures() -> dict[str, Path]:
 def _can_be_played(file: Path) -> bool:
     """Return whether a lecture can be read and played. If not, print why. The cache makes that happen only once."""
     try:
-        runs_of(load_lecture(str(file)))
+        lecture = load_lecture(str(file))
+        runs_of(lecture)
+        turns_in(lecture)
     except BadInput as error:
         print(f"This lecture is left out: {error}", file=sys.stderr)
         return False
@@ -120,16 +124,19 @@ def lecture_page(name: str) -> Made:
     runs_by_part = runs_of(lecture, _performed)
     for warning in warnings_of(lecture, runs_by_part):
         print(warning, file=sys.stderr)
+    turns = turns_in(lecture)
     slides = []
     for part, runs in zip(lecture.parts, runs_by_part, strict=True):
         slides.append(_slide(lecture.release, part, runs))
+    for place, turn in turns.items():
+        slides[place]["turn"] = _turn(turn)
     slides_file = slides_file_of(name)
     slides_script = f'ConsensusLab.receive("lecture",{json.dumps(slides)});\n'
 
     title, main_point, *other_notes = with_released_anchors(name, list(notes(lecture, runs_by_part, quoted)))
     target = name if name in lecture_files() else quoted(lecture.path.name)  # what a user types to play it
     start = f'<p class="lecture" id="slide-1" data-file="{slides_file}"><code>consensus-lab play {target}</code></p>'
-    scripts = [f'<script defer src="{shared()}player/{script}.js"></script>' for script in ("speaker", "slides")]
+    scripts = [f'<script defer src="{shared()}player/{script}.js"></script>' for script in SCRIPTS]
     text = "\n\n".join([title, main_point, start, *other_notes, *scripts])
 
     is_ours = name in lecture_files() and lecture.path.is_relative_to(PACKAGE)
@@ -186,6 +193,37 @@ def _slide(release: str, part: Segment, runs: list[SlideRun]) -> Json:
         "tables": [table_html(table) for table in part.tables],
         "minutes": part.minutes,
     }
+
+
+def _turn(turn: TurnSlide) -> Json:
+    """Return a turn in the format of `player/slide-turn.js`. Each of its clicks says where the two keys lead."""
+    moves = []
+    for index, outcome in enumerate(turn.outcomes):
+        moves.append(
+            {
+                "text": turn.poll.answers[index],
+                "result": outcome.result,
+                "verdict": outcome.verdict,
+                "why": plain(outcome.why),
+                "start": turn.start_of_run(index),
+                "rounds": export_rounds(outcome.deck, turn.rounds(index)),
+            }
+        )
+    clicks = []
+    for index, click in enumerate(turn.clicks):
+        clicks.append(
+            {
+                "stage": click.stage,
+                "move": click.move,
+                "index": click.round,
+                "title": turn.title(click),
+                "keys": " · ".join(turn.key_hints(click)),
+                "next": turn.next_click(index),
+                "previous": turn.previous_click(index),
+            }
+        )
+    picture = export_round(turn.picture, cursor=0)
+    return {"question": turn.poll.question, "answer": turn.answer, "picture": picture, "moves": moves, "clicks": clicks}
 
 
 def _request_as_run(title: str, request: Journey) -> Json:

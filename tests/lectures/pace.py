@@ -12,6 +12,7 @@ from consensus_lab.board.lectures.reading import Segment, load_lecture
 from consensus_lab.board.lectures.runs import SlideRun, questions, request_of, runs_of
 from consensus_lab.board.rules_card import plain
 from consensus_lab.tui.board.lecture_pages import pages_of
+from consensus_lab.turns.slides import TurnSlide, turns_in
 
 WORDS_PER_MINUTE = 130
 SECONDS_PER_SCREEN = 10
@@ -56,9 +57,18 @@ def screens_of(slide: Segment, runs: Sequence[SlideRun]) -> list[str]:
     return [" ".join([slide.heading, *map(plain, slide.lines)])]
 
 
-def pace_of(slide: Segment, runs: Sequence[SlideRun]) -> Pace:
+def screens_of_turn(turn: TurnSlide) -> list[str]:
+    """The texts after the vote, if the teacher plays the longest run of a wrong move and then shows the answer."""
+    wrong_moves = [move for move in range(len(turn.outcomes)) if move != turn.poll.right]
+    move = max(wrong_moves, key=lambda move: len(turn.rounds(move)))
+    outcome = turn.outcomes[move]
+    rounds = [f"{outcome.deck.sentence(at)} {outcome.deck.narration(at)}" for at in turn.rounds(move)]
+    return [*rounds, f"{outcome.verdict} {outcome.why}", turn.answer]
+
+
+def pace_of(slide: Segment, runs: Sequence[SlideRun], turn: TurnSlide | None = None) -> Pace:
     polls = [slide.poll] if slide.poll else list(questions(slide, runs).values())
-    screens = screens_of(slide, runs)
+    screens = screens_of_turn(turn) if turn else screens_of(slide, runs)
     screens += [" ".join([poll.question, *poll.answers]) for poll in polls]
     words = [word for word in " ".join([*screens, *slide.notes]).split() if re.search(r"\w", word)]
     tasks = TASK_FOR_THE_CLASS.findall(" ".join(slide.notes))
@@ -68,7 +78,9 @@ def pace_of(slide: Segment, runs: Sequence[SlideRun]) -> Pace:
 def paces_of(name: str) -> list[Pace]:
     """The estimate for each slide of a lecture."""
     lecture = load_lecture(name)
-    return [pace_of(slide, runs) for slide, runs in zip(lecture.parts, runs_of(lecture), strict=True)]
+    runs = runs_of(lecture)
+    turns = turns_in(lecture)
+    return [pace_of(slide, runs[place], turns.get(place)) for place, slide in enumerate(lecture.parts)]
 
 
 if __name__ == "__main__":

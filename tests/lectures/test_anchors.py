@@ -11,12 +11,14 @@ from consensus_lab.board.lectures.runs import notes, runs_of
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.old_versions.lecture_anchors import TABLE, released_anchors
 from consensus_lab.site.lectures import quoted, with_released_anchors
+from consensus_lab.turns.slides import turns_in
 
 RELEASED = list(dict.fromkeys(re.findall(r"(?m)^lecture/\S+", TABLE.read_text("utf-8"))))
 
 
 def page_of(name):
     lecture = load_lecture(name)
+    turns_in(lecture)
     paragraphs = with_released_anchors(name, list(notes(lecture, runs_of(lecture), quoted)))
     return markdown.markdown("\n\n".join(paragraphs), extensions=["toc"])
 

@@ -28,12 +28,12 @@ def notes_of(text, encoding="utf-8", file="a.lecture"):
 
 
 MISTAKES = {
-    "line 1: this line must read 'consensus-lab lecture 3'": "",
-    "line 1: this lecture has a newer format": "consensus-lab lecture 4\nvideo x",
+    "line 1: this line must read 'consensus-lab lecture 4'": "",
+    "line 1: this lecture has a newer format": "consensus-lab lecture 5\nvideo x",
     "line 2: a lecture must say whose stories it plays": "consensus-lab lecture 3\ntitle: A",
     "line 2: a release is written like": "consensus-lab lecture 3\nrelease: newest",
     "line 2: this needs release 99.0.0": "consensus-lab lecture 3\nrelease: 99.0.0",
-    "line 3: 'release:' needs the first line 'consensus-lab lecture 3'": NEW + "release: 0.5.0",
+    "line 3: 'release:' needs the first line 'consensus-lab lecture 4'": NEW + "release: 0.5.0",
     "line 2: this line must read 'title: TEXT'": "consensus-lab lecture 1\ncard A",
     "line 5: a line cannot begin with 'crad'": HEAD + "\n# a comment\ncrad A",
     "line 3: the text is missing": HEAD + "card",
@@ -51,7 +51,7 @@ MISTAKES = {
     "line 8: too many lines": HEAD + "- a\n" * 6,
     "line 3: too many columns": HEAD + "card " + "字" * 66,
     "line 102: too many slides": HEAD + "card A\n" * 100,
-    "line 3: this kind of slide needs the first line 'consensus-lab lecture 3'": HEAD + "rules paxos",
+    "line 3: this kind of slide needs the first line 'consensus-lab lecture 4'": HEAD + "rules paxos",
     "line 3: ping has no rules card": NEW + "rules ping",
     "line 3: the card of paxos has the parts 1-5": NEW + "rules paxos 6",
     "line 3: this line must read 'flow HEADING | STORY'": NEW + "flow ping/answered",
@@ -95,7 +95,7 @@ def test_a_scenario_is_found_from_the_folder_of_the_lecture():
 def test_a_new_lecture_has_notes_and_is_never_overwritten():
     assert command("new", "lecture", "第 1 讲").exit_code == 0
     assert command("new", "lecture", "第 1 讲", "--from", "lecture/zab").exit_code == 2
-    assert "Minutes 13-18" in command("play", "第-1-讲.lecture", "--notes").output
+    assert "Minutes 17-22" in command("play", "第-1-讲.lecture", "--notes").output
     assert command("new", "lecture", "../up").exit_code == 2
     command("new", "lecture", "copy", "--from", "lecture/zab")
     assert load_lecture("copy.lecture").parts == load_lecture("lecture/zab").parts

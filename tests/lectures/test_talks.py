@@ -74,6 +74,8 @@ async def test_two_keys_lead_to_the_end_and_back_and_everything_fits(name, langu
             places = sum(max((len(run.rounds) for run in runs), default=1) for runs in talk.runs)
             later_steps = sum(len(request.steps) - 1 for request in talk.requests.values())
             later_steps += sum(len(pages_of(part, 80, 23)[1:]) for part in talk.lecture.parts)
+            # At a turn, "next" alone points at the last move, plays it, and shows its verdict and the moves again.
+            later_steps += sum(len(turn.rounds(-1)) + 3 for turn in talk.turns.values())
             assert len(seen) == places + asked + later_steps
             assert await press(app, *["pageup"] * len(seen)) == seen[0]
 

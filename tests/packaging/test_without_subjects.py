@@ -41,6 +41,10 @@ says("new lesson mine", "01_mine")
 says("grade 01_mine/solution.py", "passed")
 says("grade 01_mine/exercise.py", "not written yet", code=1)
 
+# Turns, of the installed protocol and of that lesson.
+says("lesson turns primary-backup", "This move can do harm.")
+says("lesson turns 01_mine", "You are s3")
+
 # The screen.
 from consensus_lab.tui.app import SteppingApp
 from consensus_lab.tui.opening import open_session

@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+import consensus_lab
 from consensus_lab.board.deck import deck_of
 from consensus_lab.kernel.cast import cast_words
 from consensus_lab.language.catalogue import languages, speaking
@@ -29,9 +30,11 @@ def survey() -> dict[str, Any]:
         stories[name] = story(path, performance)
         sentences.update(narration(performance))
         sentences.update(texts_in(tomllib.loads(stories[name]["still"])))
+    has_turns = Path(consensus_lab.__file__).with_name("turns").is_dir()  # since 0.7.0
     boards = {name: board(name) for name in board_names()}
     sentences.update(each["title"] for each in boards.values())
     return {
+        **({"turns": turns()} if has_turns else {}),
         "stories": stories,
         "boards": boards,
         "defaults": {name: defaults(name) for name in protocols()},
@@ -70,6 +73,17 @@ def texts_in(value: object) -> Iterator[str]:
     elif isinstance(value, dict):
         for part in (*value, *value.values()):
             yield from texts_in(part)
+
+
+def turns() -> dict[str, list[str]]:
+    """The names of the moves of each turn, in their order. A star marks the protocol's move."""
+    files = importlib.import_module("consensus_lab.turns.files")
+    moves_by_turn = {}
+    for protocol_name in protocols():
+        for name in files.turns_of(protocol_name):
+            moves = files.load_turn(name).moves
+            moves_by_turn[name] = [f"*{move.name}" if move.is_protocols else move.name for move in moves]
+    return moves_by_turn
 
 
 def board_names() -> list[str]:

@@ -72,7 +72,7 @@ def test_a_chapter_leads_to_slides_that_ask_before_they_answer_and_survive_a_rel
 
 
 def test_a_story_and_a_free_board_are_taken_over_and_escape_returns(browser, address):
-    for place, words in (("4.2", "asks p1 and p2 to vote"), ("14", "p3")):
+    for place, words in (("4.2", "asks p1 and p2 to vote"), ("15", "p3")):
         browser.get(f"{address}lecture-two-phase-commit.html#slide-{place}")
         before = shown(browser)
         press(browser, "w")
@@ -122,16 +122,41 @@ def test_the_speakers_window_stays_in_step_from_either_side_also_between_files(b
         press(browser, "]")
         assert "6 min behind" in shown(browser, ".speaker-clock")
         browser.switch_to.window(hall)
-        until(lambda: shown(browser, ".slide-bar output") == "3 / 18")
+        until(lambda: shown(browser, ".slide-bar output") == "3 / 19")
         browser.refresh()
         shown(browser)
         press(browser, "]]")
         browser.switch_to.window(speaker)
-        until(lambda: shown(browser, ".slide-bar output") == "5 / 18")
+        until(lambda: shown(browser, ".slide-bar output") == "5 / 19")
     finally:
         browser.switch_to.window(speaker)
         browser.close()
         browser.switch_to.window(hall)
+
+
+def test_two_keys_play_any_move_of_a_turn_and_nothing_gives_the_answer_away(browser, address):
+    look(browser, width=1280, height=720)
+    browser.get(f"{address}lecture-two-phase-commit.html#slide-9")
+    question = shown(browser, ".slide-choosing")
+    assert "Abort, and release the lock" in question
+    assert not browser.find_elements(By.CSS_SELECTOR, ".slide-sign, .slide-protocols-move, .slide-moves [aria-current]")
+    press(browser, Keys.PAGE_DOWN, Keys.PAGE_UP)
+    assert shown(browser, ".slide-moves [aria-current]") == "Abort, and release the lock"
+    press(browser, Keys.PAGE_DOWN)
+    browser.refresh()
+    assert shown(browser, ".slide-turn h2") == "2. Abort, and release the lock"
+    while not browser.find_elements(By.CSS_SELECTOR, ".slide-verdict"):
+        assert shown(browser, ".slide-turn h2").startswith("2.")
+        press(browser, Keys.PAGE_DOWN)
+    assert shown(browser, ".slide-verdict") == "✗ This move can do harm."
+
+    press(browser, Keys.PAGE_DOWN)
+    browser.find_element(By.CSS_SELECTOR, ".slide-moves li").click()
+    assert shown(browser, ".slide-turn h2").startswith("1. Commit")
+    press(browser, "3")
+    assert shown(browser, ".slide-turn h2").startswith("3. Keep the lock")
+    press(browser, "]", Keys.PAGE_UP)
+    assert shown(browser, ".slide-protocols-move").startswith("Keep the lock")
 
 
 def test_the_words_of_a_teacher_stay_text(tmp_path):
@@ -139,6 +164,6 @@ def test_the_words_of_a_teacher_stay_text(tmp_path):
     file.write_text(f"consensus-lab lecture 1\ntitle: {words}\nnote: {words}\nask {words} | *{words} | b", "utf-8")
     html = markdown.markdown(lecture_page(str(file)).text, extensions=["attr_list"])
     assert html.count("&#60;script") >= 4
-    ours = [f'<script defer src="player/{name}.js">' for name in ("speaker", "slides")]
+    ours = [f'<script defer src="player/{name}.js">' for name in ("speaker", "slide-turn", "slides")]
     assert re.findall(r"<script[^>]*>", html) == ours
     assert not [markup for markup in ("<a ", 'onclick="') if markup in html]

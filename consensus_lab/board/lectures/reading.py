@@ -26,12 +26,13 @@ from consensus_lab.scenarios.narration import BadPoll, Poll, read_poll
 from consensus_lab.scenarios.releases import current_release, read_release
 from consensus_lab.scenarios.user_files import BadInput, nearest, read_text, suggest, whole_number
 
-FORMAT = 3
+FORMAT = 4
 FIRST_LINE = f"consensus-lab lecture {FORMAT}"
 RELEASES_OF_OLD_FORMATS = {1: ("0.4.0", "0.5.0"), 2: ("0.5.0",)}
 """For each old file format, the releases that read it. From format 3 on, a lecture names its release itself."""
-NEW_KINDS = ("rules", "flow", "costs", "table")  # format 2 has added these, and changed nothing else
-KINDS = ("card", "story", "beside", "ask", "free", "request", *NEW_KINDS)
+FIRST_FORMAT_OF_KIND = {"rules": 2, "flow": 2, "costs": 2, "table": 2, "turn": 4}
+"""The kinds of slides that format 1 lacks, each with the format that has added it."""
+KINDS = ("card", "story", "beside", "ask", "free", "request", *FIRST_FORMAT_OF_KIND)
 KEY = re.compile(r"(title|release|point|chapters|minutes|note|what if) ?[:：] ?(.*)", re.IGNORECASE)
 STRETCH = re.compile(r"(?P<name>.+?)(?: (?P<first>[0-9]{1,6})(?: ?[-–] ?(?P<last>[0-9]{1,6}))?)?")
 """``STORY``, ``STORY ROUND`` or ``STORY FIRST-LAST``."""
@@ -79,7 +80,9 @@ class Segment:
     what_ifs: list[WhatIf] = field(default_factory=list)
     tables: list[Table] = field(default_factory=list)
     still: Still | None = None  # for "flow": the space-time diagram of the whole story
-    subject: tuple[str, ...] = ()  # for "flow": the story. For "costs": the protocol, and then the rows to show
+    # For "flow": the story. For "costs": the protocol, and then the rows to show. For "turn": the name of the turn,
+    # which only the higher layer `turns` can play.
+    subject: tuple[str, ...] = ()
 
 
 @dataclass
@@ -138,9 +141,9 @@ def read_lecture(text: str, path: Path) -> Lecture:
     for number, line in lines[1:]:
         with at_line(path, number):
             _add_line(lecture, number, line)
-            # Format 2 has added the NEW_KINDS of slides. If a file of format 1 had one, an old release would accept the
-            # file's first line, and then fail on that slide without saying why.
-            if lecture.format == 1 and lecture.parts[-1].kind in NEW_KINDS:
+            # If a file had a kind of slide that its format lacks, an old release would accept the file's first line,
+            # and then fail on that slide without saying why.
+            if lecture.format < FIRST_FORMAT_OF_KIND.get(lecture.parts[-1].kind, 1):
                 raise BadInput(tr("this kind of slide needs the first line '{line}'", line=FIRST_LINE))
 
     for slide in lecture.parts:
@@ -195,9 +198,10 @@ def in_present_format(lecture: Lecture) -> str:
     Raises BadInput if the file cannot be read.
     """
     lines = read_text(lecture.path).split("\n")
-    if lecture.format < FORMAT:
-        format_line = lecture.parts[0].line  # counted from 1
-        lines[format_line - 1] = f"{FIRST_LINE}\nrelease: {lecture.release}"
+    format_line = lecture.parts[0].line  # counted from 1
+    lines[format_line - 1] = FIRST_LINE
+    if lecture.format in RELEASES_OF_OLD_FORMATS:
+        lines.insert(format_line, f"release: {lecture.release}")
     return "\n".join(lines)
 
 
@@ -280,6 +284,9 @@ def _new_slide(kind: str, line: int, text: str) -> Segment:
         (arguments,) = _split_fields(text, "rules PROTOCOL [PART]")
         protocol, _, part_number = arguments.partition(" ")
         return _rules_slide(line, protocol, part_number)
+    if kind == "turn":
+        (name,) = _split_fields(text, "turn PROTOCOL/NAME")
+        return Segment(kind, line, heading=name, subject=(name,))
     if kind == "flow":
         heading, story = _split_fields(text, "flow HEADING | STORY")
         return Segment(kind, line, heading=_slide_text(heading), subject=(story,))

@@ -229,6 +229,8 @@ def _minutes_and_rounds(slide: Segment, runs: Sequence[SlideRun], first_minute: 
     facts = []
     if slide.minutes:
         facts.append(tr("Minutes {first}-{last}", first=first_minute, last=first_minute + slide.minutes))
+    if slide.kind == "turn":
+        facts.append(quote(slide.subject[0]))
     for stretch, run in zip(slide.stretches, runs, strict=True):  # a stretch is the part of one story that is shown
         if slide.kind == "free":
             facts.append(quote(stretch.name))

@@ -1,6 +1,6 @@
 """A lecture on the screen. Its stories are on the usual board, so every key of the board works in them.
 
-Cards, questions and pairs of runs lie on top of the board. Whatever the teacher does on the board besides moving
+Cards, questions, turns and pairs of runs lie on top of the board. Whatever the teacher does on the board besides moving
 through the story is a detour: there the clicker moves through the detour's rounds, until Escape ends it.
 """
 
@@ -12,9 +12,12 @@ from textual.binding import Binding
 
 from consensus_lab.board.lectures.reading import Segment, load_lecture
 from consensus_lab.board.lectures.runs import SlideRun, request_of, runs_of
+from consensus_lab.board.terminal import motion_seconds
 from consensus_lab.language.sentences import tr
 from consensus_lab.tui.board.lecture_pages import pages_of
-from consensus_lab.tui.board.sheet import MARGIN, Sheet, SheetScreen
+from consensus_lab.tui.board.lecture_turn import picture_of, turn_sheet
+from consensus_lab.tui.board.menus import Pressed
+from consensus_lab.tui.board.sheet import MARGIN, Canvas, Sheet, SheetScreen
 from consensus_lab.tui.comparison import Comparison, TwoBoards
 from consensus_lab.tui.keys import LECTURE_GROUPS, every_key
 from consensus_lab.tui.opening import free_session, of_performance
@@ -22,6 +25,7 @@ from consensus_lab.tui.quiz import VOTING_KEYS, Votes
 from consensus_lab.tui.request.sheets import on_a_slide
 from consensus_lab.tui.screens.reports import help_dialog
 from consensus_lab.tui.session import Session
+from consensus_lab.turns.slides import TurnSlide, turns_in
 
 if TYPE_CHECKING:
     from consensus_lab.tui.app import SteppingApp
@@ -43,16 +47,19 @@ class Talk:
         self.sessions: list[list[Session]] = []  # one for each of these runs
         for part, runs in zip(self.lecture.parts, self.runs, strict=True):
             self.sessions.append([_session(part, run) for run in runs])
+        self.turns = turns_in(self.lecture)
         parts = dict(enumerate(self.lecture.parts))
         self.votes = {place: Votes(part.poll) for place, part in parts.items() if part.poll}
         requests = {place: request_of(part) for place, part in parts.items()}
         self.requests = {place: request for place, request in requests.items() if request}
         self.place = 0  # the slide in sight
-        self.clicks = 0  # how far that slide has been played
+        self.clicks = 0  # how far that slide has been played; for a turn, an index into its `clicks`
 
     @property
     def last_click(self) -> int:
         """The number of clicks after which the slide in sight has shown all that it has."""
+        if self.place in self.turns:
+            return len(self.turns[self.place].clicks) - 1
         if self.place in self.requests:
             return len(self.requests[self.place].steps) - 1
         pages = pages_of(self.lecture.parts[self.place], self.app.size.width, self.app.size.height - 1)
@@ -89,6 +96,9 @@ class Talk:
             if goes_back_to_lecture:
                 self.resume()
             return goes_back_to_lecture
+        if self.place in self.turns:
+            self._click_in_turn(self.turns[self.place], by)
+            return True
         if on_board:
             self.clicks = model.at - self.runs[self.place][0].rounds[0]
             if model.asking:
@@ -99,6 +109,20 @@ class Talk:
             return True
         self.clicks += by
         return not on_board
+
+    def _click_in_turn(self, turn: TurnSlide, by: int) -> None:
+        self.votes[self.place].typing = False
+        click = turn.next_click(self.clicks) if by > 0 else turn.previous_click(self.clicks)
+        if click is None:
+            self.turn(by, to_its_end=by < 0)
+        else:
+            self.clicks = click
+
+    def play_move(self, number: int) -> None:
+        """If the slide is a turn that has a move with this number, show the beginning of that move's run."""
+        turn = self.turns.get(self.place)
+        if turn and 1 <= number <= len(turn.outcomes):
+            self.clicks = turn.start_of_run(number - 1)
 
     def turn(self, by: int, to_its_end: bool = False) -> None:
         """Go to another slide, or to the nearest that there is."""
@@ -130,8 +154,15 @@ class Talk:
         elif not isinstance(app.screen, SlideScreen):
             app.push_screen(SlideScreen(self))
 
-    def sheet(self, width: int, height: int) -> Sheet:
-        """A card, a question, tables, a flow, two runs, or a step of a request."""
+    def sheet(self, width: int, height: int, progress: float = 1) -> Sheet:
+        """A card, a question, a turn, tables, a flow, two runs, or a step of a request.
+
+        `progress` says how far the motion of a turn's picture has come.
+        """
+        if self.place in self.turns:
+            turn = self.turns[self.place]
+            click = turn.clicks[self.clicks]
+            return turn_sheet(turn, click, self.votes[self.place], self.status, (width, height), progress)
         runs = self.runs[self.place]
         votes = self.votes.get(self.place)
         keys = votes.hint if votes and not self.clicks else tr("← → go on   [ ] slides   ? help   q leave")
@@ -195,7 +226,23 @@ class SlideScreen(SheetScreen):
         self.talk = talk
 
     def sheet(self, width: int, height: int) -> Sheet:
-        return self.talk.sheet(width, height)
+        return self.talk.sheet(width, height, self.motion.progress)
+
+    def draw(self) -> None:
+        self.motion.follow(self.talk.turns.get(self.talk.place), self.talk.clicks, self._seconds_of_motion)
+        super().draw()
+
+    def _seconds_of_motion(self) -> float:
+        """Of all that this screen shows, only the rounds of a move's run have a motion."""
+        turn = self.talk.turns.get(self.talk.place)
+        if turn is None or not self.talk.app.has_motion:
+            return 0
+        click = turn.clicks[self.talk.clicks]
+        return motion_seconds(picture_of(turn, click)) if click.stage == "run" else 0
+
+    def on_canvas_picked(self, event: Canvas.Picked) -> None:
+        if isinstance(event.what, Pressed):
+            self.app.call_next(self.app.run_action, event.what.action, self)
 
     def action_click(self, by: int) -> None:
         self.talk.click(by)
@@ -205,6 +252,8 @@ class SlideScreen(SheetScreen):
         is_a_vote = votes and not self.talk.clicks and votes.press(key)
         if not is_a_vote and key in ("space", "enter"):
             self.talk.click(1)
+        elif not is_a_vote and key.isdecimal():
+            self.talk.play_move(int(key))
 
     def action_help(self) -> None:
         self.app.push_screen(help_dialog(LECTURE_GROUPS))

@@ -9,13 +9,13 @@
   const count = lab.element("output"), aside = lab.element("div", "slide-detour md-typeset");
   const whatIf = lab.action("", lab.tr("What if …? (w)"), () => (detour ? show() : branchOff()));
   let slides, loading, detour, at = 0, click = 0, showsDetails = false;
-  const speaker = lab.speaker({ start, hall, stage, draw, go: (slide, clicks) => { if (hall.open) go(slide, clicks, true); } });
+  const speaker = lab.speaker({ start, hall, stage, draw, clickAfter, go: (slide, clicks) => { if (hall.open) go(slide, clicks, true); } });
 
   // All pictures are fetched first, so that no click has to wait for the network.
   async function load() {
     const parts = await lab.fetchStory("lecture", start.dataset.file);
     await Promise.all(parts.flatMap((part) => part.runs).map(async (run) => { run.deck ??= await lab.fetchRounds(run.story, run.file); }));
-    slides = parts.map((part) => ({ ...part, clicks: clicksOf(part) }));
+    slides = parts.map((part) => ({ ...part, clicks: part.turn?.clicks ?? clicksOf(part) }));
   }
 
   // As on the screen, a story's question takes a click of its own, and the next narration answers it.
@@ -68,7 +68,10 @@
   function draw(into, place, clicked) {
     const slide = slides[place], now = slide.clicks[clicked], alone = slide.runs.length === 1;
     const isWide = alone && into.clientWidth > into.clientHeight;
-    into.replaceChildren(...(slide.runs.length ? slide.runs.map((run) => board(run, now, alone, isWide)) : [card(slide, now, !place)]));
+    if (slide.turn) {
+      const play = into === stage ? (move) => go(at, move) : null;
+      into.replaceChildren(lab.slideTurn(slide.turn, now, { isWide: into.clientWidth > into.clientHeight, showsDetails, play }));
+    } else into.replaceChildren(...(slide.runs.length ? slide.runs.map((run) => board(run, now, alone, isWide)) : [card(slide, now, !place)]));
     for (const text of into.querySelectorAll(".slide-card, .slide-words")) {
       for (let size = 97.5; size > 30 && text.scrollHeight > text.clientHeight + 1; size -= 2.5) text.style.fontSize = `${size}%`;
     }
@@ -92,11 +95,17 @@
     if (!isTold) speaker.tell(at, click);
   }
 
-  // The next or the previous click of a slide. The pictures of a next round are blended with those before.
-  function turn(by) {
+  // The click of a slide to which the key for next (1) or previous (-1) leads, or null if the key leaves the slide.
+  function clickAfter(slide, clicked, by) {
+    if (slide.turn) return slide.clicks[clicked][by > 0 ? "next" : "previous"];
+    return slide.clicks[clicked + by] ? clicked + by : null;
+  }
+
+  // Another click of this slide. The pictures of a next round are blended with those before.
+  function turn(clicked) {
     const pictures = () => [...stage.querySelectorAll(".slide-picture > svg")], before = pictures(), { index } = slides[at].clicks[click];
-    go(at, click + by);
-    if (slides[at].clicks[click].index > index) pictures().forEach((picture, place) => {
+    go(at, clicked);
+    if (index !== null && slides[at].clicks[click].index > index) pictures().forEach((picture, place) => {
       if (picture.outerHTML !== before[place]?.outerHTML) lab.blend(before[place], picture);
     });
   }
@@ -108,8 +117,9 @@
   }
 
   function move(by) {
+    const clicked = clickAfter(slides[at], click, by);
     if (detour) detour.ready.then(() => detour?.act(by > 0 ? "step" : "back"));
-    else if (slides[at].clicks[click + by]) turn(by);
+    else if (clicked !== null) turn(clicked);
     else if (slides[at + by]) go(at + by, by > 0 ? 0 : Infinity);
   }
 
@@ -150,6 +160,7 @@
       "]": () => go(at + 1), "[": () => go(at - 1), home: () => go(0), end: () => go(Infinity), w: branchOff, f: fullScreen, s: speaker.open,
       d: toggleDetails,
     };
+    slides[at].turn?.moves.forEach(({ start }, index) => { others[index + 1] = () => go(at, start); });
     const act = event.key in MOVES ? () => move(MOVES[event.key]) : others[event.key.toLowerCase()];
     if (act) { event.preventDefault(); act(); }
   }

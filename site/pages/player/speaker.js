@@ -7,6 +7,7 @@
   "use strict";
 
   /** @typedef {{ minutes: number, clicks: object[], poll: object | null }} Slide */
+  /** @typedef {(slide: Slide, click: number, by: number) => number | null} ClickAfter */
   const isHere = new URLSearchParams(location.search).has("speaker");
 
   /** The time since the view was opened, or since "Restart the clock". A reload keeps it. */
@@ -39,8 +40,9 @@
   }
 
   /** The parts that the speaker sees beside the slide, and how they follow it.
-   * @param {HTMLElement} hall @param {HTMLElement} stage @param {(into: HTMLElement, at: number, click: number) => void} draw */
-  function view(hall, stage, draw) {
+   * @param {HTMLElement} hall @param {HTMLElement} stage @param {(into: HTMLElement, at: number, click: number) => void} draw
+   * @param {ClickAfter} clickAfter */
+  function view(hall, stage, draw, clickAfter) {
     const coming = lab.element("div", "slide"), next = lab.element("div", "speaker-next");
     const notes = lab.element("div", "speaker-notes"), clock = lab.element("div", "speaker-clock");
     const time = lab.element("time"), plan = lab.element("span"), watch = stopwatch();
@@ -61,7 +63,8 @@
       [first, last, total] = [until(at), until(at + 1), until(slides.length)];
       // Both pictures are laid out for a projector of 1280x720, and then scaled to their share of this window.
       hall.style.setProperty("--speaker-scale", String(Math.min((innerWidth * 0.56) / 1280, (innerHeight * 0.5) / 720)));
-      if (slide.clicks[click + 1]) draw(coming, at, click + 1);
+      const nextClick = clickAfter(slide, click, 1);
+      if (nextClick !== null) draw(coming, at, nextClick);
       else if (slides[at + 1]) draw(coming, at + 1, 0);
       else coming.replaceChildren(lab.element("div", "slide-card", lab.tr("The end")));
       if (noted !== at) notes.replaceChildren(...notesOf(at, slide));
@@ -80,8 +83,8 @@
 
   /** `go` shows a place that the other window has named.
    * @param {{ start: HTMLElement, hall: HTMLElement, stage: HTMLElement, go: (at: number, click: number) => void,
-   *   draw: (into: HTMLElement, at: number, click: number) => void }} slides */
-  function speaker({ start, hall, stage, draw, go }) {
+   *   draw: (into: HTMLElement, at: number, click: number) => void, clickAfter: ClickAfter }} slides */
+  function speaker({ start, hall, stage, draw, clickAfter, go }) {
     const lecture = start.dataset.file, warning = lab.element("p", "speaker-blocked");
     /** @type {Window | null} */
     let other = isHere ? opener : null;
@@ -108,7 +111,7 @@
     if (isHere) setInterval(() => other?.postMessage({ lecture }, "*"), 1000);
 
     const button = Object.assign(lab.action("", lab.tr("Speaker's view (s)"), openView), { hidden: isHere });
-    const beside = isHere ? view(hall, stage, draw) : null;
+    const beside = isHere ? view(hall, stage, draw, clickAfter) : null;
     warning.role = "alert";
     /** @param {Slide[]} slides @param {number} at @param {number} click */
     function show(slides, at, click) {
