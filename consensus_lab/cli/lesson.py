@@ -17,7 +17,7 @@ from consensus_lab.grading.authoring.lesson_check import LessonReport, check_les
 from consensus_lab.grading.lessons import EQUIVALENT, STEPS, Exercise, Lesson, find_lesson, lesson_in
 from consensus_lab.grading.projects.project_check import check_project
 from consensus_lab.grading.workbook import writing
-from consensus_lab.scenarios.catalogue import protocols
+from consensus_lab.scenarios.catalogue import all_protocols
 from consensus_lab.scenarios.descriptor import FILE as DESCRIPTOR
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput
@@ -128,7 +128,7 @@ def _turns_named(name: str) -> list[str]:
         names = [str(file) for folder in folders for file in sorted(folder.glob("*.toml")) if _is_turn(file)]
     elif "/" in name or name.lower().endswith(".toml"):
         return [name]
-    elif name in protocols():
+    elif name in all_protocols():
         names = list(turns_of(name))
     else:
         names = _turns_of_lesson(find_lesson(name))

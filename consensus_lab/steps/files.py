@@ -4,9 +4,8 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from consensus_lab.grading.lessons import STEPS, Exercise, Lesson, lessons
-from consensus_lab.scenarios.descriptor import from_toml
 from consensus_lab.scenarios.user_files import BadInput, suggest
-from consensus_lab.turns.files import NAME, located_story
+from consensus_lab.turns.files import NAME, located_story, read_keys
 
 
 @dataclass(frozen=True)
@@ -69,7 +68,7 @@ def steps_of(lesson: Lesson) -> Steps:
     file = lesson.folder / STEPS
     if not file.is_file():
         return Steps()
-    steps = from_toml(Steps, file)
+    steps = read_keys(Steps, file)
     for step in steps.all:
         mistake = _mistake_in(step, steps, lesson)
         if mistake:

@@ -2,11 +2,14 @@
 
 import os
 import re
+import unicodedata
 from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import TypeVar
 
+from consensus_lab.language.bad_input import cited
 from consensus_lab.scenarios.descriptor import descriptor, descriptors, from_toml
-from consensus_lab.scenarios.user_files import BadInput, suggest
+from consensus_lab.scenarios.user_files import BadInput, read_text, suggest
 
 FOLDER = "turns"
 """The folder of a protocol's turns, beside that of its stories."""
@@ -14,6 +17,9 @@ NAME = re.compile(r"[a-z0-9]+(-[a-z0-9]+)*")
 """The form of the names of moves and steps, which become parts of file names and addresses."""
 MOST_MOVES = 4
 """No more moves fit below the board in a terminal of 80x24."""
+POSITION = re.compile(r"\(at line (?P<line>[0-9]+), column (?P<column>[0-9]+)\)$")
+"""How the parser of TOML ends the message about a syntax error."""
+Keys = TypeVar("Keys")
 
 
 @dataclass(frozen=True)
@@ -103,8 +109,25 @@ def located_story(name: str, folder: Path, protocol: str = "") -> str:
     return f"{protocol}/{name}" if protocol and "/" not in name else name
 
 
+def read_keys(cls: type[Keys], file: Path) -> Keys:
+    """Read a turn or steps.toml into a dataclass. Raises BadInput, which quotes the line of a syntax error."""
+    try:
+        return from_toml(cls, file)
+    except BadInput as error:
+        position = POSITION.search(str(error))
+        if position is None:
+            raise
+        line = read_text(file).split("\n")[int(position["line"]) - 1]
+        character = line[int(position["column"]) - 1 :][:1]
+        cause = f"the line reads {cited(line)}"
+        if not character.isascii():  # Text from a word processor or a web page has such quotes and spaces.
+            name = unicodedata.name(character, "unknown").lower()
+            cause += f"; replace its special character ({name}) with a plain one"
+        raise BadInput(f"{error}: {cause}") from None
+
+
 def _read(file: Path, protocol: str) -> Turn:
-    turn = from_toml(Turn, file)
+    turn = read_keys(Turn, file)
     mistake = _mistake_in(turn)
     if mistake:
         raise BadInput(f"{file}: {mistake}")

@@ -71,7 +71,8 @@ def outcome_of(moment: Moment, move: Move) -> Outcome:
         raise BadInput(run.failure)
     index = moment.index_in(run.start, run.trace)
     if index is None:
-        raise BadInput(f"{file}: up to its move, this run must look exactly like the story to {moment.node}")
+        demand = f"it must look exactly like the story to {moment.node}"
+        raise BadInput(f"{file}: this run must reach the move, '{moment.choice}', and until then {demand}")
     result = _result_of(moment.turn, move, run)
     return Outcome(move, result, run, index, _deck_of(moment, result, run, index))
 
