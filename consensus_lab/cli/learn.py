@@ -50,6 +50,7 @@ class LearnGroup(Group):
 
 @group_with_examples(
     "learn",
+    "learn steps",
     "learn list",
     "learn start two-phase-commit",
     "learn hint two-phase-commit 1",
@@ -60,8 +61,8 @@ class LearnGroup(Group):
 def command(ctx: click.Context) -> None:
     """Work through a lesson one exercise at a time. Your answer is graded whenever you save the file.
 
-    The command continues where you left off in this folder, or starts the first lesson. The subcommands below perform
-    the individual steps.
+    The command continues where you left off in this folder, or starts the first lesson. If you are new here, try
+    'consensus-lab learn steps', which shows why each rule is needed, and has an editor of its own.
     """
     if ctx.invoked_subcommand is None:
         work_on(present_workbook())
@@ -72,6 +73,23 @@ def command(ctx: click.Context) -> None:
 def continue_command(lesson: str) -> None:
     """Continue LESSON one exercise at a time. Your answer is graded whenever you save the file."""
     work_on(open_workbook(lesson))
+
+
+@command.subcommand("Learn by doing, in steps.", "learn steps", "learn steps paxos", "learn steps .")
+@click.argument("lesson", required=False)
+def steps_command(lesson: str | None) -> None:
+    """Open the steps of LESSON: see a run fail, take the place of one node, and write the missing rule.
+
+    LESSON is the name of a lesson, or a folder. Without it, you continue where you left off. Your rules are saved in
+    the lesson's exercise.py, so the other commands and your own editor see them, too.
+    """
+    from consensus_lab import tui
+    from consensus_lab.cli.play import require_screen
+
+    book = open_workbook(lesson) if lesson else None
+    with breakpoints():  # No debugger can run while the screen has the terminal.
+        require_screen()
+        tui.learn(book)
 
 
 def present_workbook() -> Workbook:

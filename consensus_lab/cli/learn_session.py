@@ -213,8 +213,8 @@ class LearnSession:
             # stages are instead graded all together at the end.
             names_to_skip -= {exercise.name for exercise in self.book.stale}
 
-        exercises = self.book.lesson.exercises
-        next_index = self.exercise.number  # The numbers begin at 1, and the indexes at 0.
+        exercises = self.book.in_order
+        next_index = exercises.index(self.exercise) + 1
         required = self.book.required
         for exercise in [*exercises[next_index:], *exercises[:next_index]]:
             if exercise.name not in names_to_skip and exercise in required:
@@ -359,7 +359,7 @@ class LearnSession:
         lesson = self.book.lesson
         yield ""
         if not self.book.passed:  # The student has passed nothing yet.
-            yield from (how_to_begin(self.book), "")
+            yield from (*how_to_begin(self.book).splitlines(), "")
         if lesson.is_project:
             yield from (self._stages_line(), "")
         # Once a stage of a project is graded, its verdict line repeats the question. Omit it here to save room.
@@ -580,7 +580,10 @@ def with_blank_line(lines: Iterable[str]) -> list[str]:
 def how_to_begin(book: Workbook) -> str:
     """Return a sentence that names the handout to read and the file to edit."""
     readme = book.exercise.with_name(book.lesson.in_my_language("README.md"))
-    return tr("Read {folder}, and write your answers in {exercise}.", folder=readme, exercise=book.exercise)
+    advice = tr("Read {folder}, and write your answers in {exercise}.", folder=readme, exercise=book.exercise)
+    if not book.lesson_has_steps:
+        return advice
+    return advice + "\n" + tr("Or learn it in steps: consensus-lab learn steps {typed}", typed=book.typed)
 
 
 def open_screen(command: str) -> list[str]:

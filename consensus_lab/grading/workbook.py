@@ -11,6 +11,7 @@ import hashlib
 import os
 import re
 import shutil
+import tomllib
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
@@ -21,15 +22,17 @@ from typing import Any
 from consensus_lab.grading.difference_from_library import difference_in
 from consensus_lab.grading.exercise_text import definitions_of, parse, with_exercise_of
 from consensus_lab.grading.judged import summed, survived
-from consensus_lab.grading.lessons import Exercise, Lesson, find_lesson, lesson_of
+from consensus_lab.grading.lessons import STEPS, Exercise, Lesson, find_lesson, lesson_of
 from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.reports import Report
 from consensus_lab.language.command_lines import shell_word
+from consensus_lab.language.legacy_encodings import guess_text
 from consensus_lab.scenarios import remembered
-from consensus_lab.scenarios.user_files import BadInput, python_source, read_text
+from consensus_lab.scenarios.user_files import DECLARED_ENCODING, BadInput, python_source, read_text
 from consensus_lab.sim.trace_files import write_whole
 
 PRIVATE = ".consensus-lab"
+BYTE_ORDER_MARK = "\N{BYTE ORDER MARK}"
 VERSION = 1
 """The version of the format of state.json, which records a student's progress."""
 
@@ -197,9 +200,20 @@ class Workbook:
             self.remember(skipped=sorted(skipped | {exercise.name}))
 
     @property
+    def lesson_has_steps(self) -> bool:
+        return (self.lesson.folder / STEPS).is_file()
+
+    @property
+    def in_order(self) -> tuple[Exercise, ...]:
+        """The exercises in the order of the lesson's steps. Those that have no step follow, by their numbers."""
+        ranks = {name: rank for rank, name in enumerate(_exercises_of_steps(self.lesson))}
+        return tuple(sorted(self.lesson.exercises, key=lambda exercise: ranks.get(exercise.name, len(ranks))))
+
+    @property
     def next(self) -> Exercise:
         """The first exercise that is not done, with extra stages coming last. If all are done, the last exercise."""
-        for exercise in (*self.required, *self.lesson.exercises):
+        required = self.required
+        for exercise in sorted(self.in_order, key=lambda exercise: exercise not in required):
             if exercise.name not in self.done:
                 return exercise
         return self.lesson.exercises[-1]
@@ -333,35 +347,33 @@ class Workbook:
 
     @property
     def text(self) -> str:
-        """The text of the file. Bytes that are not UTF-8 are kept, so that `write` restores them. Raises BadInput."""
+        """The text of the file. It keeps bytes that cannot be decoded, and `write` restores them. Raises BadInput."""
         try:
-            data = self._editable_bytes().removeprefix(codecs.BOM_UTF8)
+            data = self.exercise.read_bytes()
         except OSError as error:
             raise BadInput(f"cannot read {self.exercise}: {error.strerror}") from None
-        return data.decode("utf-8", "surrogateescape").replace("\r\n", "\n")
+        text = data.decode(_codec_of(data), "surrogateescape")
+        return text.removeprefix(BYTE_ORDER_MARK).replace("\r\n", "\n")
 
     def write(self, text: str) -> None:
         """Replace the student's file. If the new text has fewer comments, the old one is backed up. Raises BadInput."""
         if not self.started:
             raise BadInput(f"{self.exercise} is where the lesson itself lives; choose another folder")
-        if text.count("#") < self.text.count("#"):  # The student's own notes must not get lost.
+        if self.exercise.exists() and text.count("#") < self.text.count("#"):  # The student's notes must not get lost.
             self.back_up(self.exercise)
         with writing(self.exercise):
             write_whole(self.exercise, self._encoded(text))
 
     def _encoded(self, text: str) -> bytes:
-        """Encode a text with the byte order mark and the line endings that the student's file has."""
-        data = self._editable_bytes()
-        byte_order_mark = codecs.BOM_UTF8 if data.startswith(codecs.BOM_UTF8) else b""
-        line_end = "\r\n" if b"\r\n" in data else "\n"
-        return byte_order_mark + text.replace("\n", line_end).encode("utf-8", "surrogateescape")
-
-    def _editable_bytes(self) -> bytes:
-        """The bytes of the student's file. Only UTF-16 is converted, because ASCII text cannot be inserted into it."""
-        data = self.exercise.read_bytes()
-        if not data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-            return data
-        return python_source(data)
+        """Encode a text as the student's file is, with the same byte order mark and line endings."""
+        data = self.exercise.read_bytes() if self.exercise.exists() else b""
+        codec = _codec_of(data)
+        old_text = data.decode(codec, "surrogateescape")
+        byte_order_mark = BYTE_ORDER_MARK if old_text.startswith(BYTE_ORDER_MARK) else ""
+        line_end = "\r\n" if "\r\n" in old_text else "\n"
+        # A character that an older encoding lacks is written as an escape, which means the same inside a string.
+        errors = "surrogateescape" if codec == "utf-8" else "backslashreplace"
+        return (byte_order_mark + text.replace("\n", line_end)).encode(codec, errors)
 
     def back_up(self, path: Path) -> Path:
         """Copy a file to the backups, under the first free name such as exercise-3.py, and return the copy's path."""
@@ -374,6 +386,34 @@ class Workbook:
                     break
             shutil.copyfile(path, backup)
         return backup
+
+
+def _codec_of(data: bytes) -> str:
+    """The encoding in which an editor has saved a Python file. It is UTF-8 unless another restores every byte."""
+    declaration = DECLARED_ENCODING.match(data[:1000].decode("latin-1"))
+    candidates = [declaration[2], "utf-8"] if declaration else ["utf-8"]
+    if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+        candidates = ["utf-16-le" if data.startswith(codecs.BOM_UTF16_LE) else "utf-16-be"]
+    for codec in candidates:
+        with suppress(ValueError, LookupError):
+            if data.decode(codec).encode(codec) == data:
+                return codecs.lookup(codec).name
+    guess = guess_text(data)
+    for codec in ("gb18030", "cp1252", "mac_roman"):  # those that it guesses
+        with suppress(ValueError):
+            if guess is not None and guess.text.encode(codec) == data:
+                return codec
+    return "utf-8"
+
+
+def _exercises_of_steps(lesson: Lesson) -> list[str]:
+    """The names of the exercises that a lesson's steps have, in order. The package `steps` reports a faulty file."""
+    try:
+        steps = tomllib.loads(lesson.read(STEPS))["step"]
+        main_steps_first = sorted(steps, key=lambda step: bool(step.get("further")))
+        return list(dict.fromkeys(step["exercise"] for step in main_steps_first if "exercise" in step))
+    except (ValueError, LookupError, TypeError, AttributeError):
+        return []
 
 
 def _differences_in(report: Report) -> dict[str, list[str]]:
@@ -415,7 +455,7 @@ def start(lesson: Lesson, folder: Path, *, force: bool = False) -> Workbook:
         for path in changed:
             book.back_up(path)
         for name in lesson.files:
-            (folder / name).write_bytes(_for_students(lesson, name))
+            write_whole(folder / name, _for_students(lesson, name))
     book.remember(**book.blank)  # This erases the results of an earlier start.
     return book
 

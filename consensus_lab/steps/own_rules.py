@@ -229,8 +229,11 @@ def _offer_of_project(project: Lesson) -> str:
 # -- opening a board ---------------------------------------------------------------------------------------------------
 
 
-def own_board(book: Workbook, exercise: Exercise | None = None) -> Scenario:
-    """The free board on which the student's answer to this exercise runs, or else the first one. Raises BadInput."""
+def own_board(book: Workbook, exercise: Exercise | None = None, *, may_be_unwritten: bool = False) -> Scenario:
+    """The free board on which the student's answer to this exercise runs, or else the first one. Raises BadInput.
+
+    With `may_be_unwritten`, a student who has begun no exercise gets the library's own board.
+    """
     if book.lesson.board:
         return _board_of_project(book)
     plan = board_for(book.lesson, exercise)
@@ -239,6 +242,9 @@ def own_board(book: Workbook, exercise: Exercise | None = None) -> Scenario:
 
     plan = _with_written_parts(book, plan)
     assert plan.cast is not None
+    if may_be_unwritten and all(is_unwritten(book.text, book.lesson, part.exercise.name) for part in plan.parts):
+        return free_board(plan.cast.protocol)
+
     first = plan.parts[0]
     if first.role == RECIPE:
         parameters = [(RECIPE, quoted(f"{book.exercise.absolute()}:{first.exercise.name}"))]

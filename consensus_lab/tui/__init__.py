@@ -7,11 +7,13 @@ rest of the package only when they are called, because Textual is slow to load.
 from __future__ import annotations
 
 import gc
+import io
 import os
 import sys
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
+    from consensus_lab.grading.workbook import Workbook
     from consensus_lab.presentation.journey import Journeys
     from consensus_lab.tui.app import SteppingApp
     from consensus_lab.tui.board.lecture import Talk
@@ -49,6 +51,21 @@ def show(session: Session, *, view: str = "board", talk: Talk | None = None) -> 
     _run(app)
 
 
+def learn(book: Workbook | None = None) -> None:
+    """Open the steps of a workbook's lesson, or else the place where the learner has stopped.
+
+    Raises BadInput if there are no such steps, and SystemExit if the screen fails.
+    """
+    from consensus_lab.tui.app import SteppingApp
+    from consensus_lab.tui.opening import open_session
+    from consensus_lab.tui.preferences import Preferences
+    from consensus_lab.tui.steps.entries import walk_for
+
+    app = SteppingApp(open_session(), view="board", preferences=Preferences.of_user(), when_read=gc.freeze)
+    app.walk = walk_for(book, app.progress)
+    _run(app)
+
+
 def follow(
     session: LiveSession, journeys: Journeys | None, warnings: list[str], *, view: str, real: Servers | None
 ) -> None:
@@ -67,6 +84,12 @@ def follow(
 
 
 def _run(app: SteppingApp) -> None:
-    app.run()
+    # Textual reads the keys from `sys.__stdin__`. A rule that calls `input` must fail, and not take them away from it.
+    keyboard = sys.stdin
+    sys.stdin = io.StringIO()
+    try:
+        app.run()
+    finally:
+        sys.stdin = keyboard
     if app.return_code:
         sys.exit(app.return_code)

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Sequence
-from functools import partial
-from typing import Any
+from functools import cached_property, partial
+from typing import TYPE_CHECKING, Any
 
 from rich.text import Text
 from textual import events
@@ -59,11 +59,16 @@ from consensus_lab.tui.screens.reports import SIGNS, coverage_dialog, help_dialo
 from consensus_lab.tui.screens.settings import PartitionEditor, fields_dialog, hide_dialog, links
 from consensus_lab.tui.screens.stepping import SteppingScreen
 from consensus_lab.tui.session import Branch, LiveSession, Session
+from consensus_lab.tui.steps import CONTINUE, PREFIX
 from consensus_lab.tui.stops import Stop, offered_stops, read_stop
 from consensus_lab.tui.textual_fixes import KeysInOrder, with_wide_characters
 from consensus_lab.tui.view_model import Hidden, ViewModel
 from consensus_lab.tui.widgets.branches import tree
 from consensus_lab.tui.widgets.pane import Pane
+
+if TYPE_CHECKING:
+    from consensus_lab.tui.steps.progress import Progress
+    from consensus_lab.tui.steps.walk import Walk
 
 THEMES = ("textual-dark", "textual-light", "nord", "solarized-light", "gruvbox", "ansi-dark", "ansi-light")
 """The themes that one key cycles through. The command palette has all of them."""
@@ -108,6 +113,9 @@ class SteppingApp(KeysInOrder):
         self.view = view
         self.when_read = when_read
         self.talk = talk  # the lecture that is being given, if any
+        # The steps of a lesson: before the app starts, those to open with. Later, those that the learner has left for
+        # the board with their own protocol.
+        self.walk: Walk | None = None
         self.preferences = preferences or Preferences()
         theme = self.preferences.get("theme")
         if isinstance(theme, str) and theme in self.available_themes:
@@ -116,6 +124,13 @@ class SteppingApp(KeysInOrder):
     @property
     def session(self) -> Session:
         return self.model.session
+
+    @cached_property
+    def progress(self) -> Progress:
+        """The learner's progress through the steps of the lessons."""
+        from consensus_lab.tui.steps.progress import Progress  # Playing a story needs no lessons.
+
+        return Progress(self.preferences)
 
     @property
     def colours(self) -> Colours:
@@ -200,6 +215,8 @@ class SteppingApp(KeysInOrder):
             self.action_start_page(returns=False)
         elif self.view == TOUR:
             self._start_tour()
+        elif self.walk:
+            self.show_steps(self.walk)
         elif self.talk:
             self._give_lecture(self.talk)
         else:
@@ -250,6 +267,9 @@ class SteppingApp(KeysInOrder):
             return self.board.takes_text(key="", text=one_line)
         return self.board.takes_text(key=event.key, text=event.character or "")
 
+    async def edits_text(self, event: events.Key | events.Paste) -> bool:
+        return isinstance(self.screen, SheetScreen) and await self.screen.take_key(event)
+
     def get_css_variables(self) -> dict[str, str]:
         return super().get_css_variables() | self.colours.variables()
 
@@ -267,12 +287,16 @@ class SteppingApp(KeysInOrder):
     # -- open a story --------------------------------------------------------------------------------------------------
 
     def open(self, name: str) -> None:
-        """Open another scenario, a lecture or the tour at its beginning."""
+        """Open another scenario, a lecture or the tour at its beginning, or the steps of a lesson."""
+        self.walk = None
         if isinstance(self.screen, SlideScreen):
             self.pop_screen()
         try:
             if name == TOUR:
                 self._start_tour()
+                return
+            if name.startswith(PREFIX):
+                self._open_steps(name)
                 return
             if is_lecture(name):
                 self._give_lecture(Talk(name))
@@ -285,12 +309,38 @@ class SteppingApp(KeysInOrder):
             self._remember_the_story()
 
     def _start_tour(self) -> None:
-        """Show the opening tour, and afterwards the start page at the first story of the chosen path."""
+        """Show the opening tour, and afterwards the steps, or the start page at the first story of another path."""
 
-        def show_start_page(first_story: str) -> None:
-            self.ask(StartPage(first_story, returns=True), self.open)
+        def go_on(choice: str) -> None:
+            if choice == CONTINUE:
+                self.open(choice)
+            else:
+                self._show_start_page(choice, returns=True)
 
-        self.ask(TourScreen(), show_start_page)
+        self.ask(TourScreen(), go_on)
+
+    def _open_steps(self, name: str) -> None:
+        """Open the steps to which a row of the start page leads. Raises BadInput."""
+        from consensus_lab.tui.steps.entries import place_named
+        from consensus_lab.tui.steps.walk import Walk
+
+        self.show_steps(Walk(place_named(name, self.progress), self.progress))
+
+    def show_steps(self, walk: Walk) -> None:
+        from consensus_lab.tui.steps.screen import StepsScreen
+
+        self.walk = None
+        self.preferences.remember("story", CONTINUE)  # The next start page highlights where to continue.
+        self.ask(StepsScreen(walk), lambda _: self._show_start_page(CONTINUE, returns=False))
+
+    def leave_steps_for(self, session: Session, walk: Walk) -> None:
+        """Show a free board, from which Escape returns to these steps."""
+        self.talk = None
+        if self.board is None:
+            self.action_change_view()
+        self.change_to(session)
+        self.walk = walk
+        self.say(tr("Press s to submit a request, and then → for each round. c crashes a node."))
 
     def _give_lecture(self, talk: Talk) -> None:
         """Start presenting a lecture. Its slides are shown on the board, so switch to that view if necessary."""
@@ -377,7 +427,12 @@ class SteppingApp(KeysInOrder):
             highlighted = self.session.name
         else:
             highlighted = str(self.preferences.get("story"))
-        self.ask(StartPage(highlighted, returns=returns), self.open)
+        self._show_start_page(highlighted, returns)
+
+    def _show_start_page(self, highlighted: str, returns: bool) -> None:
+        from consensus_lab.tui.steps.entries import entries
+
+        self.ask(StartPage(highlighted, returns=returns, steps=entries(self.progress)), self.open)
 
     def action_catalogue(self) -> None:
         self.ask(Catalogue(self.session.name), self.open)

@@ -93,6 +93,10 @@ class KeysInOrder(App[None]):
         """Give the event to a line that is being typed outside an `Input`. Return False if there is no such line."""
         return False
 
+    async def edits_text(self, event: events.Key | events.Paste) -> bool:
+        """Give the event to an editor on the screen in front, which is mounted. Return False if none takes it."""
+        return False
+
     async def on_event(self, event: events.Event) -> None:
         """Intercept each key and each pasted text when it first arrives, before Textual forwards it to a widget."""
         if isinstance(event, events.InputEvent) and not self.screen_stack:
@@ -101,17 +105,24 @@ class KeysInOrder(App[None]):
             await super().on_event(event)
         elif self.takes_text(event):
             self.show()
-        elif isinstance(event, events.Key):
-            await self._handle_key_in_order(event)
         else:
-            await super().on_event(event)
+            await self._wait_for_screen()
+            if await self.edits_text(event):
+                return
+            if isinstance(event, events.Key):
+                await self._handle_key_in_order(event)
+            else:
+                await super().on_event(event)
+
+    async def _wait_for_screen(self) -> None:
+        """The previous key may have opened the screen in front, which cannot take a key until it is mounted."""
+        screen = self.screen
+        while not screen.is_mounted and screen.is_running:  # noqa: ASYNC110 - Textual's event for this is private
+            await asyncio.sleep(0)
 
     async def _handle_key_in_order(self, event: events.Key) -> None:
         """Run a key's action at once, and return only when the next key can safely follow."""
         screen = self.screen
-        # The previous key may have opened this screen, which cannot take a key until it is mounted.
-        while not screen.is_mounted and screen.is_running:  # noqa: ASYNC110 - Textual's event for this is private
-            await asyncio.sleep(0)
         is_typing = isinstance(self.focused, Input)
         if not is_typing:
             event = self._intended_key(event)

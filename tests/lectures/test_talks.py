@@ -122,7 +122,7 @@ async def test_every_detour_leads_back(tmp_path):
         assert "Paxos I: inventing it" in screen_text(app)
         app.open(str(file))
         before = await press(app, *["pagedown"] * 4)
-        for keys in ("c 2 pagedown pageup pageup", "n 1 escape", "e e", "o home down enter escape", "R escape"):
+        for keys in ("c 2 pagedown pageup pageup", "n 1 escape", "e e", "o home right enter escape", "R escape"):
             await burst(app, pilot, *keys.split())
             assert await press(app) == before, keys
         question = await press(app, "right_square_bracket", "right_square_bracket", "3", "3", "c")

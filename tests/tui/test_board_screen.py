@@ -71,7 +71,7 @@ async def test_a_teacher_breaks_things_by_key_and_by_click_and_returns() -> None
 async def test_the_start_page_opens_a_story_and_one_comes_back_to_it() -> None:
     second = list(scenario_files())[1]
     async with running(open_session(), SMALL, view="start") as (app, pilot):
-        await burst(app, pilot, "escape", "down", "down", "enter")
+        await burst(app, pilot, "escape", "right", "down", "enter")
         assert (app.screen, app.model.session.name) == (app.board, second)
         await burst(app, pilot, "right", "o")
         assert f"consensus-lab play {second}" in screen_text(app)

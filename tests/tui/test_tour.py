@@ -17,7 +17,7 @@ pytestmark = pytest.mark.long
 def test_the_start_page_tells_a_beginner_where_to_start():
     text = StartPage().sheet(80, 24).plain()
     assert "Press Enter to take the tour" in text
-    assert "consensus-lab learn" in text
+    assert "consensus-lab learn" not in text, "nobody has to leave the screen"
 
 
 def test_the_tour_says_that_its_protocol_is_simplified():
@@ -44,7 +44,7 @@ async def test_the_tour_waits_for_the_visitors_keys_and_ends_on_the_chosen_path(
         assert "Press s: Write A" in screen_text(app), "neither the arrow nor another action's key writes the value"
         keys = [KEY_OF_VERB[stop.action.choice.verb] if stop.action else "right" for stop in tour.stops[tour.at :]]
         await typed(app, pilot, *keys)
-        assert "consensus-lab learn" in screen_text(app)
+        assert "Enter: begin the steps" in screen_text(app)
         await typed(app, pilot, "2")
         assert app.screen.chosen == "raft/normal"
         await typed(app, pilot, "enter")

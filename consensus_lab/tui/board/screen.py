@@ -56,6 +56,8 @@ class BoardScreen(SheetScreen):
         status = ""
         if talk is not None:
             status = tr("esc: back to the lecture") if talk.on_detour else talk.status
+        elif self.app.walk is not None:
+            status = tr("esc: back to the steps")
         speed = self.speed if self.to_run else 0
         return page(self.model, self.menu, width, height, speed, status, progress=self.motion.progress)
 
@@ -120,6 +122,9 @@ class BoardScreen(SheetScreen):
         elif self.app.talk and self.app.talk.on_detour:
             self.to_run = 0
             self.app.talk.resume()
+        elif self.app.walk is not None:
+            self.to_run = 0
+            self.app.show_steps(self.app.walk)
         else:
             self.model.session.notice = ""
             self.model.back_to_the_story()

@@ -200,6 +200,10 @@ class SheetScreen(Overlay, inherit_bindings=False):
     def draw(self) -> None:
         self.canvas.draw()
 
+    async def take_key(self, event: events.Key | events.Paste) -> bool:
+        """A screen with an editor takes what is typed before any binding does, and then returns True."""
+        return False
+
     def action_scroll(self, by: int) -> None:
         self.canvas.scrolled += by
         self.draw()

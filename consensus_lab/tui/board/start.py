@@ -1,12 +1,16 @@
-"""The start page: the chapters of the course, the stories of one of them, and what the chosen story is about."""
+"""The start page: where to continue the steps, the chapters of the course, and the stories of one of them."""
 
 from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING
 
 from textual.binding import Binding
 
 from consensus_lab.board.lectures import is_lecture, lecture_files
 from consensus_lab.board.terminal import Span, Spot
 from consensus_lab.board.tour import TOUR, tour_file
+from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.chapters import chapters, key_stories
 from consensus_lab.scenarios.free.boards import free_boards
@@ -14,6 +18,9 @@ from consensus_lab.tui.board.sheet import MARGIN, Canvas, Sheet, SheetScreen
 from consensus_lab.tui.keys import START_GROUPS, every_key
 from consensus_lab.tui.screens.catalogue import Catalogue, about
 from consensus_lab.tui.screens.reports import help_dialog
+
+if TYPE_CHECKING:
+    from consensus_lab.tui.steps.entries import Entry
 
 WIDEST = 110
 """Longer lines are hard to read."""
@@ -25,10 +32,12 @@ class StartPage(SheetScreen):
     BINDINGS = [Binding(key.keys, key.action) for key in every_key(START_GROUPS) if key.action]
     BINDINGS += [Binding(digit, f"digit({digit!r})") for digit in "0123456789"]
 
-    def __init__(self, current: str = "", *, returns: bool = False) -> None:
-        """`returns`: there is a run to return to."""
+    def __init__(self, current: str = "", *, returns: bool = False, steps: Mapping[str, Entry] | None = None) -> None:
+        """`returns`: there is a run to return to. `steps` has the rows that lead into the lessons, by their names."""
         super().__init__()
-        self.chapters = {tr("Start here"): [TOUR]} if tour_file() else {}
+        self.steps = steps or {}
+        first_rows = [TOUR, *self.steps] if tour_file() else list(self.steps)
+        self.chapters = {tr("Start here"): first_rows} if first_rows else {}
         self.chapters |= {**chapters(), tr("Lectures"): list(lecture_files()), tr("Free boards"): list(free_boards())}
         self.stories = [name for names in self.chapters.values() for name in names]
         self.chosen = current if current in self.stories else self.stories[0]
@@ -61,7 +70,7 @@ class StartPage(SheetScreen):
         self.dismiss(self.chosen)
 
     def action_free_board(self) -> None:
-        if self.chosen != TOUR and not is_lecture(self.chosen):
+        if self.chosen != TOUR and self.chosen not in self.steps and not is_lecture(self.chosen):
             self.dismiss(self.chosen.partition("/")[0])
 
     def action_back(self) -> None:
@@ -72,7 +81,7 @@ class StartPage(SheetScreen):
         self.app.push_screen(help_dialog(START_GROUPS))
 
     def action_search(self) -> None:
-        self.app.push_screen(Catalogue(self.chosen), self._found)
+        self.app.push_screen(Catalogue("" if self.chosen in self.steps else self.chosen), self._found)
 
     def _found(self, name: str | None) -> None:
         if name is not None:
@@ -103,6 +112,8 @@ class StartPage(SheetScreen):
         rule = Sheet().say("─" * (width - 2 * MARGIN), width, "faint")
         if self.chosen == TOUR:
             advice = tr("New to consensus? Press Enter to take the tour.")
+        elif self.chosen in self.steps:
+            advice = tr("Learn by doing. Press Enter to open the steps.")
         else:
             advice = tr("Choose a story. ★ marks the few that a lecture needs.")
         name = [(Span("consensus lab", bold=True), None), (Span(advice, "grey"), None)]
@@ -111,22 +122,25 @@ class StartPage(SheetScreen):
             for place, title in enumerate(self.chapters)
         ]
         head = Sheet().flow(name, width).to(2).flow(tabs, width, 1).add(rule)
-        free = tr(
-            "A board without a story: you submit the requests, inject the faults, and choose the number of nodes."
-        )
-        summaries = {
-            each: Sheet().say(free if each in free_boards() else translated(about(each)[1]), width) for each in names
-        }
+        summaries = {each: self._summary(each, width) for each in names}
         foot = Sheet().add(rule).add(summaries[self.chosen].to(max(len(each.lines) for each in summaries.values())))
-        foot.say(f"consensus-lab play {self.chosen}", width, "grey")
+        if names[-1] not in self.steps:
+            foot.say(f"consensus-lab play {self.chosen}", width, "grey")
         keys = [tr("⏎ open"), tr("↑ ↓ story"), tr("← → chapter"), tr("/ search"), tr("f free board")]
         keys += [tr("? help"), tr("esc back") if self.returns else tr("q leave")]
         foot = foot.to(len(foot.lines) + 1).flow(((Span(key, "grey"), None) for key in keys), width, 2)
         room = max(height - len(head.lines) - len(foot.lines), 3)
-        body = self._listed(names, width, room)
-        if self.chosen == TOUR:
-            body = body.to(body.written() + 1).add(_advice_for_beginners(width))
-        return head.add(body.to(room)).add(foot)
+        return head.add(self._listed(names, width, room).to(room)).add(foot)
+
+    def _summary(self, name: str, width: int) -> Sheet:
+        if name in self.steps:
+            return Sheet().flow(((span, None) for span in self.steps[name].about), width, 2)
+        if name in free_boards():
+            free = (
+                "A board without a story: you submit the requests, inject the faults, and choose the number of nodes."
+            )
+            return Sheet().say(tr(free), width)
+        return Sheet().say(translated(about(name)[1]), width)
 
     def _listed(self, names: list[str], width: int, room: int) -> Sheet:
         """As many titles as there is room for, with the chosen one. The last line counts the others."""
@@ -150,17 +164,14 @@ class StartPage(SheetScreen):
     def _row(self, number: int, name: str, width: int) -> Sheet:
         chosen = name == self.chosen
         sign = f"{'▸' if chosen else ' '}{number:>2} {'★' if name in self.key_stories else ' '} "
-        row = Sheet().say(translated(about(name)[0]), width - len(sign), "blue" if chosen else "ink", bold=chosen)
+        title = self.steps[name].title if name in self.steps else translated(about(name)[0])
+        row = Sheet().say(title, width - len(sign), "blue" if chosen else "ink", bold=chosen)
+        if name in self.steps and len(row.lines) == 1:
+            status = self.steps[name].status
+            gap = width - 2 * MARGIN - len(sign) - columns(title) - columns(status)
+            if gap > 0:
+                row.lines[0].append(Span(" " * gap + status, "grey"))
         for y, line in enumerate(row.lines):
             line[0] = Span(f" {' ' * len(sign) if y else sign}", "blue" if chosen else "grey")
         row.places.append(Spot(0, 0, width, len(row.lines), name))
         return row
-
-
-def _advice_for_beginners(width: int) -> Sheet:
-    """What to do after the tour."""
-    sheet = Sheet().say(
-        tr("After the tour, press → for the stories of each chapter, in the order of the course."), width
-    )
-    sheet.say(tr("To write the rules yourself, in lessons that check your code, run:"), width)
-    return sheet.say("consensus-lab learn", width, "green", bold=True)

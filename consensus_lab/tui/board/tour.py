@@ -13,6 +13,7 @@ from consensus_lab.language.sentences import tr, translated
 from consensus_lab.tui.board.sheet import MARGIN, Canvas, Sheet, SheetScreen
 from consensus_lab.tui.keys import TOUR_GROUPS, every_key
 from consensus_lab.tui.screens.reports import help_dialog
+from consensus_lab.tui.steps import CONTINUE
 
 if TYPE_CHECKING:
     from consensus_lab.tui.app import SteppingApp
@@ -25,7 +26,7 @@ WIDEST = 100
 
 
 class TourScreen(SheetScreen):
-    """Answers with the first story of the path that the visitor has chosen, or with "" if they chose none."""
+    """Answers with CONTINUE for the steps, with the first story of another path, or with "" for none of them."""
 
     BINDINGS = [Binding(key.keys, key.action) for key in every_key(TOUR_GROUPS) if key.action]
     BINDINGS += [Binding(key, f"act({verb!r})") for verb, key in KEY_OF_VERB.items()]
@@ -56,11 +57,14 @@ class TourScreen(SheetScreen):
         return motion_seconds(self.stops[self.at].slide) if self.app.has_motion and not self.is_over else 0
 
     def action_forward(self) -> None:
-        if self.awaited is None:
+        if self.awaited is None and not self.is_over:  # An arrow key that is held down stops at the last page.
             self.action_go_on()
 
     def action_go_on(self) -> None:
-        self.at = min(self.at + 1, len(self.stops))
+        if self.is_over:
+            self.dismiss(CONTINUE)
+        else:
+            self.at += 1
 
     def action_act(self, verb: str) -> None:
         if self.awaited is not None and self.awaited.choice.verb == verb:
@@ -117,17 +121,17 @@ class TourScreen(SheetScreen):
         return head.add(Sheet(list(picture.lines))).above(foot, height)
 
     def _ending(self, width: int, height: int) -> Sheet:
-        sheet = Sheet().to(1).say(tr("That was consensus. Where do you want to go from here?"), width, bold=True)
-        sheet = sheet.to(len(sheet.lines) + 1)
+        sheet = Sheet().to(1).say(tr("That was consensus. Now build it yourself."), width, bold=True)
+        invitation = tr("In each step you see a protocol fail, take the place of one node, and write the missing rule.")
+        sheet = sheet.to(len(sheet.lines) + 1).say(invitation, width)
+        sheet = sheet.to(len(sheet.lines) + 2).say(tr("Or only watch the stories of a path:"), width, "grey")
         for number, description in enumerate(self.paths, 1):
-            row = Sheet().say(f"{number}  {translated(description)}", width, "blue", bold=True)
+            row = Sheet().say(f"{number}  {translated(description)}", width, "grey")
             row.places.append(Spot(0, 0, width, len(row.lines), number))
             sheet.add(row)
-        commands = {
-            "consensus-lab learn": tr("To write the rules yourself, in lessons that check your code, run:"),
-            "consensus-lab site": tr("To read the chapters that explain these stories, run:"),
-        }
-        for command, purpose in commands.items():
-            sheet = sheet.to(len(sheet.lines) + 1).say(purpose, width).say(command, width, "green", bold=True)
-        keys = tr("A digit chooses a path.   ← back   esc all stories   q leave")
-        return sheet.above(Sheet().say(keys, width, "grey"), height)
+        sheet = sheet.to(len(sheet.lines) + 1)
+        sheet.say(tr("To read the chapters that explain these stories, run:"), width, "grey")
+        sheet.say("consensus-lab site", width, "grey")
+        button = Span(f" {tr('Enter: begin the steps')} ", bold=True, filled=True)
+        others = Span(tr("← back   esc all stories"), "grey")
+        return sheet.above(Sheet().flow([(button, "button"), (others, None)], width), height)

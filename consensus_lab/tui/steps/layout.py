@@ -21,10 +21,10 @@ Offer = tuple[str, str]
 """The words for a key, such as "← back", and its action."""
 
 
-def heading(title: str, status: str, width: int) -> Sheet:
+def heading(title: str, status: str, width: int, tone: str = "ink") -> Sheet:
     """A title at the left, and a status at the right."""
     gap = max(width - 2 * MARGIN - columns(title) - columns(status), GAP)
-    return Sheet().flow([(Span(title, bold=True), None), (Span(status, "grey"), None)], width, gap)
+    return Sheet().flow([(Span(title, tone, bold=True), None), (Span(status, "grey"), None)], width, gap)
 
 
 def key_row(main: Offer, others: Iterable[Offer], width: int) -> Sheet:

@@ -1,0 +1,144 @@
+"""Runs the tests of one exercise, which give a step's only verdict, and sets their report for the screen."""
+
+from __future__ import annotations
+
+import os
+from contextlib import AbstractContextManager, ExitStack
+from dataclasses import dataclass
+from pathlib import Path
+
+from consensus_lab.board.terminal import Span
+from consensus_lab.board.terminal.comparison import draw_comparison
+from consensus_lab.grading.difference_from_library import difference_in
+from consensus_lab.grading.findings import without_the_run
+from consensus_lab.grading.grade import LESSON_TESTS, GraderFailed, grade
+from consensus_lab.grading.lessons import Lesson
+from consensus_lab.grading.reports import Report, Result, command_in
+from consensus_lab.grading.runner.child_process import Running
+from consensus_lab.grading.runner.warm_process import warm_start
+from consensus_lab.grading.workbook import Workbook
+from consensus_lab.language.command_lines import words_of
+from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.tui.board.sheet import Sheet
+from consensus_lab.tui.steps.prose import verbatim
+
+MOST_PRINTED = 20
+"""The number of lines that are shown of what a rule has printed in a test that passed."""
+
+
+@dataclass(frozen=True)
+class Verdict:
+    """What the tests say of one exercise."""
+
+    exercise: str
+    report: Report | None = None
+    trouble: str = ""  # why there is no report
+
+    @property
+    def results(self) -> tuple[Result, ...]:
+        return self.report.exercises.get(self.exercise, ()) if self.report else ()
+
+    @property
+    def has_passed(self) -> bool:
+        return self.report is not None and self.exercise in self.report.passed
+
+    @property
+    def failure(self) -> Result | None:
+        """The first test that the learner's code has failed."""
+        return next((result for result in self.results if result.status in ("fail", "error")), None)
+
+    @property
+    def printed(self) -> str:
+        """What the rule has printed in the first passed test with any output. A failure's message has its own."""
+        return next((result.printed for result in self.results if result.printed.strip()), "")
+
+    @property
+    def failing_run(self) -> tuple[Path, int] | None:
+        """The trace of the failure, and the step at which it goes wrong."""
+        command = command_in(self.failure.message) if self.failure else ""
+        if not command:
+            return None
+        _, trace, _, step = words_of(command)  # play TRACE --step STEP
+        return Path(trace), int(step)
+
+    @property
+    def headline(self) -> Span:
+        if self.has_passed:
+            return Span(tr("✓ Your rule passes all of its tests."), "green", bold=True)
+        if self.failure is not None:
+            return Span(tr("✗ Your rule fails a test."), "red", bold=True)
+        return Span(tr("? The tests could not judge your rule. Try again."), "amber", bold=True)
+
+
+class Examiner:
+    """Keeps a process warm while the learner types, so that the tests start at once."""
+
+    def __init__(self, lesson: Lesson) -> None:
+        self._resources = ExitStack()
+        self._warm_start = self._resources.enter_context(warm_start(lesson.folder / LESSON_TESTS, 1))
+        self._is_closed = False
+
+    def judge(self, book: Workbook, exercise: str) -> Verdict:
+        """Run the tests of an exercise. This waits for them, so call it in a thread."""
+        try:
+            return Verdict(exercise, grade(book, only=exercise, briefly=True, start=self._start).own_work())
+        except (GraderFailed, BadInput, OSError) as error:
+            return Verdict(exercise, trouble=str(error))
+        except ValueError:
+            if self._is_closed:  # The pipes were closed under the grader's hands.
+                return Verdict(exercise)
+            raise
+
+    def _start(self, command: list[str], output: Path) -> AbstractContextManager[Running]:
+        if self._is_closed:  # The grader would replace the process that `close` has ended.
+            raise GraderFailed
+        return self._warm_start(command, output)
+
+    def close(self) -> None:
+        self._is_closed = True
+        self._resources.close()
+
+
+def report_sheet(verdict: Verdict, book: Workbook, width: int) -> Sheet:
+    """The first failure with its picture, or else the tests that have passed and what the rule has printed."""
+    failure = verdict.failure
+    if failure is not None:
+        return _failure_sheet(failure, book, width)
+    sheet = Sheet().say(verdict.trouble, width, "amber")
+    if verdict.has_passed and verdict.printed:
+        lines = verdict.printed.splitlines()
+        sheet.say(tr("It printed:"), width, bold=True).add(verbatim("\n".join(lines[:MOST_PRINTED]), width))
+        if len(lines) > MOST_PRINTED:
+            sheet.say(tr("... {count} more lines", count=len(lines) - MOST_PRINTED), width, "grey")
+        sheet.lines.append([])
+    for result in verdict.results:
+        if result.status == "pass":
+            sheet.say(f"✓ {result.name}", width, "green")
+        elif result.status != "skip":
+            sheet.say(f"? {result.name}", width, "amber").say(result.message, width)
+    for note in verdict.report.left_out if verdict.report else ():
+        sheet.say(note, width, "amber")
+    return sheet
+
+
+def _failure_sheet(failure: Result, book: Workbook, width: int) -> Sheet:
+    """The steps of the failing run are left to the board, and the library's answer to "Show the rule"."""
+    reason, *details = without_folder(without_the_run(failure.message), book).splitlines() or [""]
+    comparison = difference_in(without_folder(failure.message, book))
+    sheet = Sheet()
+    if failure.status != "error":  # A file that cannot be loaded fails before any test.
+        sheet.say(tr("Test: {name}", name=failure.name), width, "grey")
+    sheet.say(reason, width, bold=True)
+    kept = [line.removeprefix("  ") for line in details if not command_in(line) and line.strip() not in comparison]
+    sheet.add(verbatim("\n".join(kept), width, "ink"))
+    if failure.picture is not None:
+        sheet.lines += [[Span(" "), *line] for line in draw_comparison(failure.picture, width - 2)]
+    return sheet
+
+
+def without_folder(text: str, book: Workbook) -> str:
+    """Name the learner's file without its folder, which the screen shows anyway."""
+    for path in (os.path.abspath(book.exercise), str(book.exercise)):
+        text = text.replace(path, book.exercise.name)
+    return text

@@ -1,0 +1,184 @@
+"""Draws the pages of a lesson's steps, except the editor's. The button at the bottom left is always the next key."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from consensus_lab.board.terminal import Span, Spot, draw_picture
+from consensus_lab.language.sentences import in_paragraphs, tr, translated
+from consensus_lab.tui.board.menus import Pressed
+from consensus_lab.tui.board.sheet import Sheet
+from consensus_lab.tui.steps.layout import (
+    LOWEST_PICTURE,
+    TALLEST_PICTURE,
+    Offer,
+    heading,
+    key_row,
+    most_rows,
+    picture_page,
+    words_of,
+)
+from consensus_lab.tui.steps.progress import MARKS, Status, legend
+from consensus_lab.tui.steps.prose import paragraph, prose
+from consensus_lab.tui.steps.turn import choices_sheet, question_sheet, verdict_sheet
+from consensus_lab.tui.steps.walk import Page, Part, Walk
+
+
+class Choice(NamedTuple):
+    """One of the things that the ending offers."""
+
+    text: str
+    action: str
+
+
+def step_heading(walk: Walk, width: int) -> Sheet:
+    if walk.step.further:
+        position = tr("{lesson}, going further", lesson=walk.lesson.title)
+    else:
+        sentence = "{lesson}, step {number} of {steps}"
+        position = tr(sentence, lesson=walk.lesson.title, number=walk.index + 1, steps=len(walk.steps.main))
+    return heading(translated(walk.step.title), position, width)
+
+
+def step_page(walk: Walk, width: int, height: int, progress: float = 1) -> Sheet:
+    """The page of a step that is in sight. Raises BadInput."""
+    if walk.page is not None:
+        return _run_page(walk, walk.page, width, height, progress)
+    if walk.part is Part.TURN:
+        return _turn_page(walk, width, height)
+    if walk.part is Part.SITUATION:
+        return _situation_page(walk, width, height)
+    sheet = _spaced(step_heading(walk, width), 2).say(tr("The rule"), width, "green", bold=True)
+    sheet = _spaced(sheet).add(prose(in_paragraphs(walk.step.rule), width))
+    return sheet.above(_keys(_way_on(walk), width), height)
+
+
+def broken_page(walk: Walk, reason: str, width: int, height: int) -> Sheet:
+    sheet = _spaced(step_heading(walk, width)).say(tr("This part of the step cannot be shown."), width, bold=True)
+    return sheet.say(reason, width, "amber").above(_keys((tr("n skip"), "skip"), width), height)
+
+
+def _spaced(sheet: Sheet, lines: int = 1) -> Sheet:
+    return sheet.to(len(sheet.lines) + lines)
+
+
+def _keys(main: Offer, width: int, *more: Offer) -> Sheet:
+    others = [*more, (tr("← back"), "back"), (tr("esc all steps"), "contents"), (tr("q leave"), "app.quit")]
+    return key_row(main, others, width)
+
+
+def _way_on(walk: Walk) -> Offer:
+    """The key that leaves the part in sight, with what it leads to."""
+    words = {
+        Part.STORY: tr("Enter: watch the run"),
+        Part.TURN: tr("Enter: your turn"),
+        Part.RULE: tr("Enter: the rule"),
+        Part.WRITING: tr("Enter: write the rule"),
+    }
+    return words[walk.next_part] if walk.next_part else tr("Enter: go on"), "forward"
+
+
+def _situation_page(walk: Walk, width: int, height: int) -> Sheet:
+    """The text, and below it the nodes that it speaks of, if there is room for them."""
+    sheet = _spaced(step_heading(walk, width)).add(prose(in_paragraphs(walk.step.situation), width))
+    keys = _keys(_way_on(walk), width)
+    rows = min(height - len(sheet.lines) - len(keys.lines) - 1, TALLEST_PICTURE)
+    if walk.step.story and rows >= LOWEST_PICTURE:
+        picture = draw_picture(walk.current.story[0], width, rows)
+        if len(picture.lines) <= rows and not picture.overflow:
+            sheet = _spaced(sheet).add(Sheet(list(picture.lines)))
+    return sheet.above(keys, height)
+
+
+def _turn_page(walk: Walk, width: int, height: int) -> Sheet:
+    turn = walk.current.turn
+    indexes = range(len(turn.moves))
+    marks = [turn.mark(index) if index in walk.current.tried else Span("") for index in indexes]
+    note = tr("? is what you cannot know")
+    head = step_heading(walk, width).add(heading(turn.slide.title, note, width, "amber"))
+    keys = _keys((tr("1-{last}: choose a move", last=len(turn.moves)), ""), width, (tr("n skip"), "skip"))
+    return picture_page(head, turn.slide, question_sheet(turn, width, marks), keys, width, height)
+
+
+def _run_page(walk: Walk, page: Page, width: int, height: int, progress: float) -> Sheet:
+    count = f"{walk.at + 1}/{len(walk.pages)}"
+    if walk.part is Part.MOVE:
+        about = tr("Your move: {move}", move=translated(walk.current.turn.moves[walk.move].text))
+    else:
+        about = page.slide.scene.variant
+    head = step_heading(walk, width).add(heading(about, count, width, "amber"))
+    words = _words(walk, page, width)
+    usual_rows = most_rows([each.slide for each in walk.pages], width)
+    words = words.to(max(len(words.lines), usual_rows))
+    return picture_page(head, page.slide, words, _run_keys(walk, page, width), width, height, progress=progress)
+
+
+def _words(walk: Walk, page: Page, width: int) -> Sheet:
+    if page.words == "round":
+        return words_of(page.slide, width)
+    if walk.part is Part.MOVE:
+        return verdict_sheet(walk.current.turn.outcome(walk.move), width)
+    if page.words == "conclusion":
+        sheet = Sheet().say(tr("What went wrong"), width, "amber", bold=True)
+        return sheet.add(prose(in_paragraphs(walk.step.harm), width, is_tight=True))
+    poll = page.slide.question
+    assert poll is not None
+    marks = [Span("")] * len(poll.answers)
+    if not walk.awaits_answer:
+        marks[walk.current.answers[page.slide.at]] = Span(tr("✗ your answer"), page.slide.frame.failure, bold=True)
+        marks[poll.right] = Span(tr("✓ right"), "green", bold=True)
+    return choices_sheet(poll.question, poll.answers, width, marks)
+
+
+def _run_keys(walk: Walk, page: Page, width: int) -> Sheet:
+    skip = (tr("n skip"), "skip")
+    if walk.awaits_answer and page.slide.question is not None:
+        return _keys((tr("1-{last}: choose an answer", last=len(page.slide.question.answers)), ""), width, skip)
+    if walk.at + 1 < len(walk.pages):
+        return _keys((tr("Enter: next"), "forward"), width, skip)
+    if not walk.shows_verdict:
+        return _keys(_way_on(walk), width)
+    moves = walk.current.turn.moves
+    if moves[walk.move].is_protocols:
+        return _keys(_way_on(walk), width, (tr("1-{last} other moves", last=len(moves)), ""))
+    return _keys((tr("Enter: try another move"), "forward"), width, skip)
+
+
+# -- the two pages that belong to no step ------------------------------------------------------------------------------
+
+
+def contents_page(walk: Walk, statuses: Sequence[Status], width: int, height: int) -> Sheet:
+    sheet = _spaced(heading(walk.lesson.title, legend(), width))
+    for index, (each, status) in enumerate(zip(walk.order, statuses, strict=True)):
+        if index == len(walk.steps.main):
+            sheet = _spaced(sheet).say(tr("Going further"), width, "grey")
+        is_chosen = index == walk.index
+        label = f"{'▸' if is_chosen else ' '}{index + 1:>2}  "
+        row = paragraph(translated(each.step.title), width - 2, "blue" if is_chosen else "ink", label=label)
+        row.lines[0][2:2] = [MARKS[status], Span(" ")]  # after the margin and the label
+        if each.step.exercise:
+            row.lines[-1].append(Span(f"  {tr('(with a rule to write)')}", "grey"))
+        row.places.append(Spot(0, 0, width, len(row.lines), Pressed(f"choose({index + 1})")))
+        sheet.add(row)
+    others = [
+        (tr("↑ ↓ choose"), ""),
+        (tr("n to the end"), "skip"),
+        (tr("esc start page"), "start_page"),
+        (tr("q leave"), "app.quit"),
+    ]
+    return sheet.above(key_row((tr("Enter: open this step"), "forward"), others, width), height)
+
+
+def ending_page(
+    walk: Walk, rules: Sequence[Span], choices: Sequence[Choice], default: int, width: int, height: int
+) -> Sheet:
+    """`rules` says whose version of each rule will run, and `default` is the index of the choice that Enter takes."""
+    sheet = _spaced(heading(tr("Your own protocol"), walk.lesson.title, width))
+    if walk.steps.ending:
+        sheet = _spaced(sheet.add(prose(in_paragraphs(walk.steps.ending), width)))
+    for rule in rules:
+        sheet.say(rule.text, width, rule.tone)
+    foot = choices_sheet(tr("What next?"), [choice.text for choice in choices], width)
+    foot.add(_keys((tr("Enter: choice {number}", number=default + 1), "forward"), width))
+    return sheet.above(foot, height)

@@ -1,0 +1,138 @@
+"""What stands beside a step's editor: the texts that help with the rule, and the board that plays a run."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from consensus_lab.board.terminal import Span, draw_picture
+from consensus_lab.board.terminal.canvas import length_of
+from consensus_lab.grading.exercise_text import Solution, solution_in
+from consensus_lab.grading.lessons import SOLUTIONS, Exercise, Lesson
+from consensus_lab.grading.tasks import available_calls, task_of
+from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.kernel.python_errors import explained
+from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.debugging import unnoticed
+from consensus_lab.scenarios.time_limit import time_limit
+from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.tui.board.sheet import MARGIN, Sheet
+from consensus_lab.tui.steps.draft import Draft
+from consensus_lab.tui.steps.layout import LOWEST_PICTURE, TALLEST_PICTURE, heading, most_rows, words_of
+from consensus_lab.tui.steps.prose import prose, verbatim
+from consensus_lab.tui.steps.replayer import IMPORT_SECONDS, Film
+from consensus_lab.tui.steps.turn import choices_sheet
+
+
+class Handout:
+    """The texts of one exercise, as Markdown in the reader's language. Raises BadInput."""
+
+    def __init__(self, lesson: Lesson, exercise: Exercise) -> None:
+        has_readme = (lesson.folder / "README.md").is_file()
+        readme = lesson.read(lesson.in_my_language("README.md")) if has_readme else ""
+        self.task = task_of(exercise, readme).strip() or exercise.question
+        self.hints = lesson.hints(exercise) if (lesson.folder / "hints.md").is_file() else ()
+        self.solution = _published_solution(lesson, exercise)
+        try:
+            # In a lesson that is not installed, this loads the learner's own file.
+            with unnoticed(), time_limit(IMPORT_SECONDS):
+                self.calls = available_calls(lesson, exercise, readme)
+        except (BadInput, TimeLimit, KeyError):
+            self.calls = ""
+
+
+def _published_solution(lesson: Lesson, exercise: Exercise) -> Solution | None:
+    """The answer in solution.py. `Lesson.solution` would show the library's method for one that a teacher withholds."""
+    if not (lesson.folder / SOLUTIONS).is_file():
+        return None
+    lesson.parsed(SOLUTIONS)  # This reports a syntax error as BadInput.
+    return solution_in(lesson.read(SOLUTIONS), exercise.name, exercise.rules)
+
+
+def hints_sheet(hints: tuple[str, ...], count: int, width: int) -> Sheet:
+    """The first `count` hints, with the newest one on top, so that it is in sight."""
+    if count < len(hints):
+        note = tr("Hint {number} of {hints}. For the next one, press h again.", number=count, hints=len(hints))
+    else:
+        note = tr("This is the last hint.")
+    newest_first = "\n\n".join(f"### {hint}" for hint in reversed(hints[:count]))
+    return Sheet().say(note, width, "grey").add(prose(newest_first, width))
+
+
+def solution_sheet(solution: Solution, width: int) -> Sheet:
+    sheet = verbatim(solution.rule, width)
+    return sheet.to(len(sheet.lines) + 1).add(prose(solution.reasons, width))
+
+
+def syntax_error_sheet(error: SyntaxError, is_in_editor: bool, width: int) -> Sheet:
+    sentence = tr("Line {line}: {error}", line=error.lineno, error=f"{type(error).__name__}: {error.msg}")
+    sheet = Sheet().say(explained(sentence, error), width, bold=True)
+    sheet.add(verbatim((error.text or "").strip(), width - 2).indented(2))
+    if not is_in_editor:
+        sheet.say(tr("That line is in another part of the file. Correct it in its own step, or in your editor."), width)
+    return sheet
+
+
+def conflict_sheet(draft: Draft, width: int) -> Sheet:
+    question = tr("Another program has changed this rule, too. Which version do you want? The other one is backed up.")
+    sheet = choices_sheet(question, [tr("The one that I typed here"), tr("The one in the file")], width)
+    for title, text in (
+        (tr("The one in the file"), draft.in_file or ""),
+        (tr("The one that I typed here"), draft.text),
+    ):
+        sheet = sheet.to(len(sheet.lines) + 1).say(title, width, bold=True).add(verbatim(text, width))
+    return sheet
+
+
+@dataclass
+class Projector:
+    """A run on the board beside the editor."""
+
+    title: str
+    film: Film
+    at: int = 0
+    is_playing: bool = False  # whether it goes to the next round by itself
+    is_replay: bool = False  # whether it is the step's story on the learner's rule, which proves nothing
+
+    def go(self, by: int) -> None:
+        last = max(len(self.film.slides) - 1, 0)
+        self.at = max(0, min(self.at + by, last))
+        if self.at == last:
+            self.is_playing = False
+
+    def sheet(self, width: int, height: int, progress: float) -> Sheet:
+        slides = self.film.slides
+        count = tr("← → round {number}/{rounds}", number=self.at + 1, rounds=len(slides)) if len(slides) > 1 else ""
+        head = heading(self.title, count, width, "amber")
+        if not slides:
+            return head.say(self.film.ending, width)
+        slide = slides[self.at]
+        words = words_of(slide, width)
+        if self.at == len(slides) - 1:
+            words.say(self.film.ending, width, slide.frame.failure, bold=True)
+        free_rows = height - len(head.lines) - max(len(words.lines), most_rows(slides, width))
+        rows = max(min(free_rows, TALLEST_PICTURE), LOWEST_PICTURE)
+        return head.add(Sheet(list(draw_picture(slide, width, rows, progress=progress).lines))).add(words)
+
+
+def scrolled_part(sheet: Sheet, first: int, rows: int, advice: str) -> Sheet:
+    """So many rows of a sheet, from the line `first` on. If some lines are hidden, the last row says so."""
+    total = sheet.written()
+    if total <= rows:
+        return sheet.to(rows)
+    room = max(rows - 1, 0)
+    places = [spot._replace(y=spot.y - first) for spot in sheet.places if first <= spot.y < first + room]
+    part = Sheet(sheet.lines[first : first + room], places).to(room)
+    below = total - first - room
+    sign = tr("↓ {count} more", count=below) if below > 0 else tr("↑ {count} more", count=first)
+    part.lines.append([Span(" " * MARGIN), Span(f"{sign}  ({advice})", "amber")])
+    return part
+
+
+def side_by_side(left: Sheet, right: Sheet, left_width: int, height: int) -> Sheet:
+    """Two sheets with a line between them, which takes the last column of the left one."""
+    right = right.to(height)
+    sheet = Sheet(places=[*left.places, *right.indented(left_width).places])
+    for left_line, right_line in zip(left.to(height).lines, right.lines, strict=True):
+        padding = " " * (left_width - 1 - length_of(left_line))
+        sheet.lines.append([*left_line, Span(padding), Span("│", "faint"), *right_line])
+    return sheet

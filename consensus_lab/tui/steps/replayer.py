@@ -1,0 +1,193 @@
+"""Draws runs of the learner's rule in another process, so that nothing that the rule does can harm the screen.
+
+The child reads a line of JSON for each request, and answers with a pickled `Film`. It ends when its input does.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+import faulthandler
+import io
+import json
+import os
+import pickle
+import subprocess
+import sys
+import threading
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from consensus_lab.board.slide import Slide
+from consensus_lab.grading.lessons import Lesson
+from consensus_lab.grading.runner.child_process import surroundings
+from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.language.catalogue import speaking
+from consensus_lab.language.sentences import language, tr
+from consensus_lab.net.platforms.processes import end_group, start_group
+from consensus_lab.scenarios.debugging import unnoticed
+from consensus_lab.scenarios.time_limit import time_limit
+from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.steps.files import Step
+from consensus_lab.steps.replay import replay, story_of
+from consensus_lab.tui.board.model import BoardModel
+from consensus_lab.tui.opening import open_session
+
+IMPORT_SECONDS = 3
+"""The processor time that the top level of the learner's file may take."""
+GIVE_UP_SECONDS = 60
+"""After so long the child ends itself. Only a call into C, which no time limit can interrupt, lasts until then."""
+MOST_ROUNDS = 60
+"""Of a longer run, only the end is shown."""
+USERS_MODULE = "consensus_lab_user_"
+"""How the name of a module begins that was loaded from a user's file."""
+
+
+class Film(NamedTuple):
+    """The pictures of a run. It has none if the rule could not be run."""
+
+    slides: tuple[Slide, ...] = ()
+    first: int = 0  # the index of the slide at which to begin
+    ending: str = ""  # the error that has ended the run, or that has kept it from starting
+
+
+class Replayer:
+    """The screen's handle on the child. `replay` and `trace` wait for it, so call them in a thread."""
+
+    def __init__(self, lesson: Lesson, step: Step) -> None:
+        self._setup = {"folder": str(lesson.folder), "step": dataclasses.asdict(step), "language": language()}
+        self._turn = threading.Lock()  # held during a request
+        self._is_closed = False
+        self._process = self._start()
+
+    def _start(self) -> subprocess.Popen[bytes]:
+        # -P keeps the working folder off the import path, so that a learner's file cannot replace a module.
+        code = f"from {__name__} import serve; serve()"
+        command = [sys.executable, "-P", "-c", code, json.dumps(self._setup)]
+        pipe = subprocess.PIPE
+        return start_group(command, env=surroundings(), stdin=pipe, stdout=pipe, stderr=subprocess.DEVNULL)
+
+    def replay(self, file: Path) -> Film:
+        """The step's story on the rule in this file."""
+        return self._ask({"rule": os.path.abspath(file)})
+
+    def trace(self, file: Path, step: int) -> Film:
+        """A run that the tests have saved, to be shown from just before this step."""
+        return self._ask({"trace": os.path.abspath(file), "step": step})
+
+    def interrupt(self) -> None:
+        """Give up the request that is under way, if any. The next one gets a new process."""
+        if self._turn.locked():
+            end_group(self._process)
+
+    def _ask(self, request: dict[str, object]) -> Film:
+        with self._turn:
+            if self._process.poll() is not None and not self._is_closed:
+                self._end_process()
+                self._process = self._start()
+            requests, answers = self._process.stdin, self._process.stdout
+            assert requests is not None
+            assert answers is not None
+            try:
+                requests.write(json.dumps(request).encode() + b"\n")
+                requests.flush()
+                film: Film = pickle.load(answers)
+            except (OSError, EOFError, ValueError, pickle.UnpicklingError):
+                self._end_process()
+                return Film(ending=tr("This run cannot be shown, because your code did not let it finish."))
+            return film
+
+    def _end_process(self) -> None:
+        if self._process.returncode is None:
+            end_group(self._process)
+        for pipe in (self._process.stdin, self._process.stdout):
+            with suppress(OSError):
+                assert pipe is not None
+                pipe.close()
+
+    def close(self) -> None:
+        self._is_closed = True
+        self.interrupt()
+        with self._turn:
+            self._end_process()
+
+
+# -- in the child ------------------------------------------------------------------------------------------------------
+
+
+def serve() -> None:
+    setup = json.loads(sys.argv[1])
+    # The learner's code gets the null device, so that `input` and `print` cannot disturb the two pipes.
+    requests = os.fdopen(os.dup(0), "rb")
+    answers = os.fdopen(os.dup(1), "wb")
+    null_device = os.open(os.devnull, os.O_RDWR)
+    os.dup2(null_device, 0)
+    os.dup2(null_device, 1)
+
+    lesson, step = Lesson(Path(setup["folder"])), Step(**setup["step"])
+    with speaking(setup["language"]):
+        with suppress(Exception):  # This only imports ahead, while the learner is typing.
+            story_of(step.replayed_story)
+        for line in requests:
+            faulthandler.dump_traceback_later(GIVE_UP_SECONDS, exit=True)
+            answer = _answer(lesson, step, json.loads(line))
+            faulthandler.cancel_dump_traceback_later()
+            answers.write(answer)
+            answers.flush()
+
+
+def _answer(lesson: Lesson, step: Step, request: dict[str, Any]) -> bytes:
+    try:
+        with unnoticed():
+            if "rule" in request:
+                return _pickled(_replayed(lesson, step, Path(request["rule"])))
+            return _pickled(_recorded(request["trace"], request["step"]))
+    except (Exception, SystemExit, TimeLimit) as error:
+        return _pickled(Film(ending=tr("This run cannot be shown: {reason}", reason=error)))
+
+
+def _replayed(lesson: Lesson, step: Step, file: Path) -> Film:
+    with time_limit(IMPORT_SECONDS):
+        load_module(file)
+    run = replay(lesson, step, file)
+    if run is None:
+        return Film()
+    rounds = range(run.deck.last + 1)[-MOST_ROUNDS:]
+    slides = tuple(run.deck.slide(at) for at in rounds)
+    return Film(slides, max(run.first - 1 - rounds.start, 0), run.error)
+
+
+def _recorded(trace: str, step: int) -> Film:
+    session = open_session(trace)
+    session.end()
+    deck = BoardModel(session).deck
+    rounds = range(deck.last + 1)[-MOST_ROUNDS:]
+    slides = tuple(deck.slide(at) for at in rounds)
+    decisive_round = deck.round_of(min(step, len(deck.steps)))
+    return Film(slides, max(decisive_round - 1 - rounds.start, 0), str(session.failure or ""))
+
+
+class _Pickler(pickle.Pickler):
+    """Replaces the classes of a user's files, and their values, because the screen has not loaded those files.
+
+    A picture needs only the name of a message's class, and only the order of the values that name its columns.
+    """
+
+    def reducer_override(self, value: Any) -> Any:
+        if isinstance(value, type) and value.__module__.startswith(USERS_MODULE):
+            return _class_named, (value.__name__,)
+        if not type(value).__module__.startswith(USERS_MODULE):
+            return NotImplemented
+        if dataclasses.is_dataclass(value):
+            return tuple, ([getattr(value, field.name) for field in dataclasses.fields(value)],)
+        return (tuple, (list(value),)) if isinstance(value, tuple) else (str, (str(value),))
+
+
+def _class_named(name: str) -> type:
+    return type(name, (), {})
+
+
+def _pickled(film: Film) -> bytes:
+    data = io.BytesIO()
+    _Pickler(data).dump(film)
+    return data.getvalue()

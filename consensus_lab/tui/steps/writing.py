@@ -1,0 +1,524 @@
+"""The page on which a learner writes a rule, runs it, and reads the verdict of its tests.
+
+The page has two modes. In the editor, keys type text. Outside it, single letters show the hints and the other panels.
+Ctrl-R and Escape leave the editor, and Enter returns to it, or goes on once the rule has passed.
+"""
+
+from __future__ import annotations
+
+import os
+import threading
+from collections.abc import Callable
+from contextlib import suppress
+from contextvars import copy_context
+from dataclasses import dataclass
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from textual import events
+from textual.app import ComposeResult
+from textual.geometry import Region
+from textual.message import Message
+
+from consensus_lab.board.terminal import Span, motion_seconds
+from consensus_lab.language.line_breaks import columns
+from consensus_lab.language.sentences import tr
+from consensus_lab.tui.board.menus import Pressed
+from consensus_lab.tui.board.sheet import MARGIN, Canvas, Sheet, SheetScreen
+from consensus_lab.tui.screens.reports import help_dialog
+from consensus_lab.tui.steps.draft import Draft
+from consensus_lab.tui.steps.editor import CodeEditor
+from consensus_lab.tui.steps.examiner import Examiner, Verdict, report_sheet, without_folder
+from consensus_lab.tui.steps.keys import bindings_of, writing_keys
+from consensus_lab.tui.steps.layout import Offer, key_row
+from consensus_lab.tui.steps.pages import step_heading
+from consensus_lab.tui.steps.panels import (
+    Handout,
+    Projector,
+    conflict_sheet,
+    hints_sheet,
+    scrolled_part,
+    side_by_side,
+    solution_sheet,
+    syntax_error_sheet,
+)
+from consensus_lab.tui.steps.prose import prose
+from consensus_lab.tui.steps.replayer import Film, Replayer
+from consensus_lab.tui.steps.walk import Walk
+
+if TYPE_CHECKING:
+    from consensus_lab.tui.app import SteppingApp
+
+WIDE = 140
+"""From this width on, the board stands beside the editor. In a narrower window it is one of the panels above it."""
+NARROWEST_COLUMN = 80
+"""The columns that the editor keeps beside the board."""
+WATCH_SECONDS = 0.5
+"""The time between two checks whether another program has changed the file."""
+SECONDS_PER_ROUND = 1.5
+KEYS_IN_EDITOR = {
+    "ctrl+r": "run",
+    "f5": "run",
+    "escape": "leave_editor",
+    "pagedown": "turn_page(1)",
+    "pageup": "turn_page(-1)",
+    "f1": "help",
+    "ctrl+s": "explain_saving",
+    "ctrl+q": "app.quit",
+}
+"""The keys that do not edit the text."""
+
+
+@dataclass
+class Finished(Message):
+    """Work in a thread has ended. `then` takes up its result on the screen's own thread."""
+
+    then: Callable[[], None]
+
+
+class WritingScreen(SheetScreen):
+    """Answers with the way on: "next", "back", "contents" or "start page". Raises BadInput if it cannot be opened."""
+
+    BINDINGS = bindings_of(writing_keys())
+    DEFAULT_CSS = "WritingScreen Canvas { height: 100%; }"  # The editor lies on top of it.
+    AUTO_FOCUS = ""
+    app: SteppingApp
+
+    def __init__(self, walk: Walk) -> None:
+        super().__init__()
+        exercise = walk.step.exercise_in(walk.lesson)
+        assert exercise is not None
+        self.walk = walk
+        self.exercise = exercise
+        self.handout = Handout(walk.lesson, exercise)
+        self.draft = Draft(walk.lesson, walk.step, walk.progress.folders)
+        self.editor = CodeEditor(self.draft.text)
+        self.is_editing = not self.draft.has_conflict
+        self.panel = "task"
+        self.panel_top = 0  # the first line of the panel that is in sight
+        self.hint_count = 0
+        still = walk.current.still
+        self.projector = Projector(still.title, Film((still,))) if still else None
+        self.syntax_error: SyntaxError | None = None  # of the last run, which then has no verdict
+        self.verdict: Verdict | None = None
+        self.is_testing = False
+        self._run_version = -1  # `Draft.changes` when the rule was last run
+        self._is_run_pending = False  # whether the learner has asked for another run while the tests were working
+        self._is_error_in_editor = True
+        self._panel_rows = 1
+        self._editor_region = Region()
+        self._examiner: Examiner | None = None
+        self._replayer: Replayer | None = None
+
+    def compose(self) -> ComposeResult:
+        yield self.canvas
+        yield self.editor
+
+    def on_mount(self) -> None:
+        # Both processes warm up while the learner reads and types.
+        self._examiner = Examiner(self.walk.lesson)
+        self._replayer = Replayer(self.walk.lesson, self.walk.step)
+        self.set_interval(WATCH_SECONDS, self.watch_file)
+        self.set_interval(SECONDS_PER_ROUND, self._play_on)
+        self._set_editing(self.is_editing)
+
+    def on_unmount(self) -> None:
+        for helper in (self._examiner, self._replayer):
+            if helper is not None:
+                helper.close()
+
+    # -- the editor and the file ---------------------------------------------------------------------------------------
+
+    async def take_key(self, event: events.Key | events.Paste) -> bool:
+        if isinstance(event, events.Paste):
+            self.action_edit()
+        if not self.is_editing:
+            return False
+        if isinstance(event, events.Key) and event.key in KEYS_IN_EDITOR:
+            await self.run_action(KEYS_IN_EDITOR[event.key])
+        elif isinstance(event, events.Key) and event.key == "ctrl+c" and self.editor.selection.is_empty:
+            self.draft.notice = tr("To leave, press Esc and then q. Your work is saved as you type.")
+        else:
+            text_before = self.editor.text
+            await self.editor.press(event)
+            if self.editor.text != text_before:
+                self.draft.notice = ""
+                self.draft.edit(self.editor.text + "\n")
+                self._follow_draft()
+        self.draw()
+        return True
+
+    def watch_file(self) -> None:
+        if self.draft.refresh():
+            self._follow_draft()
+            self.draw()
+
+    def _follow_draft(self) -> None:
+        if self.editor.text != self.draft.text.removesuffix("\n"):
+            self.editor.replace_all(self.draft.text)
+        if self.draft.has_conflict:
+            self.panel_top = 0
+            self._set_editing(False)
+
+    def _set_editing(self, is_editing: bool) -> None:
+        self.is_editing = is_editing and not self.draft.has_conflict
+        self.editor.highlight_cursor_line = self.is_editing
+        if self.is_editing:
+            self.editor.display = True
+        self.set_focus(self.editor if self.is_editing else None, scroll_visible=False)
+
+    def on_click(self, event: events.Click) -> None:
+        if event.widget is self.editor:
+            self.action_edit()
+            self.draw()
+
+    def action_edit(self) -> None:
+        self._set_editing(True)
+
+    def action_leave_editor(self) -> None:
+        self._set_editing(False)
+
+    def action_explain_saving(self) -> None:
+        if self.draft.is_saved:
+            self.draft.notice = tr("Your work is saved as you type.")
+        else:
+            self.draft.save()
+
+    def action_choose(self, number: int) -> None:
+        """End a conflict."""
+        if not self.draft.has_conflict or number > 2:
+            return
+        if number == 1:
+            self.draft.keep_mine()
+        else:
+            self.draft.take_theirs()
+        self._follow_draft()
+        self.action_edit()
+
+    # -- running the rule ----------------------------------------------------------------------------------------------
+
+    @property
+    def has_passed(self) -> bool:
+        """Whether the tests have passed the rule as it is now."""
+        return self.verdict is not None and self.verdict.has_passed and self._run_version == self.draft.changes
+
+    def action_run(self) -> None:
+        self.draft.notice = ""
+        self.draft.refresh()
+        self.draft.save()  # The rule with which the editor opened is not in the file yet.
+        self._follow_draft()
+        if not self.draft.is_saved:
+            return
+        self._set_editing(False)
+        if self.is_testing:
+            self._is_run_pending = self._run_version != self.draft.changes
+            return
+        self._run_version = self.draft.changes
+        self.verdict = None
+        self.syntax_error = self.draft.syntax_error()
+        if self.syntax_error is not None:
+            self._show_syntax_error()
+            return
+        assert self._examiner is not None
+        assert self._replayer is not None
+        self.is_testing = True
+        self._in_thread(partial(self._examiner.judge, self.draft.book, self.exercise.name), self._take_verdict)
+        if self.walk.step.replayed_story:
+            self._load_film(partial(self._replayer.replay, self.draft.book.exercise), tr("A run on your rule"))
+            assert self.projector is not None
+            self.projector.is_replay = True
+            self.action_show("board")
+
+    @property
+    def _row_of_syntax_error(self) -> int | None:
+        """The editor's row that has the syntax error. None if it is elsewhere in the file."""
+        error = self.syntax_error
+        if error is None:
+            return None
+        last_row = self.editor.document.line_count - 1
+        row = (error.lineno or 0) - self.draft.first_line
+        if row > last_row and not self.draft.parses_without_text():
+            return None
+        # Python notices a missing block only at the next statement, which is below the editor's text.
+        return min(row, last_row) if row >= 0 else None
+
+    def _show_syntax_error(self) -> None:
+        row = self._row_of_syntax_error
+        self._is_error_in_editor = row is not None
+        if row is not None and self.syntax_error is not None:
+            if self.syntax_error.lineno != self.draft.first_line + row:
+                self.syntax_error.lineno = self.draft.first_line + row
+                self.syntax_error.text = self.editor.document.get_line(row)
+            self.editor.move_cursor((row, len(self.editor.document.get_line(row))))
+        self.action_show("result")
+
+    def _in_thread(self, work: Callable[[], Any], then: Callable[[Any], None]) -> None:
+        """Textual's own workers would keep the program from ending while a rule is stuck."""
+
+        def run() -> None:
+            result = work()
+            with suppress(RuntimeError):  # The program has ended meanwhile.
+                self.post_message(Finished(partial(then, result)))
+
+        threading.Thread(target=copy_context().run, args=(run,), daemon=True).start()
+
+    def on_finished(self, event: Finished) -> None:
+        event.then()
+        self.draw()
+
+    def _take_verdict(self, verdict: Verdict) -> None:
+        self.is_testing = False
+        self.watch_file()
+        if self._is_run_pending:
+            self._is_run_pending = False
+            self.action_run()
+            return
+        if self._run_version != self.draft.changes:
+            return  # The file has changed under the tests, so nobody knows which text they have judged.
+        self.verdict = verdict
+        storage_error = self.draft.book.remember_report(verdict.report) if verdict.report else ""
+        if storage_error:
+            self.draft.notice = tr("Your progress was not saved: {not_stored}", not_stored=storage_error)
+        keeps_playing = verdict.has_passed and not verdict.printed and self.panel == "board"
+        if not keeps_playing:
+            self.action_show("result")
+
+    def _load_film(self, make: Callable[[], Film], title: str) -> None:
+        assert self._replayer is not None
+        self._replayer.interrupt()
+        projector = self.projector = Projector(title, Film(ending="…"))
+
+        def play(film: Film) -> None:
+            projector.film = film._replace(ending=without_folder(film.ending, self.draft.book))
+            projector.is_playing = True
+            projector.go(film.first)
+
+        self._in_thread(make, play)
+
+    def action_failing_run(self) -> None:
+        failing_run = self.verdict.failing_run if self.verdict else None
+        # A trace is played with the code as it is now, so after a change it would not show the failure.
+        if failing_run is not None and self._replayer is not None and self._run_version == self.draft.changes:
+            self._load_film(partial(self._replayer.trace, *failing_run), tr("The run in which the test fails"))
+            self.action_show("board")
+
+    def _play_on(self) -> None:
+        if self.projector is not None and self.projector.is_playing and self._shows_board:
+            self.projector.go(1)
+            self.draw()
+
+    def action_round(self, by: int) -> None:
+        if self.projector is not None and self._shows_board:
+            self.projector.is_playing = False
+            self.projector.go(by)
+
+    # -- the other keys ------------------------------------------------------------------------------------------------
+
+    def action_forward(self) -> None:
+        if self.has_passed:
+            self.action_leave("next")
+        else:
+            self.action_edit()
+
+    def action_leave(self, way: str) -> None:
+        self.dismiss(way)
+
+    def action_start_page(self) -> None:
+        self.action_leave("start page")
+
+    def action_show(self, panel: str) -> None:
+        if panel not in self._tabs:
+            return
+        if panel == "hints" and (self.panel == "hints" or not self.hint_count):
+            self.hint_count = min(self.hint_count + 1, len(self.handout.hints))
+        self.panel = panel
+        self.panel_top = 0
+
+    def action_scroll(self, by: int) -> None:
+        self.panel_top += by
+
+    def action_turn_page(self, direction: int) -> None:
+        self.panel_top += direction * max(self._panel_rows - 2, 1)
+
+    def on_mouse_scroll_down(self) -> None:
+        self.action_scroll(1)
+        self.draw()
+
+    def on_mouse_scroll_up(self) -> None:
+        self.action_scroll(-1)
+        self.draw()
+
+    def action_help(self) -> None:
+        self.app.push_screen(help_dialog(writing_keys()))
+
+    def on_canvas_picked(self, event: Canvas.Picked) -> None:
+        if isinstance(event.what, Pressed):
+            self.app.call_next(self.app.run_action, event.what.action, self)
+
+    # -- drawing -------------------------------------------------------------------------------------------------------
+
+    @property
+    def _is_wide(self) -> bool:
+        return self.size.width >= WIDE and self.projector is not None
+
+    @property
+    def _shows_board(self) -> bool:
+        return self._is_wide or self.panel == "board"
+
+    @property
+    def _tabs(self) -> dict[str, tuple[str, str]]:
+        """The panels that there are now, each with its key and its title."""
+        tabs = {"task": ("t", tr("Task"))}
+        if self.handout.calls:
+            tabs["calls"] = ("u", tr("What you can use"))
+        if self.handout.hints:
+            tabs["hints"] = ("h", tr("Hints"))
+        if self.handout.solution is not None:
+            tabs["solution"] = ("s", tr("Show the rule"))
+        if self.projector is not None and not self._is_wide:
+            tabs["board"] = ("b", tr("Board"))
+        if self.verdict is not None or self.syntax_error is not None:
+            tabs["result"] = ("r", tr("Result"))
+        return tabs
+
+    def draw(self) -> None:
+        if self.projector is not None:
+            self.motion.follow(self.projector.film, self.projector.at, self._seconds_of_motion)
+        super().draw()
+
+    def _seconds_of_motion(self) -> float:
+        if self.projector is None or not self.app.has_motion:
+            return 0
+        return min(motion_seconds(self.projector.film.slides[self.projector.at]), SECONDS_PER_ROUND / 2)
+
+    def sheet(self, width: int, height: int) -> Sheet:
+        if self.panel not in self._tabs:
+            self.panel = "task"
+        head = step_heading(self.walk, width)
+        keys = key_row(*self._keys(), width)
+        rows = max(height - len(head.lines) - len(keys.lines), 4)
+        left = min(width // 2, width - NARROWEST_COLUMN) if self._is_wide else 0
+        body = self._column(Region(left, len(head.lines), width - left, rows))
+        if self._is_wide:
+            body = side_by_side(self._board(left - 1, rows), body, left, rows)
+        return head.add(body).add(keys).to(height)
+
+    def _column(self, area: Region) -> Sheet:
+        """The tabs, their panel, the status, and the rows that the editor covers."""
+        width = area.width
+        tabs = Sheet() if self.draft.has_conflict else self._tab_row(width)
+        status = self._status(width)
+        editor_rows = self._editor_rows(area.height)
+        if editor_rows:
+            status.add(self._file_row(width))
+        self._panel_rows = max(area.height - len(tabs.lines) - len(status.lines) - editor_rows, 1)
+        panel = self._panel(width, self._panel_rows)
+        hidden_lines = panel.written() - self._panel_rows
+        last_top = hidden_lines + 1 if hidden_lines > 0 else 0  # The sign takes the place of one more line.
+        self.panel_top = max(0, min(self.panel_top, last_top))
+        advice = tr("Esc, and then ↑ ↓ scroll") if self.is_editing else tr("↑ ↓ scroll")
+        column = tabs.add(scrolled_part(panel, self.panel_top, self._panel_rows, advice)).add(status)
+        self._place_editor(Region(area.x, area.y + len(column.lines), width, editor_rows))
+        return column.to(area.height)
+
+    def _editor_rows(self, rows: int) -> int:
+        """The editor grows with its text. It makes way for the board, and for the two versions of a conflict."""
+        if self.draft.has_conflict or (self.panel == "board" and not self.is_editing):
+            return 0
+        needed = max(self.editor.wrapped_document.height, self.editor.document.line_count)
+        if self.is_editing:
+            return min(max(needed + 1, rows // 4), rows // 2)
+        return min(max(needed + 1, rows // 4), rows // 3)
+
+    def _place_editor(self, region: Region) -> None:
+        self.editor.line_number_start = self.draft.first_line
+        if region == self._editor_region:
+            return
+        self._editor_region = region
+        self.editor.display = region.height > 0
+        self.editor.styles.offset = (region.x, region.y)
+        self.editor.styles.width = region.width
+        self.editor.styles.height = region.height
+        self.call_after_refresh(self.editor.scroll_cursor_visible)
+
+    def _tab_row(self, width: int) -> Sheet:
+        """The letters of the tabs appear only while they work."""
+        parts = []
+        for panel, (key, title) in self._tabs.items():
+            is_shown = panel == self.panel
+            label = f" {title} " if self.is_editing else f" {key} {title} "
+            parts.append((Span(label, "blue", bold=is_shown, filled=is_shown), Pressed(f"show({panel!r})")))
+        return Sheet().flow(parts, width, gap=1)
+
+    def _file_row(self, width: int) -> Sheet:
+        path = str(self.draft.book.exercise)
+        label = tr("Your rule, in {file}", file=path)
+        while columns(label) > width - 8 and os.sep in path:
+            path = path.partition(os.sep)[2]
+            label = tr("Your rule, in {file}", file=f"…{os.sep}{path}")
+        ruler = "─" * (width - columns(label) - 2 * MARGIN - 4)
+        tone = "blue" if self.is_editing else "grey"
+        return Sheet([[Span(" " * MARGIN), Span(f"── {label} {ruler}", tone, bold=self.is_editing)]])
+
+    def _panel(self, width: int, rows: int) -> Sheet:
+        if self.draft.has_conflict:
+            return conflict_sheet(self.draft, width)
+        if self.panel == "board":
+            return self._board(width, rows)
+        if self.panel == "hints":
+            return hints_sheet(self.handout.hints, self.hint_count, width)
+        if self.panel == "solution" and self.handout.solution is not None:
+            return solution_sheet(self.handout.solution, width)
+        if self.panel == "result" and self.syntax_error is not None:
+            return syntax_error_sheet(self.syntax_error, self._is_error_in_editor, width)
+        if self.panel == "result" and self.verdict is not None:
+            return report_sheet(self.verdict, self.draft.book, width)
+        return prose(self.handout.calls if self.panel == "calls" else self.handout.task, width)
+
+    def _board(self, width: int, rows: int) -> Sheet:
+        assert self.projector is not None
+        warning = Sheet()
+        if self.projector.is_replay and not self.has_passed:
+            if self.verdict is not None and self.verdict.failure is not None:
+                warning.say(tr("✗ However this one run ends, your rule fails a test."), width, "red", bold=True)
+            else:
+                warning.say(tr("One run proves nothing. Only the tests give a verdict."), width, "grey")
+        return self.projector.sheet(width, rows - len(warning.lines), self.motion.progress).add(warning)
+
+    def _status(self, width: int) -> Sheet:
+        sheet = Sheet().say(self.draft.notice, width, "amber")
+        if self.draft.has_conflict:
+            return sheet
+        if self.is_testing:
+            return sheet.say(tr("The tests are running …"), width, "amber", bold=True)
+        if self._run_version < 0:
+            if self.walk.step.start and self.draft.is_as_given:
+                sheet.say(tr("The editor starts with the faulty rule. Repair it."), width, "amber")
+            return sheet
+        if self._run_version != self.draft.changes:
+            return sheet.say(tr("Your code has changed since it last ran."), width, "grey")
+        if self.verdict is None:
+            return sheet.say(tr("✗ Python cannot read your code, so no test has run."), width, "red", bold=True)
+        headline = self.verdict.headline
+        return sheet.say(headline.text, width, headline.tone, bold=True)
+
+    def _keys(self) -> tuple[Offer, list[Offer]]:
+        """The key that comes next, and the others."""
+        run = (tr("Ctrl-R: run your rule"), "run")
+        if self.is_editing:
+            return run, [(tr("Esc: hints, skip, and more"), "leave_editor"), (tr("Ctrl-Z undo"), "")]
+        leaving = [
+            (tr("p back"), "leave('back')"),
+            (tr("l all steps"), "leave('contents')"),
+            (tr("q leave"), "app.quit"),
+        ]
+        if self.draft.has_conflict:
+            return (tr("1-2: choose a version"), ""), leaving
+        if self.has_passed:
+            return (tr("Enter: go on"), "forward"), [(tr("e edit"), "edit"), *leaving]
+        is_current = self._run_version == self.draft.changes
+        if is_current and self.verdict is not None and self.verdict.failing_run is not None:
+            other = (tr("f watch it fail"), "failing_run")
+        else:
+            other = (tr("Ctrl-R run"), "run")
+        return (tr("Enter: edit"), "edit"), [other, (tr("n skip"), "leave('next')"), *leaving]
