@@ -4,6 +4,7 @@
 - `trial`: one case, as a requirement sees it, and the message if it fails.
 - `due`: what a check demands, for the picture of a failure.
 - `pools`: the values from which cases are drawn.
+- `recorded_cases`: the cases that hypothesis is known to draw, which saves the time for drawing them.
 - `single_node`: runs one node, while the requirement plays all the others.
 - `common_errors`, `missing_calls`: advice for a beginner whose rule has failed.
 

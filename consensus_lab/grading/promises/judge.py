@@ -34,12 +34,15 @@ How to write a requirement:
 - A rule that is not written, raises an error or never ends is reported without any code in the requirement.
 
 The same file always gets the same cases: they depend only on `seed`, the pools and the pinned version of hypothesis.
-Nothing is written to disk, and no clock is read. A case costs about a millisecond more than the requirement itself.
+Nothing is written to disk, and no clock is read. A case costs about a millisecond more than the requirement itself,
+unless it is among the `recorded_cases`.
 """
 
 from __future__ import annotations
 
 import os
+import random
+from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from importlib import import_module
@@ -55,7 +58,8 @@ from hypothesis.strategies import SearchStrategy
 from consensus_lab.grading.findings import NeverEnds, NotJudged, NotWritten, Refuted, overridden_by
 from consensus_lab.grading.judged import tally
 from consensus_lab.grading.promises import HYPOTHESIS
-from consensus_lab.grading.promises.trial import Broken, Picked, Trial
+from consensus_lab.grading.promises.recorded_cases import Abandoned, NotRecorded, RecordedCase, recorded_cases
+from consensus_lab.grading.promises.trial import Broken, Picked, Trial, indices
 from consensus_lab.grading.reports import brief
 from consensus_lab.grading.runner import probes
 from consensus_lab.kernel.context import TimeLimit
@@ -97,6 +101,13 @@ class FailedCase(NamedTuple):
     error: BaseException
 
 
+class ReplayedCase(NamedTuple):
+    """A case that was played from a recording, and that hypothesis has not drawn yet."""
+
+    counts: list[int]  # the number of options in each of its draws
+    has_failed: bool
+
+
 def keeps(
     kind: type,
     promise: Requirement,
@@ -119,16 +130,13 @@ def keeps(
     __tracebackhide__ = True
     rule_name = f"{kind.__name__}.{rule}" if rule else overridden_by(kind)
     search = _CaseSearch(kind, rule_name, promise, pools, shrinks)
-
-    @hypothesis.seed(seed)
-    @_settings(cases)
-    @hypothesis.given(st.data())
-    def judge(data: st.DataObject) -> None:
-        search.judge(data)
+    recording = [] if pools else recorded_cases(promise, seed, cases)
 
     # Hypothesis raises Flaky if the rule fails on a case and later passes it, because it keeps something between calls.
     with _without_local_constants(), suppress(_CaseFailed, _StopSearch, Flaky):
-        judge()
+        is_complete = bool(recording) and search.replay(recording)
+        if not is_complete:
+            _draw_cases(search, seed, cases)
 
     failed = search.smallest_failure
     if failed is None:
@@ -190,6 +198,18 @@ class _StopSearch(BaseException):
     """Ends the search at once. Hypothesis lets it through, because it does not inherit from Exception."""
 
 
+def _draw_cases(search: _CaseSearch, seed: int, cases: int) -> None:
+    """Let hypothesis draw cases for this search, and shrink the first one that fails."""
+
+    @hypothesis.seed(seed)
+    @_settings(cases)
+    @hypothesis.given(st.data())
+    def judge(data: st.DataObject) -> None:
+        search.judge(data)
+
+    judge()
+
+
 class _CaseSearch:
     """Checks a property (the requirement) on each case that hypothesis draws, and keeps the smallest failure.
 
@@ -210,14 +230,44 @@ class _CaseSearch:
         self.pools = pools
         self.shrinks_left = shrinks  # how many more cases may be tried after the first failure
         self.smallest_failure: FailedCase | None = None
+        self._replayed: deque[ReplayedCase] = deque()
+
+    def replay(self, recording: list[RecordedCase]) -> bool:
+        """Play the recorded cases. Return True if they were the whole search, and False if hypothesis must go on.
+
+        Like `judge`, this raises _StopSearch after a failure that hypothesis need not shrink.
+        """
+        for recorded in recording:
+            trial = Trial(self.student_class, self.rule, recorded.draw)
+            trial.draw_index = recorded.draw_index
+            try:
+                with _seeded_random():
+                    error = _play_case(self.requirement, trial, {})
+            except Abandoned:
+                error = None
+            except (NotRecorded, HypothesisException):
+                return False  # Hypothesis will draw this case, and it is then played from its beginning.
+            self._replayed.append(ReplayedCase(recorded.counts, has_failed=error is not None))
+            if error is not None:
+                self._keep_failure(FailedCase(trial, error))
+                return False
+            if not recorded.is_used_up:  # After a shorter case, hypothesis draws other cases than the recorded ones.
+                return False
+        return True
 
     def judge(self, data: st.DataObject) -> None:
         """Draw and play one case. Raises _CaseFailed to let hypothesis shrink it, or _StopSearch."""
-        if self.smallest_failure is not None:
-            self.shrinks_left -= 1
         # The inner object draws the same values as `data.draw`, but skips the slow notes for hypothesis's own reports.
         # It is private to hypothesis, so another version may lack it.
         draw = getattr(data, "conjecture_data", data).draw
+        has_failed = self._catch_up(draw) if self._replayed else self._play_drawn_case(draw)
+        if has_failed:
+            raise _CaseFailed  # It is raised only here, because hypothesis tells failures apart by their lines.
+
+    def _play_drawn_case(self, draw: Callable[[SearchStrategy[Any]], Any]) -> bool:
+        """Play a case with the values that hypothesis draws, and return whether it has failed."""
+        if self.smallest_failure is not None:
+            self.shrinks_left -= 1
         trial = Trial(self.student_class, self.rule, draw)
         arguments = {name: draw(pool) for name, pool in self.pools.items()}
         error = _play_case(self.requirement, trial, arguments)
@@ -225,12 +275,23 @@ class _CaseSearch:
         if error is None:
             if self.shrinks_left < 0 and not self._failure_has_trace():
                 raise _StopSearch
-            return
-        self.smallest_failure = FailedCase(trial, error)
+            return False
+        self._keep_failure(FailedCase(trial, error))
+        return True
+
+    def _catch_up(self, draw: Callable[[SearchStrategy[int]], int]) -> bool:
+        """Let hypothesis draw a case that has already been played, and return whether it has failed."""
+        counts, has_failed = self._replayed.popleft()
+        for count in counts:
+            draw(indices(count))
+        return has_failed
+
+    def _keep_failure(self, failed: FailedCase) -> None:
+        """Note a failure as the smallest one so far. Raises _StopSearch unless hypothesis should shrink it."""
+        self.smallest_failure = failed
         # Stop hypothesis if the budget is spent, if shrinking is pointless, or if our own shrinker can do it better.
-        if self.shrinks_left < 0 or _is_not_worth_shrinking(error) or self.has_only_picks(self.smallest_failure):
+        if self.shrinks_left < 0 or _is_not_worth_shrinking(failed.error) or self.has_only_picks(failed):
             raise _StopSearch
-        raise _CaseFailed
 
     def _failure_has_trace(self) -> bool:
         """Whether the smallest failure comes from a check such as `script`, which writes a trace file when it fails.
@@ -265,6 +326,17 @@ class _CaseSearch:
             self.shrinks_left = -1  # after an endless loop, for example, every further try could take as long
         failed = FailedCase(trial, error)
         return failed if self.has_only_picks(failed) else None
+
+
+@contextmanager
+def _seeded_random() -> Iterator[None]:
+    """Seed the module `random` for one case as hypothesis does, so that a rule that uses it gets the same numbers."""
+    state = random.getstate()
+    random.seed(0)
+    try:
+        yield
+    finally:
+        random.setstate(state)
 
 
 def _is_not_worth_shrinking(error: BaseException) -> bool:

@@ -97,6 +97,7 @@ class Trial:
         self.picked: list[Picked] = []  # the results of `option`
         self.drawn: list[Any] = []  # the results of `draw`
         self._draw = draw
+        self.draw_index: Callable[[int], int] | None = None  # if it is set, `option` asks this instead of `draw`
         self._plan = None if plan is None else list(plan)  # the picks that have not been repeated yet
 
         # The description of the case.
@@ -143,8 +144,10 @@ class Trial:
             option = _take_planned_option(self._plan, place, count)
         elif at_first is not None:
             option = at_first
+        elif self.draw_index is not None:
+            option = self.draw_index(count)
         else:
-            option = self._draw(_indices(count))
+            option = self._draw(indices(count))
         self.picked.append(Picked(place, option))
         return option
 
@@ -313,7 +316,8 @@ class Trial:
 
 
 @cache
-def _indices(count: int) -> SearchStrategy[int]:
+def indices(count: int) -> SearchStrategy[int]:
+    """The pool from which a pick among `count` options is drawn."""
     return sampled_from(range(count))
 
 
