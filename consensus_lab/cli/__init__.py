@@ -77,6 +77,8 @@ COMMAND = "consensus-lab "
 """How every command line begins."""
 START_TIME_KEY = f"{__name__}.begun"
 """The key in `click.Context.meta` for the time at which the command began."""
+EARLY_PROCESS_KEY = f"{__name__}.early_process"
+"""The key in `click.Context.meta` for the process that was started for the tests of `grade`, if there is one."""
 
 # Python collects garbage once more when it exits, which takes half a second after a large search. This skips that.
 atexit.register(gc.freeze)
@@ -122,6 +124,17 @@ def _load_command(name: str) -> click.Command | None:
     return command
 
 
+def _start_tests_early(ctx: click.Context, args: list[str]) -> None:
+    """If `grade` is about to be imported, start the process for its tests, so that both do their imports at once."""
+    needs_tests = args[0] == "grade" and not {"-h", "--help", "--again", "--debug", "--step"}.intersection(args)
+    is_imported = f"{__name__}.grade" in sys.modules
+    is_completing = ctx.resilient_parsing  # A shell asks how the command line could go on.
+    if needs_tests and not is_imported and not is_completing:
+        from consensus_lab.grading.runner.launcher import start_early
+
+        ctx.meta[EARLY_PROCESS_KEY] = ctx.with_resource(start_early())
+
+
 class LazyGroup(click.Group):
     """Imports the module of a command when it is used. Reports bad input and input/output errors as one sentence."""
 
@@ -138,6 +151,7 @@ class LazyGroup(click.Group):
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
         """Find the command that these arguments name. After a typing error, suggest the commands that are similar."""
+        _start_tests_early(ctx, args)
         try:
             return super().resolve_command(ctx, args)
         except click.UsageError as error:

@@ -10,15 +10,16 @@ from typing import Any, NoReturn
 import click
 
 from consensus_lab.check.engine.select_engine import usable_cores
-from consensus_lab.cli import command_with_examples, exit_on, fail
+from consensus_lab.cli import EARLY_PROCESS_KEY, command_with_examples, exit_on, fail
 from consensus_lab.cli.arguments import COUNT, EXISTING_FILE, MEGABYTES, PROCESSOR_TIME, OutputFile, write
 from consensus_lab.cli.grade_report import StagePrinter, own_test_lines, point_out_missing_dot, print_lines
 from consensus_lab.cli.report import print_later_output, print_output, print_steps
 from consensus_lab.exit_codes import ExitCode
-from consensus_lab.grading.authoring.own_tests import grade_own_tests
 from consensus_lab.grading.failing_case import play_again
 from consensus_lab.grading.grade import MEMORY, PATIENCE, GraderFailed, grade, grade_stages
 from consensus_lab.grading.reports import FORMATS, STRICT, Report, suspicion
+from consensus_lab.grading.runner.child_process import Start, started
+from consensus_lab.grading.runner.warm_process import early_start
 from consensus_lab.grading.workbook import Workbook, open_workbook
 from consensus_lab.language.sentences import tr
 
@@ -132,17 +133,25 @@ def command(
     prints_json = str(json_file) == "-"
     printer = StagePrinter(workbook, only, every, strict=strict, is_silent=prints_json)
     if own_tests is not None:
+        from consensus_lab.grading.authoring.own_tests import grade_own_tests  # Only this option needs the fuzzer.
+
         report = grade_own_tests(workbook.lesson, own_tests, **limits)
     elif workbook.lesson.is_project and not (tests or coverage):
         with printer:
             report = grade_stages(workbook, printer, workers=usable_cores(workers), strict=is_for_credit, **limits)
     else:
-        report = grade(workbook, coverage=coverage, tests=tests, strict=is_for_credit, **limits)
+        report = grade(workbook, start=quickest_start(), coverage=coverage, tests=tests, strict=is_for_credit, **limits)
     report = report if strict is False else report.own_work()  # Only --lenient gives points for calling our solution.
     storage_error = "" if own_tests else workbook.remember_report(report)
     write_reports(report, reports, None if prints_json else json_file, strict)
     notes = closing_notes(report, is_for_credit, storage_error)
     finish(report.strict() if strict else report, notes, printer, as_json=prints_json, of_own_tests=bool(own_tests))
+
+
+def quickest_start() -> Start:
+    """Return the way to start the tests: in the process that was started along with this command, if there is one."""
+    early_process = click.get_current_context().meta.get(EARLY_PROCESS_KEY)
+    return started if early_process is None else early_start(early_process)
 
 
 def finish(report: Report, notes: list[str], printer: StagePrinter, *, as_json: bool, of_own_tests: bool) -> NoReturn:

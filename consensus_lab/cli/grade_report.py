@@ -23,7 +23,6 @@ from consensus_lab.check.lint.source import Finding
 from consensus_lab.check.lint.targets import lint_file
 from consensus_lab.cli import terminal_width, wrap_line
 from consensus_lab.cli.progress_line import ProgressLine
-from consensus_lab.grading.authoring.own_tests import NOT_REFUTED
 from consensus_lab.grading.difference_from_library import LINES, difference_in, without_the_answer
 from consensus_lab.grading.findings import without_the_run
 from consensus_lab.grading.lessons import Exercise
@@ -551,6 +550,8 @@ def own_test_lines(report: Report, notes: Iterable[str] = ()) -> Iterator[str]:
 
     In this report each result stands for one wrong answer, and its status is "pass" if the tests have refuted it.
     """
+    from consensus_lab.grading.authoring.own_tests import NOT_REFUTED  # Other reports need not wait for this import.
+
     yield click.style(f"{report.submission}\n", bold=True)
     for name, results in report.exercises.items():
         missed = [result for result in results if result.status != "pass"]

@@ -252,7 +252,7 @@ def pytest_configure(config: pytest.Config) -> None:
     """Register the plugins. Each conftest.py that loads this module calls this again, but they are registered once."""
     keywords = f"rubric='', hidden=False, seconds={LIMIT:g}, programs=False, server=False, available=True"
     config.addinivalue_line("markers", f"points(n, {keywords}): the points of a test")
-    if config.pluginmanager.has_plugin(LEDGER):
+    if config.pluginmanager.has_plugin(LEDGER) or config.getoption("lab_waits", False):  # see `runner.ready_session`
         return
     if not in_browser():
         choose()  # Choose the language. In a browser, Python has the page's language from its start.

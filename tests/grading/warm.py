@@ -14,7 +14,8 @@ import pytest
 
 from consensus_lab.grading import grade
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.grading.runner.child_process import ChildProcesses, Start, started, surroundings
+from consensus_lab.grading.runner.child_process import ChildProcesses, Start, started
+from consensus_lab.grading.runner.launcher import surroundings
 from consensus_lab.grading.runner.warm_process import can_fork, warm_start
 
 cold = partial(started)

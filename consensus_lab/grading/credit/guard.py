@@ -10,7 +10,7 @@ import os
 import sys
 from collections.abc import Callable, Collection, Iterator
 from contextlib import suppress
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 from pkgutil import resolve_name
 from types import FrameType, FunctionType, ModuleType
@@ -20,7 +20,7 @@ from consensus_lab.check import Exploration
 from consensus_lab.grading.credit.internals import Originals
 from consensus_lab.grading.credit.other_user import become
 from consensus_lab.grading.credit.signed_log import Orders, SignedLog
-from consensus_lab.grading.credit.tripwires import add_tripwire, methods_named
+from consensus_lab.grading.credit.tripwires import add_tripwire, methods_named, parse_ahead
 from consensus_lab.grading.lessons import HOMES, PACKAGE, Lesson, is_secret
 from consensus_lab.grading.predictions import Prediction, Story
 from consensus_lab.grading.runner import probes
@@ -49,7 +49,7 @@ class Guard:
         self.callers = Callers(submission, lesson_files)
         # An answer is "borrowed" if it calls the library's solution of its exercise.
         self._library_use = LibraryUse(orders, self.callers, lambda exercise: log.write({"borrowed": exercise}))
-        self._originals = Originals()  # a snapshot of the grader's functions, to notice monkey-patching
+        self._originals = originals()
         if orders.user:  # the tests are to run as a user without privileges
             user, group = orders.user
             become(user, group, home=tests_folder / "home", traces=traces)  # This gives up root.
@@ -88,6 +88,12 @@ class Guard:
         if remark not in self._remarks and len(self._remarks) < MOST_REMARKS:
             self._remarks.add(remark)
             self._log.write({"suspicious": remark})
+
+
+@cache
+def originals() -> Originals:
+    """A snapshot of the grader's functions, to notice monkey-patching. It is taken at the first call."""
+    return Originals()
 
 
 # -- whose code is on the stack ----------------------------------------------------------------------------------------
@@ -256,6 +262,19 @@ class LibraryUse:
         if exercise not in self._reported:
             self._reported.add(exercise)
             self._report(exercise)
+
+
+def read_ahead(orders: Orders) -> None:
+    """Do the slow part of making a `Guard` for these orders: read the methods to watch, and take the snapshot."""
+    methods = _rules_of(orders.library)
+    for exercise, reference in orders.bases.items():
+        for rule in orders.rules[exercise]:
+            methods.update(methods_named(resolve_name(reference), rule))
+    for solver in SOLVERS:
+        methods.update(methods_named(solver.owner, solver.method_name))
+    for method in methods:
+        parse_ahead(method)
+    originals()
 
 
 def _rules_of(references: list[str]) -> set[FunctionType]:

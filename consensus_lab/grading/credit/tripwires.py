@@ -61,6 +61,11 @@ def add_tripwire(method: FunctionType, ran: Callable[[object], None]) -> None:
     method.__code__ = new_code.replace(co_consts=tuple(constants))
 
 
+def parse_ahead(method: FunctionType) -> None:
+    """Do the slow part of `add_tripwire` now, without changing the method."""
+    _methods_in(method.__code__.co_filename)
+
+
 def _with_tripwire(definition: Function, code: CodeType) -> Function:
     """A copy of a method's syntax tree that begins by calling the placeholder."""
     first_argument = code.co_varnames[0] if code.co_argcount else "None"

@@ -8,7 +8,6 @@ unknown. The test is then run once more, and if the same happens again, it count
 from __future__ import annotations
 
 import math
-import os
 import re
 import secrets
 import subprocess
@@ -23,8 +22,8 @@ from pathlib import Path
 from typing import Protocol
 
 from consensus_lab.grading.credit.signed_log import Orders, signed_events
-from consensus_lab.grading.lessons import PACKAGE
 from consensus_lab.grading.runner.events import Ending, Events
+from consensus_lab.grading.runner.launcher import surroundings
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
 from consensus_lab.net.platforms.processes import end_group, start_group
@@ -33,6 +32,7 @@ from consensus_lab.scenarios.user_files import read_at_most
 PLUGIN = "consensus_lab.grading.pytest_plugin"
 SILENCE = 600.0
 """The seconds without a new log entry after which a process is given up. Only a very busy machine is that slow."""
+SLICES = 50  # into which each second of waiting for a process is divided
 MOST_BYTES = 32 << 20  # At most 32 MiB are read of any file that the process writes.
 KILLED_CODE = -9  # the return code of a process that SIGKILL has ended
 KILLED = "the system killed the process in which it ran; is there enough memory?"
@@ -125,15 +125,10 @@ class ChildProcesses:
         return Ending("fail", tr(EXITED), suspect=tr(EXITED), cut_short=True)
 
     def _prepare(self, log: Path, key: str) -> list[str]:
-        """Write the tests and the process's settings into the folder of the log. Return the command that runs pytest.
-
-        That folder has its own pytest.ini, so no ini file or conftest.py of the student's has any effect.
-        """
+        """Write the tests and the process's settings into the log's folder. Return the command that runs pytest."""
         folder = log.parent
-        ini_file = folder / "pytest.ini"
-        ini_file.write_text("[pytest]\naddopts = --strict-markers\n", encoding="utf-8")
         tests_file = folder / self.name
-        tests_file.write_text(self.text, encoding="utf-8")
+        pytest_arguments = prepare_tests(tests_file, self.text)
         hidden_files = list(self.orders.hidden)
         if self.orders.is_additional:  # These tests are not the lesson's, so the submission must not read them.
             hidden_files.append(str(tests_file))
@@ -145,21 +140,17 @@ class ChildProcesses:
             tests_file.chmod(0o600 if orders.is_additional else 0o644)
             folder.chmod(0o711)
 
-        command = [sys.executable, "-P", "-m", "pytest", "-q", "--no-header", "--tb=no"]
-        command += ["-p", "no:cacheprovider", "-p", PLUGIN]
-        command += ["-p", "no:unraisableexception"]  # That plugin would collect all garbage five times at the end.
+        command = [sys.executable, "-P", "-m", "pytest"]
         command += [f"--lab-exercise={self.book.exercise}", f"--lab-traces={self.book.traces}"]
         command += [f"--lab-orders={orders_file}", f"--lab-log={log}"]
-        command += ["-c", str(ini_file), f"--rootdir={folder}", str(tests_file)]
-        return command
+        return command + pytest_arguments
 
     def _wait_for(self, process: Running, log: Path, key: str) -> bool:
         """Wait until a process exits. Returns False if its log is silent for SILENCE seconds, or at the deadline."""
         log_size = 0
         last_growth = time.monotonic()
         while time.monotonic() <= min(last_growth + SILENCE, self.deadline):
-            with suppress(subprocess.TimeoutExpired):
-                process.wait(timeout=1)
+            if _exits_within_a_second(process):
                 return True
             logged = _read(log)
             if len(logged) == log_size:
@@ -201,6 +192,38 @@ class ChildProcesses:
         return tr("{rule} calls something that does not return; does it count forever?", rule=rule)
 
 
+def prepare_tests(file: Path, text: str) -> list[str]:
+    """Write a file of tests, and return the arguments for pytest that are the same for every submission.
+
+    The file's folder gets its own pytest.ini, so no ini file or conftest.py of the student's has any effect.
+    """
+    file.write_text(text, encoding="utf-8")
+    ini_file = file.with_name("pytest.ini")
+    ini_file.write_text("[pytest]\naddopts = --strict-markers\n", encoding="utf-8")
+    arguments = ["-q", "--no-header", "--tb=no", "-p", "no:cacheprovider", "-p", PLUGIN]
+    arguments += ["-p", "no:unraisableexception"]  # That plugin would collect all garbage five times at the end.
+    return [*arguments, "-c", str(ini_file), f"--rootdir={file.parent}", str(file)]
+
+
+def lab_options(arguments: list[str]) -> dict[str, str]:
+    """The values of our plugin's options among pytest's arguments. That of ``--lab-log=FILE`` has the key lab_log."""
+    options = {}
+    for argument in arguments:
+        if argument.startswith("--lab-"):
+            option, _, value = argument.removeprefix("--").partition("=")
+            options[option.replace("-", "_")] = value
+    return options
+
+
+def _exits_within_a_second(process: Running) -> bool:
+    """Wait in many short slices, because during a long wait `Popen` looks at its process only every 50 ms."""
+    for _ in range(SLICES):
+        with suppress(subprocess.TimeoutExpired):
+            process.wait(timeout=1 / SLICES)
+            return True
+    return False
+
+
 @contextmanager
 def started(command: list[str], output: Path) -> Iterator[Running]:
     """Start a process. When the context ends, the process is ended together with all that it started."""
@@ -224,17 +247,3 @@ def last_line(output: str) -> str:
     """The last line of pytest's output that is not blank, which usually has the error."""
     lines = [line.strip() for line in output.splitlines() if line.strip()]
     return lines[-1] if lines else tr("pytest printed nothing")
-
-
-def surroundings() -> dict[str, str]:
-    """The child's environment variables. This package comes first on its path, and PYTEST_* is not inherited."""
-    inherited = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
-    python_path = str(PACKAGE.parent)
-    if inherited.get("PYTHONPATH"):
-        python_path += os.pathsep + inherited["PYTHONPATH"]
-    return inherited | {
-        "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
-        "PYTHONHASHSEED": "0",  # A rule that iterates over a set must get the same marks each time.
-        "PYTHONPATH": python_path,
-        "PYTHONUTF8": "1",
-    }

@@ -28,6 +28,12 @@ def import_ahead(tests: Path) -> None:
 
     Afterward, caching is switched off, so that neither the tests nor the submission are cached.
     """
+    import_for(tests)
+    stop_caching_bytecode()
+
+
+def import_for(tests: Path) -> None:
+    """Import what this file of tests needs from the `INSTALLED` packages."""
     with suppress(Exception):  # A mistake in the tests is for pytest to report.
         for node in parse(tests.read_text(encoding="utf-8")).body:
             if isinstance(node, ast.ImportFrom) and node.module and node.module.partition(".")[0] in INSTALLED:
@@ -36,6 +42,10 @@ def import_ahead(tests: Path) -> None:
                 for name in (node.module, *possible_submodules):
                     with suppress(ModuleNotFoundError):
                         import_module(name)
+
+
+def stop_caching_bytecode() -> None:
+    """Call this before the tests or the submission are imported."""
     sys.dont_write_bytecode = True
     os.environ["PYTHONDONTWRITEBYTECODE"] = "1"  # for the processes that a test starts
     atexit.register(gc.freeze)  # Otherwise Python collects garbage at exit, which takes a tenth of a short grading.

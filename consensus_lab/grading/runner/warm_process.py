@@ -1,9 +1,9 @@
 """Starts pytest by forking a "warm" process that has already imported everything. This speeds up repeated grading.
 
 A new interpreter needs about a second to import pytest and the library, which is often longer than the tests take. The
-warm process does that once. It runs no test itself, so each fork begins in the same state, and whatever a graded file
-does ends with its fork. It imports only installed packages, never a file of a lesson or of a student, so each run reads
-those files anew.
+warm process does that once, and also collects the lesson's tests (see `ready_session`). It runs no test itself, so each
+fork begins in the same state, and whatever a graded file does ends with its fork. It never imports a file of a student
+or of a teacher's own lesson, so each run reads those files anew.
 
 For each run, the warm process reads a line of JSON from its standard input: [pytest's arguments, the file for the
 output, the working folder]. It answers with two lines: the process id of the fork, and later its exit code.
@@ -18,9 +18,12 @@ import gc
 import json
 import os
 import select
+import shutil
 import signal
 import subprocess
 import sys
+import tempfile
+import traceback
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from importlib import import_module, invalidate_caches
@@ -28,13 +31,28 @@ from pathlib import Path
 from queue import SimpleQueue
 from typing import IO, NoReturn
 
-from consensus_lab.grading.runner.child_process import PLUGIN, Running, Start, started, surroundings
-from consensus_lab.grading.runner.imports import import_ahead
+from consensus_lab.grading.runner.child_process import Running, Start, started
+from consensus_lab.grading.runner.imports import import_for, stop_caching_bytecode
+from consensus_lab.grading.runner.launcher import ONCE, EarlyProcess, end_warm_process, start_warm_process, surroundings
 from consensus_lab.language.catalogue import choose
-from consensus_lab.net.platforms.processes import end_group, start_group
+from consensus_lab.scenarios.descriptor import built_in
 
 KILLED = -9  # the return code of a process that SIGKILL has ended
-ONCE = "--once"  # the option with which a process runs pytest itself, once, instead of forking
+READY_SESSION = "consensus_lab.grading.runner.ready_session"
+"""This module is imported by name, because it imports pytest, which the grader's own process does not need."""
+LATE_IMPORTS = (
+    "consensus_lab.grading.failing_case",
+    "consensus_lab.grading.pictures.cases",
+    "consensus_lab.grading.pictures.counterexamples",
+    "consensus_lab.grading.pictures.runs",
+    "consensus_lab.grading.promises.first_difference",
+    "cloudpickle",
+    "pdb",
+    "_ast_unparse",
+    "_pytest._argcomplete",
+    "encodings.unicode_escape",
+)
+"""Modules that would otherwise be imported in the middle of a grading, most of them to explain a failure."""
 
 
 def can_fork() -> bool:
@@ -70,15 +88,43 @@ def warm_start(tests: Path, count: int) -> Iterator[Start]:
             process.end()
 
 
-def _start_warm_process(tests: Path) -> subprocess.Popen[bytes]:
-    """Start a process that runs `main` of this module: it imports pytest ahead of time, and then waits for requests."""
-    # -P keeps the working folder off the import path, so that a student's file cannot replace a module.
-    command = [sys.executable, "-P", "-m", __name__, str(tests)]
-    if not can_fork():
-        command.append(ONCE)
-    pipe = subprocess.PIPE
-    environment = surroundings()
-    return start_group(command, bufsize=0, env=environment, stdin=pipe, stdout=pipe, stderr=subprocess.DEVNULL)
+def early_start(early: EarlyProcess) -> Start:
+    """Return a function that starts pytest in this process the first time, and after that in the ordinary way."""
+
+    @contextmanager
+    def start(command: list[str], output: Path) -> Iterator[Running]:
+        # The environment has changed if an option of the command has chosen another language.
+        is_usable = early.process.poll() is None and early.environment == surroundings()
+        try:
+            if is_usable:
+                _send_request(early.process, command, output)
+                yield early.process
+            else:
+                with started(command, output) as process:
+                    yield process
+        finally:
+            end_warm_process(early.process)
+
+    return start
+
+
+def _start_warm_process(tests: Path, folder: Path) -> subprocess.Popen[bytes]:
+    """Start a warm process for this file of tests. It may use the empty `folder`."""
+    options = [] if can_fork() else [ONCE]
+    return start_warm_process(str(tests), str(folder), *options)
+
+
+def _send_request(process: subprocess.Popen[bytes], command: list[str], output: Path) -> None:
+    """Send the arguments of ``python -m pytest ...`` to a warm process."""
+    assert process.stdin is not None
+    pytest_arguments = command[command.index("pytest") + 1 :]
+    try:
+        folder = os.getcwd()
+    except OSError:  # The working folder has been deleted.
+        folder = os.curdir
+    request = json.dumps([pytest_arguments, str(output), folder])
+    with suppress(OSError):  # The process has died, and the caller will see that it has ended.
+        process.stdin.write(request.encode() + b"\n")
 
 
 class WarmProcess:
@@ -89,29 +135,22 @@ class WarmProcess:
 
     def __init__(self, tests: Path) -> None:
         self._tests = tests
-        self._process = _start_warm_process(tests)
+        self._begin()
+
+    def _begin(self) -> None:
+        self._folder = Path(tempfile.mkdtemp(prefix="consensus-lab-"))  # for the process's copy of the tests
+        self._process = _start_warm_process(self._tests, self._folder)
 
     def is_ready(self) -> bool:
         return self._process.poll() is None
 
     @contextmanager
     def running(self, command: list[str], output: Path) -> Iterator[Running]:
-        """Send the arguments of ``python -m pytest ...`` to the warm process, and yield the process that runs them."""
-        requests = self._process.stdin
-        answers = self._process.stdout
-        assert requests is not None
-        assert answers is not None
-        pytest_arguments = command[command.index("pytest") + 1 :]
-        try:
-            folder = os.getcwd()
-        except OSError:  # The working folder has been deleted.
-            folder = os.curdir
-        request = json.dumps([pytest_arguments, str(output), folder])
-        with suppress(OSError):  # The process has died, and the caller will see that it has ended.
-            requests.write(request.encode() + b"\n")
-
+        """Let the warm process run this command, and yield the process in which it runs."""
+        _send_request(self._process, command, output)
         if can_fork():
-            fork = Fork(answers)
+            assert self._process.stdout is not None
+            fork = Fork(self._process.stdout)
             try:
                 yield fork
             finally:
@@ -122,11 +161,11 @@ class WarmProcess:
             finally:
                 # Without fork, the process is used up after one run, so the next one is started.
                 self.end()
-                self._process = _start_warm_process(self._tests)
+                self._begin()
 
     def end(self) -> None:
-        end_group(self._process)
-        self._process.communicate()
+        end_warm_process(self._process)
+        shutil.rmtree(self._folder, ignore_errors=True)
 
 
 class Fork:
@@ -161,20 +200,52 @@ class Fork:
 # -- in the warm process ---------------------------------------------------------------------------------------------
 
 
-def warm_up(tests: Path) -> None:
-    """Import pytest, and what these tests need."""
+def import_pytest() -> None:
+    """Import pytest with its own plugins and ours."""
     with suppress(Exception):  # this only saves time, so it may fail if pytest renames its private modules
-        import_module(PLUGIN)
+        import_module(READY_SESSION)
         for name in import_module("_pytest.config").default_plugins:
             import_module(f"_pytest.{name}")
-    import_ahead(tests)
 
 
-def main(tests: Path, *, once: bool) -> None:
-    """Import what the tests need. Then fork for each request, or with `once`, serve one request in this process."""
+def warm_up(tests: Path) -> None:
+    """Import pytest, what these tests need, and what the report on a failure needs."""
+    import_pytest()
+    for module in LATE_IMPORTS:
+        with suppress(Exception):  # Some of them exist only in some versions of Python, or not in a browser.
+            import_module(module)
+    import_for(tests)
+    for subject in built_in().values():
+        if f"{subject.package}.teaching.exercises" in sys.modules:
+            with suppress(ImportError):  # The picture of a failing run shows the rows of the subject's board.
+                import_module(f"{subject.package}.teaching.board")
+    stop_caching_bytecode()
+
+
+def main(arguments: list[str]) -> None:
+    """Get ready for the tests. Then fork for each request, or with the option `ONCE`, serve one in this process.
+
+    The other arguments are the file of tests and an empty folder. A process that is started early has neither.
+    """
+    paths = [Path(argument) for argument in arguments if argument != ONCE]
+    gc.disable()  # Imports create many objects, but hardly any garbage.
     choose()  # the language
-    warm_up(tests)
-    gc.freeze()  # The garbage collector of a fork need not visit all that was imported.
+    if paths:
+        tests, own_folder = paths
+        warm_up(tests)
+        with suppress(Exception):  # If pytest is broken, the run will say so.
+            import_module(READY_SESSION).get_ready(tests, own_folder)
+    else:
+        import_pytest()
+    gc.freeze()  # Later garbage collections need not visit all that was imported.
+    gc.enable()
+    _serve_requests(once=ONCE in arguments)
+    if paths:
+        shutil.rmtree(own_folder, ignore_errors=True)  # The input has ended, so the grader may have been killed.
+
+
+def _serve_requests(*, once: bool) -> None:
+    """Run pytest for each line of the standard input."""
     for request in sys.stdin:
         arguments, output, folder = json.loads(request)
         if once:
@@ -197,11 +268,13 @@ def run_pytest(arguments: list[str], output: str, folder: str) -> NoReturn:
         os.dup2(1, 2)  # and so do errors.
         os.chdir(folder)
         invalidate_caches()  # Files may have been created since the warm process did its imports.
-        exit_code = int(import_module("pytest").main(arguments))
+        exit_code = import_module(READY_SESSION).run_pytest(arguments)
         sys.stdout.flush()
+    except Exception:
+        traceback.print_exc()  # The grader reports the last line of the output.
     finally:
         os._exit(exit_code)  # A fork must never return into the loop of the warm process.
 
 
 if __name__ == "__main__":
-    main(Path(sys.argv[1]), once=ONCE in sys.argv[2:])
+    main(sys.argv[1:])

@@ -67,6 +67,7 @@ def connect(worker: WebWorker, lesson: str) -> Callable[[str], str]:
     # Remove the entry "", which stands for the current folder. Otherwise a student's file there could replace a module.
     sys.path[:] = [folder for folder in sys.path if folder]
     if lesson:
+        import_module(LESSONS).collect_tests(lesson)
         return partial(import_module(LESSONS).answer, lesson)
     answer = partial(import_module(FIGURES).answer, tell=worker.tell)
     with_time_limit = rule_limit()  # as a decorator, it stops any rule that runs for too long

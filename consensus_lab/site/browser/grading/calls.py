@@ -1,6 +1,7 @@
 """Runs the requests of a lesson's page in the browser. Each names a function, which is called on the student's files.
 
-For speed, the page takes a snapshot of Python's memory after `prepare`, and restores it before each run of the grader.
+For speed, the page stores a snapshot of Python's memory after `prepare`, for later visits. It takes another one after
+`collect_tests`, and restores that before each run of the grader.
 """
 
 from __future__ import annotations
@@ -10,6 +11,8 @@ import json
 import os
 import random
 import shutil
+import tempfile
+from collections import Counter
 from contextlib import suppress
 from functools import cache
 from importlib import import_module
@@ -17,8 +20,10 @@ from pathlib import Path
 from typing import Any
 
 from consensus_lab.grading.grade import GraderFailed
+from consensus_lab.grading.judged import survived
 from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.grading.packs import MODULE
+from consensus_lab.grading.runner.ready_session import get_ready
 from consensus_lab.grading.runner.warm_process import warm_up
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.kernel.context import TimeLimit
@@ -34,16 +39,8 @@ LATE_IMPORTS = (
     f"{__package__}.folders",
     f"{__package__}.step_replay",
     "consensus_lab.site.browser.lesson_boards",
-    "consensus_lab.grading.pictures.cases",
-    "consensus_lab.grading.pictures.counterexamples",
-    "consensus_lab.grading.pictures.runs",
-    "consensus_lab.grading.promises.first_difference",
-    "pdb",
-    "_ast_unparse",
-    "_pytest._argcomplete",
-    "encodings.unicode_escape",
 )
-"""Modules that are imported only in the middle of grading. `prepare` imports them, so that the snapshot has them."""
+"""Modules that only a page's requests import. `prepare` imports them, so that the snapshot has them."""
 _lesson = cache(find_lesson)
 
 
@@ -53,8 +50,15 @@ def prepare(name: str) -> None:
     for module in LATE_IMPORTS:
         with suppress(ImportError):  # This only saves time, so a missing module does not matter.
             import_module(module)
+    survived(Counter())  # This imports the code with which the subjects word their counts.
     # Later garbage collections need not visit the objects that exist so far.
     gc.collect()
+    gc.freeze()
+
+
+def collect_tests(name: str) -> None:
+    """Get pytest ready to run this lesson's tests. That needs files, which the stored snapshot cannot hold."""
+    get_ready(_lesson(name).folder / "test_exercise.py", Path(tempfile.mkdtemp(prefix="consensus-lab-")))
     gc.freeze()
 
 

@@ -21,8 +21,9 @@ from consensus_lab.grading.difference_from_library import difference_in, without
 from consensus_lab.grading.findings import without_the_run
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.reports import Result, command_in
-from consensus_lab.grading.runner.child_process import Running
+from consensus_lab.grading.runner.child_process import Running, lab_options
 from consensus_lab.grading.runner.events import Events
+from consensus_lab.grading.runner.ready_session import run_pytest
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.presentation.comparison import Comparison
 from consensus_lab.scenarios import time_limit
@@ -183,19 +184,16 @@ def replaying(records: Iterator[Record], depth: int, command: list[str], output:
     `child_process.Start`.
     """
     arguments = command[command.index("pytest") + 1 :]
-    paths: dict[str, Path] = {}  # the values of options such as --lab-log=PATH
-    for argument in arguments:
-        option, _, value = argument.partition("=")
-        paths[option] = Path(value)
-    log = paths["--lab-log"]
+    paths = {option: Path(value) for option, value in lab_options(arguments).items()}
+    log = paths["lab_log"]
     # The grader's instructions for pytest include the key with which each event in the log must be signed.
-    signing_key = json.loads(paths["--lab-orders"].read_bytes())["key"]
+    signing_key = json.loads(paths["lab_orders"].read_bytes())["key"]
 
     record = next(records, None)
     if record is None:
         sys.setrecursionlimit(depth)
-        sender = _Sender(log, signing_key, paths["--lab-traces"].absolute())
-        pytest.main([*arguments, "-p", "no:faulthandler"], plugins=[sender])
+        sender = _Sender(log, signing_key, paths["lab_traces"].absolute())
+        run_pytest(["-p", "no:faulthandler", *arguments], plugins=[sender])
         raise AskAgain
 
     # Write the files that the process would have left, and sign its events with the key that the grader expects.

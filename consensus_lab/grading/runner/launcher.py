@@ -1,0 +1,67 @@
+"""Starts the processes in which tests run.
+
+This module imports almost nothing, so `consensus-lab grade` can start such a process before it has imported the rest of
+the grader. Each of the two processes needs some tenths of a second for its imports, and they then do them side by side.
+"""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import NamedTuple
+
+import consensus_lab
+from consensus_lab.net.platforms.processes import end_group, start_group
+
+ONCE = "--once"  # the option with which a warm process runs pytest itself, once, instead of forking
+
+
+class EarlyProcess(NamedTuple):
+    """A warm process for one run of pytest, which was started before it was known what to grade."""
+
+    process: subprocess.Popen[bytes]
+    environment: dict[str, str]  # the variables with which it was started
+
+
+@contextmanager
+def start_early() -> Iterator[EarlyProcess]:
+    """Start a process that imports pytest, for `warm_process.early_start`. It is ended when the context ends."""
+    process = start_warm_process(ONCE)
+    try:
+        yield EarlyProcess(process, surroundings())
+    finally:
+        end_warm_process(process)
+
+
+def start_warm_process(*arguments: str) -> subprocess.Popen[bytes]:
+    """Start a process that runs `warm_process.main`: it gets pytest ready, and then waits for requests."""
+    # -P keeps the working folder off the import path, so that a student's file cannot replace a module.
+    command = [sys.executable, "-P", "-m", f"{__package__}.warm_process", *arguments]
+    pipe = subprocess.PIPE
+    return start_group(command, bufsize=0, env=surroundings(), stdin=pipe, stdout=pipe, stderr=subprocess.DEVNULL)
+
+
+def end_warm_process(process: subprocess.Popen[bytes]) -> None:
+    """Kill a warm process and close its pipes, unless this function has already done so."""
+    assert process.stdout is not None
+    if not process.stdout.closed:
+        end_group(process)
+        process.communicate()
+
+
+def surroundings() -> dict[str, str]:
+    """The child's environment variables. This package comes first on its path, and PYTEST_* is not inherited."""
+    inherited = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
+    python_path = str(Path(consensus_lab.__file__).parents[1])
+    if inherited.get("PYTHONPATH"):
+        python_path += os.pathsep + inherited["PYTHONPATH"]
+    return inherited | {
+        "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
+        "PYTHONHASHSEED": "0",  # A rule that iterates over a set must get the same marks each time.
+        "PYTHONPATH": python_path,
+        "PYTHONUTF8": "1",
+    }
