@@ -14,6 +14,7 @@ PARTS = (
     "released",
     "simulator",
     "grading",
+    "verdicts",
     "browser",
     "checker",
     "cores",
