@@ -10,12 +10,27 @@ from collections.abc import Iterator, Sequence
 from random import Random
 
 from consensus_lab.kernel import Address, Disconnected, Links
-from consensus_lab.sim import Choice, Crash, Deliver, Drop, Fire, Recover, Reset, RuleFailed, Sync, World, WorldStep
+from consensus_lab.sim import (
+    Choice,
+    Crash,
+    Deliver,
+    Drop,
+    Fire,
+    Recover,
+    Reset,
+    RuleFailed,
+    Submit,
+    Sync,
+    World,
+    WorldStep,
+)
 
 BUDGET = 5_000
 """The number of steps that one search may take. Unlike a time limit, it gives the same result on every machine."""
 MOST_EPISODES = 4
 LONGEST_EPISODE = 80  # steps
+SIMULTANEOUS = 100_000
+"""Timers that are due within this many microseconds of each other may fire in either order. A step takes 1,000."""
 
 
 def violating_steps(start: World, node: Address, is_synchronous: bool) -> list[WorldStep] | None:
@@ -39,11 +54,18 @@ def violating_steps(start: World, node: Address, is_synchronous: bool) -> list[W
 def is_timely(start: World, steps: Sequence[WorldStep]) -> bool:
     """Whether these steps could happen on a synchronous network, on which only crashes lose messages."""
     world = start
+    last_before_timeout = -1  # the serial number of the last message that was sent before the latest timeout
     for step in steps:
         choice = step.choice
-        if isinstance(choice, Fire) and choice not in _timely_moves(world):
-            return False
-        if isinstance(choice, Drop):
+        if isinstance(choice, Fire):
+            if choice not in _timely_moves(world):
+                return False
+            last_before_timeout = world.serial
+        elif isinstance(choice, Deliver):
+            # A message to a crashed node stays in flight. It would be late if it arrived after the restart.
+            if choice.envelope(world).serial <= last_before_timeout:
+                return False
+        elif isinstance(choice, Drop):
             if world.machines[choice.sender].up and world.machines[choice.to].up:
                 return False
         elif choice.fault and not isinstance(choice, Crash):
@@ -52,15 +74,25 @@ def is_timely(start: World, steps: Sequence[WorldStep]) -> bool:
     return True
 
 
+def timely_steps(world: World) -> Iterator[WorldStep]:
+    """Continue a run on a synchronous network, without faults or requests, for as long as anything can happen."""
+    while True:
+        moves = [move for move in _timely_moves(world) if not isinstance(move, Submit)]
+        if not moves:
+            return
+        step = world.step(moves[0])
+        yield step
+        world = step.world
+
+
 def _timely_moves(world: World) -> list[Choice]:
     """The possible steps if a timer fires only after all messages have arrived, and no later timer fires first."""
     moves = world.moves()
     if any(isinstance(move, Deliver | Sync) for move in moves):
         return [move for move in moves if not isinstance(move, Fire)]
-    # Timers that were set a few steps apart count as simultaneous, because a step takes a millisecond.
-    deadlines = {move: move.earliest(world) // 100_000 for move in moves if isinstance(move, Fire)}
-    first = min(deadlines.values(), default=0)
-    return [move for move in moves if not isinstance(move, Fire) or deadlines[move] == first]
+    deadlines = {move: move.earliest(world) for move in moves if isinstance(move, Fire)}
+    latest = min(deadlines.values(), default=0) + SIMULTANEOUS
+    return [move for move in moves if not isinstance(move, Fire) or deadlines[move] <= latest]
 
 
 class _Adversary:
@@ -97,23 +129,34 @@ class _Adversary:
     def _faults(self, world: World, left_out: Sequence[Address]) -> Iterator[Choice]:
         """Yield the faults and repairs with which an episode begins. Some of them may be impossible."""
         servers = world.cast.servers
-        if self._chance.random() < 0.4:
+        # On a synchronous network, harm needs a crash at just the right moment, so crashes are more frequent.
+        if self._chance.random() < (0.7 if self._is_synchronous else 0.4):
             victim = self._node if self._chance.random() < 0.5 else self._chance.choice(servers)
             yield Crash(victim)
             for envelope in world.network.flight:
                 if self._is_synchronous and envelope.sender == victim and self._chance.random() < 0.5:
                     yield Drop(envelope.sender, envelope.to, envelope.message)
         if self._is_synchronous:
+            yield from self._timely_restarts(world)
             return
         inside = [server for server in servers if server not in left_out]
         yield from map(Recover, inside)
         if world.cast.links is Links.FIFO:  # On a connection, silence is noticed as its loss.
             yield from (Reset(server, other) for server in left_out for other in inside)
 
+    def _timely_restarts(self, world: World) -> Iterator[Choice]:
+        """Restart some of the crashed servers. What was sent to them in the meantime is lost, rather than late."""
+        for server in world.cast.servers:
+            if not world.machines[server].up and self._chance.random() < 0.3:
+                for envelope in world.network.flight:
+                    if envelope.to == server:
+                        yield Drop(envelope.sender, envelope.to, envelope.message)
+                yield Recover(server)
+
     def _calm_stretch(self, world: World, left_out: Sequence[Address]) -> Iterator[WorldStep]:
         """Let the other nodes run. A timer fires or a request comes only a few times, when nothing else can happen."""
         impulses = self._chance.randint(0, 8)
-        is_brief = self._chance.random() < 0.4
+        is_brief = self._chance.random() < (0.7 if self._is_synchronous else 0.4)
         for _ in range(self._chance.randint(1, 8) if is_brief else LONGEST_EPISODE):
             possible = _timely_moves(world) if self._is_synchronous else world.moves()
             moves = [move for move in possible if not _involves(move, left_out)]

@@ -13,6 +13,7 @@ import networkx
 from consensus_lab.check.fuzz.shortening import Player, steps_of
 from consensus_lab.kernel import Address
 from consensus_lab.sim import Deliver, Duplicate, Pick, World, WorldStep
+from consensus_lab.turns.adversary import is_timely
 from consensus_lab.turns.moments import Moment, is_noticed
 
 
@@ -41,7 +42,8 @@ def causal_past(moment: Moment) -> list[int]:
     """The indexes of the steps in `moment.past` that the move depends on.
 
     Some faults, such as a partition, affect a node without being a step of any node. If the node could tell that they
-    are missing, the result is the whole past.
+    are missing, the result is the whole past. So it is if the turn is synchronous, and a timer would fire too early
+    without the other steps: on such a network, a timeout tells the node something about steps that it has not seen.
     """
     steps = [*moment.past, moment.world.step(moment.choice)]
     move = len(moment.past)
@@ -49,4 +51,5 @@ def causal_past(moment: Moment) -> list[int]:
     player = Player(moment.start.cast)
     replayed = steps_of(player.exactly(Pick(steps[index].choice) for index in (*causes, move)))
     looks_the_same = moment.index_in(player.start, replayed) == len(causes)
-    return causes if looks_the_same else list(range(move))
+    is_possible = not moment.turn.synchronous or is_timely(player.start, replayed)
+    return causes if looks_the_same and is_possible else list(range(move))

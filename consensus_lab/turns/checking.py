@@ -47,7 +47,7 @@ def problems_of(turn: Turn) -> Iterator[str]:
 
 def _problem_of_move(moment: Moment, outcome: Outcome) -> str:
     steps = outcome.run.trace
-    if moment.turn.synchronous and not is_timely(steps[outcome.index].world, steps[outcome.index + 1 :]):
+    if moment.turn.synchronous and not is_timely(outcome.run.start, steps):
         return "the turn is synchronous, but in this run a message is late or is lost without a crash"
     if outcome.result == "violation":
         first_violation, _ = outcome.run.violations[0]

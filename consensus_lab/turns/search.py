@@ -54,7 +54,7 @@ class Search:
         crashes = [Crash(server) for server in world.cast.servers if server != self._moment.node]
         runs = [self._beginning, self._rest_of_story(), *(self._played([*self._choices, crash]) for crash in crashes)]
         for steps in runs:
-            if is_stall(self._moment, steps):
+            if self._is_possible(steps) and is_stall(self._moment, steps):
                 return steps
         return None
 
@@ -64,7 +64,7 @@ class Search:
         if steps is None:
             whole_past = [step.choice for step in self._moment.past]
             steps = self.stall() or self._played([*whole_past, self._moment.choice])
-            steps = [*steps, *_aftermath(steps[-1].world)]
+            steps = [*steps, *_aftermath(steps[-1].world, self._moment.turn.synchronous)]
         lines = [str(step.choice) for step in steps]
         index = self._moment.index_in(self._player.start, steps)
         assert index is not None
@@ -107,7 +107,11 @@ class Search:
             return False
         if [step.choice for step in steps[:count]] != self._choices:
             return False
-        return not self._moment.turn.synchronous or adversary.is_timely(steps[count - 1].world, steps[count:])
+        return self._is_possible(steps)
+
+    def _is_possible(self, steps: Sequence[WorldStep]) -> bool:
+        """Whether a run respects the turn's assumption about timing, both before and after the move."""
+        return not self._moment.turn.synchronous or adversary.is_timely(self._player.start, steps)
 
     def _shortened(self, steps: Sequence[WorldStep]) -> list[WorldStep]:
         def fails(run: Moves) -> bool:
@@ -132,11 +136,12 @@ def is_stall(moment: Moment, steps: Sequence[WorldStep]) -> bool:
     return stalls.reaches(read_claim(moment.turn.goal), player.world_after(sound_run)) is True
 
 
-def _aftermath(world: World) -> Iterator[WorldStep]:
+def _aftermath(world: World, is_synchronous: bool) -> Iterator[WorldStep]:
     """Yield the calm steps that follow, until only timers are left."""
     if world.at_rest:
         return
-    for step in islice(stalls.calm_steps(world), AFTERMATH):
+    steps = adversary.timely_steps(world) if is_synchronous else stalls.calm_steps(world)
+    for step in islice(steps, AFTERMATH):
         yield step
         if step.world.at_rest:
             return
