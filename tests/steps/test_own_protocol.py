@@ -1,12 +1,15 @@
 """After the main steps, the learner's protocol runs, although the lesson's other exercises are still blank."""
 
 import pytest
+from consensus_lab.site.browser.grading.own_rules import own_board
 
 from consensus_lab.grading.lessons import lessons
 from consensus_lab.grading.workbook import start
-from consensus_lab.site.browser.grading.own_rules import own_board
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.methods import method_in, with_method
+
+FIRST_ATTEMPTS = {"UncertainParticipant"}
+"""The rules that a later step replaces. In three-phase commit, a timeout ends up starting the election of a backup."""
 
 
 @pytest.mark.parametrize("lesson", [each for each in lessons() if steps_of(each).all], ids=lambda each: each.short)
@@ -17,4 +20,4 @@ def test_the_rules_of_the_main_steps_run_with_the_librarys_other_rules(lesson, t
         book.write(with_method(book.text, lesson, name, method_in(lesson.read("solution.py"), name)))
     processes = own_board(book).cast.processes.values()
     running = {base.__name__ for process in processes for base in type(process).__mro__}
-    assert running & {exercise.name for exercise in lesson.exercises} == written
+    assert running & {exercise.name for exercise in lesson.exercises} == written - FIRST_ATTEMPTS

@@ -399,7 +399,7 @@ shown(Ack, speech=lambda _: tr("I have received your decision."))
 shown(
     DecisionRequest,
     token=lambda _: Chip("?", "amber"),
-    speech=lambda _: tr("I was down. Was it commit or abort?"),
+    speech=lambda _: tr("Was it commit or abort?"),
 )
 shown(Election, speech=lambda _: tr("Are you up? Then replace the coordinator."))
 shown(

@@ -34,6 +34,9 @@ def is_stuck_on_purpose(performance):
         return False
     for pick in leave_story(world):
         world = world.take(*pick)
+    goal = goal_despite_faults(world)
+    if goal and stall(world, scenario.picker(), goal):  # They wait for a repair that the protocol does not need.
+        return True
     return bool(stall(repaired(world), scenario.picker(), open_goal))
 
 

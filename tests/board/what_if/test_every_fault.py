@@ -54,6 +54,7 @@ def test_it_refutes_branches_that_stay_as_trimmed_as_their_story(story, finding,
         ("ping/stuck", True),
         ("paxos/duel-without-end", True),
         ("paxos/without-p1", True),
+        ("three-phase-commit/waits-in-doubt", True),
         ("ping/booked-once", False),  # it replaces a rule, too, but comes to an end
         ("paxos/majority-lost", False),  # it ends in a wait, but one that a repair ends
     ],
