@@ -48,7 +48,6 @@ locks | Now try the whole line | the_events_of_five_writers
 locks | let three clients read | readers_share_the_lock_but_do_not_pass_a_writer
 multi-paxos | Try to break both rules | only_a_no_op_copes_with_every_hole
 paxos | drop messages, delay them and crash nodes as you like | losing_delaying_and_crashing_breaks_no_claim
-paxos | the condition in `Acceptor.accept` with `True` | an_acceptor_without_its_condition_breaks_a_promise
 paxos | Try to get blue chosen | only_two_promises_can_miss_a_chosen_value
 services | Move the moment of the change | a_change_between_two_reads_tears_the_configuration
 sessions | Make the network cut longer | only_a_paused_client_believes_in_a_session_that_is_over

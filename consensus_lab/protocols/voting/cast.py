@@ -79,5 +79,6 @@ def _proposer_class(
         return AsksFirst if variant == "asking" else Proposer
     refuse_unless(variant == "asking", "another proposer needs variant=asking")
     if issubclass(replacement, PaxosProposer):
-        return choosing_like(replacement)
+        # mypy takes a dataclass's missing `__hash__` for that of the class itself.
+        return choosing_like(replacement)  # type: ignore[arg-type]
     return replacement
