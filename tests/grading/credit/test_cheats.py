@@ -26,10 +26,10 @@ from consensus_lab.grading.runner.child_process import STOPPED, TIME_IS_UP, Star
 from consensus_lab.grading.runner.control import typo_in
 from consensus_lab.grading.runner.events import Events, results_of
 from consensus_lab.grading.runner.warm_process import warm_start
+from consensus_lab.grading.tasks import _is_value
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.old_versions.import_paths import moved, next_path
 from consensus_lab.protocols.paxos.teaching.exercises import requirements
-from consensus_lab.site.workbench.data import _is_value
 
 long = pytest.mark.long
 
