@@ -63,7 +63,8 @@ def outcome_of(moment: Moment, move: Move) -> Outcome:
     if not file.is_file():
         raise BadInput(f"{file} is missing; '{SEARCH_COMMAND} {moment.turn.path}' searches for this run")
     story = moment.story.scenario
-    cast = moment.cast_for(move)
+    # The requests that the story submits must not be waiting in the cast, or a line `run` would submit them too early.
+    cast = replace(moment.cast_for(move), requests=story.cast.requests)
     script = TextScript(str(file), story.title, cast, beats=read_beats(read_text(file)))
     # The story's title and variant speak of its own faulty rule, which this run does not have.
     run = replace(story, title=move.text, cast=cast, script=script.perform, path=file, variant="").perform()

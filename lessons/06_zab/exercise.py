@@ -1,8 +1,8 @@
 """Lesson 06_zab: make a prediction, write five rules of ZAB, repair a sixth, and play
-the adversary.
+the adversary. One more rule is extra credit.
 
-Each class below, except the first and the last, is a complete server from the library
-with one rule missing. The README explains what that rule must do and what you can use.
+Each subclass of Peer below is a complete server from the library with one rule missing.
+The README explains what that rule must do and what you can use.
 """
 
 # Some of these imports are only for your answers.
@@ -14,6 +14,7 @@ from consensus_lab.kernel import Address, Context
 from consensus_lab.protocols.zab.learner_handler import Stage
 from consensus_lab.protocols.zab.messages import (
     ACK,
+    ACKEPOCH,
     NEWLEADER,
     PROPOSAL,
     TRUNC,
@@ -123,4 +124,16 @@ class HurryingAdversary(Adversary):
     def schedule(self, game: Game) -> str:
         raise NotImplementedError(
             f"'{game.name}': which disk is late, and which server already relies on it?"
+        )
+
+
+class ComparingLeader(Peer):
+    """Extra exercise 9: a follower accepts your epoch, and describes its log.
+    Is that log ahead of yours?
+    """
+
+    def is_ahead(self, ack: ACKEPOCH) -> bool:
+        raise NotImplementedError(
+            "Which log may have a committed write that the other lacks? "
+            "Is it always the longer one?"
         )

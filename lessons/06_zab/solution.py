@@ -9,6 +9,7 @@ from consensus_lab.kernel import Address, Context
 from consensus_lab.protocols.zab.learner_handler import Stage
 from consensus_lab.protocols.zab.messages import (
     ACK,
+    ACKEPOCH,
     NEWLEADER,
     PROPOSAL,
     TRUNC,
@@ -175,3 +176,18 @@ class HurryingAdversary(Adversary):
             deliver n3 -> n3 ACK
             deliver n3 -> n1 COMMIT
         """
+
+
+class ComparingLeader(Peer):
+    """Compare the current epochs first, and the last zxids only if those are equal.
+
+    A server that has entered an epoch has every write that was committed before it. So
+    whatever else a log from an earlier epoch contains was never committed, however high
+    its zxid is. Within one epoch, the log with the higher zxid has all that the other
+    has. An equal log is not ahead, or servers that agree could never begin an epoch.
+    """
+
+    def is_ahead(self, ack: ACKEPOCH) -> bool:
+        follower_history = (ack.current_epoch, ack.zxid)
+        leader_history = (self.current_epoch, self.history.last_processed)
+        return follower_history > leader_history

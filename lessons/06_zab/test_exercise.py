@@ -18,7 +18,11 @@ from consensus_lab.grading.schedules import played
 from consensus_lab.protocols.zab import cast
 from consensus_lab.protocols.zab.teaching.exercises import requirements as promises
 from consensus_lab.protocols.zab.teaching.exercises.games import zab_games
-from consensus_lab.protocols.zab.teaching.exercises.stories import N1_COMES_BACK, ZAB
+from consensus_lab.protocols.zab.teaching.exercises.stories import (
+    N1_COMES_BACK,
+    N1_IS_AHEAD_OF_N4,
+    ZAB,
+)
 
 points = pytest.mark.points
 
@@ -422,3 +426,45 @@ class TestHurryingAdversary:
     @pytest.mark.parametrize("game", zab_games(), ids=lambda game: game.name)
     def test_your_schedule_wins_the_game(self, exercise, game, record_property):
         played(exercise.HurryingAdversary(), game).award(record_property, 2)
+
+
+class TestComparingLeader:
+    """A follower accepts your epoch, and describes its log.
+    Is that log ahead of yours?
+    """
+
+    is_extra = True  # Its points come on top of the lesson's.
+
+    @points(1, rubric="progress")
+    def test_a_follower_with_the_same_log_is_counted(self, exercise):
+        story = """
+            run for 3 s
+            expect n3.zab_state = BROADCAST
+        """
+        players = calm(logs=("1.1", "1.1", "1.1"), peer=exercise.ComparingLeader)
+        script(players, story)
+
+    @points(1, rubric="progress")
+    def test_a_longer_log_from_an_earlier_epoch_is_not_ahead(self, exercise):
+        story = """
+            crash n1                      # n2 has the later epoch, and needs n3
+            run for 3 s
+            expect n2.zab_state = BROADCAST
+        """
+        script(calm(**TOO_LONG, peer=exercise.ComparingLeader), story)
+
+    @points(2, rubric="safety")
+    def test_a_write_that_is_committed_after_the_votes_survives(self, exercise):
+        story = f"""
+            {N1_IS_AHEAD_OF_N4}
+            run for 1 s                   # n1 reports 2.1, which n4 lacks
+            expect n4.zab_state = DISCOVERY
+            expect n1.log = (Zxid(1, 1), Zxid(2, 1))
+        """
+        players = calm(servers=5, logs=("1.1",) * 5, peer=exercise.ComparingLeader)
+        script(players, story)
+
+    @points(1, rubric="safety")
+    def test_on_generated_cases(self, exercise):
+        """For any two logs it tells whether the follower's is ahead"""
+        keeps(exercise.ComparingLeader, promises.compares_the_logs)

@@ -740,6 +740,8 @@ def _leaderinfo_speech(info: LEADERINFO) -> str:
 
 
 def _ackepoch_speech(ack: ACKEPOCH) -> str:
+    if ack.current_epoch == -1:
+        return tr("I had accepted this epoch before. Do not count me.")
     if ack.zxid == ZERO:
         return tr("I accept your epoch. My log is empty.")
     if ack.zxid.counter == 0:  # it is no write, but the start of an epoch
@@ -748,6 +750,8 @@ def _ackepoch_speech(ack: ACKEPOCH) -> str:
 
 
 def _ackepoch_token(ack: ACKEPOCH) -> Chip:
+    if ack.current_epoch == -1:
+        return Chip(tr("no promise"), "amber")
     if ack.zxid.counter == 0:
         return Chip("✓", "green")
     return Chip(tr("up to {zxid}", zxid=str(ack.zxid)), "green")

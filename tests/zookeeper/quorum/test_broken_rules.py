@@ -21,6 +21,7 @@ from consensus_lab.protocols.zab.invariants import peers
 from consensus_lab.protocols.zab.messages import ACKEPOCH, NEWLEADER, ConnectTimeout, ZabState
 from consensus_lab.protocols.zab.peer import Peer
 from consensus_lab.protocols.zab.teaching import wrong_variants as zab
+from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim import Choice, Crash, Deliver, Fire, Recover, Submit, Sync, World
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.teaching.simulation.whole_servers import Hears, Says, whole_ensemble
@@ -156,6 +157,25 @@ def a_follower_joins_during_a_write() -> None:
     run.expect_answer()
 
 
+def a_write_is_committed_after_the_votes() -> None:
+    """Five servers take the steps of the story zab/compares-the-logs, from its first fault to its partition."""
+    run = Run(5)
+    run.write_and_wait("n5")
+    choices = [step.choice for step in load_scenario("zab/compares-the-logs").perform().trace]
+    faults = [index for index, choice in enumerate(choices) if choice.fault]
+    for choice in choices[faults[0] : faults[-1] + 1]:
+        if isinstance(choice, Submit):
+            run.write("n5")
+        elif isinstance(choice, Deliver):
+            # The messages differ from the story's, but each link delivers its oldest one.
+            link = (choice.sender, choice.to)
+            run.take(next(m for m in run.world.moves() if isinstance(m, Deliver) and (m.sender, m.to) == link))
+        else:
+            run.take(choice)
+    run.expect_answer()
+    run.go_on()
+
+
 # The wrong answers of these two names call ``super()``, which has no such rule in the library's own class.
 
 
@@ -183,6 +203,7 @@ BROKEN = {  # the rule: a wrong answer that has it, a run that needs it, and wha
     "truncate": (zab.KeepsWhatItWasToldToCut, a_write_is_discarded, "PrimaryIntegrity"),
     "enter_epoch": (zab.AcknowledgesBeforeTheDisk, a_write_survives_on_a_slow_disk, "Durable"),
     "synchronise": (zab.LeavesOutWhatIsOutstanding, a_follower_joins_during_a_write, "the write is not answered"),
+    "is_ahead": (zab.TrustsTheElection, a_write_is_committed_after_the_votes, "Durable"),
 }
 
 
@@ -204,7 +225,9 @@ def test_every_rule_of_the_lessons_is_broken_once() -> None:
     assert rules_of_the_lessons() == list(BROKEN)
 
 
-@pytest.mark.parametrize("rule", BROKEN)
+@pytest.mark.parametrize(
+    "rule", [pytest.param(rule, marks=pytest.mark.long) if rule == "is_ahead" else rule for rule in BROKEN]
+)
 def test_a_default_ensemble_goes_wrong_with_a_broken_rule(rule: str, monkeypatch: pytest.MonkeyPatch) -> None:
     _, run, sentence = BROKEN[rule]
     run()

@@ -2,9 +2,10 @@
 epoch, under a strip with the phases.
 
 ``epochs`` lines up the accepted and the current epochs, ``clients`` adds each server's
-data and its last answer to a client, ``long`` leaves out the tallies to make room for
-the logs, and ``votes`` is the board of the election. What stands beside a server is in
-`standings`, and the sentences under a board are in `sentences`.
+data and its last answer to a client, and ``replies`` does so without the tallies.
+``long`` leaves out the tallies to make room for the logs, and ``votes`` is the board of
+the election. What stands beside a server is in `standings`, and the sentences under a
+board are in `sentences`.
 
 A transaction is dashed while it is only in memory, hollow once it is on disk, and solid
 once the server also knows that it is committed. A story can introduce the topics
@@ -123,7 +124,15 @@ def clients(view: View) -> Board:
 
 def long(view: View) -> Board:
     """The board for long logs, which get the room that the tallies would take."""
-    logs = board(view)
+    return _without_tallies(board(view))
+
+
+def replies(view: View) -> Board:
+    """Like `clients`, for a story that asks how many ACKs a leader should wait for."""
+    return _without_tallies(clients(view))
+
+
+def _without_tallies(logs: Board) -> Board:
     standings = {
         me: standing._replace(tally=None) for me, standing in logs.standings.items()
     }
@@ -134,6 +143,7 @@ BOARDS = {
     "logs": board,
     "epochs": epochs,
     "clients": clients,
+    "replies": replies,
     "long": long,
     "votes": election.board,
 }

@@ -164,7 +164,7 @@ def results(
     changes = election.compared(before, after, Peer)
     for me, old, new in changes:
         if new.leads:
-            yield from _leader_results(me, old, new)
+            yield from _leader_results(me, old, new, deliveries)
     for me, old, new in changes:
         if new.leads:
             continue
@@ -251,7 +251,9 @@ def _are_lost(zxids: Sequence[Zxid], leader: Peer, view: View) -> bool:
     return True
 
 
-def _leader_results(me: Address, old: Peer, new: Peer) -> Iterator[Fact]:
+def _leader_results(
+    me: Address, old: Peer, new: Peer, deliveries: Sequence[Delivery]
+) -> Iterator[Fact]:
     """Say whether a leader has chosen its epoch, and what it proposed and committed.
 
     `old` and `new` are the leader before and after a round of steps.
@@ -277,13 +279,28 @@ def _leader_results(me: Address, old: Peer, new: Peer) -> Iterator[Fact]:
     start = max(old.last_committed, Zxid(new.epoch, 0))
     later_txns = new.history.after(start)
     committed = [txn.zxid for txn in later_txns if txn.zxid <= new.last_committed]
-    if committed:
-        yield fact(
-            "{who} has a quorum of ACKs, and commits {zxids}.",
-            RESULT,
-            who=me,
-            zxids=_zxid_list(committed),
-        )
+    if not committed:
+        return
+    names = {"who": me, "zxids": _zxid_list(committed)}
+    if _lacks_quorum(me, old, committed[-1], deliveries):
+        yield fact("{who} commits {zxids}.", RESULT, **names)
+    else:
+        yield fact("{who} has a quorum of ACKs, and commits {zxids}.", RESULT, **names)
+
+
+def _lacks_quorum(
+    me: Address, old: Peer, zxid: Zxid, deliveries: Sequence[Delivery]
+) -> bool:
+    """Whether a leader has received ACKs for `zxid` in this round, but too few for a
+    quorum even with the earlier ones. A faulty rule may commit all the same.
+    """
+    senders = {
+        delivery.sender
+        for delivery in deliveries
+        if delivery.to == me and delivery.message == m.ACK(zxid)
+    }
+    earlier_senders = old.outstanding.get(zxid, set())
+    return bool(senders) and not old.quorum.reached(senders | earlier_senders)
 
 
 def _answered_reads(event: Event) -> Iterator[Fact]:

@@ -316,6 +316,16 @@ class CountsOnItsOwnEpoch(Peer):
         return self.accepted_epoch + 1
 
 
+@wrong("zab/accepted-is-not-entered", NEXT_EPOCH, steps=3, after="n2 leads without n1")
+class CountsOnItsLastZxid(Peer):
+    """the leader chooses the epoch after that of its last zxid, which another leader
+    may have taken
+    """
+
+    def next_epoch(self, accepted: int) -> int:
+        return self.history.last_logged.epoch + 1
+
+
 @wrong("n3 has accepted a later epoch than its followers", NEXT_EPOCH, steps=3)
 class CountsOnWhoeverSpokeLast(Peer):
     """the leader chooses the epoch after the last acceptedEpoch that it hears, not

@@ -279,6 +279,73 @@ def chooses_the_epoch_after(
     node.has("epoch", max(reported) + 1, why)
 
 
+# -- the leader compares the logs ------------------------------------------------------
+
+
+def compares_the_logs(trial: Trial) -> None:
+    """A follower is ahead exactly when its (currentEpoch, last zxid) is the greater."""
+    log = pick(trial, LOGS[1:])
+    last = _student_server(trial, 3, log).process.history.last_processed
+    # In the epochs after that of the last zxid, nothing was written.
+    epoch = last.epoch + pick(trial, (0, 1, 2))
+    follower_epoch = pick(trial, (epoch, epoch + 1, epoch - 1))
+    zxids = (
+        last,
+        Zxid(last.epoch, last.counter + 1),
+        Zxid(last.epoch, last.counter + 9),
+        Zxid(last.epoch, max(1, last.counter - 1)),
+        Zxid(last.epoch + 1, 1),
+        m.ZERO,
+    )
+    # No log has a transaction from an epoch after its server's currentEpoch.
+    zxid = pick(trial, [zxid for zxid in zxids if zxid.epoch <= follower_epoch])
+    accepted = max(epoch, follower_epoch)
+    trial.given(
+        "with the current epoch {epoch} and the last zxid {zxid}",
+        epoch=epoch,
+        zxid=Short(last),
+    )
+    node = _student_server(
+        trial, 3, log, epochs=(str(epoch),) * 3, accepted=(str(accepted),) * 3
+    )
+    _elect(node)
+    with node.quietly():
+        _register(node, "n2", accepted)
+
+    ack = m.ACKEPOCH(zxid, follower_epoch)
+    answer = bool(node.process.clone().is_ahead(ack))
+    node.hears("n2", ack)
+    if answer != ((follower_epoch, zxid) > (epoch, last)):
+        trial.fail(
+            "it returned {answer}. {why}",
+            due.returns(not answer),
+            answer=answer,
+            why=_why_ahead_or_not(ack, epoch, last),
+        )
+
+
+def _why_ahead_or_not(ack: m.ACKEPOCH, epoch: int, last: Zxid) -> str:
+    if ack.current_epoch > epoch:
+        return tr(
+            "The follower has entered a later epoch, so its log is ahead, whatever its "
+            "last zxid is."
+        )
+    if ack.current_epoch < epoch:
+        return tr(
+            "The follower's log is from an earlier epoch, so it is not ahead, whatever "
+            "its last zxid is."
+        )
+    if ack.zxid > last:
+        return tr(
+            "Both are in the same epoch, and the follower has transactions that the "
+            "leader lacks. They may be committed."
+        )
+    return tr(
+        "Both are in the same epoch, and the leader has every transaction that the "
+        "follower has."
+    )
+
+
 # -- the leader commits ----------------------------------------------------------------
 
 
