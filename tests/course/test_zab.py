@@ -8,6 +8,7 @@ import pytest
 from consensus_lab.protocols import zab
 from consensus_lab.protocols.zab.teaching.widgets import WAITING, commit_rule, joining
 from consensus_lab.scenarios.catalogue import scenario_files
+from consensus_lab.site.workbench.step_markers import story_in_marker
 
 COURSE = Path(__file__).parents[2] / "site"
 
@@ -18,8 +19,14 @@ def markers(folder: str, page: str) -> list[str]:
 
 @pytest.mark.parametrize("page", ["election", "zab"])
 def test_every_story_is_a_figure(page):
-    stories = {f"trace: {name}" for name in scenario_files() if name.startswith(f"{page}/")}
-    assert stories <= {marker.removesuffix(" no-quiz") for marker in markers("pages", page)}
+    shown = set()
+    for marker in markers("pages", page):
+        kind, *arguments = marker.split()
+        if kind == "trace:":
+            shown.add(arguments[0])
+        elif kind == "step:":
+            shown.add(story_in_marker(tuple(arguments)))
+    assert {name for name in scenario_files() if name.startswith(f"{page}/")} <= shown
 
 
 def test_each_obvious_commit_rule_has_one_fault_that_breaks_it():
