@@ -154,7 +154,8 @@ def test_the_acceptor_of_lesson_03_treats_duplicates_as_its_handout_says():
 @pytest.mark.parametrize("name", ["two-phase-commit", "paxos", "multi-paxos", "election", "zab", "raft"])
 def test_a_handout_names_every_message_and_timer_that_wins_its_games(name: str):
     lesson = find_lesson(name)
-    needed = re.findall(r"(?:deliver \S+ -> \S+|fire \S+) (\w+)", lesson.solution(lesson.exercises[-1]).rule)
+    adversary = [exercise for exercise in lesson.exercises if not exercise.extra][-1]
+    needed = re.findall(r"(?:deliver \S+ -> \S+|fire \S+) (\w+)", lesson.solution(adversary).rule)
     assert needed
     assert [word for word in needed if not says(name, word)] == []
 

@@ -1,12 +1,14 @@
 """After the main steps, the learner's protocol runs, although the lesson's other exercises are still blank."""
 
 import pytest
-from consensus_lab.site.browser.grading.own_rules import own_board
 
 from consensus_lab.grading.lessons import lessons
 from consensus_lab.grading.workbook import start
+from consensus_lab.kernel import Process
+from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.methods import method_in, with_method
+from consensus_lab.steps.own_rules import own_board
 
 FIRST_ATTEMPTS = {"UncertainParticipant"}
 """The rules that a later step replaces. In three-phase commit, a timeout ends up starting the election of a backup."""
@@ -20,4 +22,7 @@ def test_the_rules_of_the_main_steps_run_with_the_librarys_other_rules(lesson, t
         book.write(with_method(book.text, lesson, name, method_in(lesson.read("solution.py"), name)))
     processes = own_board(book).cast.processes.values()
     running = {base.__name__ for process in processes for base in type(process).__mro__}
-    assert running & {exercise.name for exercise in lesson.exercises} == written - FIRST_ATTEMPTS
+    # A step's exercise may also be a prediction, which is no rule of a node.
+    classes = vars(load_module(lesson.folder / "solution.py"))
+    rules = {name for name in written if issubclass(classes[name], Process)}
+    assert running & {exercise.name for exercise in lesson.exercises} == rules - FIRST_ATTEMPTS
