@@ -6,8 +6,8 @@ rest of the package only when they are called, because Textual is slow to load.
 
 from __future__ import annotations
 
+import builtins
 import gc
-import io
 import os
 import sys
 from typing import TYPE_CHECKING
@@ -83,13 +83,17 @@ def follow(
     _run(LiveApp(session, journeys, real, warnings, view=view, preferences=Preferences.of_user()))
 
 
+def _refuse_input(prompt: object = "", /) -> str:
+    """Replaces `input`, with which a user's rule would stop the screen and take its keys."""
+    raise OSError("input() cannot be used here, because the screen has the keyboard")
+
+
 def _run(app: SteppingApp) -> None:
-    # Textual reads the keys from `sys.__stdin__`. A rule that calls `input` must fail, and not take them away from it.
-    keyboard = sys.stdin
-    sys.stdin = io.StringIO()
+    usual_input = builtins.input
+    builtins.input = _refuse_input
     try:
         app.run()
     finally:
-        sys.stdin = keyboard
+        builtins.input = usual_input
     if app.return_code:
         sys.exit(app.return_code)

@@ -36,8 +36,9 @@ class Draft:
         self.has_conflict = False
         self.notice = ""  # for the learner, about the last save or the last change of the file
         self.changes = 0  # counts the changes of the text and of the file, so that a verdict can tell that it is old
-        self._replaced: set[str | None] = set()  # the versions of the method that our own saves have replaced
-        self._has_own_text = False  # whether the text was typed here, and not taken from the file
+        self._given = starting_method(lesson, step)
+        self._replaced = {method_in(lesson.read("exercise.py"), step.exercise)}  # the older versions of the method
+        self._has_own_text = not self.is_as_given  # false once the text comes from another program
         self._resume_conflict()
 
     @property
@@ -64,7 +65,7 @@ class Draft:
     @property
     def is_as_given(self) -> bool:
         """Whether the editor still holds the text with which the step starts."""
-        return self.text == starting_method(self._lesson, self._step)
+        return self.text == self._given
 
     # -- from the editor to the file -----------------------------------------------------------------------------------
 

@@ -12,6 +12,7 @@ from consensus_lab.grading.lessons import DEFINED, HOMES, SOLUTIONS, Lesson
 from consensus_lab.grading.workbook import PRIVATE, Workbook, start, workbook_of, writing
 from consensus_lab.scenarios.user_files import BadInput, read_text
 from consensus_lab.sim.trace_files import write_whole
+from consensus_lab.steps.methods import method_in
 from consensus_lab.tui.preferences import Preferences
 
 FILE = "exercise.py"
@@ -35,7 +36,8 @@ class LessonInPlace(Lesson):
         if file != FILE or not self._original.is_file():
             return text
         original = read_text(self._original)
-        has_new_exercises = bool(set(DEFINED.findall(text)) - set(DEFINED.findall(original)))
+        new_names = set(DEFINED.findall(text)) - set(DEFINED.findall(original))
+        has_new_exercises = any("NotImplementedError" in (method_in(text, name) or "") for name in new_names)
         return text if has_new_exercises else original
 
     def keep_original(self) -> None:

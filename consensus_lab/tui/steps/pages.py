@@ -180,5 +180,5 @@ def ending_page(
     for rule in rules:
         sheet.say(rule.text, width, rule.tone)
     foot = choices_sheet(tr("What next?"), [choice.text for choice in choices], width)
-    foot.add(_keys((tr("Enter: choice {number}", number=default + 1), "forward"), width))
+    foot.add(_keys((tr("Enter: {choice}", choice=choices[default].text), "forward"), width))
     return sheet.above(foot, height)

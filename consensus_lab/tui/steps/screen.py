@@ -169,11 +169,9 @@ class StepsScreen(SheetScreen):
         choices = []
         for lesson in lessons_after(walk.lesson):
             if (lesson.folder / STEPS).is_file():
-                choices.append(
-                    Choice(tr("Go on to the lesson “{title}”", title=lesson.title), f"lesson({lesson.name!r})")
-                )
+                choices.append(Choice(tr("Go on to “{title}”", title=lesson.title), f"lesson({lesson.name!r})"))
             else:
-                sentence = "Go on to the lesson “{title}”, which you write in your own editor"
+                sentence = "Go on to “{title}”, in your own editor"
                 choices.append(Choice(tr(sentence, title=lesson.title), f"learn({lesson.name!r})"))
         further = len(walk.steps.main)  # the index of the first step under "Going further"
         if further < len(walk.order):

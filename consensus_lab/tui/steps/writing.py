@@ -93,7 +93,8 @@ class WritingScreen(SheetScreen):
         self.handout = Handout(walk.lesson, exercise)
         self.draft = Draft(walk.lesson, walk.step, walk.progress.folders)
         self.editor = CodeEditor(self.draft.text)
-        self.is_editing = not self.draft.has_conflict
+        self._was_written = walk.progress.statuses(walk.lesson, (walk.step,)) == ["written"]  # in an earlier visit
+        self.is_editing = not (self.draft.has_conflict or self._was_written)
         self.panel = "task"
         self.panel_top = 0  # the first line of the panel that is in sight
         self.hint_count = 0
@@ -105,6 +106,7 @@ class WritingScreen(SheetScreen):
         self._run_version = -1  # `Draft.changes` when the rule was last run
         self._is_run_pending = False  # whether the learner has asked for another run while the tests were working
         self._is_error_in_editor = True
+        self._reports: dict[int, Sheet] = {}  # the report on the verdict, by width
         self._panel_rows = 1
         self._editor_region = Region()
         self._examiner: Examiner | None = None
@@ -200,6 +202,8 @@ class WritingScreen(SheetScreen):
     @property
     def has_passed(self) -> bool:
         """Whether the tests have passed the rule as it is now."""
+        if self._run_version < 0:
+            return self._was_written and self.draft.changes == 0 and self.draft.is_saved
         return self.verdict is not None and self.verdict.has_passed and self._run_version == self.draft.changes
 
     def action_run(self) -> None:
@@ -276,6 +280,7 @@ class WritingScreen(SheetScreen):
         if self._run_version != self.draft.changes:
             return  # The file has changed under the tests, so nobody knows which text they have judged.
         self.verdict = verdict
+        self._reports.clear()
         storage_error = self.draft.book.remember_report(verdict.report) if verdict.report else ""
         if storage_error:
             self.draft.notice = tr("Your progress was not saved: {not_stored}", not_stored=storage_error)
@@ -472,7 +477,10 @@ class WritingScreen(SheetScreen):
         if self.panel == "result" and self.syntax_error is not None:
             return syntax_error_sheet(self.syntax_error, self._is_error_in_editor, width)
         if self.panel == "result" and self.verdict is not None:
-            return report_sheet(self.verdict, self.draft.book, width)
+            # Its picture is slow to lay out, and it stays in sight while the learner types.
+            if width not in self._reports:
+                self._reports[width] = report_sheet(self.verdict, self.draft.book, width)
+            return self._reports[width]
         return prose(self.handout.calls if self.panel == "calls" else self.handout.task, width)
 
     def _board(self, width: int, rows: int) -> Sheet:
@@ -492,7 +500,9 @@ class WritingScreen(SheetScreen):
         if self.is_testing:
             return sheet.say(tr("The tests are running …"), width, "amber", bold=True)
         if self._run_version < 0:
-            if self.walk.step.start and self.draft.is_as_given:
+            if self.has_passed:
+                sheet.say(tr("✓ Your rule has already passed its tests."), width, "green", bold=True)
+            elif self.walk.step.start and self.draft.is_as_given:
                 sheet.say(tr("The editor starts with the faulty rule. Repair it."), width, "amber")
             return sheet
         if self._run_version != self.draft.changes:

@@ -1,0 +1,191 @@
+"""The pages of the steps, without a screen: their order, what they keep covered, and that they fit 80x24."""
+
+from __future__ import annotations
+
+import re
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from consensus_lab.grading.lessons import Lesson, find_lesson
+from consensus_lab.grading.workbook import start
+from consensus_lab.language.catalogue import speaking
+from consensus_lab.language.line_breaks import columns
+from consensus_lab.language.sentences import in_paragraphs, tr, translated
+from consensus_lab.steps.files import core_path, steps_of
+from consensus_lab.steps.onward import lessons_after
+from consensus_lab.tui.board.sheet import Sheet
+from consensus_lab.tui.board.start import StartPage
+from consensus_lab.tui.preferences import Preferences
+from consensus_lab.tui.steps import PREFIX
+from consensus_lab.tui.steps.entries import entries
+from consensus_lab.tui.steps.pages import step_page
+from consensus_lab.tui.steps.panels import Handout
+from consensus_lab.tui.steps.progress import ENDING, Place, Progress, lessons_with_steps
+from consensus_lab.tui.steps.prose import prose
+from consensus_lab.tui.steps.walk import Part, Walk
+
+LESSON = find_lesson("two-phase-commit")
+
+
+def walk_at(step: str, lesson: Lesson = LESSON) -> Walk:
+    return Walk(Place(lesson, step), Progress(Preferences()))
+
+
+def letters(text: str) -> str:
+    """A text without markup and line breaks."""
+    return re.sub(r"[\s*`]", "", text)
+
+
+def every_page(walk: Walk) -> Iterator[None]:
+    """Stop at each page of the present step, with the runs of all of its moves."""
+    index = walk.index
+    while walk.index == index and walk.part not in (Part.WRITING, Part.ENDING):
+        yield
+        if walk.awaits_answer:
+            walk.choose(0)
+        elif walk.part is Part.TURN or walk.shows_verdict:
+            untried = [move for move in range(len(walk.current.turn.moves)) if move not in walk.current.tried]
+            if untried:
+                walk.choose(untried[0])
+            else:
+                walk.skip()
+        else:
+            walk.forward()
+
+
+def texts_of(walk: Walk) -> list[str]:
+    """What the learner must be able to read on the page in sight."""
+    page = walk.page
+    if walk.part is Part.TURN:
+        return [walk.current.turn.slide.sentence, *(translated(move.text) for move in walk.current.turn.moves)]
+    if walk.shows_verdict:
+        outcome = walk.current.turn.outcome(walk.move)
+        return [outcome.verdict, outcome.why]
+    if page is None:
+        return [in_paragraphs(walk.step.situation if walk.part is Part.SITUATION else walk.step.rule)]
+    if page.words == "question":
+        return [page.slide.question.question, *page.slide.question.answers]
+    return (
+        [in_paragraphs(walk.step.harm)] if page.words == "conclusion" else [page.slide.sentence, page.slide.narration]
+    )
+
+
+def all_that_can_be_seen(sheet: Sheet) -> str:
+    """The text of a sheet in a window of 80x24, which must say so if it has to be scrolled."""
+    window = sheet.window(80, 24, scrolled=0).plain()
+    assert len(window.split("\n")) == 24
+    assert max(map(columns, sheet.plain().split("\n"))) <= 80, window
+    assert len(sheet.lines) == 24 or "↑ ↓" in window, window
+    assert tr("q leave") in window, "the keys never scroll away"
+    return sheet.plain()
+
+
+@pytest.mark.long
+@pytest.mark.sample("en-01", "en-03", "zh-01")
+@pytest.mark.parametrize("lesson", list(lessons_with_steps()), ids=lambda lesson: lesson.name)
+@pytest.mark.parametrize("language", ["en", "zh"])
+def test_every_page_fits_80_by_24_or_says_that_it_scrolls(language: str, lesson: Lesson):
+    with speaking(language):
+        for step in steps_of(lesson).all:
+            walk = walk_at(step.name, lesson)
+            for _ in every_page(walk):
+                shown = all_that_can_be_seen(step_page(walk, 80, 24))
+                for text in texts_of(walk):
+                    assert letters(text) in letters(shown), (step.name, shown)
+
+
+def test_the_rule_and_the_verdicts_stay_covered_until_the_turn_is_answered_or_skipped():
+    walk = walk_at("in-doubt")
+    while walk.part is not Part.TURN:
+        assert walk.page is None or walk.page.words != "question", "the turn replaces the story's own question"
+        walk.forward()
+    walk.forward()
+    assert walk.part is Part.TURN
+    assert not {"✓", "✗"} & set(step_page(walk, 80, 24).plain().rpartition(" 1  ")[2])
+    assert walk.progress.statuses(LESSON, (walk.step,)) == ["new"]
+    walk.skip()
+    assert "A yes vote is a promise." in step_page(walk, 80, 24).plain()
+    assert walk.progress.statuses(LESSON, (walk.step,)) == ["read"]
+
+
+def test_a_step_without_a_turn_waits_for_the_answer_to_the_question_of_its_story():
+    walk = walk_at("just-tell-them")
+    for _ in range(20):
+        walk.forward()
+    assert walk.awaits_answer
+    walk.choose(1 - walk.page.slide.question.right)
+    assert {"✗ your answer", "✓ right"} <= set(re.findall(r"[✗✓] [a-z ]+$", step_page(walk, 80, 24).plain(), re.M))
+
+
+def test_everything_can_be_skipped_and_the_way_back_reaches_every_step():
+    main = steps_of(LESSON).main
+    walk = walk_at(main[0].name)
+    while walk.part is not Part.ENDING:
+        walk.skip()
+    assert set(walk.progress.statuses(LESSON, main)) == {"read"}
+    visited = []
+    while walk.part is not Part.CONTENTS:
+        walk.back()
+        visited.append(walk.step)
+    assert tuple(dict.fromkeys(visited)) == main[::-1]
+
+
+def test_a_rule_counts_as_written_only_while_it_is_the_one_that_has_passed():
+    step = steps_of(LESSON).named("count-the-votes")
+    progress = Progress(Preferences())
+    progress.mark_read(LESSON, step)
+    book = start(LESSON, Path(LESSON.name))
+    book.write(LESSON.read("solution.py"))
+    book.remember(passed=[step.exercise], versions=book.versions)
+    page = StartPage(PREFIX + LESSON.name, steps=entries(progress)).sheet(80, 24).plain()
+    assert "✓ Ask first" in page
+    assert "rules written: 1 of" in page
+    book.write(book.text.replace("Commit(yes.tx)", "Abort(yes.tx)"))
+    assert progress.statuses(LESSON, (step,)) == ["read"]
+
+
+@pytest.mark.parametrize("place", [3, {"lesson": LESSON.name, "step": "gone"}, {"lesson": [], "folder": "/nowhere"}])
+def test_a_damaged_or_outdated_place_leads_to_the_beginning(place: object):
+    preferences = Preferences()
+    preferences.values = {"place": place, "read": 7, "work": []}
+    first = core_path()[0]
+    assert Progress(preferences).next_place() == Place(first, steps_of(first).main[0].name)
+
+
+def test_the_core_path_leads_on_to_zab_and_to_an_ensemble_on_ones_own_rules():
+    first, last = core_path()
+    assert lessons_after(first) == [last]
+    assert [lesson.short for lesson in lessons_after(last)] == ["zab", "ensemble"]
+    assert walk_at(ENDING, last).part is Part.ENDING
+
+
+def test_the_start_page_lists_a_teachers_lesson_and_survives_a_broken_one():
+    for name in ("90_good", "91_broken"):
+        exercise = Path(shutil.copytree(LESSON.folder, name), "exercise.py")
+        exercise.write_text(LESSON.read("exercise.py").replace(LESSON.name, name), "utf-8")
+    Path("91_broken/steps.toml").write_text("[[step]]\nname = 'a'\n", "utf-8")
+    rows = entries(Progress(Preferences()))
+    assert "Ask first" in StartPage(PREFIX + "90_good", steps=rows).sheet(80, 24).plain()
+    assert "title is missing" in " ".join(StartPage(PREFIX + "91_broken", steps=rows).sheet(80, 24).plain().split())
+
+
+def test_a_withheld_solution_is_not_replaced_by_the_method_of_the_library():
+    lesson = Lesson(Path(shutil.copytree(LESSON.folder, "90_own")), own=True)
+    assert "self.votes" in Handout(lesson, lesson.exercise(1)).solution.rule
+    (lesson.folder / "solution.py").unlink()
+    assert Handout(lesson, lesson.exercise(1)).solution is None
+
+
+def test_markdown_loses_its_markup_but_none_of_its_words():
+    blocks = [
+        "**A `b`** c*d",
+        "- one [link](x.md)\n  two",
+        "| | |\n|--|--|\n| `a \\| b` | c |",
+        "```\nif a:\n    b\n```",
+    ]
+    text = "\n\n".join(blocks)
+    expected = [" A b c*d", "", " • one link two", "", " • a | b: c", "", "   if a:", "       b"]
+    assert prose(text, 40).plain().split("\n") == expected

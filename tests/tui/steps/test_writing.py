@@ -1,0 +1,184 @@
+"""The editor on the screen: its keys, and what a learner sees for each way in which a rule can go wrong."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from pathlib import Path
+
+import pytest
+from textual import events
+from textual.pilot import Pilot
+
+from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.grading.runner import warm_process
+from consensus_lab.language.catalogue import speaking
+from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.methods import method_in, with_method
+from consensus_lab.tui.opening import open_session
+from consensus_lab.tui.steps.progress import Place
+from consensus_lab.tui.steps.walk import Walk
+from consensus_lab.tui.steps.writing import WritingScreen
+from tests.patience import PATIENCE
+from tests.tui.screens import on_screen, running, screen_text, typed
+
+pytestmark = pytest.mark.long
+
+LESSON = find_lesson("two-phase-commit")
+STEP = steps_of(LESSON).named("count-the-votes")
+FILE = Path(LESSON.name, "exercise.py")
+HEADER = "def count_vote(self, yes, ctx):\n"
+RIGHT = method_in(LESSON.read("solution.py"), STEP.exercise)
+PASSES = "Your rule passes all of its tests"
+
+
+class Learner:
+    def __init__(self, pilot: Pilot[None]) -> None:
+        self.pilot = pilot
+        self.app = pilot.app
+        self.screen = pilot.app.screen
+        assert isinstance(self.screen, WritingScreen)
+
+    def sees(self) -> str:
+        return " ".join(screen_text(self.app).split())
+
+    async def press(self, *keys: str) -> str:
+        await typed(self.app, self.pilot, *keys)
+        return self.sees()
+
+    async def write(self, method: str) -> None:
+        self.screen.action_edit()
+        await self.press("ctrl+a")
+        self.app.post_message(events.Paste(method))
+        await self.press()
+
+    async def wait(self) -> str:
+        """Until the tests have ended, and the board has its run."""
+        deadline = time.monotonic() + PATIENCE
+        while self.screen.is_testing or self.screen.projector.film.ending == "…":
+            assert time.monotonic() < deadline, self.sees()
+            await asyncio.sleep(0.05)
+        return await self.press()
+
+    async def run(self, method: str) -> str:
+        await self.write(method)
+        await self.press("ctrl+r")
+        return await self.wait()
+
+
+@asynccontextmanager
+async def in_editor(size: tuple[int, int] = (80, 24)) -> AsyncIterator[Learner]:
+    async with running(open_session(), size, view="board") as (app, pilot):
+        app.show_steps(Walk(Place(LESSON, STEP.name, is_writing=True), app.progress))
+        await typed(app, pilot)
+        yield Learner(pilot)
+
+
+def saved() -> str | None:
+    return method_in(FILE.read_text("utf-8"), STEP.exercise)
+
+
+def change_elsewhere(method: str) -> None:
+    FILE.write_text(with_method(FILE.read_text("utf-8"), LESSON, STEP.exercise, method), "utf-8")
+
+
+def number_in_file(line: str) -> int:
+    return FILE.read_text("utf-8").splitlines().index(line) + 1
+
+
+@on_screen
+async def test_typing_indents_pastes_undoes_and_saves_each_key_and_other_changes_appear() -> None:
+    async with in_editor() as learner:
+        assert str(FILE) in learner.sees()
+        await learner.press("ctrl+a", *"def f():", "enter", *"if q:", "enter", *"Né", "enter", "backspace", "n")
+        typed_text = "def f():\n    if q:\n        Né\n    n\n"
+        assert saved() == typed_text
+        await learner.press("enter")
+        learner.app.post_message(events.Paste("\tif a:\r\t\tb"))
+        await learner.press()
+        assert saved() == typed_text + "    if a:\n        b\n"
+        await learner.press("ctrl+z")
+        assert saved() == typed_text
+        await learner.press("ctrl+y", "shift+up", "tab")
+        assert saved() == typed_text + "        if a:\n            b\n"
+
+        change_elsewhere(HEADER + "    theirs")
+        learner.screen.watch_file()
+        assert "theirs" in await learner.press()
+        change_elsewhere(HEADER + "    theirs_again")
+        await learner.screen.take_key(events.Paste("mine"))  # before the screen's next look at the file
+        assert "Which version do you want?" in await learner.press("enter")
+        await learner.press("1")
+        assert "mine" in saved()
+
+        assert "Hint 1 of 3" in await learner.press("escape", "h")
+        assert "Hint 2 of 3" in await learner.press("h")
+        assert "ctx.force(record)" in await learner.press("u")
+        assert "self.votes |= {ctx.sender}" in await learner.press("s")
+
+
+@on_screen
+async def test_only_the_tests_give_a_verdict_and_it_holds_only_for_the_text_that_they_ran() -> None:
+    async with in_editor((160, 45)) as learner:
+        shown = await learner.run(HEADER + "    pass")
+        assert not any(slide.scene.alarm for slide in learner.screen.projector.film.slides), "the story survives"
+        assert "However this one run ends, your rule fails a test" in shown
+        assert "What must happen" in shown
+        await learner.press("f")
+        assert "The run in which the test fails" in await learner.wait()
+        assert learner.screen.projector.film.slides
+
+        shown = await learner.run(HEADER + "    x = 1\n    if x")
+        line = number_in_file("        if x")
+        assert f"Line {line}: SyntaxError" in shown
+        assert f"{line} if x" in shown, "the editor has the same number for that line"
+
+        shown = await learner.run(RIGHT + "    print('counted')")
+        assert PASSES in shown
+        assert "coordinator: counted" in shown
+        assert STEP.exercise in learner.screen.draft.book.passed
+        assert PASSES not in await learner.press("e", "enter", "x")
+        await learner.press("escape", "enter")
+        assert learner.app.screen is learner.screen, "Enter does not go on with a rule that was not tested"
+        assert "step 3 of" in await learner.press("escape", "n")
+
+
+SWALLOWING_LOOP = "    while True:\n        try:\n            while True: pass\n        except BaseException: pass"
+MISHAPS = {
+    "input": (HEADER + "    input()", "input() cannot be used here"),
+    "exit": (HEADER + "    import sys; sys.exit()", "SystemExit"),
+    "hard exit": (HEADER + "    import os; os._exit(0)", "does it call exit?"),
+    "loop": (HEADER + "    while True: pass", "loop that never ends"),
+    "swallowing loop": (HEADER + SWALLOWING_LOOP, "loop that never ends"),
+    "loop at import": (HEADER + "    pass\nwhile True: pass", "loop that never ends"),
+}
+
+
+@pytest.mark.sample("without fork-hard exit", "as usual-swallowing loop")
+@pytest.mark.parametrize("mishap", MISHAPS)
+@pytest.mark.parametrize("system", ["as usual", "without fork"])
+@on_screen
+async def test_a_mishap_is_explained_and_the_next_run_works(
+    system: str, mishap: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    if system == "without fork":
+        monkeypatch.setattr(warm_process, "can_fork", lambda: False)
+    method, explanation = MISHAPS[mishap]
+    async with in_editor() as learner:
+        shown = await learner.run(method)
+        assert explanation in shown
+        assert "Your rule fails a test" in shown
+        assert PASSES in await learner.run(RIGHT)
+        assert learner.screen.projector.film.slides
+
+
+@on_screen
+async def test_the_editor_and_the_run_on_the_rule_speak_chinese() -> None:
+    with speaking("zh"):
+        async with in_editor((160, 45)) as learner:
+            shown = await learner.run(STEP.start + "    # 先提交\n")
+            assert "你的规则没有通过测试" in shown
+            assert "# 先提交" in saved()
+            assert all(not slide.sentence.isascii() for slide in learner.screen.projector.film.slides)
