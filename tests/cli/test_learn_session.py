@@ -79,7 +79,7 @@ def test_after_the_last_exercise_comes_the_next_lesson(session: LearnSession):
     session.grade()
     assert "Passed. You have finished this lesson. Press n for the next one: Three-phase commit." in shown(session)
     assert press(session, "n")
-    assert (session.book.lesson.name, session.exercise.number) == ("02_three_phase_commit", 1)
+    assert (session.book.lesson.name, session.exercise.number) == ("02_three_phase_commit", 2)
     assert (session.book.exercise.parent.parent / "02_three_phase_commit" / "README.md").is_file()
     assert "02_three_phase_commit/README.md, and write your answers in " in shown(session)
 

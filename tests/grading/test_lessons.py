@@ -33,7 +33,7 @@ def test_a_lesson_is_found_by_its_name_and_by_its_number():
 @LESSONS
 def test_a_lesson_is_whole(lesson: Lesson):
     files = {path.name for path in lesson.folder.iterdir() if not path.name.startswith((".", "__"))}
-    assert files - {EQUIVALENT, WRONG} == {*FILES, *CHINESE, SOLUTIONS}
+    assert files - {EQUIVALENT, WRONG, "steps.toml"} == {*FILES, *CHINESE, SOLUTIONS}
     assert f"Lesson {lesson.name}:" in lesson.read("exercise.py").partition("\n")[0]
     assert 3 <= len(lesson.exercises) <= 8
 
