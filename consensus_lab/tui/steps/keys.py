@@ -67,4 +67,4 @@ def writing_keys() -> Groups:
 
 def bindings_of(groups: Groups) -> list[BindingType]:
     bindings: list[BindingType] = [Binding(key.keys, key.action) for key in every_key(groups) if key.action]
-    return bindings + [Binding(digit, f"choose({digit})") for digit in "123456789"]
+    return bindings + [Binding(digit, f"choose({digit})") for digit in "0123456789"]

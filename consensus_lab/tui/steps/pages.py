@@ -159,7 +159,7 @@ def contents_page(walk: Walk, statuses: Sequence[Status], width: int, height: in
         row.lines[0][2:2] = [MARKS[status], Span(" ")]  # after the margin and the label
         if each.step.exercise:
             row.lines[-1].append(Span(f"  {tr('(with a rule to write)')}", "grey"))
-        row.places.append(Spot(0, 0, width, len(row.lines), Pressed(f"choose({index + 1})")))
+        row.places.append(Spot(0, 0, width, len(row.lines), Pressed(f"step({index})")))
         sheet.add(row)
     others = [
         (tr("↑ ↓ choose"), ""),

@@ -32,6 +32,8 @@ from consensus_lab.tui.steps.walk import Part, Walk
 if TYPE_CHECKING:
     from consensus_lab.tui.app import SteppingApp
 
+TALLEST_PAGE = 35
+"""In a taller window, the keys would be far from the words that they continue."""
 LOADING_SECONDS = 5
 """The processor time that the learner's file may take to load."""
 FAILURES = (BadInput, TimeLimit)
@@ -48,6 +50,7 @@ class StepsScreen(SheetScreen):
         super().__init__()
         self.walk = walk
         self.trouble = ""  # why the part in sight cannot be shown
+        self._typed_number = 0  # with which the learner has chosen a step in the list
         self._statuses: list[Status] = []  # of the steps, for the list of them
         self._rules: list[Span] = []  # for the ending, and so are the choices
         self._choices: list[Choice] = []
@@ -58,6 +61,7 @@ class StepsScreen(SheetScreen):
     def _go(self, move: Callable[[], object]) -> None:
         """Move through the steps, and prepare the page that comes into sight."""
         self.trouble = ""
+        self._typed_number = 0
         self.canvas.scrolled = 0
         try:
             move()
@@ -91,7 +95,7 @@ class StepsScreen(SheetScreen):
         return motion_seconds(page.slide) if self.app.has_motion and page and page.words == "round" else 0
 
     def sheet(self, width: int, height: int) -> Sheet:
-        return centered(self._page(min(width, WIDEST), height), width)
+        return centered(self._page(min(width, WIDEST), min(height, TALLEST_PAGE)), width)
 
     def _page(self, width: int, height: int) -> Sheet:
         walk = self.walk
@@ -124,10 +128,21 @@ class StepsScreen(SheetScreen):
         self._go(self.walk.open_ending if self.walk.part is Part.CONTENTS else self.walk.skip)
 
     async def action_choose(self, number: int) -> None:
-        if self.walk.part is not Part.ENDING:
+        if self.walk.part is Part.CONTENTS:
+            self._point_at(number)
+        elif number == 0:
+            return
+        elif self.walk.part is not Part.ENDING:
             self._go(partial(self.walk.choose, number - 1))
         elif number <= len(self._choices):
             await self.run_action(self._choices[number - 1].action)
+
+    def _point_at(self, digit: int) -> None:
+        """Choose a step in the list by its number. A digit continues the one before it, if there are so many steps."""
+        numbers = (10 * self._typed_number + digit, digit)
+        self._typed_number = next((number for number in numbers if 0 < number <= len(self.walk.order)), 0)
+        if self._typed_number:
+            self.action_scroll(self._typed_number - 1 - self.walk.index)
 
     def action_scroll(self, by: int) -> None:
         if self.walk.part is Part.CONTENTS:

@@ -181,11 +181,9 @@ class Walk:
                 self._back_to_step(self.index - 1)
 
     def choose(self, index: int) -> None:
-        """Take the step, the move or the answer with this index, if the page offers one."""
+        """Take the move or the answer with this index, if the page offers one."""
         page = self.page
-        if self.part is Part.CONTENTS and index < len(self.order):
-            self.open_step(index)
-        elif (self.part is Part.TURN or self.shows_verdict) and index < len(self.current.turn.moves):
+        if (self.part is Part.TURN or self.shows_verdict) and index < len(self.current.turn.moves):
             self.move = index
             self._enter(Part.MOVE)
         elif page and page.slide.question and self.awaits_answer and index < len(page.slide.question.answers):

@@ -188,7 +188,7 @@ class WritingScreen(SheetScreen):
 
     def action_choose(self, number: int) -> None:
         """End a conflict."""
-        if not self.draft.has_conflict or number > 2:
+        if not self.draft.has_conflict or number not in (1, 2):
             return
         if number == 1:
             self.draft.keep_mine()

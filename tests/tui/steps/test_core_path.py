@@ -7,6 +7,7 @@ the program halfway, in the middle of a line.
 from __future__ import annotations
 
 import os
+import re
 import shlex
 import signal
 import sys
@@ -143,7 +144,9 @@ def run_my_protocol(learner: Learner, lesson: Lesson) -> None:
     learner.sees(f"Enter: {board_for(lesson, None).offer}", "Your rules that pass their tests")
     learner.press("Enter", "with your rules", "esc: back to the steps")
     learner.press("s", "Submit which request?")
-    learner.press("1", " 1/1")
+    menu = learner.terminal.glass().partition("Submit which request?")[2]
+    first_request = re.search(r"(\d) \w+ \w+ → ", menu)  # such as "2 Propose red → p1"
+    learner.press(first_request[1], " 1/1")
     learner.press("Right", " 2/2")
     learner.press("Escape", "Enter: Go on to")
 
