@@ -2,18 +2,21 @@
 
 import re
 
+from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.protocols.multi_paxos.messages import in_short
 from consensus_lab.protocols.multi_paxos.teaching.widgets import log_hole
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.site.build import SOURCES
+from consensus_lab.steps.files import steps_of
 
 PAGE = (SOURCES / "pages" / "multi-paxos.md").read_text("utf-8")
 
 
 def test_every_story_is_a_figure_and_most_are_folded():
     stories = {name for name in scenario_files() if name.startswith("multi-paxos/")}
-    assert set(re.findall(r"<!-- trace: (\S+)", PAGE)) == stories
+    in_steps = {step.story for step in steps_of(find_lesson("multi-paxos")).all if step.story}
+    assert set(re.findall(r"<!-- trace: (\S+)", PAGE)) | in_steps == stories
     assert len(re.findall(r"<!-- (?:trace|widget):", PAGE.partition("<details")[0])) <= 9
 
 
