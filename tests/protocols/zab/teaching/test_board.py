@@ -165,3 +165,13 @@ def test_the_bubbles_stay_with_the_leader_that_truncates_a_committed_write():
     bubbles = [deck("trusts-the-election").scene(at).bubble for at in (8, 9)]
     assert "I accept your epoch" in bubbles[0].text
     assert bubbles[1].text == "Delete every write after 1.1."
+
+
+@pytest.mark.parametrize(
+    ("variant", "sentence"), [("CommitsOnOneDisk", "and commits 1.1."), ("AcknowledgesBeforeItLogs", "a quorum of ACKs")]
+)
+def test_a_commit_is_said_to_have_a_quorum_of_acks_only_if_it_has_one(variant, sentence):
+    cast = f"cast: ticking=no, peer=consensus_lab.protocols.zab.teaching.wrong_variants:{variant}"
+    told = sentences(branch(f"{cast}\nrun\n{WRITE}\nsync n3\ndeliver n3 -> n3 ACK\n> Its own ACK is in.\nrun"))
+    assert sentence in told
+    assert ("a quorum of ACKs" in told) == (variant != "CommitsOnOneDisk")
