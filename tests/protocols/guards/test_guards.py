@@ -20,6 +20,7 @@ from consensus_lab.board.rules_card import card_file
 from consensus_lab.check.wrong_variants import bank
 from consensus_lab.protocols.paxos import acceptor
 from consensus_lab.scenarios.descriptor import built_in
+from consensus_lab.site.workbench.step_markers import with_rules
 from tests.conftest import REPO
 from tests.protocols.guards.attack import CASTS, random_harm, violated_in
 from tests.protocols.guards.ledger import ledger_of
@@ -46,7 +47,8 @@ def test_the_wrong_answers_exist(protocol):
 
 @each_protocol
 def test_the_chapter_explains_every_guard_that_safety_needs(protocol):
-    chapter = " ".join((REPO / "site" / "pages" / f"{protocol}.md").read_text("utf-8").split())
+    page = (REPO / "site" / "pages" / f"{protocol}.md").read_text("utf-8")
+    chapter = " ".join(with_rules(page).split())
     assert [words for words in ledger_of(protocol).explanations if words not in chapter] == []
 
 

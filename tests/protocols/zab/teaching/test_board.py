@@ -168,7 +168,8 @@ def test_the_bubbles_stay_with_the_leader_that_truncates_a_committed_write():
 
 
 @pytest.mark.parametrize(
-    ("variant", "sentence"), [("CommitsOnOneDisk", "and commits 1.1."), ("AcknowledgesBeforeItLogs", "a quorum of ACKs")]
+    ("variant", "sentence"),
+    [("CommitsOnOneDisk", "and commits 1.1."), ("AcknowledgesBeforeItLogs", "a quorum of ACKs")],
 )
 def test_a_commit_is_said_to_have_a_quorum_of_acks_only_if_it_has_one(variant, sentence):
     cast = f"cast: ticking=no, peer=consensus_lab.protocols.zab.teaching.wrong_variants:{variant}"
