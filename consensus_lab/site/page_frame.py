@@ -66,9 +66,10 @@ def framed(text: str, page: str, titles: Mapping[str, str]) -> str:
     goals = opening(metadata, titles, name)
     content = through_title + before_goals + goals + after_goals
     in_steps = lessons_in_steps(text)
+    ending = closing(metadata, name, in_steps)
     if in_steps:
-        content += f"\n\n{HAS_STEPS}"
-    return f"{front_matter[0]}{above_title(name)}{content}\n\n{closing(metadata, name, in_steps)}"
+        ending += f"\n{HAS_STEPS}\n"
+    return f"{front_matter[0]}{above_title(name)}{content}\n\n{ending}"
 
 
 def lessons_in_steps(text: str) -> set[str]:

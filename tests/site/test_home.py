@@ -144,7 +144,7 @@ def test_next_follows_the_core_path_unless_the_reader_has_come_through_the_menu(
     newcomer.execute_script("document.querySelector('.md-footer__link--next').click()")
     until(lambda: newcomer.current_url.endswith("two-phase-commit.html"))
     until(lambda: newcomer.execute_script("return document.readyState") == "complete")
-    assert next_page(newcomer) in ("lesson-two-phase-commit.html", "three-phase-commit.html")
+    assert next_page(newcomer) == "three-phase-commit.html", "its lesson's steps are in the chapter"
 
 
 def test_a_protocols_chapter_links_to_its_playground():
