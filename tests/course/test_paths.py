@@ -15,6 +15,7 @@ from consensus_lab.site.chapters import PATHS, chapters, map_entries
 from consensus_lab.site.handouts import number_of, with_menu
 from consensus_lab.site.page_frame import lessons_of, opening
 from consensus_lab.site.sources import metadata_of
+from consensus_lab.steps.files import steps_of
 from tests.site.menu import pages_in
 
 AFTER_BOTH = "lesson-own-zookeeper"
@@ -26,6 +27,18 @@ def fronts() -> dict[str, dict]:
     texts = {page.name: page.read_text("utf-8") for page in (SOURCES / "pages").glob("*.md")}
     texts |= {name: handouts.page(lesson) for name, lesson in handouts.lessons_by_page().items()}
     return {file.removesuffix(".md"): metadata_of(text) for file, text in texts.items()}
+
+
+@cache
+def minutes_in_course(page: str) -> float:
+    """The time of a page for a student who also reads its chapter, and so does the exercises in steps there."""
+    minutes = fronts()[page]["minutes"]
+    lesson = handouts.lessons_by_page().get(page)
+    if lesson is None or lesson.is_project:
+        return minutes
+    in_steps = {step.exercise for step in steps_of(lesson).all}
+    remaining = [exercise for exercise in lesson.exercises if exercise.name not in in_steps]
+    return minutes * len(remaining) / len(lesson.exercises)
 
 
 @cache
@@ -84,7 +97,7 @@ def test_every_chapter_has_its_question_and_its_emblem_on_the_map():
 @pytest.mark.parametrize("folder", ["pages", "zh"])
 def test_getting_started_gives_the_time_of_the_whole_course(folder):
     hours = re.search(r"(\d+) (?:hours|小时)", (SOURCES / folder / "getting-started.md").read_text("utf-8"))
-    assert abs(sum(fronts()[page]["minutes"] for page in course()) - 60 * int(hours[1])) <= 120
+    assert abs(sum(map(minutes_in_course, course())) - 60 * int(hours[1])) <= 120
 
 
 @pytest.mark.parametrize("folder", ["pages", "zh"])

@@ -11,7 +11,7 @@ from consensus_lab.site.handouts import number_of
 from consensus_lab.site.lectures import page_of
 from consensus_lab.site.sources import SOURCES
 from tests.cli.test_commands import invoke
-from tests.course.test_paths import course, fronts
+from tests.course.test_paths import course, fronts, minutes_in_course
 
 LINKED_PAGE = re.compile(r"\]\(([\w-]+)\.md\)")
 both_languages = pytest.mark.parametrize("folder", ["pages", "zh"])
@@ -50,7 +50,7 @@ def minutes_of(week: Week, plan: list[Week]) -> float:
     minutes = 0.0
     for page in week.pages:
         weeks_with_page = [other for other in plan if page in other.pages]
-        minutes += fronts()[page]["minutes"] / len(weeks_with_page)
+        minutes += minutes_in_course(page) / len(weeks_with_page)
     return minutes
 
 
