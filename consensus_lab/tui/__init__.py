@@ -10,6 +10,8 @@ import builtins
 import gc
 import os
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
@@ -83,17 +85,23 @@ def follow(
     _run(LiveApp(session, journeys, real, warnings, view=view, preferences=Preferences.of_user()))
 
 
-def _refuse_input(prompt: object = "", /) -> str:
-    """Replaces `input`, with which a user's rule would stop the screen and take its keys."""
-    raise OSError("input() cannot be used here, because the screen has the keyboard")
+@contextmanager
+def refusing_input() -> Iterator[None]:
+    """In this block `input` fails. A user's rule that called it would stop the screen, and take its keys."""
+
+    def refuse(prompt: object = "", /) -> str:
+        raise OSError("input() cannot be used here, because the screen has the keyboard")
+
+    usual_input = builtins.input
+    builtins.input = refuse
+    try:
+        yield
+    finally:
+        builtins.input = usual_input
 
 
 def _run(app: SteppingApp) -> None:
-    usual_input = builtins.input
-    builtins.input = _refuse_input
-    try:
+    with refusing_input():
         app.run()
-    finally:
-        builtins.input = usual_input
     if app.return_code:
         sys.exit(app.return_code)

@@ -74,11 +74,9 @@ def syntax_error_sheet(error: SyntaxError, is_in_editor: bool, width: int) -> Sh
 
 def conflict_sheet(draft: Draft, width: int) -> Sheet:
     question = tr("Another program has changed this rule, too. Which version do you want? The other one is backed up.")
-    sheet = choices_sheet(question, [tr("The one that I typed here"), tr("The one in the file")], width)
-    for title, text in (
-        (tr("The one in the file"), draft.in_file or ""),
-        (tr("The one that I typed here"), draft.text),
-    ):
+    versions = {tr("The one that I typed here"): draft.text, tr("The one in the file"): draft.in_file or ""}
+    sheet = choices_sheet(question, list(versions), width)
+    for title, text in versions.items():
         sheet = sheet.to(len(sheet.lines) + 1).say(title, width, bold=True).add(verbatim(text, width))
     return sheet
 
@@ -123,7 +121,7 @@ def scrolled_part(sheet: Sheet, first: int, rows: int, advice: str) -> Sheet:
     places = [spot._replace(y=spot.y - first) for spot in sheet.places if first <= spot.y < first + room]
     part = Sheet(sheet.lines[first : first + room], places).to(room)
     below = total - first - room
-    sign = tr("↓ {count} more", count=below) if below > 0 else tr("↑ {count} more", count=first)
+    sign = tr("↓ more lines: {count}", count=below) if below > 0 else tr("↑ more lines: {count}", count=first)
     part.lines.append([Span(" " * MARGIN), Span(f"{sign}  ({advice})", "amber")])
     return part
 

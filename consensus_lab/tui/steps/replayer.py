@@ -20,7 +20,7 @@ from typing import Any, NamedTuple
 
 from consensus_lab.board.slide import Slide
 from consensus_lab.grading.lessons import Lesson
-from consensus_lab.grading.runner.child_process import surroundings
+from consensus_lab.grading.runner.launcher import surroundings
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import language, tr

@@ -17,6 +17,7 @@ from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.steps.methods import is_unwritten
 from consensus_lab.steps.onward import lessons_after
 from consensus_lab.steps.own_rules import board_for, own_board
+from consensus_lab.steps.story_board import board_of_story, written_step
 from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.sheet import Canvas, Sheet, SheetScreen
 from consensus_lab.tui.opening import free_session
@@ -196,7 +197,13 @@ class StepsScreen(SheetScreen):
         with time_limit(LOADING_SECONDS):
             board = board_for(walk.lesson, None)
         if board is not None and board.cast is not None:
-            self._choices.insert(0, Choice(board.offer, "run_own_protocol"))
+            self._choices.insert(0, Choice(board.offer, "run_own_protocol(False)"))
+            return
+        book = walk.progress.folders.find(walk.lesson)
+        step = written_step(book, walk.steps) if book else None
+        if step is not None:
+            offer = tr("Run my {protocol}", protocol=step.exercise)
+            self._choices.insert(0, Choice(offer, "run_own_protocol(True)"))
 
     def _rule_lines(self) -> list[Span]:
         """Say which rules are the learner's. The lesson's ending cannot know what was skipped."""
@@ -225,7 +232,7 @@ class StepsScreen(SheetScreen):
 
     @property
     def _default_choice(self) -> int:
-        return 1 if self.walk.has_run_own_protocol else 0
+        return min(1, len(self._choices) - 1) if self.walk.has_run_own_protocol else 0
 
     def action_step(self, index: int) -> None:
         self._go(partial(self.walk.open_step, index))
@@ -245,13 +252,16 @@ class StepsScreen(SheetScreen):
         except SuspendNotSupported:
             self.trouble = tr("This needs a terminal: consensus-lab {words}", words=f"learn continue {name}")
 
-    def action_run_own_protocol(self) -> None:
+    def action_run_own_protocol(self, uses_story: bool) -> None:
+        """Open the free board. `uses_story` is for a lesson that brings its own protocol."""
         walk = self.walk
-        self.walk.has_run_own_protocol = True
+        walk.has_run_own_protocol = True
         try:
             book = walk.progress.folders.open(walk.lesson)
+            step = written_step(book, walk.steps) if uses_story else None
             with time_limit(LOADING_SECONDS):
-                session = free_session(own_board(book, may_be_unwritten=True))
+                board = board_of_story(book, step) if step else own_board(book, may_be_unwritten=True)
+                session = free_session(board)
         except FAILURES as error:
             self.trouble = tr("Your protocol cannot run: {reason}", reason=error)
             self.canvas.scrolled = self.size.height  # as far as it goes, because this line comes last

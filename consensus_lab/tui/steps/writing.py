@@ -486,8 +486,11 @@ class WritingScreen(SheetScreen):
     def _board(self, width: int, rows: int) -> Sheet:
         assert self.projector is not None
         warning = Sheet()
-        if self.projector.is_replay and not self.has_passed:
-            if self.verdict is not None and self.verdict.failure is not None:
+        has_failed = self.verdict is not None and self.verdict.failure is not None
+        # In a narrow window, the status stands right below the board.
+        is_said_below = has_failed and not self._is_wide and self._run_version == self.draft.changes
+        if self.projector.is_replay and not self.has_passed and not is_said_below:
+            if has_failed:
                 warning.say(tr("✗ However this one run ends, your rule fails a test."), width, "red", bold=True)
             else:
                 warning.say(tr("One run proves nothing. Only the tests give a verdict."), width, "grey")

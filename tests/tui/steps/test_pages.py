@@ -84,7 +84,7 @@ def all_that_can_be_seen(sheet: Sheet) -> str:
 
 
 @pytest.mark.long
-@pytest.mark.sample("en-01", "en-03", "zh-01")
+@pytest.mark.sample("en-03", "zh-01")
 @pytest.mark.parametrize("lesson", list(lessons_with_steps()), ids=lambda lesson: lesson.name)
 @pytest.mark.parametrize("language", ["en", "zh"])
 def test_every_page_fits_80_by_24_or_says_that_it_scrolls(language: str, lesson: Lesson):

@@ -14,14 +14,18 @@ from textual.pilot import Pilot
 
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.runner import warm_process
+from consensus_lab.grading.workbook import open_workbook, start
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.methods import method_in, with_method
+from consensus_lab.tui import refusing_input
 from consensus_lab.tui.opening import open_session
-from consensus_lab.tui.steps.progress import Place
+from consensus_lab.tui.steps.entries import walk_for
+from consensus_lab.tui.steps.progress import ENDING, Place, lessons_with_steps
 from consensus_lab.tui.steps.walk import Walk
 from consensus_lab.tui.steps.writing import WritingScreen
 from tests.patience import PATIENCE
+from tests.steps.own_lesson import invoke
 from tests.tui.screens import on_screen, running, screen_text, typed
 
 pytestmark = pytest.mark.long
@@ -156,7 +160,7 @@ MISHAPS = {
 }
 
 
-@pytest.mark.sample("without fork-hard exit", "as usual-swallowing loop")
+@pytest.mark.sample("without fork-hard exit")
 @pytest.mark.parametrize("mishap", MISHAPS)
 @pytest.mark.parametrize("system", ["as usual", "without fork"])
 @on_screen
@@ -172,6 +176,37 @@ async def test_a_mishap_is_explained_and_the_next_run_works(
         assert "Your rule fails a test" in shown
         assert PASSES in await learner.run(RIGHT)
         assert learner.screen.projector.film.slides
+
+
+@on_screen
+async def test_a_rule_that_waits_for_input_fails_on_the_own_board_which_leads_back_to_the_steps() -> None:
+    book = start(LESSON, FILE.parent)
+    book.write(with_method(book.text, LESSON, STEP.exercise, HEADER + "    input()"))
+    async with running(open_session(), (80, 24), view="board") as (app, pilot):
+        app.show_steps(Walk(Place(LESSON, ENDING), app.progress))
+        await typed(app, pilot)
+        assert "have not passed yet: count_vote" in screen_text(app)
+        assert "the library's version will run: inquire, resume, prepare" in screen_text(app)
+        with refusing_input():
+            await typed(app, pilot, "enter", "s", "1", "end")
+        assert "input() cannot be used here" in " ".join(screen_text(app).split())
+        await typed(app, pilot, "escape")
+        assert "Enter: Go on to" in screen_text(app)
+
+
+@on_screen
+async def test_a_teachers_lesson_with_its_own_protocol_runs_on_the_learners_rule() -> None:
+    assert invoke("new", "lesson", "mine").exit_code == 0
+    async with running(open_session(), (80, 24), view="board") as (app, pilot):
+        (name,) = [lesson.name for lesson in lessons_with_steps() if lesson.own]
+        app.show_steps(walk_for(open_workbook(name), app.progress))
+        while not isinstance(app.screen, WritingScreen):
+            await typed(app, pilot, "n")
+        learner = Learner(pilot)
+        await learner.press("ctrl+r")
+        assert "Your rule fails a test" in await learner.wait()
+        assert learner.screen.projector.film.slides[-1].scene.alarm, "the faulty rule does its harm again"
+        assert "mine with your rules" in await learner.press("n", "enter")
 
 
 @on_screen

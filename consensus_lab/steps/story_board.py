@@ -1,0 +1,34 @@
+"""Opens a free board for a lesson that brings its own protocol, for which `own_rules` knows no board.
+
+The board has the nodes of the story that the lesson's last main step replays.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from consensus_lab.grading.workbook import Workbook
+from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.free.boards import without_script
+from consensus_lab.scenarios.scenario import Scenario
+from consensus_lab.steps.files import Step, Steps
+from consensus_lab.steps.methods import is_unwritten
+from consensus_lab.steps.replay import replay
+
+
+def written_step(book: Workbook, steps: Steps) -> Step | None:
+    """The last main step that has both a story and a rule of the learner's."""
+    for step in reversed(steps.main):
+        if step.exercise and step.replayed_story and not is_unwritten(book.text, book.lesson, step.exercise):
+            return step
+    return None
+
+
+def board_of_story(book: Workbook, step: Step) -> Scenario:
+    """The nodes of a step's story without its script, and with the learner's class. Raises BadInput."""
+    run = replay(book.lesson, step, book.exercise)
+    assert run is not None
+    board = without_script(run.deck.start.cast)
+    number = book.lesson.exercise_named(step.exercise).number
+    title = tr("{protocol} with your rules (exercise {number})", protocol=book.lesson.title, number=number)
+    return replace(board, title=title)
