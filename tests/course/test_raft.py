@@ -5,6 +5,7 @@ import re
 import pytest
 
 from consensus_lab.board.rules_card import card_file
+from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.protocols import raft
 from consensus_lab.protocols.raft import messages as m
 from consensus_lab.protocols.raft.server import ELECTION_TIMEOUT, HEARTBEAT
@@ -19,13 +20,16 @@ from consensus_lab.sim.pickers import Rounds, play
 from consensus_lab.site.figures import performed
 from consensus_lab.site.sources import SOURCES
 from consensus_lab.site.widgets.runs import played
+from consensus_lab.steps.files import steps_of
 
 PAGE = (SOURCES / "pages" / "raft.md").read_text("utf-8")
 ALONE = "clients=0, commands=0"
 
 
 def test_every_story_is_a_figure():
-    assert set(re.findall(r"<!-- trace: (\S+)", PAGE)) == {it for it in scenario_files() if it.startswith("raft/")}
+    in_steps = {step.story for step in steps_of(find_lesson("raft")).all if step.story}
+    shown = set(re.findall(r"<!-- trace: (\S+)", PAGE)) | in_steps
+    assert shown == {name for name in scenario_files() if name.startswith("raft/")}
 
 
 def test_the_card_has_the_timeouts_and_the_fields_of_the_code():

@@ -1,8 +1,54 @@
-"""For each invariant and each goal of Raft, a wrong variant that violates it."""
+"""The wrong rules of the lesson's failing stories, and for each invariant and each goal
+of Raft, a wrong variant that violates it.
+"""
 
-from consensus_lab.kernel import Context
-from consensus_lab.protocols.raft.messages import ElectionTimeout
+from consensus_lab.kernel import Address, Context
+from consensus_lab.protocols.raft.messages import (
+    AppendEntries,
+    AppendEntriesReply,
+    ElectionTimeout,
+    RequestVoteReply,
+    State,
+)
 from consensus_lab.protocols.raft.server import Server
+
+
+class LeadsOnInAnyTerm(Server):
+    """It adopts a higher term, but keeps its role."""
+
+    def update_term(self, term: int, ctx: Context) -> None:
+        if term > self.current_term:
+            self.save_term(term, None, ctx)
+
+
+class CountsVotesOfAnyTerm(Server):
+    """As a candidate it also counts the votes from its earlier elections."""
+
+    def count_vote(self, reply: RequestVoteReply, ctx: Context) -> None:
+        self.update_term(reply.term, ctx)
+        if self.state is State.CANDIDATE and reply.vote_granted:
+            self.votes_granted |= {ctx.sender}
+            if self.is_majority(self.votes_granted):
+                self.become_leader(ctx)
+
+
+class ReplacesTheRestOfItsLog(Server):
+    """It deletes all entries after the preceding one, even without a conflict."""
+
+    def merge_entries(self, request: AppendEntries, ctx: Context) -> None:
+        if request.entries:
+            self.save_entries(request.prev_log_index + 1, request.entries, ctx)
+
+
+class TakesAReplyForItsWholeLog(Server):
+    """As a leader it takes any successful reply to confirm its whole log."""
+
+    def update_indexes(self, follower: Address, reply: AppendEntriesReply) -> None:
+        if reply.success:
+            self.match_index[follower] = self.last_log_index
+            self.next_index[follower] = self.last_log_index + 1
+        else:
+            super().update_indexes(follower, reply)
 
 
 class _SkipsEntries(Server):

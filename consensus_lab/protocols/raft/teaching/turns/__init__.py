@@ -1,0 +1,1 @@
+"""The turns, the stored runs of their moves, and the classes that make those moves."""
