@@ -11,15 +11,13 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Iterator
-from contextlib import suppress
 from pathlib import Path
 
-from consensus_lab.grading.lessons import PACKAGE, STEPS, Lesson, course, is_secret
+from consensus_lab.grading.lessons import PACKAGE, Lesson, course
 from consensus_lab.installation import IN_BROWSER, PROTOCOLS, file_of, offered
 from consensus_lab.language.catalogue import ENGLISH, NOT_IN_SIMULATOR, languages, of_protocols, translations
 from consensus_lab.scenarios.descriptor import descriptors, is_ours
 from consensus_lab.scenarios.releases import ARCHIVES
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.browser.archived_simulators import SIMULATORS
 from consensus_lab.site.browser.links import simulator_of, stories_of
 from consensus_lab.site.browser.worker import SENTENCES
@@ -27,7 +25,6 @@ from consensus_lab.site.downloads import Role, files_below, own_files, role_of, 
 from consensus_lab.site.fetching.archives import Files, archive, checksum
 from consensus_lab.site.fetching.libraries import libraries_folder
 from consensus_lab.site.fetching.pyodide import pyodide_folder
-from consensus_lab.steps.files import steps_of
 
 FOLDER = "laboratory"  # the site's folder from which the pages load Python
 CATALOGUES = ("excerpts", "board", "checker", "reasons", "rules", "runs", "site")
@@ -91,11 +88,10 @@ def _own_parts(lessons: Iterable[Lesson]) -> Iterator[tuple[str, Files]]:
 
     for lesson in lessons:
         lesson_files = {}
-        # `lesson.files` are the files that a student gets, so the solution is not among them.
-        for name in (*lesson.files, *_files_of_steps(lesson)):
+        for name in lesson.files:  # These are the files that a student gets, so the solution is not among them.
             file = lesson.folder / name
             if file.is_file():
-                lesson_files[f"consensus_lab/_lessons/{lesson.name}/{name}"] = file.read_bytes()
+                lesson_files[f"consensus_lab/_lessons/{lesson.name}/{file.name}"] = file.read_bytes()
         yield f"lesson-{lesson.name}", lesson_files
 
     for language_code in sorted(set(languages()) - {ENGLISH}):
@@ -105,18 +101,6 @@ def _own_parts(lessons: Iterable[Lesson]) -> Iterator[tuple[str, Files]]:
         ):
             text = json.dumps(sentences, ensure_ascii=False)
             yield f"{archive_name}-{language_code}", {f"consensus_lab/site/browser/{SENTENCES}": text.encode()}
-
-
-def _files_of_steps(lesson: Lesson) -> Iterator[str]:
-    """Yield the paths, within a lesson's folder, of the files that its steps need to replay their stories."""
-    yield STEPS
-    with suppress(BadInput):  # The page with these steps reports the mistake.
-        for step in steps_of(lesson).all:
-            story = Path(step.replayed_story)
-            if step.exercise and story.is_relative_to(lesson.folder) and not is_secret(story.name):
-                path = story.relative_to(lesson.folder)
-                if ".." not in path.parts:
-                    yield path.as_posix()
 
 
 def _for_old_links() -> Iterator[tuple[str, Files]]:

@@ -420,3 +420,20 @@ def test_a_book_whose_page_numbers_move_its_text_is_refused(tmp_path, monkeypatc
     monkeypatch.setattr(Galley, "paginated", lambda galley, positions: draft)
     with pytest.raises(BuildFailed, match="#raft is on page 118, but it has moved to 119"):
         printing._print_with_numbers(draft, tmp_path / "book.pdf")
+
+
+@pytest.mark.long
+def test_a_step_is_printed_as_a_figure_a_question_and_a_rule_with_its_listing_after_the_card(site):
+    chosen = [chapter for chapter in chapters() if chapter.page == "two-phase-commit"]
+    book = BeautifulSoup(manuscript(site, chosen, ""), "html.parser")
+    chapter = book.select_one("#two-phase-commit")
+    assert not book.select("lesson-step, lesson-ending, details, button")
+    figure = chapter.find(id="two-phase-commit.story-aborts-alone")
+    assert figure.find_previous_sibling("p").select_one("a.citation")["href"] == f"#{figure['id']}"
+    turn, rule = figure.find_next_siblings()[:2]
+    assert "Abort, and release the lock" in turn.text
+    assert "can do harm" not in chapter.text
+    assert "can do harm" in book.select_one("#answers").text
+    assert rule.text.strip().startswith("A yes vote is a promise.")
+    listings = chapter.select(".rules-card ~ .highlight")
+    assert any("def inquire" in listing.text for listing in listings)

@@ -32,9 +32,9 @@ def unfold_steps(text: Tag) -> None:
 
 
 def _listing_of(step: Tag) -> str:
-    """Return the HTML of the method that a step asks for, or "" if the step has no exercise."""
+    """Return the HTML of the method that a step asks for, or "" if it asks for none."""
     facts = json.loads(str(step["data-facts"]))
-    if "exercise" not in facts:
+    if "exercise" not in facts or not facts["exercise"]["isRule"]:
         return ""
     lesson = find_lesson(facts["lesson"])
     exercise = lesson.exercise_named(facts["exercise"]["name"])

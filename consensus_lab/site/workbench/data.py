@@ -22,7 +22,7 @@ from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.site.browser.completions import members_of
 from consensus_lab.site.handouts import CHAPTERS, convert_markdown, whole_handout
-from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.own_rules import own_boards
 
 FOLDER = "work"
@@ -59,7 +59,7 @@ def described(lesson: Lesson) -> dict[str, Any]:
         "playable": "consensus-lab play exercise.py " in handout,
         # The buttons that end the lesson, such as "Run my Raft". A browser cannot run a project's own command.
         "own_boards": [] if lesson.command else [[board.offer, board.number] for board in own_boards(lesson)],
-        "main_exercises": [step.exercise for step in steps_of(lesson).main if step.exercise],
+        "main_rules": [step.exercise for step in steps_of(lesson).main if asks_for_a_rule(lesson, step)],
         "uses": lesson.uses,
         "shipped": shipped_code,
         "handout": as_html(handout, "handout"),
@@ -92,6 +92,12 @@ def _described_exercise(lesson: Lesson, exercise: Exercise, handout: str) -> dic
         "calls": calls_html,
         "hints": hints,
     }
+
+
+def asks_for_a_rule(lesson: Lesson, step: Step) -> bool:
+    """Return whether a step has an exercise that is answered with code, and not by clicks."""
+    exercise = step.exercise_in(lesson)
+    return exercise is not None and exercise.base not in CLICKABLE_KINDS
 
 
 def has_written_solution(lesson: Lesson, exercise: Exercise) -> bool:

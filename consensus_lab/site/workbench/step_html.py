@@ -16,11 +16,12 @@ from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.language.sentences import in_paragraphs, tr, translated
 from consensus_lab.presentation.facts import called
 from consensus_lab.site.figures import figure, performed, poster_picture
-from consensus_lab.site.workbench.data import as_html, withholds_solution
+from consensus_lab.site.workbench.data import as_html, asks_for_a_rule, withholds_solution
 from consensus_lab.site.workbench.step_markers import has_figure, lesson_in_marker, step_in_marker
 from consensus_lab.site.workbench.step_runs import has_run_of_solution, round_of_harm, stem_of
 from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.methods import starting_method
+from consensus_lab.steps.own_rules import own_boards
 from consensus_lab.steps.replay import story_of
 from consensus_lab.turns.files import load_turn
 from consensus_lab.turns.moments import moment_of
@@ -111,11 +112,12 @@ def _exercise(lesson: Lesson, step: Step, exercise: Exercise) -> tuple[str, Json
     """Return the sentence that stands in for the editor, and what the scripts need to open that."""
     link = f'<a href="lesson-{lesson.short}.html">{escape(lesson.title)}</a>'
     sentence = tr(
-        "You can write this rule as exercise {number} of the lesson {lesson}.", number=exercise.number, lesson=link
+        "This step continues with exercise {number} of the lesson {lesson}.", number=exercise.number, lesson=link
     )
     facts = {
         "name": exercise.name,
         "rule": exercise.rule,
+        "isRule": asks_for_a_rule(lesson, step),
         "start": starting_method(lesson, step),
         "startsFaulty": bool(step.start),
         "replays": bool(step.replayed_story),
@@ -130,9 +132,13 @@ def ending_html(lesson_argument: str) -> str:
     """Return the text after a lesson's main steps, and the offer to run the learner's protocol. Raises BadInput."""
     lesson = lesson_in_marker(lesson_argument)
     steps = steps_of(lesson)
+    boards = own_boards(lesson)
+    on_board = [part.exercise for part in boards[0].parts] if boards else []
     rules = []
     for step in steps.all:
-        if exercise := step.exercise_in(lesson):
-            rules.append({"step": step.name, "name": exercise.name, "rule": exercise.rule, "further": step.further})
+        exercise = step.exercise_in(lesson)
+        if exercise and asks_for_a_rule(lesson, step):
+            names = {"step": step.name, "name": exercise.name, "rule": exercise.rule}
+            rules.append(names | {"further": step.further, "isOnBoard": exercise in on_board})
     text = f'<div class="step-ending">{as_html(in_paragraphs(steps.ending), "ending")}</div>'
     return _element("lesson-ending", f"run-my-{lesson.short}", {"lesson": lesson.name, "rules": rules}, text)

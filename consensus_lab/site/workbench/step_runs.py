@@ -68,5 +68,6 @@ def step_files(lesson_argument: str, name: str) -> dict[str, str]:
 def _run_file(path: str, deck: Deck, first: int = 0) -> dict[str, str]:
     """Return the script with a run from the round `first` on. It is known to the page by its path."""
     run = exported_run(deck, first)
-    del run["data"]["cast"]  # It may name files on the machine that builds the site, and the player does not use it.
+    for key in ("protocol", "cast"):  # They may name files on the builder's machine, and the player does not use them.
+        del run["data"][key]
     return {path: rounds_script(path, run["deck"] | {"data": run["data"]})}

@@ -17,6 +17,7 @@
     #stopper = new AbortController();
     #isForeign = false;
     #isStoppable = false; // whether what runs now may run code of the student's
+    #requestCount = 0; // of the lesson's own, each of which may have changed or reset Python's memory
 
     constructor(lesson) { this.#python = new lab.Python(lesson); }
 
@@ -35,14 +36,17 @@
     }
 
     // `foreign` code is not the student's own. It could find or leave something in a worker, so the two never share one.
-    #inTurn(work, { foreign = false, signal = this.#stopper.signal } = {}) {
+    #inTurn(work, { foreign = false, signal = this.#stopper.signal, isOfFigure = false } = {}) {
       const done = this.#turn.then(async () => {
         signal?.throwIfAborted();
         if (Boolean(foreign) !== this.#isForeign) this.#python.end();
         this.#isForeign = Boolean(foreign);
         this.#isStoppable = Boolean(signal);
         try { return await work((question, options) => this.#python.ask(question, { signal, ...options })); }
-        finally { this.#isStoppable = false; }
+        finally {
+          this.#isStoppable = false;
+          if (!isOfFigure) this.#requestCount += 1;
+        }
       });
       this.#turn = done.catch(() => {});
       return new Promise((resolve, reject) => {
@@ -50,6 +54,24 @@
         signal?.addEventListener("abort", stopped);
         done.then(resolve, reject).finally(() => signal?.removeEventListener("abort", stopped));
       });
+    }
+
+    // Returns a stand-in for `lab.python`, so that a chapter needs only one Python. Its figures must not run edited rules.
+    // The student's code may have changed anything, so a figure gets a clean memory after each request of the lesson.
+    // `life` changes then, too, which makes the figure tell Python its run again.
+    forFigures() {
+      const life = () => `${this.#python.life}.${this.#requestCount}`;
+      let lifeAtLastQuestion = null;
+      const askFor = (question, options) => (ask) => {
+        const fresh = lifeAtLastQuestion !== life();
+        lifeAtLastQuestion = life();
+        return ask({ call: `${GRADING}.own_runs:figure_answer`, question }, { ...options, fresh });
+      };
+      return {
+        get life() { return life(); },
+        start: () => this.#turn.then(() => this.start()),
+        ask: (question, options) => this.#inTurn(askFor(question, options), { signal: null, isOfFigure: true }),
+      };
     }
 
     // -- grading -------------------------------------------------------------------------------------------------------

@@ -1,6 +1,6 @@
 // Python in a worker (worker.js). It starts when it is first needed, and again after it had to be ended. `lab.python`
 // serves all figures of the page: its `ask` sends a question to consensus_lab/site/browser/questions.py. A lesson has a
-// Python of its own (grader.js).
+// Python of its own (grader.js). Once the steps of a chapter have started that one, it takes over the figures, too.
 (function (lab) {
   "use strict";
 
@@ -172,6 +172,11 @@
         answer = await this.#send({ question }, slowly);
       }
       return answer;
+    }
+
+    // Frees the worker's memory as soon as all questions so far have their answers.
+    retire() {
+      return this.#turn.then(() => this.#ready).then(() => { this.#worker?.terminate(); this.#ready = null; }, () => {});
     }
 
     // Ends whatever runs. A Python that was never asked stays, for the next one would be just the same.

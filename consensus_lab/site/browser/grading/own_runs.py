@@ -1,4 +1,7 @@
-"""The requests of a lesson's page that play the student's rules in whole runs: for harm, and on a free board."""
+"""The requests of a lesson's page that play the student's rules in whole runs: for harm, and on a free board.
+
+In a chapter with steps, the lesson's Python also serves the ordinary figures.
+"""
 
 from __future__ import annotations
 
@@ -7,6 +10,7 @@ from typing import Any
 
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios import time_limit
 from consensus_lab.scenarios.replay import recorded_scenario
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.user_files import BadInput
@@ -27,6 +31,12 @@ def harm(workbook: Workbook, exercise: str) -> Json:
         return {"sentence": found.sentence}
     performance = recorded_scenario(found.trace).perform()
     return with_prints(performance) | {"step": 0, "sentence": found.sentence}
+
+
+def figure_answer(workbook: Workbook, question: Json) -> Any:
+    """Answer a request of an ordinary figure. It runs none of the student's code."""
+    assert time_limit.web_worker is not None
+    return json.loads(questions.answer(json.dumps(question), tell=time_limit.web_worker.tell))
 
 
 class _OwnBoard(LiveStory):

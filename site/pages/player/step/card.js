@@ -6,7 +6,7 @@
   "use strict";
 
   const { make, button } = lab.lesson;
-  const { StoryPart, TurnPart, WritingPart, bringIntoView } = lab.step;
+  const { StoryPart, TurnPart, WritingPart, ClickingPart, bringIntoView } = lab.step;
   /** Text to which a link or a search has led the reader is never hidden. */
   const SOUGHT = ":target, :has(:target, mark[data-md-highlight])";
 
@@ -33,7 +33,7 @@
       const below = this.frame.nextElementSibling;
       this.rule = below instanceof HTMLElement && below.matches(".step-rule") ? below : null;
 
-      this.writing = facts.exercise && new WritingPart(this);
+      this.writing = facts.exercise && (facts.exercise.isRule ? new WritingPart(this) : new ClickingPart(this));
       /** @type {any[]} */
       this.parts = [facts.story && new StoryPart(this), facts.turn && new TurnPart(this), this.writing].filter(Boolean);
       this.tabs = this.parts.map((part) => this.#tabFor(part));
@@ -100,7 +100,7 @@
       });
       this.frame.toggleAttribute("data-uncovered", !this.isCovered);
       if (!this.isCovered) this.lifter?.remove();
-      const isAsking = this.isCovered && (this.current.name === "turn" || !this.facts.turn);
+      const isAsking = this.isCovered && (this.current.name === "turn" || this.facts.story?.asks === true);
       for (const text of this.discussion) text.classList.toggle("tp-veiled", isAsking && !text.matches(SOUGHT));
     }
 
@@ -142,7 +142,7 @@
     // -- the rule in words -----------------------------------------------------------------------------------------------
 
     get isCovered() {
-      const hasQuestion = Boolean(this.facts.turn || this.facts.story?.asks);
+      const hasQuestion = Boolean(this.facts.turn || this.facts.story?.asks || this.facts.exercise?.isRule === false);
       const isSought = this.rule?.matches(SOUGHT);
       return hasQuestion && !this.progress.uncovered && !isSought && !this.writing?.isDone;
     }

@@ -69,7 +69,14 @@
     }
 
     /** A failure is reported when the reader runs a rule. */
-    warmUp() { this.engine.grader.warmUp().catch(() => {}); }
+    warmUp() { this.engine.grader.warmUp().then(() => this.#serveFigures(), () => {}); }
+
+    /** Only in a chapter with steps can we be sure that no figure runs a rule from a stranger's link. */
+    #serveFigures() {
+      if (!(lab.python instanceof lab.Python) || !document.querySelector("[data-has-steps]")) return;
+      lab.python.retire();
+      lab.python = this.engine.grader.forFigures();
+    }
 
     // -- progress --------------------------------------------------------------------------------------------------------
 

@@ -5,7 +5,7 @@
   const { make, button, fill } = lab.lesson;
   const { Bar } = lab.step;
 
-  /** @typedef {{step: string, name: string, rule: string, further: boolean}} Rule */
+  /** @typedef {{step: string, name: string, rule: string, further: boolean, isOnBoard: boolean}} Rule */
 
   class Ending {
     list = make("ul.step-rules");
@@ -20,7 +20,7 @@
       const [offer, boardNumber] = desk.lesson.own_boards[0] ?? [];
       this.offer = offer; // such as "Run my Paxos"
       this.boardNumber = boardNumber;
-      element.append(make("div.step-tally", this.list, this.bar.box, this.board));
+      if (this.rules.length) element.append(make("div.step-tally", this.list, this.bar.box, this.board));
       desk.onChange(() => this.#update());
       this.#update();
     }
@@ -37,19 +37,20 @@
       fill(this.list, this.#listed.map((rule) => this.#row(rule)));
       if (!this.offer) return;
 
-      const isBegun = states.some((each) => each !== "unwritten");
-      const isComplete = states.every((each) => each === "passed");
-      const isDoubtful = states.some((each) => each === "failed" || each === "untested");
+      const statesOnBoard = states.filter((_, index) => this.#listed[index].isOnBoard);
+      const isBegun = statesOnBoard.some((each) => each !== "unwritten");
+      const isComplete = isBegun && states.every((each) => each === "passed");
+      const isDoubtful = statesOnBoard.some((each) => each === "failed" || each === "untested");
       let sentence = lab.tr("Write at least one of these rules, and you can run it here with the library's other rules.");
       if (isComplete) sentence = lab.tr("All of these rules are yours, and they pass their tests.");
       else if (isDoubtful) sentence = lab.tr("Not all of your rules have passed their tests. They run here as they are, and may do harm.");
       else if (isBegun) sentence = lab.tr("Your rules run here, and the library supplies the others.");
       const run = button(`step-run-mine.${isDoubtful ? "step-plain" : "step-primary"}`, this.offer, () => this.#run());
-      this.bar.show(isBegun && isComplete ? "good" : "plain", [make("p", sentence)], [isBegun && run]);
+      this.bar.show(isComplete ? "good" : "plain", [make("p", sentence)], [isBegun && run]);
     }
 
     /** @param {Rule} rule */
-    #row({ step, name, rule }) {
+    #row({ step, name, rule, isOnBoard }) {
       const state = this.desk.stateOf(name);
       /** @type {Record<string, string>} */
       const words = {
@@ -62,7 +63,8 @@
       const link = make("a", { href: `#step-${step}` }, make("code", rule));
       link.addEventListener("click", () => card()?.go(card().writing));
       const sign = state === "passed" ? "✓" : state === "failed" ? "✗" : "";
-      return make("li", { "data-state": state }, make("span.step-tick", { "aria-hidden": "true" }, sign), link, make("span", words[state]));
+      const remark = this.offer && !isOnBoard && make("span.step-aside", " ", lab.tr("(This board runs without it.)"));
+      return make("li", { "data-state": state }, make("span.step-tick", { "aria-hidden": "true" }, sign), link, make("span", words[state], remark));
     }
 
     async #run() {

@@ -4,8 +4,8 @@
   "use strict";
 
   const SCRIPTS = [
-    ...["parts", "work", "marks", "files", "own-runs"].map((name) => `lesson/${name}.js`),
-    ...["methods", "desk", "runs", "story", "turn", "report", "writing", "card", "ending"].map((name) => `step/${name}.js`),
+    ...["parts", "work", "marks", "files", "clicks", "own-runs"].map((name) => `lesson/${name}.js`),
+    ...["methods", "desk", "runs", "story", "turn", "report", "writing", "clicking", "card", "ending"].map((name) => `step/${name}.js`),
   ];
   lab.step = {};
 

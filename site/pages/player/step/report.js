@@ -47,11 +47,12 @@
     }
   }
 
-  /** @param {any} test */
-  function headingOf(test) {
+  /** @param {any} test @param {boolean} isRule false for a prediction or a game */
+  function headingOf(test, isRule) {
     if (test.status === "unjudged") return lab.tr("Not graded");
     if (test.status === "error") return `✗ ${lab.tr("Python cannot run this code.")}`;
-    return test.written ? `✗ ${lab.tr("Your rule fails a test.")}` : lab.tr("Not written yet");
+    if (!test.written) return lab.tr("Not written yet");
+    return `✗ ${isRule ? lab.tr("Your rule fails a test.") : lab.tr("Not yet")}`;
   }
 
   /** @param {string} printed */
@@ -99,7 +100,7 @@
     const details = test.written && test.details
       && make("details.step-fold", { open: test.status === "error" && "" }, make("summary", lab.tr("Details")), listing(lines.renumbered(test.details)));
     const words = [
-      make("p.step-heading", headingOf(test)),
+      make("p.step-heading", headingOf(test, writing.facts.isRule)),
       make("p", lines.renumbered(test.sentence)),
       isElsewhere && errorElsewhere(writing, file, test.line),
       ...warnings(report),
@@ -111,16 +112,18 @@
 
   /**
    * What the bar says when an exercise has passed. After a reload, there is no report any more.
-   * @param {any} desk @param {any} [report]
+   * @param {any} writing @param {any} [report]
    */
-  function success(desk, report) {
+  function success({ desk, facts }, report) {
+    if (!facts.isRule) return [make("p.step-heading", `✓ ${lab.tr("Passed")}`)];
     /** @type {any[]} */
     const tests = report?.tests ?? [];
     const hasRunAll = tests.length > 1 && tests.every(({ status }) => status === "pass");
     const heading = hasRunAll ? lab.tr("Your rule passes all {count} tests.", { count: tests.length }) : lab.tr("Your rule passes its tests.");
-    const rules = desk.lesson.main_exercises;
+    const rules = desk.lesson.main_rules;
     const count = rules.filter((/** @type {string} */ name) => desk.stateOf(name) === "passed").length;
-    const tally = rules.length > 1 && make("p", lab.tr("You have written {count} of {total} rules.", { count, total: rules.length }));
+    const tally = rules.length > 1 && rules.includes(facts.name)
+      && make("p", lab.tr("You have written {count} of {total} rules.", { count, total: rules.length }));
     return [make("p.step-heading", `✓ ${heading}`), tally, ...(report ? [...warnings(report), prints(report.printed)] : [])];
   }
 

@@ -14,6 +14,14 @@
   class WritingPart {
     name = "exercise";
     title = lab.tr("Write the rule");
+    labels = {
+      unwritten: lab.tr("One method in Python"),
+      open: lab.tr("Write it here anyway"),
+      run: lab.tr("Run my rule"),
+      show: lab.tr("Show the rule"),
+      solution: lab.tr("The rule"),
+      read: lab.tr("You have read this rule. You can write it at any time."),
+    };
     bar = new Bar();
     desktop = make("div.step-desktop"); // holds the editor
     buttons = make("div.step-buttons");
@@ -45,7 +53,7 @@
       const panel = make("div.step-panel", task, this.desktop, make("div.step-toolbar", this.buttons, this.saved), this.notice, this.hints, this.solution);
       this.box = make("div.step-writing", panel, this.bar.box, this.board);
       this.box.addEventListener("keydown", (/** @type {KeyboardEvent} */ event) => {
-        if (event.key !== "Enter" || !(event.ctrlKey || event.metaKey) || !this.editor) return;
+        if (event.key !== "Enter" || !(event.ctrlKey || event.metaKey) || !this.isOpen) return;
         event.preventDefault(); // Otherwise the key also presses the button that has the focus.
         this.run();
       });
@@ -55,8 +63,13 @@
 
     get isDone() { return this.state === "passed"; }
 
+    get isOpen() { return Boolean(this.editor); }
+
+    /** A phone first offers to show the rule, because typing there is hard and Python is a large download. */
+    get opensByItself() { return !this.desk.isPhone || this.state !== "unwritten"; }
+
     get subtitle() {
-      const unwritten = this.card.progress.read ? lab.tr("Read, but not written") : lab.tr("One method in Python");
+      const unwritten = this.card.progress.read ? lab.tr("Read, but not written") : this.labels.unwritten;
       /** @type {Record<string, string>} */
       const words = { passed: lab.tr("Written, and tested"), failed: lab.tr("Fails a test"), untested: lab.tr("Not tested yet"), unwritten };
       return words[this.state];
@@ -75,7 +88,7 @@
     open(byReader) {
       this.update();
       if (byReader) this.desk.prefetchPython();
-      if (this.desk.isPhone && this.state === "unwritten") return;
+      if (!this.opensByItself) return;
       if (byReader) this.openEditor();
       else lab.whenNear(this.desktop, () => this.openEditor());
     }
@@ -83,14 +96,14 @@
     // -- the editor ------------------------------------------------------------------------------------------------------
 
     openEditor() {
-      this.#opening ??= this.#makeEditor().catch((error) => {
+      this.#opening ??= this.makeEditor().catch((error) => {
         this.#opening = null;
         fill(this.desktop, make("p.step-note", { role: "alert" }, lab.tr("The editor cannot be opened: {reason}", { reason: reasonOf(error) })));
       });
       return this.#opening;
     }
 
-    async #makeEditor() {
+    async makeEditor() {
       const { name, rule, startsFaulty } = this.facts;
       const { members } = this.desk.lesson;
       fill(this.desktop, make("p.step-note", lab.tr("One moment …")));
@@ -116,6 +129,7 @@
     }
 
     #save() {
+      if (!this.editor) return;
       this.#isSaving = true;
       this.desk.write(this.facts.name, this.editor.value, this.#seen);
       this.#isSaving = false;
@@ -154,19 +168,21 @@
     #showButtons() {
       const { hints } = this.exercise;
       const hintCount = this.desk.work.record.hints[this.facts.name] ?? 0;
-      const state = `${Boolean(this.editor)} ${this.#isRunning} ${hintCount} ${this.isDone}`;
+      const state = `${this.isOpen} ${this.opensByItself} ${this.#isRunning} ${hintCount} ${this.isDone}`;
       if (state === this.#buttonsState) return;
       this.#buttonsState = state;
 
-      const showRule = (/** @type {string} */ look) => this.facts.hasSolution && button(`step-show.${look}`, lab.tr("Show the rule"), () => this.showRule());
-      if (!this.editor) {
-        const write = button("step-anyway.step-link", lab.tr("Write it here anyway"), () => this.openEditor().then(() => this.editor?.focus()));
-        fill(this.buttons, showRule("step-primary"), this.desk.isPhone && write);
+      const showRule = (/** @type {string} */ look) => this.facts.hasSolution && button(`step-show.${look}`, this.labels.show, () => this.showRule());
+      if (!this.isOpen) {
+        const open = (/** @type {string} */ look) => button(`step-anyway.${look}`, this.labels.open, () => this.openEditor().then(() => this.editor?.focus()));
+        if (this.opensByItself) fill(this.buttons, showRule("step-link"));
+        else if (this.desk.isPhone) fill(this.buttons, showRule("step-primary"), open("step-link"));
+        else fill(this.buttons, open("step-primary"), showRule("step-link"));
         return;
       }
       const run = this.#isRunning
         ? button("step-run.step-plain", lab.tr("Stop"), () => this.engine.grader.stop())
-        : button(`step-run.${this.isDone ? "step-plain" : "step-primary"}`, lab.tr("Run my rule"), () => this.run(), { title: "Ctrl+Enter", "aria-keyshortcuts": "Control+Enter" });
+        : button(`step-run.${this.isDone ? "step-plain" : "step-primary"}`, this.labels.run, () => this.run(), { title: "Ctrl+Enter", "aria-keyshortcuts": "Control+Enter" });
       const openHint = () => this.desk.change((/** @type {any} */ record) => { record.hints[this.facts.name] = hintCount + 1; });
       const hint = hintCount < hints.length && button("step-hint.step-link", hintCount ? lab.tr("Another hint") : lab.tr("Hint"), openHint);
       fill(this.buttons, run, hint, showRule("step-link"));
@@ -183,9 +199,9 @@
       const { work, notice } = this.desk;
       const isBegun = this.state !== "unwritten";
       if (this.caption) this.caption.style.visibility = isBegun ? "hidden" : ""; // It keeps its room, so the editor stays where it is.
-      const warning = this.editor ? (work.trouble && lab.tr("Your work is not saved, because this browser cannot store it. Copy your code before you leave.")) || notice : "";
+      const warning = this.isOpen ? (work.trouble && lab.tr("Your work is not saved, because this browser cannot store it. Copy your code before you leave.")) || notice : "";
       if (this.notice.textContent !== warning) this.notice.textContent = warning;
-      const isSaved = Boolean(this.editor) && isBegun && !work.trouble;
+      const isSaved = this.isOpen && isBegun && !work.trouble;
       if (isSaved === this.saved.hasChildNodes()) return;
       const [before, after] = lab.tr("Saved in your {file}").split("{file}");
       fill(this.saved, isSaved && [before, make("a", { href: this.desk.addressOf(this.facts.name) }, MAIN), after]);
@@ -198,10 +214,10 @@
       this.#isRunning = true;
       this.#save();
       const { files, lesson } = this.desk;
-      const lines = new wording.Lines(files[MAIN], this.facts.name, this.editor.value);
-      this.graded = this.#seen;
+      const lines = new wording.Lines(files[MAIN], this.facts.name, this.editor?.value ?? "");
+      this.graded = methods.methodIn(files[MAIN], this.facts.name);
       this.solution.querySelector(".step-result")?.remove(); // It would stand between the editor and the verdict.
-      this.editor.markLine(null);
+      this.editor?.markLine(null);
       this.board.style.minHeight = `${this.board.offsetHeight}px`; // so that the page does not jump between two runs
       fill(this.board);
       try {
@@ -265,7 +281,7 @@
     #bringResultIntoView() {
       const { top } = this.bar.box.getBoundingClientRect();
       if (top < 0 || top > innerHeight) return; // The reader has gone on reading.
-      const kept = this.desk.isPhone ? this.bar.box : this.editor;
+      const kept = this.desk.isPhone ? this.bar.box : this.editor ?? this.buttons;
       const needed = this.board.getBoundingClientRect().bottom - innerHeight + MARGIN;
       const possible = kept.getBoundingClientRect().top - this.card.headerHeight - MARGIN;
       scrollDown(Math.max(Math.min(needed, possible), 0));
@@ -273,7 +289,7 @@
 
     /** @param {any} [report] */
     #showSuccess(report) {
-      this.bar.show("good", wording.success(this.desk, report), [this.card.onwardButton(this, true)]);
+      this.bar.show("good", wording.success(this, report), [this.card.onwardButton(this, true)]);
     }
 
     /** @param {any} report @param {Record<string, string>} files @param {any} lines @param {any} replay */
@@ -281,14 +297,14 @@
       const test = report.failures.find((/** @type {any} */ failure) => failure.written) ?? report.failures[0];
       if (!test) throw new Error(lab.tr("A browser cannot run the tests of this exercise."));
       const { words, line } = wording.failure(this, report, test, files[MAIN], lines);
-      const goToLine = line && button("step-line.step-link", lab.tr("Go to line {line}", { line }), () => this.editor.goToLine(line));
+      const goToLine = line && this.editor && button("step-line.step-link", lab.tr("Go to line {line}", { line }), () => this.editor.goToLine(line));
       this.bar.show(test.status === "unjudged" || !test.written ? "plain" : "bad", words, [goToLine]);
       this.bar.words.firstChild.append(make("span.step-old", lab.tr("The code has changed since then.")));
-      if (this.#seen === this.graded) this.editor.markLine(line);
+      if (this.#seen === this.graded) this.editor?.markLine(line);
 
       // A replay that has survived would look like success, so it is offered only if it shows the harm, too.
       const harmful = replay?.harm ? replay : null;
-      const hasPicture = test.written && (test.picture || test.run);
+      const hasPicture = this.editor && test.written && (test.picture || test.run);
       if (hasPicture) this.#showFailedTest(test, files, harmful);
       else if (!harmful) fill(this.board);
     }
@@ -323,12 +339,12 @@
         const solutions = await lab.fetchStory(`${name}.solutions`, `work/${name}.solutions.js`);
         const text = this.#fromHandout(solutions[this.facts.name]);
         text.prepend(...text.querySelectorAll(".highlight")); // first the method, and then its explanation
-        fill(this.solution, make("strong", lab.tr("The rule")), text);
+        fill(this.solution, make("strong", this.labels.solution), text);
         this.solution.focus({ preventScroll: true });
-        this.card.note({ read: true });
+        this.card.note({ read: true, uncovered: true });
         const isFree = !this.#isRunning && !["good", "bad"].includes(this.bar.tone);
         if (this.facts.hasRunOfSolution && !this.#isRunning && this.isDone) fill(this.board); // One run is enough.
-        if (isFree) this.bar.show("plain", [make("p", lab.tr("You have read this rule. You can write it at any time."))], [this.card.onwardButton(this, !this.editor)]);
+        if (isFree) this.bar.show("plain", [make("p", this.labels.read)], [this.card.onwardButton(this, !this.isOpen)]);
         if (this.facts.hasRunOfSolution) await this.#playSolution();
         bringIntoView(this.solution);
       } catch (error) {

@@ -1,0 +1,51 @@
+// The last part of a step whose exercise is a prediction or a game. As on the lesson's page, the reader answers by
+// clicks, which Python writes into exercise.py (lesson/clicks.js). All else is as for a rule.
+(function (lab) {
+  "use strict";
+
+  const { fill } = lab.lesson;
+  const BOARDS = "consensus_lab.site.browser.lesson_boards";
+
+  class ClickingPart extends lab.step.WritingPart {
+    /** @type {any} */
+    clicks = null;
+
+    /** @param {any} card */
+    constructor(card) {
+      super(card);
+      const isGame = this.exercise.kind === "game";
+      this.title = isGame ? lab.tr("Be the adversary") : lab.tr("Predict");
+      this.labels = {
+        unwritten: lab.tr("Answer by clicking"),
+        open: lab.tr("Answer it here"),
+        run: lab.tr("Check my answers"),
+        show: lab.tr("Show the answers"),
+        solution: lab.tr("The answers"),
+        read: lab.tr("You have read the answers."),
+      };
+    }
+
+    /** The board needs Python, so it waits until the reader asks for it. */
+    get opensByItself() { return false; }
+
+    get isOpen() { return Boolean(this.clicks); }
+
+    async makeEditor() {
+      const { desk, exercise } = this;
+      desk.warmUp();
+      await desk.provide(exercise.name);
+      const board = (/** @type {string} */ name, /** @type {object} */ question) =>
+        desk.engine.grader.call(`${BOARDS}:${name}`, { files: desk.files, ...question });
+      this.clicks = new lab.lesson.Clicks({ exercise, work: desk.work, engine: { board }, run: () => this.run() });
+      fill(this.desktop, this.clicks.box);
+      this.update();
+    }
+
+    update() {
+      super.update();
+      if (this.card.current === this) this.clicks?.follow();
+    }
+  }
+
+  lab.step.ClickingPart = ClickingPart;
+})(window.ConsensusLab);

@@ -1,0 +1,94 @@
+"""A learner at a page with steps."""
+
+from selenium.webdriver import ActionChains
+from selenium.webdriver.common.by import By
+
+from tests.site.waiting import until
+
+PATIENCE = 180
+"""Python may have to start first."""
+FIELD = """
+  const editor = arguments[0], { view } = editor.field, area = editor.querySelector("textarea");
+"""
+PASTE = """
+  if (area) Object.assign(area, { value: arguments[1] }).dispatchEvent(new InputEvent("input"));
+  else view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: arguments[1] } });
+"""
+VERDICT = ".step-writing > .step-bar"
+
+
+class Place:
+    """The part of a page that a CSS selector names. All other selectors are relative to it."""
+
+    def __init__(self, browser, selector: str):
+        self.browser = browser
+        self.selector = selector
+
+    def all(self, selector: str) -> list:
+        """The visible elements."""
+        found = self.browser.find_elements(By.CSS_SELECTOR, f"{self.selector} {selector}")
+        return [element for element in found if element.is_displayed()]
+
+    def find(self, selector: str):
+        return until(lambda: self.all(selector), PATIENCE)[0]
+
+    def read(self, selector: str) -> str:
+        return until(lambda: self.find(selector).text, PATIENCE)
+
+    def click(self, selector: str) -> None:
+        def click_in_the_middle_of_the_window() -> bool:
+            element = self.find(selector)
+            self.browser.execute_script("arguments[0].scrollIntoView({block: 'center', behavior: 'instant'})", element)
+            element.click()
+            return True
+
+        until(click_in_the_middle_of_the_window, PATIENCE)
+
+    def press(self, *keys: str) -> None:
+        ActionChains(self.browser).send_keys(*keys).perform()
+
+
+class StepOnPage(Place):
+    def __init__(self, browser, name: str):
+        super().__init__(browser, f"#step-{name}")
+        card = self.find("lesson-step[data-state=ready]")
+        browser.execute_script("arguments[0].scrollIntoView({behavior: 'instant'})", card)
+
+    def open(self, part: str) -> None:
+        """`part` is "story", "turn" or "exercise"."""
+        self.click(f".step-tab[data-part={part}]")
+
+    def subtitle(self, part: str) -> str:
+        return self.find(f".step-tab[data-part={part}]").get_property("lastChild").get_property("textContent")
+
+    @property
+    def shows_its_rule(self) -> bool:
+        return bool(self.all("+ .step-rule > p"))
+
+    def move(self, name: str) -> str:
+        """Choose a move, and return what the step says at the end of its run."""
+        self.click(f"[data-move={name}]")
+        self.find(".step-playing .step-heading")
+        return self.read(".step-playing .step-words")
+
+    @property
+    def editor(self):
+        self.find(".step-run")
+        return self.find("code-editor")
+
+    @property
+    def text(self) -> str:
+        """What the field shows, whether it is CodeMirror or a text area."""
+        return self.browser.execute_script(f"{FIELD} return area ? area.value : view.state.doc.toString()", self.editor)
+
+    def write(self, method: str) -> None:
+        self.browser.execute_script(FIELD + PASTE, self.editor, method)
+
+    def run(self) -> str:
+        """Press "Run my rule", and return the verdict."""
+        self.click(".step-run")
+        return self.verdict
+
+    @property
+    def verdict(self) -> str:
+        return self.read(f"{VERDICT}:not([data-tone=busy]) .step-words")

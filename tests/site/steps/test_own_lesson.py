@@ -1,0 +1,80 @@
+"""The page of a teacher's own lesson gets its steps, and never has a solution that the teacher has withheld."""
+
+from pathlib import Path
+
+import pytest
+
+from consensus_lab.site.cache.parts import is_cacheable, make
+from consensus_lab.site.cache.store import Product
+from consensus_lab.site.edition import Edition
+from consensus_lab.site.pages import expand
+from consensus_lab.site.publishing.contents import Contents
+from consensus_lab.site.publishing.renderer import renderer_for
+from consensus_lab.site.sources import BuildFailed
+from tests.site.steps.learner import Place, StepOnPage
+from tests.site.workbench.test_doing_a_lesson import command
+
+pytestmark = pytest.mark.long
+
+PAGE = "lesson-ballots"
+
+
+@pytest.fixture
+def folder(tmp_path: Path) -> Path:
+    command(tmp_path, "new", "lesson", "ballots")
+    return tmp_path / "01_ballots"
+
+
+def files_of(folder: Path) -> dict[str, str]:
+    """The lesson's page, and all the files that are made for it."""
+    contents = Contents(lessons=(folder,))
+    edition = Edition(contents)
+    files = {f"{PAGE}.html": renderer_for(contents, "en").html_of(PAGE, edition.markdown(PAGE, make))}
+    for part in edition.parts_of(PAGE):
+        assert not is_cacheable(part)
+        if part.product is not Product.TEXT:
+            files |= make(part).files
+    return files
+
+
+def test_a_withheld_solution_is_neither_shown_nor_shipped(folder, tmp_path, site, browser):
+    published = files_of(folder)
+    assert "figures/step.01_ballots.one-vote.rule.js" in published
+    assert "vote_for" in published["work/01_ballots.solutions.js"]
+    assert not [path for path, text in published.items() if str(tmp_path) in text]
+
+    (folder / "solution.py").unlink()
+    files = files_of(folder)
+    assert set(published) - set(files) == {"figures/step.01_ballots.one-vote.rule.js"}
+    assert files["work/01_ballots.solutions.js"].endswith(",{});\n")
+
+    pages = tmp_path / "pages"
+    for path, text in (files | {"figures/board.css": (site / "figures/board.css").read_text("utf-8")}).items():
+        (pages / path).parent.mkdir(parents=True, exist_ok=True)
+        (pages / path).write_text(text, "utf-8")
+    for name in ("assets", "player", "fonts", "laboratory"):
+        (pages / name).symlink_to(site / name)
+    browser.get((pages / f"{PAGE}.html").as_uri())
+    card = StepOnPage(browser, "one-vote")
+    assert "Three servers need a leader" in Place(browser, "#about-one-vote").read("+ p")
+    card.find(".tp-broken")
+    assert "so both lead" in card.read(".step-harm")
+    card.open("exercise")
+    assert "vote_for" in card.text
+    assert card.all(".step-hint")
+    assert not card.all(".step-show")
+    browser.execute_script("localStorage.clear()")
+
+
+@pytest.mark.parametrize(
+    ("marker", "complaint"),
+    [
+        ("step: two-phase-commit in-dout", "there is no step 'in-dout'"),
+        ("step: two-phase-comit in-doubt", "there is no lesson"),
+        ("step: two-phase-commit", "cannot take"),
+        ("steps-end:", "cannot take"),
+    ],
+)
+def test_a_mistake_in_a_marker_names_its_line(marker, complaint):
+    with pytest.raises(BuildFailed, match=f"page.md, line 3: .*{complaint}"):
+        expand(f"# Title\n\n<!-- {marker} -->\n", "page.md")

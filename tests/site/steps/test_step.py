@@ -1,0 +1,168 @@
+"""One step in a browser: on a phone, with mistakes in the code, and with work that it shares with other pages."""
+
+import json
+
+import pytest
+from selenium.webdriver import ActionChains
+from selenium.webdriver.common.keys import Keys
+
+from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.steps.methods import is_unwritten, method_in, with_method
+from tests.site.conftest import drain, look
+from tests.site.steps.learner import Place, StepOnPage
+from tests.site.waiting import until
+from tests.site.workbench.student import Student
+
+pytestmark = pytest.mark.long
+
+LESSON = find_lesson("two-phase-commit")
+SHIPPED = LESSON.read("exercise.py")
+KEY = f"consensus-lab:/course/:lesson:{LESSON.name}"
+INQUIRE = "def inquire(self, reason, ctx):\n"
+RIGHT = LESSON.solution(LESSON.exercise_named("DoubtfulParticipant")).rule
+
+
+def stored(browser) -> dict:
+    return json.loads(browser.execute_script("return localStorage.getItem(arguments[0])", KEY))
+
+
+def store(browser, record: dict) -> None:
+    """The page gets no event, just as if it had been asleep while another tab stored this."""
+    browser.execute_script("localStorage.setItem(arguments[0], arguments[1])", KEY, json.dumps(record))
+
+
+def editor_of(browser, name: str) -> StepOnPage:
+    card = StepOnPage(browser, name)
+    card.open("exercise")
+    return card
+
+
+def test_a_phone_gets_the_failure_the_turn_and_the_rule_without_python(newcomer, address):
+    look(newcomer, width=390, height=844)
+    newcomer.get(f"{address}two-phase-commit.html")
+    card = StepOnPage(newcomer, "in-doubt")
+    card.find(".step-story .tp-broken")  # It rests on the harm.
+    assert newcomer.execute_script("return localStorage.getItem(arguments[0])", KEY) is None
+    card.open("turn")
+    card.find(".step-viewpoint svg")
+    assert not card.shows_its_rule
+    assert not [url for url in drain(newcomer)[1] if ".move." in url]
+
+    card.press("2")
+    assert "can do harm" in card.read(".step-playing .step-heading")
+    assert card.shows_its_rule
+    card.open("exercise")
+    card.click(".step-show")
+    assert "DecisionRequest" in card.read(".step-solution .highlight")
+    card.find(".step-solution .tp-board svg")
+    assert newcomer.execute_script("return document.documentElement.scrollWidth") <= 390
+    assert not [url for url in drain(newcomer)[1] if "/laboratory/" in url]
+
+    newcomer.refresh()
+    card = StepOnPage(newcomer, "in-doubt")
+    assert card.subtitle("exercise") == "Read, but not written"
+    assert card.shows_its_rule
+    card.click(".step-anyway")
+    assert "Abort" in card.text
+    assert is_unwritten(stored(newcomer)["files"]["exercise.py"], LESSON, "DoubtfulParticipant")
+
+
+def make_mistakes(newcomer, card: StepOnPage) -> None:
+    card.write(f"\n{INQUIRE}    if reason\n        pass")
+    assert "Line 3: SyntaxError" in card.run()
+    assert card.read(".code-wrong").strip() == "if reason"
+
+    other = editor_of(newcomer, "count-the-votes")
+    assert "The error is in your rule inquire" in other.run()
+    other.click(".step-elsewhere")
+    until(lambda: card.all("code-editor:focus-within"))
+
+    card.write(f"{INQUIRE}    while True:\n        pass")
+    ActionChains(newcomer).key_down(Keys.CONTROL).send_keys(Keys.ENTER).key_up(Keys.CONTROL).perform()
+    assert "a loop that never ends" in card.verdict
+
+    # A rule that does nothing survives the story.
+    card.write(f"{INQUIRE}    print('<b>still here')")
+    verdict = card.run()
+    assert verdict.startswith("✗ Your rule fails a test.")
+    assert "<b>still here" in verdict
+    assert "2 print(" in " ".join(card.find(".step-failed svg").get_property("textContent").split())
+    assert "on your rule" not in card.read(".step-result")
+    assert "it fails a test" in Place(newcomer, ".step-rules").read("li:nth-child(2)")
+
+
+def pass_while_a_figure_is_taken_over(newcomer, card: StepOnPage) -> None:
+    """The figure shares the lesson's Python, and goes on where it was although the grading has reset the memory."""
+    figure = Place(newcomer, "#story-commits")
+    figure.click("figcaption")
+    figure.click(".tp-unfold")
+    figure.click(".lab-take")
+    figure.find(".lab-side")
+    card.write(RIGHT)
+    assert card.run().startswith("✓")
+    figure.click("figcaption")
+    until(lambda: figure.find("[data-node=p1].lab-choice").send_keys(Keys.ENTER) or figure.all(".lab-menu"))
+    next(choice for choice in figure.all(".lab-menu button") if choice.text.startswith("Crash")).click()
+    figure.find("[data-node=p1][data-status=down]")
+    targets = newcomer.execute_cdp_cmd("Target.getTargets", {})["targetInfos"]
+    assert sum(target["url"].endswith("player/worker.js") for target in targets) == 1
+
+
+def test_mistakes_get_clear_messages_and_a_pass_counts_until_the_code_changes(newcomer, address):
+    """This is one test, because each new page would have to start Python again."""
+    newcomer.get(f"{address}two-phase-commit.html")
+    card = editor_of(newcomer, "in-doubt")
+    make_mistakes(newcomer, card)
+    pass_while_a_figure_is_taken_over(newcomer, card)
+    card.write(f"{RIGHT}\n    return")
+    assert card.verdict == "Your code has changed since it passed. Run it again."
+    assert card.subtitle("exercise") == "Not tested yet"
+    card.write(RIGHT)
+    assert card.verdict.startswith("✓")
+
+    student = Student(newcomer, address)
+    student.visit("lesson-two-phase-commit")
+    assert [step.get_attribute("data-mark") for step in student.all(".work-step")][1:3] == ["open", "passed"]
+    assert method_in(student.text, "DoubtfulParticipant") == RIGHT + "\n"
+
+
+def test_a_step_opens_older_work_and_never_overwrites_another_tab(newcomer, address):
+    look(newcomer, width=390, height=844)  # so that Python does not start
+    mine = INQUIRE + "    self.ask(DecisionRequest(self.tx), ctx)\n"
+    text = with_method(SHIPPED, LESSON, "DoubtfulParticipant", mine) + "\n# my own note\n"
+    known = [exercise.name for exercise in LESSON.exercises]
+    record = {"version": 1, "edition": "of 0.6.0", "known": known, "files": {"exercise.py": text}, "points": 0}
+    newcomer.get(f"{address}two-phase-commit.html")
+    store(newcomer, record | {"marks": {}, "hints": {}, "earlier": [], "writes": {"another": 1}})
+    newcomer.refresh()
+    card = editor_of(newcomer, "in-doubt")
+    assert card.text == mine.rstrip()
+    assert stored(newcomer)["files"]["exercise.py"] == text
+
+    def written_elsewhere(exercise: str, method: str) -> None:
+        record = stored(newcomer)
+        record["files"]["exercise.py"] = with_method(record["files"]["exercise.py"], LESSON, exercise, method)
+        store(newcomer, record)
+
+    written_elsewhere("CountingCoordinator", "def count_vote(self, yes, ctx):\n    pass  # from another tab")
+    card.write(mine + "    # first edit")
+    saved = stored(newcomer)
+    assert all(part in saved["files"]["exercise.py"] for part in ("from another tab", "first edit", "my own note"))
+    assert saved["earlier"] == []
+
+    written_elsewhere("DoubtfulParticipant", INQUIRE + "    pass  # the same rule in another tab")
+    card.write(mine + "    # second edit")
+    saved = stored(newcomer)
+    assert "second edit" in saved["files"]["exercise.py"]
+    assert "the same rule in another tab" in saved["earlier"][0]["files"]["exercise.py"]
+    assert "two tabs" in card.read(".step-notice")
+
+
+def test_a_game_is_played_by_clicks_inside_its_step(newcomer, address):
+    newcomer.get(f"{address}paxos.html")
+    game = StepOnPage(newcomer, "be-the-adversary")
+    assert not game.shows_its_rule
+    game.click(".step-anyway")
+    game.click(".work-move")
+    game.find(".step-saved a")
+    assert game.run().startswith("✗ Not yet")
