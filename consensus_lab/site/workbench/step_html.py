@@ -133,12 +133,12 @@ def ending_html(lesson_argument: str) -> str:
     lesson = lesson_in_marker(lesson_argument)
     steps = steps_of(lesson)
     boards = own_boards(lesson)
-    on_board = [part.exercise for part in boards[0].parts] if boards else []
+    on_board = [part.exercise.name for part in boards[0].parts] if boards else []
     rules = []
     for step in steps.all:
         exercise = step.exercise_in(lesson)
         if exercise and asks_for_a_rule(lesson, step):
             names = {"step": step.name, "name": exercise.name, "rule": exercise.rule}
-            rules.append(names | {"further": step.further, "isOnBoard": exercise in on_board})
+            rules.append(names | {"further": step.further, "isOnBoard": exercise.name in on_board})
     text = f'<div class="step-ending">{as_html(in_paragraphs(steps.ending), "ending")}</div>'
     return _element("lesson-ending", f"run-my-{lesson.short}", {"lesson": lesson.name, "rules": rules}, text)

@@ -97,7 +97,7 @@ def pass_while_a_figure_is_taken_over(newcomer, card: StepOnPage) -> None:
     figure.click("figcaption")
     figure.click(".tp-unfold")
     figure.click(".lab-take")
-    figure.find(".lab-side")
+    figure.find(".lab-leave")
     card.write(RIGHT)
     assert card.run().startswith("✓")
     figure.click("figcaption")

@@ -20,6 +20,7 @@
     #hasBegun = false;
     /** A sentence on something that has happened to the stored work. */
     notice = "";
+    hasPython = false;
 
     /** @param {any} lesson */
     constructor(lesson) {
@@ -69,7 +70,15 @@
     }
 
     /** A failure is reported when the reader runs a rule. */
-    warmUp() { this.engine.grader.warmUp().then(() => this.#serveFigures(), () => {}); }
+    async warmUp() {
+      try {
+        await this.engine.grader.warmUp();
+      } catch {
+        return;
+      }
+      this.hasPython = true;
+      this.#serveFigures();
+    }
 
     /** Only in a chapter with steps can we be sure that no figure runs a rule from a stranger's link. */
     #serveFigures() {

@@ -27,7 +27,7 @@
     const given = [data, { rounds, round_of: roundOfStep, first: 0, decisive: rounds.length - 1 }];
     const player = /** @type {any} */ (Object.assign(document.createElement("trace-player"), { given, startsBrief: true }));
     holder.style.minHeight = `${holder.offsetHeight}px`; // so that the page does not jump while the player is empty
-    fill(holder, make("figure.story", player));
+    fill(holder, make("figure.story", { "data-one-round": rounds.length === 1 && "" }, player));
     await player.ready;
     holder.style.minHeight = "";
     return player;

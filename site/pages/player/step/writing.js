@@ -221,7 +221,9 @@
       this.board.style.minHeight = `${this.board.offsetHeight}px`; // so that the page does not jump between two runs
       fill(this.board);
       try {
-        await this.#startPython();
+        if (!this.desk.hasPython) await this.#startPython();
+        this.bar.show("busy", [make("p", lab.tr("The tests are running …"))]);
+        bringIntoView(this.bar.box);
         const replay = await this.#replay(files);
         const editor = { ...lines.range, top: lines.top };
         const report = await this.engine.grader.grade(files, { only: this.facts.name, briefly: true, editor });
@@ -245,7 +247,7 @@
       const stopShowing = lab.showLoading(progress);
       // Unlike `start`, a call ends when the reader presses Stop.
       await this.engine.grader.call("builtins:bool").finally(stopShowing);
-      this.bar.show("busy", [make("p", lab.tr("The tests are running …"))]);
+      this.desk.warmUp(); // It has started by now, which the desk has yet to learn.
     }
 
     /**
