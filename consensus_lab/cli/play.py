@@ -82,8 +82,7 @@ def command(
 
     You can also name a lecture (lecture/NAME or FILE.lecture), and present all of it with the two buttons of a clicker.
 
-    Without SCENARIO, a start page shows where to continue the steps of the lessons, and lists all of the course's
-    stories. If you are new to consensus, try 'play tour'.
+    Without SCENARIO, a start page shows where to continue, and lists all stories. If you are new, try 'play tour'.
     """
     # The screen takes over the terminal, where no debugger can run. So `breakpoint()` in a user's rule does nothing
     # until this command ends.

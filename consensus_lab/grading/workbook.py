@@ -205,8 +205,10 @@ class Workbook:
 
     @property
     def in_order(self) -> tuple[Exercise, ...]:
-        """The exercises in the order of the lesson's steps. Those that have no step follow, by their numbers."""
-        ranks = {name: rank for rank, name in enumerate(_exercises_of_steps(self.lesson))}
+        """The exercises in the order of the lesson's steps. Those without a step follow, except for warm-ups."""
+        of_steps = _exercises_of_steps(self.lesson)
+        warm_ups = [each.name for each in self.lesson.exercises if each.warm_up and each.name not in of_steps]
+        ranks = {name: rank for rank, name in enumerate([*warm_ups, *of_steps] if of_steps else [])}
         return tuple(sorted(self.lesson.exercises, key=lambda exercise: ranks.get(exercise.name, len(ranks))))
 
     @property
@@ -390,6 +392,8 @@ class Workbook:
 
 def _codec_of(data: bytes) -> str:
     """The encoding in which an editor has saved a Python file. It is UTF-8 unless another restores every byte."""
+    if data.startswith(codecs.BOM_UTF8):
+        return "utf-8"
     declaration = DECLARED_ENCODING.match(data[:1000].decode("latin-1"))
     candidates = [declaration[2], "utf-8"] if declaration else ["utf-8"]
     if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):

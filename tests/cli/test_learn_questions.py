@@ -19,7 +19,8 @@ pytestmark = pytest.mark.long
 def session(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> LearnSession:
     """At the first story of three-phase commit, in which both participants wait."""
     monkeypatch.chdir(tmp_path)
-    session = LearnSession.of(start(find_lesson("02"), tmp_path / "mine"))
+    book = start(find_lesson("02"), tmp_path / "mine")
+    session = LearnSession(book, book.lesson.exercise(1))
     session.grade()
     return session
 
@@ -55,7 +56,7 @@ def test_after_the_right_choice_the_run_is_played_to_its_end(session: LearnSessi
 
 def test_choices_are_there_at_the_next_start_and_count_for_credit(session: LearnSession):
     press(session, "anb")
-    again = LearnSession.of(session.book)
+    again = LearnSession(session.book, session.exercise)
     again.grade()
     assert "Story 3 of 4   ✓ ✓ · ·" in press(again, "")
     assert grade(again.book, only="Forecast", strict=True).strict().score == 2

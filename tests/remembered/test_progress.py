@@ -32,7 +32,7 @@ def goes_on() -> None:
 
 def test_the_second_start_knows_what_has_passed_and_which_hints_were_shown(book: Workbook) -> None:
     first, second = (invoke("learn", "hint", "mine").output for _ in range(2))
-    assert book.lesson.exercises[1].name in first
+    assert book.in_order[1].name in first
     assert len(second) > len(first)
     assert [file.name for file in book.private.iterdir()] == ["state.json"]
 
