@@ -79,9 +79,10 @@ def lesson(name: str) -> None:
     """
     folder, files = create_numbered(name, "lesson", extra_templates={"my_protocol.py": "protocol/protocol.py.txt"})
     click.echo(f"{folder} has {', '.join(files)}.")
-    click.echo(f"\n{STEPS} describes one step, with a failing story, a turn and an exercise. To try its parts:\n")
-    click.echo(f"  consensus-lab play {folder}/votes-twice.txt\n  consensus-lab lesson turns {folder}")
     print_next_steps(f"lesson check {folder}", f"grade {folder}", f"learn start {folder} STUDENT")
+    click.echo(f"\n{STEPS} describes one step: a failing story, a turn and an exercise.")
+    click.echo("These commands take you through it in the student's copy, and print its turn:\n")
+    click.echo(f"  consensus-lab learn steps STUDENT\n  consensus-lab lesson turns {folder}")
 
 
 @command.subcommand("Create a project with stages in a new folder.", "new project tickets", "lesson check 01_tickets")

@@ -131,7 +131,11 @@ def _read(file: Path, protocol: str) -> Turn:
     mistake = _mistake_in(turn)
     if mistake:
         raise BadInput(f"{file}: {mistake}")
-    return replace(turn, story=located_story(turn.story, file.parent, protocol), file=file)
+    story = located_story(turn.story, file.parent, protocol)
+    if not protocol and NAME.fullmatch(story):
+        advice = "name the story as PROTOCOL/NAME, or by the path of its file"
+        raise BadInput(f"{file}: this turn belongs to no installed protocol, so {advice}")
+    return replace(turn, story=story, file=file)
 
 
 def _mistake_in(turn: Turn) -> str:

@@ -119,6 +119,7 @@ def test_files_from_other_editors_read_like_clean_ones(lesson: Lesson, encoding:
         (TURN, "s2 -> s3", "s9 -> s3", "the story has no step 'deliver s9 -> s3 RequestVote'"),
         (TURN, '"deliver s2 -> s3 RequestVote"', '"sync s3"', "no rule runs in the step 'sync s3'"),
         (TURN, '"votes-twice.txt"', '"twice.txt"', "second-request.toml"),
+        (TURN, '"votes-twice.txt"', '"votes-twice"', "name the story as PROTOCOL/NAME, or by the path of its file"),
         (TURN, "mine_variants.py:Votes", "Votes", "write the rule as FILE.py:CLASS"),
         (TURN, ":VotesForEveryone", ":VotesForAll", "has VotesForEveryone, AnnouncesItsCandidate"),
         (TURN, ":VotesForEveryone", ":Leader", "is not a process"),
