@@ -15,10 +15,10 @@ from consensus_lab.scenarios.catalogue import protocols, words_of
 pytestmark = pytest.mark.long
 
 SOURCES = sorted(Path(consensus_lab.tui.__file__).parent.rglob("*.py"))
-ALLOWED = tuple(
-    f"consensus_lab.{floor}"
-    for floor in ("language", "kernel", "presentation", "sim", "scenarios", "narrator", "board", "grading", "tui")
-)
+BELOW = "language kernel presentation sim scenarios narrator net.platforms board grading turns steps tui"
+ALLOWED = tuple(f"consensus_lab.{floor}" for floor in BELOW.split())
+OF_STEPS = {"Entry", "Lock", "Part", "Report", "Turn"}
+"""The classes in `tui/steps` that only share their names with messages."""
 
 
 def imports(path: Path) -> set[str]:
@@ -62,5 +62,7 @@ def test_no_message_of_any_protocol_is_named_in_its_code() -> None:
             if isinstance(node, ast.Attribute) and ast.unparse(node) in ("Input.Submitted", "events.Event"):
                 continue  # these are Textual's, and only share their names with messages
             if isinstance(node, ast.Name | ast.Attribute):
-                named.add(node.id if isinstance(node, ast.Name) else node.attr)
+                name = node.id if isinstance(node, ast.Name) else node.attr
+                if not (path.parent.name == "steps" and name in OF_STEPS):
+                    named.add(name)
     assert named & words == set()

@@ -19,7 +19,6 @@ from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.command_lines import words_of
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.tui.board.sheet import Sheet
 from consensus_lab.tui.steps.prose import verbatim
 
@@ -83,12 +82,8 @@ class Examiner:
         """Run the tests of an exercise. This waits for them, so call it in a thread."""
         try:
             return Verdict(exercise, grade(book, only=exercise, briefly=True, start=self._start).own_work())
-        except (GraderFailed, BadInput, OSError) as error:
-            return Verdict(exercise, trouble=str(error))
-        except ValueError:
-            if self._is_closed:  # The pipes were closed under the grader's hands.
-                return Verdict(exercise)
-            raise
+        except Exception as error:  # Whatever has stopped the grader, the screen must not wait for it forever.
+            return Verdict(exercise, trouble=str(error) or type(error).__name__)
 
     def _start(self, command: list[str], output: Path) -> AbstractContextManager[Running]:
         if self._is_closed:  # The grader would replace the process that `close` has ended.
