@@ -436,4 +436,5 @@ def test_a_step_is_printed_as_a_figure_a_question_and_a_rule_with_its_listing_af
     assert "can do harm" in book.select_one("#answers").text
     assert rule.text.strip().startswith("A yes vote is a promise.")
     listings = chapter.select(".rules-card ~ .highlight")
-    assert any("def inquire" in listing.text for listing in listings)
+    first_lines = [listing.select_one("code > span").text for listing in listings]
+    assert any(line.startswith("def inquire(self") for line in first_lines)

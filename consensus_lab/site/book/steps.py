@@ -5,10 +5,13 @@ from __future__ import annotations
 import json
 
 from bs4 import BeautifulSoup, Tag
+from markdown import markdown
 
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.sentences import tr
-from consensus_lab.site.workbench.data import as_html
+
+HIGHLIGHTING = {"pymdownx.highlight": {"line_spans": "line", "pygments_lang_class": True}}
+"""As in mkdocs.yml. The book needs an element for each line of a listing, to break its pages between them."""
 
 
 def unfold_steps(text: Tag) -> None:
@@ -17,9 +20,9 @@ def unfold_steps(text: Tag) -> None:
     The answers to a turn are in a fold, so they move to the appendix like all other answers.
     """
     listings = [_listing_of(step) for step in text.select("lesson-step")]
-    for element in text.select(".step:has(lesson-ending), .step-exercise"):
+    for element in text.select(".step-exercise"):
         element.extract()
-    for wrapper in text.select(".step, lesson-step, .step-story"):
+    for wrapper in text.select(".step, lesson-step, .step-story, lesson-ending, .step-ending"):
         wrapper.unwrap()
     if not any(listings):
         return
@@ -39,4 +42,5 @@ def _listing_of(step: Tag) -> str:
     lesson = find_lesson(facts["lesson"])
     exercise = lesson.exercise_named(facts["exercise"]["name"])
     title = f"{exercise.base}.{exercise.rule}"
-    return as_html(f'```python title="{title}"\n{lesson.solution(exercise).rule}\n```', "listing")
+    block = f'```python title="{title}"\n{lesson.solution(exercise).rule}\n```'
+    return str(markdown(block, extensions=[*HIGHLIGHTING, "pymdownx.superfences"], extension_configs=HIGHLIGHTING))
