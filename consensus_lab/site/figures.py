@@ -295,7 +295,8 @@ def _at_rest(_language: str, name: str, file: str, has_quiz: bool) -> str:
     if poll:
         words += f"<p><strong>{escape(poll.question)}</strong> {escape(' / '.join(poll.answers))}</p>"
         fold_label = tr("Show the answer")
-    fold = f'<details class="story-reveal"><summary>{fold_label}</summary></details>' if fold_label else ""
+    # Unless this tag begins a line, Markdown takes its end for that of a folded box around the figure.
+    fold = f'\n<details class="story-reveal"><summary>{fold_label}</summary></details>' if fold_label else ""
     return f'<div class="story-rest">{image}{words}</div>{fold}'
 
 
