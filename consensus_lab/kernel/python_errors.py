@@ -202,6 +202,9 @@ def _advice_on_runtime_errors() -> dict[str, str]:
         ),
         r"is not iterable|has no len\(\)": tr("This needs a collection, such as a tuple or a set, but got one value."),
         r"for \|=?: '(frozen)?set' and": tr("A set can be joined only with a set, so put the item in braces."),
+        r"not supported between instances of '(?P<name>\w+)' and '(?P=name)'": tr(
+            "Values of the class {name} have no order. Compare one of their fields, as in max(items, key=...)."
+        ),
         r"unsupported operand|not supported between|only concatenate": tr(
             "These two types of values cannot be combined."
         ),

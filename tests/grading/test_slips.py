@@ -72,6 +72,7 @@ def said_of(code):
         ("request[0]", "with a dot"),
         ("len(request)", "needs a collection"),
         ("booked > 1", "cannot be combined"),
+        ("max(request, request)", "Compare one of their fields"),
         ("{seats}", "Use a tuple"),
         ("a, b = seats", "number of variables"),
         ("{}['a']", "The key 'a' does not exist"),
