@@ -102,7 +102,7 @@ def pass_while_a_figure_is_taken_over(newcomer, card: StepOnPage) -> None:
     assert card.run().startswith("✓")
     figure.click("figcaption")
     until(lambda: figure.find("[data-node=p1].lab-choice").send_keys(Keys.ENTER) or figure.all(".lab-menu"))
-    next(choice for choice in figure.all(".lab-menu button") if choice.text.startswith("Crash")).click()
+    next(choice for choice in figure.all(".lab-menu button") if choice.text.startswith("crash it")).click()
     figure.find("[data-node=p1][data-status=down]")
     targets = newcomer.execute_cdp_cmd("Target.getTargets", {})["targetInfos"]
     assert sum(target["url"].endswith("player/worker.js") for target in targets) == 1
