@@ -17,7 +17,7 @@ pytestmark = pytest.mark.long
 SOURCES = sorted(Path(consensus_lab.tui.__file__).parent.rglob("*.py"))
 BELOW = "language kernel presentation sim scenarios narrator net.platforms board grading turns steps tui"
 ALLOWED = tuple(f"consensus_lab.{floor}" for floor in BELOW.split())
-OF_STEPS = {"Entry", "Lock", "Part", "Report", "Turn"}
+OF_STEPS = {"Lock", "Part", "Report", "Turn"}
 """The classes in `tui/steps` that only share their names with messages."""
 
 

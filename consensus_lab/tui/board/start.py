@@ -20,7 +20,7 @@ from consensus_lab.tui.screens.catalogue import Catalogue, about
 from consensus_lab.tui.screens.reports import help_dialog
 
 if TYPE_CHECKING:
-    from consensus_lab.tui.steps.entries import Entry
+    from consensus_lab.tui.steps.entries import StartRow
 
 WIDEST = 110
 """Longer lines are hard to read."""
@@ -32,7 +32,9 @@ class StartPage(SheetScreen):
     BINDINGS = [Binding(key.keys, key.action) for key in every_key(START_GROUPS) if key.action]
     BINDINGS += [Binding(digit, f"digit({digit!r})") for digit in "0123456789"]
 
-    def __init__(self, current: str = "", *, returns: bool = False, steps: Mapping[str, Entry] | None = None) -> None:
+    def __init__(
+        self, current: str = "", *, returns: bool = False, steps: Mapping[str, StartRow] | None = None
+    ) -> None:
         """`returns`: there is a run to return to. `steps` has the rows that lead into the lessons, by their names."""
         super().__init__()
         self.steps = steps or {}

@@ -16,7 +16,7 @@ from consensus_lab.tui.steps.progress import MARKS, Place, Progress, legend, les
 from consensus_lab.tui.steps.walk import Walk
 
 
-class Entry(NamedTuple):
+class StartRow(NamedTuple):
     """One row, and what the start page says below the list while that row is chosen."""
 
     title: str
@@ -24,14 +24,14 @@ class Entry(NamedTuple):
     about: list[Span]
 
 
-def entries(progress: Progress) -> dict[str, Entry]:
+def entries(progress: Progress) -> dict[str, StartRow]:
     """The rows by their names. A lesson whose steps cannot be read says why."""
     rows = {}
     for lesson in lessons_with_steps():
         try:
             rows[PREFIX + lesson.name] = _entry_of(lesson, progress)
         except BadInput as error:
-            rows[PREFIX + lesson.name] = Entry(lesson.name, "", [Span(str(error), "amber")])
+            rows[PREFIX + lesson.name] = StartRow(lesson.name, "", [Span(str(error), "amber")])
     try:
         place = progress.next_place()
         if place is None:
@@ -41,16 +41,16 @@ def entries(progress: Progress) -> dict[str, Entry]:
         return rows
     title = tr("Continue with {place}", place=where) if progress.last_place else tr("Begin with {place}", place=where)
     about = tr("In each step you see a protocol fail, take the place of one node, and write the missing rule.")
-    return {CONTINUE: Entry(title, "", [Span(about)])} | rows
+    return {CONTINUE: StartRow(title, "", [Span(about)])} | rows
 
 
-def _entry_of(lesson: Lesson, progress: Progress) -> Entry:
+def _entry_of(lesson: Lesson, progress: Progress) -> StartRow:
     steps = steps_of(lesson).all
     about = []
     for step, status in zip(steps, progress.statuses(lesson, steps), strict=True):
         mark = MARKS[status]
         about.append(mark._replace(text=f"{mark.text} {translated(step.title)}"))
-    return Entry(lesson.title, progress.summary(lesson, steps), [*about, Span(f"({legend()})", "grey")])
+    return StartRow(lesson.title, progress.summary(lesson, steps), [*about, Span(f"({legend()})", "grey")])
 
 
 def place_named(name: str, progress: Progress) -> Place:
