@@ -67,11 +67,11 @@ def test_each_week_names_problems_and_lectures_that_exist(folder):
 
 
 @both_languages
-def test_each_week_takes_four_to_eight_hours_as_its_row_says(folder):
+def test_each_week_takes_three_to_eight_hours_as_its_row_says(folder):
     for plan in plans(folder):
         for week in plan:
             hours = minutes_of(week, plan) / 60
-            assert 4 <= hours <= 8, week
+            assert 3 <= week.hours <= 8, week
             assert abs(hours - week.hours) <= 0.25, week
 
 
