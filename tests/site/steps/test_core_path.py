@@ -77,7 +77,7 @@ def run_my_protocol(browser, lesson: Lesson) -> None:
     assert ending.read(".step-run-mine") == own_boards(lesson)[0].offer
     ending.click(".step-run-mine")
     ending.find(".step-own .lab-side")
-    assert "with your rules" in ending.read(".step-own h6")
+    assert "with your rules" in ending.find(".step-own figure").get_property("textContent")
     ending.click(".step-own .tp-do-step")
     ending.find(".step-own trace-player:not([data-round='0'])")
 

@@ -73,6 +73,8 @@
       this.textOnBoard = text;
       await lab.lesson.showOwnBoard({ engine, files, showOnBoard }, this.offer, this.boardNumber);
       lab.step.bringIntoView(this.board, "start");
+      const player = this.board.querySelector("trace-player");
+      if (player?.live && lab.step.wantsMotion()) player.play();
     }
   }
 

@@ -71,5 +71,5 @@
     get tone() { return this.box.dataset.tone; }
   }
 
-  Object.assign(lab.step, { storedRun, showRun, play, bringIntoView, scrollDown, reasonOf, Bar });
+  Object.assign(lab.step, { wantsMotion, storedRun, showRun, play, bringIntoView, scrollDown, reasonOf, Bar });
 })(window.ConsensusLab);
