@@ -15,7 +15,7 @@ unexport PYTHONDONTWRITEBYTECODE
 
 .PHONY: help lab serve test test-all soak test-ensemble test-macos test-windows check sentences site book bench fuzz
 help:
-	@echo "make lab       play with a protocol, one step at a time (ARGS: a scenario or a trace)"
+	@echo "make lab       take the course in the terminal (ARGS: a scenario or a trace)"
 	@echo "make serve     open the course in a browser             (ARGS: options for consensus-lab site)"
 	@echo "make test      run the quick tests, in under 2 minutes  (ARGS: options for pytest)"
 	@echo "make test-all  run all tests, with real programs and long searches"

@@ -104,7 +104,7 @@ def _deck_of(moment: Moment, result: Result, run: Performance, index: int) -> De
     if result == "protocol":
         variant = ""
     elif result == "no harm found":
-        variant = tr("changed: {node} makes this move", node=node)
+        variant = tr("changed: {node} makes your move", node=node)
     else:
-        variant = tr("broken: {node} makes this move", node=node)
+        variant = tr("broken: {node} makes your move", node=node)
     return Deck(run.start, run.trace, narration._replace(topics=topics, folds=folds, variant=variant))

@@ -767,7 +767,7 @@ def _trunc_speech(trunc: TRUNC) -> str:
 
 def _newleader_speech(newleader: NEWLEADER) -> str:
     epoch = newleader.zxid.epoch
-    return tr("That was my log. Store it, and enter epoch {epoch}.", epoch=epoch)
+    return tr("That was my log. Epoch {epoch} begins with it.", epoch=epoch)
 
 
 def _proposal_speech(proposal: PROPOSAL) -> str:

@@ -263,7 +263,10 @@ def resumes(trial: Trial) -> None:
         for participant in subset(trial, node.others[1:3]):
             node.hears(participant, m.Ack(tx))
         node.restarts()
-        why = tr("It must announce the decision that is on its disk, and no other.")
+        why = tr(
+            "After a restart, it must announce the decision on its disk to its own "
+            "application, which may not have heard it before the crash."
+        )
         require_decided(node, verdict, node.others, why)
     _require_resending(trial, node, verdict)
 
