@@ -21,8 +21,11 @@ NEVER_IN_A_BROWSER = {
 }
 """The imports inside of functions that a browser never reaches, each with its importer."""
 SIZES_IN_0_5 = {"simulator": 1_232_000, "grader": 547_000, "simulator-zh": 278_000}
-MOST_GROWTH = 1.10
-"""Version 0.5.0 had one subject fewer and a simpler board. The browser tests limit the whole first visit as well."""
+MOST_GROWTH = 1.15
+"""Version 0.5.0 had one subject fewer, a simpler board, and none of the failing stories that the steps play.
+
+The browser tests limit the whole first visit as well.
+"""
 LOADED_WITH = {Role.SIMULATOR: {Role.SIMULATOR}, Role.GRADER: {Role.SIMULATOR, Role.GRADER}}
 
 

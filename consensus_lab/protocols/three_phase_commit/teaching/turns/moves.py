@@ -6,7 +6,6 @@ Each class replaces one rule.
 from __future__ import annotations
 
 from consensus_lab.kernel import Context, Recovered
-from consensus_lab.protocols.three_phase_commit.coordinator import Coordinator
 from consensus_lab.protocols.three_phase_commit.messages import (
     Abort,
     Commit,
@@ -20,13 +19,6 @@ from consensus_lab.protocols.three_phase_commit.participant import (
 from consensus_lab.protocols.three_phase_commit.termination import (
     TerminatingParticipant,
 )
-
-
-class CommitsAtTheLastYes(Coordinator):
-    """Skips PreCommit, as the coordinator of two-phase commit does."""
-
-    def prepare(self, tx: str, ctx: Context) -> None:
-        self.conclude(Commit(tx), ctx)
 
 
 class WaitsForADecision(TerminatingParticipant):
