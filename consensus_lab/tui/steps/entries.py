@@ -45,12 +45,14 @@ def entries(progress: Progress) -> dict[str, StartRow]:
 
 
 def _entry_of(lesson: Lesson, progress: Progress) -> StartRow:
-    steps = steps_of(lesson).all
+    steps = steps_of(lesson)
     about = []
-    for step, status in zip(steps, progress.statuses(lesson, steps), strict=True):
+    for step, status in zip(steps.all, progress.statuses(lesson, steps.all), strict=True):
         mark = MARKS[status]
         about.append(mark._replace(text=f"{mark.text} {translated(step.title)}"))
-    return StartRow(lesson.title, progress.summary(lesson, steps), [*about, Span(f"({legend()})", "grey")])
+    # Like the heading of a step, the summary leaves out "Going further", so that the main way can be completed.
+    summary = progress.summary(lesson, steps.main or steps.all)
+    return StartRow(lesson.title, summary, [*about, Span(f"({legend()})", "grey")])
 
 
 def place_named(name: str, progress: Progress) -> Place:

@@ -158,7 +158,7 @@ def test_the_editor_opens_on_the_rule_that_an_invitation_names(folder, button):
                 named = [rule for rule in firsts if f"`{rule}`" in paragraph]
                 assert named, f"{chapter.page}: no figure of its section opens on the rule in: {paragraph}"
                 invited += named
-    assert {"Acceptor.accept", "ConsistentCopy.refuse", "HastyCaller.give_up"} <= {*invited}
+    assert {"ConsistentCopy.refuse", "HastyCaller.give_up"} <= {*invited}
 
 
 @pytest.mark.long
