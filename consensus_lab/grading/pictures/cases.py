@@ -232,7 +232,7 @@ class _CasePicture:
         place = last_own_line(error, files_of(vars(self._trial.kind).values())) if error else None
         if error is None or place is None or not place.line or not self._has_raised:
             return
-        yield Action("does", tr("in line {number}: {code}", number=place.lineno, code=cut(place.line)))
+        yield Action("does", tr("in this line: {code}", code=cut(place.line)))
         frames = [frame for frame, _ in walk_tb(error.__traceback__) if frame.f_code.co_name == place.name]
         used_names = re.findall(r"(?<![.\w])\w+", place.line)
         variables = []

@@ -151,7 +151,7 @@
 
     say(text, line) {
       this.saidAt = text && !line ? this.laboratory.player.place : undefined;
-      const hint = lab.tr("Click a node or a message to break it. At the end of a run, the next button lets the run continue by itself.");
+      const hint = lab.tr("Press Next to let the run go on, even past its end. Click a node or a message to break it.");
       this.status.textContent = line ? `${lab.tr("Line {number} of your rule", { number: line })}: ${text}` : text || hint;
       this.status.classList.toggle("lab-hint", !text);
       if (line) this.editor?.select(line);

@@ -364,6 +364,8 @@ def _check_proposal(
         why = tr(
             "No vote is reported, so it must propose the value that its client wants."
         )
+    if any(isinstance(proposal.value, m.Accept) for proposal in proposed):
+        why = tr("The rule has returned a whole vote. Return only the vote's value.")
     node.must(
         proposed == {expected},
         why,
