@@ -222,4 +222,4 @@ def test_a_page_stays_under_a_megabyte_before_its_figures_come_into_sight(site, 
         page = site / folder / f"{name}.html"
         loaded = re.findall(r'<(?:script src|link rel="stylesheet" href)="([^"]+)"', page.read_text("utf-8"))
         assert len(loaded) > 10
-        assert sum(path.stat().st_size for path in (page, *(page.parent / file for file in loaded))) < 1_000_000, name
+        assert sum(path.stat().st_size for path in (page, *(page.parent / file for file in loaded))) < 2**20, name

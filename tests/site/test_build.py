@@ -80,6 +80,7 @@ FRAME = {
     "zh": ("course-opening", "<strong>时间</strong>", "小结", "我已经学完这一页", "md-footer__link"),
 }
 EXERCISES = {"en": "</a>, has these exercises:", "zh": "</a>有这些练习："}
+WHOLE_LESSON = {"en": "There you can see your whole file", "zh": "可以查看完整的文件"}
 
 
 @pytest.mark.parametrize("language", ["en", "zh"])
@@ -91,9 +92,10 @@ def test_every_page_says_what_it_is_for_and_leads_on(site, language):
     assert len(pages) > 30
     for name, text in pages.items():
         wanted = [*FRAME[language], f'data-page="{name}"']
-        if not name.startswith("lesson-") and "lesson" in metadata_of(
-            (SOURCES / "pages" / f"{name}.md").read_text("utf-8")
-        ):
+        source = "" if name.startswith("lesson-") else (SOURCES / "pages" / f"{name}.md").read_text("utf-8")
+        if "<!-- step: " in source:
+            wanted.append(WHOLE_LESSON[language])
+        elif source and "lesson" in metadata_of(source):
             wanted.append(EXERCISES[language])
         assert [part for part in wanted if part not in text] == [], name
 

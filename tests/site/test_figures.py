@@ -16,6 +16,7 @@ from consensus_lab.protocols import two_phase_commit
 from consensus_lab.protocols.election.peer import Peer
 from consensus_lab.protocols.two_phase_commit import coordinator, messages, participant
 from consensus_lab.protocols.two_phase_commit.messages import State
+from consensus_lab.protocols.two_phase_commit.teaching.wrong_variants import AbortsAfterACrash
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.user_files import BadInput
@@ -148,7 +149,8 @@ def test_whoever_voted_yes_leaves_doubt_by_a_verdict_and_by_nothing_else():
 
 def test_nobody_leaves_a_verdict_for_the_other():
     stories = [performed(story) for story in scenario_files() if story.startswith(f"{NAME}/")]
-    for role in {type(process) for story in stories for process in story.start.processes.values()}:
+    roles = {type(process) for story in stories for process in story.start.processes.values()}
+    for role in roles - {AbortsAfterACrash}:  # Its story shows the harm of doing just that.
         assert not any({t.state, t.after} == {State.COMMIT, State.ABORT} for t in behaviour(NAME, role))
 
 
