@@ -143,11 +143,7 @@ REPLACED_COMMAND = re.compile(r"consensus-lab (learn|grade)\b|cd |pytest ")
 """Matches the start of a command that the page's own buttons replace."""
 HOW_TO_WORK = re.compile(r"^## (?:How to work|.*\{#how-to-work\})\n(.*?)(?=^## |\Z)", re.MULTILINE | re.DOTALL)
 """Matches the section on working in a terminal. Its group is the section's text without the heading."""
-TABLES_OF_CHOICES = re.compile(
-    r"^(?:`consensus-lab learn`.*\n(?:.+\n)*\n)?"  # a paragraph on how to answer in a terminal, if there is one
-    r"\| `story\.name`.*(?:\n+\|.*)*",
-    re.MULTILINE,
-)
+TABLES_OF_CHOICES = re.compile(r"^`consensus-lab learn`.*\n(?:.+\n)*\n\| `story\.name`.*(?:\n+\|.*)*", re.MULTILINE)
 """Matches a handout's tables of stories and choices. The page asks these questions one by one instead."""
 TYPING_INSTRUCTION = re.compile(
     r"(?:[^.。?？`\n]|\n(?!\n))*"  # the beginning of a sentence

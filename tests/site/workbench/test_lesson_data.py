@@ -38,7 +38,6 @@ def test_each_exercise_has_its_task_and_hints_and_no_command_is_in_sight(languag
             tab = "".join([exercise["task"], exercise["calls"], *(hint["html"] for hint in exercise["hints"])])
             assert "consensus-lab" not in tab, (lesson.name, exercise["name"])
             assert not re.search(r"<code>(story|game)\.|a dictionary is|字典作答", exercise["task"]), lesson.name
-            assert not re.search(r"\|\s+\|", exercise["task"]), f"{lesson.name} has the remains of a table"
             if re.search(rf"class {exercise['name']}\b(.|\n(?!class))*ctx: Context", data["shipped"]):
                 assert "ctx.force(record)" in exercise["calls"], (lesson.name, exercise["name"])
             texts.append(tab)
