@@ -35,7 +35,7 @@ def test_a_lesson_is_whole(lesson: Lesson):
     files = {path.name for path in lesson.folder.iterdir() if not path.name.startswith((".", "__"))}
     assert files - {EQUIVALENT, WRONG, "steps.toml"} == {*FILES, *CHINESE, SOLUTIONS}
     assert f"Lesson {lesson.name}:" in lesson.read("exercise.py").partition("\n")[0]
-    assert 3 <= len(lesson.exercises) <= 8
+    assert 3 <= len(lesson.required) <= 8
 
 
 @pytest.mark.parametrize("lesson", rule_lessons()[1:], ids=lambda lesson: lesson.name)

@@ -134,7 +134,8 @@ def judged(*words: object) -> Result:
 def test_a_story_is_linearizable_unless_it_shows_how_one_is_not(name: str) -> None:
     """The claim of the protocol, which looks inside, and the checker, which does not, agree."""
     fallen = {violation.invariant.name for _, violation in load_scenario(name).perform().violations}
-    assert judged(name).exit_code == (1 if "Linearizable" in fallen else 0)
+    # The first of these claims is about the order of the answers, and the second is about their values.
+    assert judged(name).exit_code == (1 if fallen & {"Linearizable", "Result"} else 0)
 
 
 def test_the_history_shows_a_leader_that_reads_only_its_own_store(tmp_path: Path) -> None:
