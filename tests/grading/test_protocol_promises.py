@@ -141,13 +141,6 @@ def test_a_mistake_that_needs_two_votes_is_shown_with_three_acceptors(vote, tmp_
 
 
 @pytest.mark.long
-def test_a_rule_that_returns_the_whole_vote_is_told_so(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    with pytest.raises(Refuted, match="returned a whole vote"):
-        judge("ListeningProposer.choose_value", "return told[0] if told else self.value", tmp_path)
-
-
-@pytest.mark.long
 def test_a_session_that_is_over_must_get_its_answer(tmp_path: Path):
     body = """
         if self.client_service.revalidate(ctx.sender, asked.session, asked.timeout):

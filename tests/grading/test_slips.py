@@ -260,7 +260,7 @@ def test_a_report_does_not_accuse_a_rule_by_the_titles_of_its_other_tests(tmp_pa
 @pytest.mark.long
 def test_a_proposer_that_returns_the_whole_vote_is_told_to_propose_its_value(tmp_path):
     book = solved_with_a_slip("03", tmp_path, ".ballot).value", ".ballot)")
-    told = "Its value may already be chosen, so the proposal must be Accept(2.p1, red)."
+    told = "The rule has returned a whole vote. Return only the vote's value."
     assert told in report_on(book, "ListeningProposer")
 
 
