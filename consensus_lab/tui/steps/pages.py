@@ -95,7 +95,7 @@ def _turn_page(walk: Walk, width: int, height: int) -> Sheet:
     turn = walk.current.turn
     indexes = range(len(turn.moves))
     marks = [turn.mark(index) if index in walk.current.tried else Span("") for index in indexes]
-    note = tr("? is what you cannot know")
+    note = tr("? marks what you cannot see")
     head = step_heading(walk, width).add(heading(turn.slide.title, note, width, "amber"))
     keys = _keys((tr("1-{last}: choose a move", last=len(turn.moves)), ""), width, (tr("n skip"), "skip"))
     return picture_page(head, turn.slide, question_sheet(turn, width, marks), keys, width, height)
