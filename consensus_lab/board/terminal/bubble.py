@@ -29,7 +29,6 @@ CLEARLY_NEARER = 4
 # What makes a place worse, in columns of distance from the speaker.
 COST_WITHOUT_TAIL = 14
 COST_WITHOUT_BORDER = 45
-COST_ACROSS_TEAR = 90
 COST_OF_LINE = 2
 COST_AT_TOKEN = 6
 COST_BESIDE_OTHER_NODE = 12
@@ -216,7 +215,8 @@ def _best_option(canvas: Canvas, mouth: Mouth, strips: Mapping[int, list[Area]],
             break  # The shapes without a border come last, and none of them can be better.
         for area in _areas_near(mouth.area, shape, strips[shape.height]):
             place = Place(mouth, shape, area)
-            options.append(Option(_cost(place, stage), place))
+            if not _is_across_tear(place, stage):
+                options.append(Option(_cost(place, stage), place))
     if not options:
         return None
     options.sort(key=attrgetter("cost"))
@@ -239,9 +239,14 @@ def _cost(place: Place, stage: Stage) -> float:
         cost += COST_AT_TOKEN
     if _is_beside_other_node(place, stage):
         cost += COST_BESIDE_OTHER_NODE
-    if any((place.area.top < tear.y) != (mouth.top < tear.y) for tear in stage.tears):
-        cost += COST_ACROSS_TEAR
     return cost
+
+
+def _is_across_tear(place: Place, stage: Stage) -> bool:
+    """Whether a partition lies between a bubble and its speaker, so that the words would seem to have got through."""
+    seat = stage.seats.get(place.mouth.bubble.speaker)
+    speaker = seat.box if seat else place.mouth.area
+    return any((place.area.top < tear.y) != (speaker.top < tear.y) for tear in stage.tears)
 
 
 def _is_beside_other_node(place: Place, stage: Stage) -> bool:
