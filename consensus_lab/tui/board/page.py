@@ -48,7 +48,9 @@ def page(
     if menu is not None:
         foot = _menu(menu, inner_width)
     elif model.asking is not None:
-        foot = _question(model.asking[1], inner_width, has_line_for_each=height >= TALL)
+        # The narration may hold a premise that no picture can show, such as a fault that is about to happen.
+        foot = Sheet().say(slide.narration, inner_width)
+        foot.add(_question(model.asking[1], inner_width, has_line_for_each=height >= TALL))
     else:
         foot = usual_foot.to(max(len(usual_foot.lines), usual_rows))
     room = Foot(len(foot.lines), usual_rows, replaces_words=menu is not None or model.asking is not None)
@@ -150,6 +152,7 @@ def notices_of(model: BoardModel, width: int) -> Sheet:
     session = model.session
     sheet = Sheet()
     for votes in model.verdicts:
+        sheet.say(translated(votes.poll.question), width, "amber")
         sheet.flow([(Span(f" {votes.verdict} ", "green", bold=True, filled=True), None)], width)
     end = model.deck.cursor_of(model.at)
     if session.cursor < end:
