@@ -175,7 +175,7 @@ BOARD_GROUPS: Groups = {
         Key("left,pageup,u", "back", "← pgup", "go to the previous round"),
         Key("home", "home", "home", "go to the beginning"),
         Key("end", "move('end')", "end", "go to the next question or last round; then run until your branch settles"),
-        Key("full_stop", "move('follow', 1)", ".", "go to the next round with narration"),
+        Key("full_stop", "follow_or_blank", ".", "go to the next round with narration; in a lecture: blank the screen"),
         Key("comma", "move('follow', -1)", ",", "go back to the previous narration"),
         Key("v", "violation", "v", "go to the round in which a recorded run violates an invariant"),
         Key("enter", "go_on", "⏎", "continue the run after the story ends"),
@@ -257,6 +257,7 @@ LECTURE_GROUPS: Groups = {
     "A lecture": (
         Key("right,pagedown", "click(1)", "→ ␣ pgdn", "the next round, the answer, or the next slide"),
         Key("left,pageup", "click(-1)", "← pgup", "go back one click"),
+        Key("full_stop", "blank", ".", "blank the screen until the next key"),
         *SLIDE_KEYS,
         *_of_board("↓", "↑", "T", "o", "?", "^z"),
         LEAVE,

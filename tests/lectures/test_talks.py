@@ -129,3 +129,20 @@ async def test_every_detour_leads_back(tmp_path):
         assert "2 █" in question
         assert "look the same" not in question
         assert "look the same" in await press(app, "space")
+
+
+@pytest.mark.long
+@on_screen
+async def test_a_period_blanks_the_screen_until_the_next_key(tmp_path):
+    file = tmp_path / "own.lecture"
+    file.write_text("consensus-lab lecture 2\ntitle: Mine\n\nstory two-phase-commit/commits\n", "utf-8")
+    async with running(open_session(), SMALL, view="board") as (app, pilot):
+        app.open(str(file))
+        for _slide in ("the title card", "the story"):
+            before = await press(app)
+            for key in ("full_stop", "pagedown"):
+                await burst(app, pilot, "full_stop")
+                assert not screen_text(app).strip()
+                await burst(app, pilot, key)
+                assert await press(app) == before
+            await burst(app, pilot, "pagedown")

@@ -128,6 +128,9 @@ def test_the_speakers_window_stays_in_step_from_either_side_also_between_files(b
         press(browser, "]]")
         browser.switch_to.window(speaker)
         until(lambda: shown(browser, ".slide-bar output") == "5 / 19")
+        press(browser, ".")
+        browser.switch_to.window(hall)
+        until(lambda: not browser.find_element(By.CSS_SELECTOR, ".slide").is_displayed())
     finally:
         browser.switch_to.window(speaker)
         browser.close()
@@ -167,3 +170,13 @@ def test_the_words_of_a_teacher_stay_text(tmp_path):
     ours = [f'<script defer src="player/{name}.js">' for name in ("speaker", "slide-turn", "slides")]
     assert re.findall(r"<script[^>]*>", html) == ours
     assert not [markup for markup in ("<a ", 'onclick="') if markup in html]
+
+
+def test_a_period_blanks_the_slides_until_the_next_key(browser, address):
+    browser.get(f"{address}lecture-two-phase-commit.html#slide-2")
+    before = shown(browser)
+    for key in (".", Keys.PAGE_DOWN, Keys.ESCAPE):
+        press(browser, ".")
+        assert not browser.find_element(By.CSS_SELECTOR, ".slide").is_displayed()
+        press(browser, key)
+        assert shown(browser) == before

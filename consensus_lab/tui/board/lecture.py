@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from textual import events
 from textual.binding import Binding
 
 from consensus_lab.board.lectures.reading import Segment, load_lecture
@@ -132,6 +133,10 @@ class Talk:
             self.clicks = self.last_click if to_its_end else 0
             self.show()
 
+    def blank(self) -> None:
+        """Hide the slide until the next key. A clicker's button for this sends a period."""
+        self.app.push_screen(BlankScreen())
+
     def resume(self) -> None:
         """End a detour. Its branch is kept."""
         if self.is_at_home and not self.app.model.session.free:
@@ -214,6 +219,19 @@ def _card(part: Segment, votes: Votes | None, answered: bool, width: int) -> She
     return sheet
 
 
+class BlankScreen(SheetScreen):
+    """A black window. The key that closes it does nothing else, so the class sees the same slide again."""
+
+    DEFAULT_CSS = "BlankScreen Canvas { background: black; }"
+
+    def sheet(self, width: int, height: int) -> Sheet:
+        return Sheet()
+
+    async def take_key(self, event: events.Key | events.Paste) -> bool:
+        self.dismiss()
+        return True
+
+
 class SlideScreen(SheetScreen):
     """Hides the board and its keys."""
 
@@ -246,6 +264,9 @@ class SlideScreen(SheetScreen):
 
     def action_click(self, by: int) -> None:
         self.talk.click(by)
+
+    def action_blank(self) -> None:
+        self.talk.blank()
 
     def action_vote(self, key: str) -> None:
         votes = self.talk.votes.get(self.talk.place)

@@ -101,6 +101,13 @@ class BoardScreen(SheetScreen):
             self.model.back()
         self._moved()
 
+    def action_follow_or_blank(self) -> None:
+        if self.app.talk:
+            self.to_run = 0
+            self.app.talk.blank()
+        else:
+            self.action_move("follow", 1)
+
     def action_home(self) -> None:
         self.to_run = 0
         self.action_move("go", 0)

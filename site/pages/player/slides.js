@@ -155,6 +155,12 @@
     event.stopPropagation(); // the theme has keys of its own
     const { target } = event, types = target.closest("input, select, textarea, [contenteditable]") && !/^(Page|Esc)/.test(event.key);
     if (types || event.defaultPrevented || event.altKey || event.ctrlKey || event.metaKey) return;
+    // A clicker's button for blanking the screen sends a period. Any key then brings the same slide back.
+    if (event.key === "." || hall.classList.contains("hall-blank")) {
+      event.preventDefault();
+      speaker.blank(!hall.classList.contains("hall-blank"));
+      return;
+    }
     if (event.key === " " && target.closest("button, summary")) return;
     const others = detour ? { escape: show, d: toggleDetails } : {
       "]": () => go(at + 1), "[": () => go(at - 1), home: () => go(0), end: () => go(Infinity), w: branchOff, f: fullScreen, s: speaker.open,
@@ -179,7 +185,9 @@
   bar.append(lab.action("", lab.tr("Back"), () => move(-1)), lab.action("", lab.tr("Forward"), () => move(1)), count, whatIf,
     lab.action("", lab.tr("Details (d)"), toggleDetails), speaker.button, lab.action("", lab.tr("Full screen (f)"), fullScreen), lab.action("", lab.tr("End the slides"), () => hall.close()));
   hall.appendChild(lab.element("div")).append(stage, aside, ...speaker.parts, bar); // a dialog itself cannot fill the screen
+  hall.addEventListener("click", () => speaker.blank(false));
   hall.addEventListener("close", () => {
+    hall.classList.remove("hall-blank");
     setDetour(null);
     if (document.fullscreenElement) document.exitFullscreen();
     if (location.hash.startsWith("#slide-")) history.replaceState(null, "", location.pathname);

@@ -93,6 +93,13 @@
     /** @param {number} at @param {number} click */
     function tell(at, click) { other?.postMessage({ lecture, place: [at, click] }, "*"); }
 
+    /** The clicker's keys may go to either window, so both are blanked together.
+     * @param {boolean} isBlank */
+    function blank(isBlank) {
+      hall.classList.toggle("hall-blank", isBlank);
+      other?.postMessage({ lecture, isBlank }, "*");
+    }
+
     function openView() {
       if (isHere) return;
       if (other && !other.closed) { other.focus(); return; }
@@ -106,6 +113,7 @@
       const isNew = other !== sender;
       other = sender;
       if (data.place) go(Number(data.place[0]), Number(data.place[1]));
+      else if ("isBlank" in data) hall.classList.toggle("hall-blank", Boolean(data.isBlank));
       else if (isNew && hall.hasAttribute("open")) tell(place[0], place[1]);
     });
     if (isHere) setInterval(() => other?.postMessage({ lecture }, "*"), 1000);
@@ -119,7 +127,7 @@
       warning.textContent = "";
       beside?.show(slides, at, click);
     }
-    return { isHere, button, tell, show, open: openView, parts: beside?.parts ?? [warning] };
+    return { isHere, button, tell, blank, show, open: openView, parts: beside?.parts ?? [warning] };
   }
 
   lab.speaker = speaker;
