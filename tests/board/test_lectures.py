@@ -144,7 +144,7 @@ def branch(story, at, *faults, rounds=8):
 
 def test_a_master_that_has_stepped_down_does_not_lead_while_it_deletes_its_node():
     told = " ".join(slide.sentence for slide in branch("zookeeper/master-lost", 2, Crash("zk"), Recover("zk")))
-    assert (told.count("c1 stops leading"), told.count("c1 is the leader")) == (1, 0)
+    assert (told.count("c1 steps down as master"), told.count("c1 is the master")) == (1, 0)
 
 
 def test_the_overdue_buckets_of_a_paused_server_are_drawn():

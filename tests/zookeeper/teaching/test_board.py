@@ -204,3 +204,12 @@ def test_a_path_without_a_slash_is_told(tmp_path, request_, said):
     story.write_text(f"title: No slash\nprotocol: zookeeper\n\nsubmit c1 {request_}\nrun for 1s\n", encoding="utf-8")
     deck = deck_of(load_scenario(str(story)).perform())
     assert any(said in deck.sentence(at) for at in range(deck.last + 1))
+
+
+@pytest.mark.parametrize("story", ["first-create-wins", "master-lost"])
+def test_a_master_is_never_called_a_leader(story):
+    deck = deck_of(performed(story))
+    badges = {card.badge.text for at in range(deck.last + 1) for card in deck.scene(at).cards}
+    sentences = {deck.sentence(at) for at in range(deck.last + 1)}
+    assert "master" in badges
+    assert [words for words in badges | sentences if "lead" in words] == []

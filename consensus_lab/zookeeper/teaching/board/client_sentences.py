@@ -101,9 +101,9 @@ def _clause(news: ClientNews, who: Names) -> str:
             "{who} {who:learns that its session has|learn that their sessions have} expired", who=who
         ),
         ClientNews.HOLDS_LOCK: tr("{who} {who:holds|hold} the lock", who=who),
-        ClientNews.LEADS: tr("{who} {who:is the leader|are leaders}", who=who),
+        ClientNews.LEADS: tr("{who} {who:is the master|are masters}", who=who),
         ClientNews.BEGINS_WORK: tr("{who} {who:starts|start} working", who=who),
-        ClientNews.STOPS_LEADING: tr("{who} {who:stops|stop} leading", who=who),
+        ClientNews.STOPS_LEADING: tr("{who} {who:steps|step} down as master", who=who),
         ClientNews.DONE_WITH_LOCK: tr(
             "{who} {who:is|are} done with the lock, but {who:has|have} not released it yet", who=who
         ),

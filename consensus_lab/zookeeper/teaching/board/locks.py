@@ -26,7 +26,7 @@ CONTENDER = re.compile(r"__r?lock__\d+$")
 SINGLE_NODE_LOCKS = ("/lock", "/master", "/leader")
 """An ephemeral node with such a name is a lock by itself."""
 ELECTION_NAME = re.compile("elect|leader|master")
-"""A critical section with one of these words in its name is a leadership."""
+"""A critical section with one of these words in its name is that of a master."""
 ENTRIES_AFTER_SECTION = 4
 """To find a critical section that a client has just left, we look at this many of its latest messages."""
 
@@ -37,7 +37,7 @@ def is_lock(section: str) -> bool:
 
 
 def is_election(sections: Iterable[str]) -> bool:
-    """Whether one of these critical sections means being the leader, such as "/election".
+    """Whether one of these critical sections means being the master, such as "/election".
 
     An election uses the same znodes as a lock, so we can tell them apart only by their names.
     """
@@ -69,7 +69,7 @@ def is_stale_holder(client: Client) -> bool:
 def has_left_election(client: Client) -> bool:
     """Whether the last node that a client has deleted was its node in an election.
 
-    The board then says "has left" instead of "finished". A leader's program also returns normally when it is
+    The board then says "has left" instead of "finished". A master's program also returns normally when it is
     interrupted, so we cannot know that it has finished its work.
     """
     deleted_paths = client.deleted_paths(most=None)

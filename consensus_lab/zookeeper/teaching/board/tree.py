@@ -300,12 +300,12 @@ def _holder_badge(client: Client, held: tuple[str, ...]) -> Chip:
 
     It is an old holder if its session has ended, so that it has really lost its lock.
     """
-    is_leader = locks.is_election(held)
+    is_master = locks.is_election(held)
     if locks.is_stale_holder(client):
-        return Chip(tr("old leader") if is_leader else tr("old holder"), "red")
+        return Chip(tr("old master") if is_master else tr("old holder"), "red")
     if not locks.is_lock(held[0]):
         return Chip(tr("at work"), "green")
-    return Chip(tr("leader") if is_leader else tr("holds the lock"), "green")
+    return Chip(tr("master") if is_master else tr("holds the lock"), "green")
 
 
 def _ended_badge(client: Client) -> Chip:
@@ -347,7 +347,7 @@ def _waiting_badge(client: Client) -> Chip:
         return Chip(tr("waits"), "amber")
     if _place_in_line(client):
         wants_to_lead = locks.is_election(client.ephemeral_paths())
-        return Chip(tr("wants to lead") if wants_to_lead else tr("wants the lock"))
+        return Chip(tr("wants to be master") if wants_to_lead else tr("wants the lock"))
     return Chip()
 
 
@@ -428,7 +428,7 @@ def _stale_holder_warning(client: Client) -> str:
     if client.state is KeeperState.EXPIRED_SESSION:
         return tr("{node} was told that its session has expired, but its program runs on.", node=name)
     if locks.is_election(locks.held_by(client)):
-        return tr("{node} thinks it is the leader, but its session has expired.", node=name)
+        return tr("{node} thinks it is the master, but its session has expired.", node=name)
     return tr("{node} has lost its session and the lock, but doesn't know it.", node=name)
 
 
