@@ -138,7 +138,7 @@ class Deck:
         # How the run's protocol is broken or simplified; empty if it is neither.
         self.variant = translated(telling.variant) or variant_of(start.cast)
 
-        self._sorter = Sorter(self._style.phase)  # it sorts the steps into rounds
+        self._sorter = Sorter(self._style.phase, is_live=telling.is_live)  # it sorts the steps into rounds
         self._round_of_step: dict[int, int] = {}
         self._ends = [_RoundEnd(steps=0, cursor=0)]  # one for each round
         self._names = [tr("start")]  # one for each round
@@ -172,6 +172,12 @@ class Deck:
         self._sorter.cut()  # close the rounds so far
         if steps and any(position == len(self.steps) for position, _ in self.telling.splits):
             self._forget_pictures()  # A new partition of real servers moves from the last round to the next one.
+        elif steps and any(sides for _, sides in self.telling.splits[-1:]):
+            # The last round is drawn again, because only the present hides the messages that cross a partition.
+            self._whole_scenes.pop(self.last, None)
+            for details in (False, True):
+                self._scenes.pop((self.last, details), None)
+            self._frames.clear()
         for step in steps:
             self._add_step(step)
         first_new_round = len(self._ends)
@@ -683,10 +689,19 @@ class Deck:
 
     def narration(self, at: int) -> str:
         """What the story says at the end of a round."""
-        if not self._ends_as_recorded(at):
-            return ""
-        lines = self.telling.captions.get(self.cursor_of(at), [])
+        # A partition of real servers, or its end, is told where it is first drawn: in the next round, if there is one.
+        lines = self._splits_after(at - 1)
+        if self._ends_as_recorded(at):
+            postponed = self._splits_after(at) if at < self.last else []
+            lines += [line for line in self.telling.captions.get(self.cursor_of(at), []) if line not in postponed]
         return joined(map(translated, lines))
+
+    def _splits_after(self, at: int) -> list[str]:
+        """The captions for the changes to the network of real servers between this round and the next."""
+        if at <= 0 or not self._ends_as_recorded(at):
+            return []
+        cursor = self.cursor_of(at)
+        return [scenes.split_caption(sides) for position, sides in self.telling.splits if position == cursor]
 
     @property
     def decisive(self) -> int:

@@ -19,6 +19,8 @@ can reach.
 4. Late copies of messages that were shown already share one round. If they change nothing, they are hidden.
 5. Narration and questions close all rounds, so the words are never ahead of the picture or behind it. So does a fold,
    with which a story's author asks for fewer or more rounds than usual.
+6. On a live board, a copy of the message that made its receiver decide never joins the round of that decision. A leader
+   would otherwise seem to have waited for an acknowledgment that arrived after its commit.
 
 A viewer may leave the story's script and take other steps. On such a branch, `branch_rounds` makes the rounds instead.
 """
@@ -28,7 +30,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from consensus_lab.board.branch_rounds import LONGEST, BranchRound, Phase
-from consensus_lab.kernel import Address
+from consensus_lab.kernel import Address, Decide
 from consensus_lab.narrator.events import content_of
 from consensus_lab.narrator.rounds import Opener, Round
 from consensus_lab.presentation.picture import QUIET
@@ -62,7 +64,7 @@ class _Placement(NamedTuple):
 class Sorter:
     """Takes the steps of a run one by one, and puts each into a round. `rounds[0]` is the start, and has no steps."""
 
-    def __init__(self, phase: Phase) -> None:
+    def __init__(self, phase: Phase, *, is_live: bool = False) -> None:
         self.rounds = [Round(kind="start", opener="fault")]
         self.branch_round = BranchRound(phase=phase)  # the current round once the viewer has left the script
         self._phase = phase
@@ -73,6 +75,9 @@ class Sorter:
         self._origins: dict[int, _Origin] = {}  # of the envelopes in flight, by their serial numbers
         self._last_sending_step: dict[Link, int] = {}  # the step that sent the message that a link delivered last
         self._links_by_message: dict[int, set[Link]] = {}  # the links that have carried a message, by its hash
+        self._is_live = is_live
+        # On a live board, the messages that have made each node decide in each open round.
+        self._deciding_messages: dict[tuple[Address, int], list[object]] = {}
 
     def cut(self, fold: Fold | None = None) -> None:
         """Close all rounds so far, so that later steps go into new ones.
@@ -82,6 +87,7 @@ class Sorter:
         """
         self._first_open_round = len(self.rounds)
         self._steps_since_cut = 0
+        self._deciding_messages.clear()
         self.branch_round = self.branch_round.following()  # a new, empty one
         if fold is None:
             # A fold's sentence covers a single round, but its level of detail lasts until the next fold.
@@ -111,6 +117,8 @@ class Sorter:
         # A node's later steps must not be shown before this one. A lost message is exempt, as no node notices it.
         if not isinstance(step.choice, Drop):
             self._last_round_of[step.choice.actor] = placement.round
+        if self._is_live and isinstance(step.choice, Deliver) and _decides(step):
+            self._deciding_messages.setdefault((step.choice.to, placement.round), []).append(step.choice.message)
         # Remember where each new message was sent. The new ones have the highest serial numbers, and come last.
         for envelope in reversed(step.world.network.flight):
             if envelope.serial <= before.serial:
@@ -167,6 +175,8 @@ class Sorter:
         """
         origin = self._origins.pop(choice.envelope(before).serial, _UNKNOWN_ORIGIN)
         earliest_round = max(earliest_round, origin.round)  # a message cannot arrive before it is sent
+        if choice.message in self._deciding_messages.get((choice.to, earliest_round), ()):
+            earliest_round += 1
         wants_more_detail = bool(self._fold.detail)  # the story's author has asked for more rounds than usual
         joins_previous = self._joins_previous_message(choice, origin, earliest_round)
         is_late_copy = self._note_copy(choice) and not phase and not wants_more_detail
@@ -279,6 +289,10 @@ class Sorter:
         round_.opener = opener
         round_.is_phase = is_phase
         return len(self.rounds) - 1
+
+
+def _decides(step: WorldStep) -> bool:
+    return any(isinstance(effect, Decide) for effect in step.asked)
 
 
 def _opener_of_event(choice: Choice) -> Opener:

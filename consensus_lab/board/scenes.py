@@ -152,12 +152,15 @@ def _standings_of_leaders(board: Board, world: World) -> dict[Address, Standing]
 
 
 def _arrows_on_board(arrows: tuple[Arrow, ...], board: Board, world: World) -> tuple[Arrow, ...]:
-    """Apply the board's own labels for messages. An empty label leaves the arrow out."""
+    """Apply the board's own words for messages. An empty label leaves the arrow out."""
     kept = []
     for arrow in arrows:
         label = board.on_arrows.get(arrow.name)  # None if the board has no label of its own for this message
         if label == "" or _is_inside_a_client(arrow, world):
             continue
+        if (arrow.sender, arrow.name) in board.reworded:
+            token, speech = board.reworded[arrow.sender, arrow.name]
+            arrow = arrow._replace(token=token, speech=speech)
         if label:
             has_own_speech = arrow.speech != arrow.label
             arrow = arrow._replace(label=label, name=label, speech=arrow.speech if has_own_speech else label)
@@ -250,6 +253,8 @@ def with_split(scene: Scene, splits: Sequence[Split], cursor: int, *, is_present
 
     Such a partition is made outside of the simulator, so it has no round of its own. It appears in the round after it.
     Until that round exists, the picture of the present shows it instead of the messages that crossed before it began.
+
+    A server may also read a message late that has crossed in time. The partition is left out of such a round, too.
     """
     sides: tuple[tuple[Address, ...], ...] = ()
     is_after_round = False
@@ -263,9 +268,20 @@ def with_split(scene: Scene, splits: Sequence[Split], cursor: int, *, is_present
     if not cuts:
         return scene
     arrows = scene.arrows
-    if is_after_round:
+    has_crossing = any(arrow.fate in ("arrived", "refused") and (arrow.sender, arrow.to) in cuts for arrow in arrows)
+    if has_crossing and not is_present:
+        return scene
+    if is_after_round or has_crossing:
         arrows = tuple(arrow for arrow in arrows if (arrow.sender, arrow.to) not in cuts)
     return replace(scene, cuts=frozenset(cuts), sides=sides, arrows=arrows)
+
+
+def split_caption(sides: Sequence[Sequence[Address]]) -> str:
+    """The narration, in English, for a partition of real servers. Without sides, it is for the partition's end."""
+    if not sides:
+        return "The network heals."
+    names = " | ".join(" ".join(side) for side in sides)
+    return f"✂ The network is split: {names}"
 
 
 def cuts_in_words(scene: Scene) -> str:

@@ -228,6 +228,8 @@ class Board(NamedTuple):
     # The names of messages that would crowd the picture while they linger in flight. They are drawn when they leave,
     # arrive or are lost, and in between only with details.
     lingering: frozenset[str] = frozenset()
+    # Another token and speech for a message, by its sender and name, if the board knows more than the message says.
+    reworded: Mapping[tuple[Address, str], tuple[Chip, str]] = {}
 
 
 def tone_of(value: Any, otherwise: Tone = "ink") -> Tone:

@@ -210,6 +210,7 @@ class LocalEnsemble:
         # This object injects the faults. It does not hurry the servers, so they notice a fault by their own timeouts.
         self.control = Control(self.servers, self.folder, hurried=False)
         self.control.patience = PATIENCE
+        self.control.on_new_sides = self._record_sides
         # If this process is killed, the servers remove the folder that `leftovers` names.
         self.control.switch(leftovers=str(self.folder) if self.is_temporary else "")
         self._faults = FaultCommands(self.control, self.notices)
@@ -373,7 +374,6 @@ class LocalEnsemble:
 
     async def _inject_fault(self, command: str, arguments: Sequence[str]) -> None:
         """Execute a command that concerns the network, the clients or the clock."""
-        sides_before = self.control.sides
         leader = str(self.leader or "leader")
         arguments = [leader if argument == "leader" else argument for argument in arguments]
         injection = asyncio.ensure_future(asyncio.to_thread(self._faults.do, command, arguments))
@@ -382,8 +382,6 @@ class LocalEnsemble:
             if not done:
                 self.say(f"{command}: waiting for the servers and their clients")
         self.say(await injection)
-        if self.control.sides != sides_before:
-            self._record_sides()
 
     def _record_sides(self) -> None:
         """Record the sides of the partition in one running server's file of events, so that a trace can show them."""

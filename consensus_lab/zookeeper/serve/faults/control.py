@@ -93,6 +93,7 @@ class Control:
         self.stale: set[int] = set()  # the servers that are kept from noticing it, and so go on answering reads
         self.switches = Switches()  # the lasting faults of all servers, such as the clients that are cut off
         self.given_up: list[int] = []  # the sessions whose clients did not return during the last wait for them
+        self.on_new_sides: Callable[[], None] = lambda: None  # is told when `partition` or `join` changes `sides`
         self._hurried = hurried
         # The sessions whose clients a fault may have disconnected, each with the time of that fault.
         self._away_since: dict[int, float] = {}
@@ -563,10 +564,25 @@ class Control:
             self._end_stale_reads(self.stale - stale)
             if stale:
                 self._wait_until_applied()  # so that chance does not decide which earlier writes these servers have
-            self.sides = sides
             self.stale = stale
-            self.switch()  # tells each server which others it cannot reach
+            self._switch_sides(sides)
         return sides
+
+    def _switch_sides(self, sides: list[list[int]]) -> None:
+        """Tell each server which others it cannot reach, and call `on_new_sides` if that has changed.
+
+        The servers use a link as soon as it opens, and until it is cut. So the call comes first if a link opens, and
+        otherwise last. In the other order, a recording would have messages that cross the partition.
+        """
+        is_new = sides != self.sides
+        reachable_before = {sid: set(self._side_of(sid)) for sid in self.children}
+        self.sides = sides
+        opens_a_link = any(set(self._side_of(sid)) - reachable_before[sid] for sid in self.children)
+        if opens_a_link:
+            self.on_new_sides()
+        self.switch()
+        if is_new and not opens_a_link:
+            self.on_new_sides()
 
     def _serving_minorities(self, sides: Sequence[Sequence[int]]) -> set[int]:
         """Return the servers that serve clients now, and whose side is too small for a quorum. Raises FaultError."""
@@ -598,8 +614,7 @@ class Control:
         """End the partition, but no other fault. Return the sides, of which there are none now."""
         with self._changing_servers():
             self._end_stale_reads()
-            self.sides = []
-            self.switch()
+            self._switch_sides([])
         return self.sides
 
     def heal(self) -> None:

@@ -31,7 +31,13 @@ from consensus_lab.zookeeper.teaching.recordings import forgetting, recording
 from consensus_lab.zookeeper.teaching.recordings.bursts import SECOND, Folding
 from consensus_lab.zookeeper.teaching.recordings.merging import SOON, Merging
 from consensus_lab.zookeeper.teaching.recordings.recording import ENDS, Entry, read_line, read_recordings
-from consensus_lab.zookeeper.teaching.recordings.znodes import boards_of, committed_tree, earlier_writes
+from consensus_lab.zookeeper.teaching.recordings.znodes import (
+    Changes,
+    boards_of,
+    committed_tree,
+    earlier_writes,
+    recorded_error,
+)
 
 PREFIX = "consensus-lab-zk-"
 ELSEWHERE = "data-folder"  # a file that names the folder of --data
@@ -238,7 +244,7 @@ class Following:
         """Return the sentence of a round."""
         burst = event.deliveries[-1].message
         if not isinstance(burst, Burst):
-            return _with_rejection(sentences.say(event), event)
+            return _with_rejection(sentences.say(event), event, self._first_changes)
         if not burst.has_steps:
             return tr("The board forgets old writes to save memory. Nothing happens on the servers in this round.")
         if burst.count == 0:
@@ -254,25 +260,13 @@ class Following:
         )
 
 
-def _with_rejection(sentence: str | None, event: Event) -> str | None:
+def _with_rejection(sentence: str | None, event: Event, changes: Changes) -> str | None:
     """A rejected write is a transaction, too. Say so when it is committed, or it would look like a success."""
     packet = event.deliveries[-1].message
     txn = sentences.recorded_txn(packet, event.after) if isinstance(packet, m.COMMIT | m.INFORM) else None
-    if txn is None or not is_rejection(txn.body.what):
+    if txn is None or not recorded_error(changes, event.after, txn.body.what):
         return sentence
     return tr("{zxid} is a rejected write, so it changes nothing. {said}", zxid=brief(txn.zxid), said=sentence or "")
-
-
-def is_rejection(action: str) -> bool:
-    """Return whether `explained.action_of` has described a rejected write or multi with these words."""
-    write = tr("asks for a write that is rejected: {error}", error="")
-    multi = tr(
-        "asks for a multi that is rejected and changes nothing: {error} in part {at} of {count}",
-        error="…",
-        at="…",
-        count="…",
-    )
-    return action.startswith((write, multi.partition("…")[0]))
 
 
 def is_of_a_write(step: WorldStep) -> bool:

@@ -19,6 +19,7 @@ from itertools import chain, takewhile, zip_longest
 from math import inf
 from typing import Any, NamedTuple
 
+from consensus_lab.board.scenes import split_caption
 from consensus_lab.kernel import Address, Cast, Disconnected, Send
 from consensus_lab.kernel.trace import LEFT_OUT
 from consensus_lab.language.bad_input import BadInput
@@ -463,11 +464,7 @@ class Merging:
         (sids_by_side,) = entry.facts
         sides = tuple(tuple(map(m.address_of, sids)) for sids in sids_by_side)
         self.splits.append((len(self.steps), sides))
-        if sides:
-            names = " | ".join(" ".join(side) for side in sides)
-            self.say(f"✂ The network is split: {names}")
-        else:
-            self.say("The network heals.")
+        self.say(split_caption(sides))
         return True
 
     def compare(self, entry: Entry) -> bool:

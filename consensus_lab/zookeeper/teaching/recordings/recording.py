@@ -9,7 +9,7 @@ left out. `merging` makes a trace of the recordings of all servers.
     [1766249000400000, "hear", "n3", "COMMIT", [1, 4]]                   sender, a packet of ZAB, its zxid
     [1766249000500000, "ask", 72057594037927936, 7]                      a client's request for the leader
     [1766249000600000, "write", 72057594037927936, 7, "deletes /a",      a write that the leader proposes,
-        [["delete", "/a", "", 0]]]                                       and what it changes (see `znodes`)
+        [["delete", "/a", "", 0]]]                                       and its changes or error (see `znodes`)
     [1766249000700000, "state", "following", "n3", 1, [1, 4]]            its own account: leader, epoch, last zxid
     [1766249000750000, "tree", [["/a", "'x'", 0, 0]], 1]                 a new leader's znodes (see `znodes`)
     [1766249000800000, "down"]                                           also: killed, paused, resumed, peer (--peer)
@@ -39,7 +39,7 @@ from consensus_lab.zookeeper.quorum.batches import Acks, Commits, Informs, Misse
 from consensus_lab.zookeeper.quorum.messages import Requests
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.serve.event_files import Reader, line_of
-from consensus_lab.zookeeper.teaching.recordings.znodes import changes_of, found_in, recorded_action
+from consensus_lab.zookeeper.teaching.recordings.znodes import found_in, outcome_of, recorded_action
 
 VERSION = 2
 MOST_BYTES = 500_000_000
@@ -121,7 +121,7 @@ def facts(sender: Address, message: Any, me: Address) -> Iterator[Fact]:
             for txn in txns:
                 header, record, _ = decode_txn(txn.body)
                 action = recorded_action(header, record)
-                yield ["write", txn.session, txn.cxid, action, [*changes_of(record, header.type)]]
+                yield ["write", txn.session, txn.cxid, action, outcome_of(record, header.type)]
         case Requests(requests):
             is_from_own_client = sender == me  # Otherwise the learner that has forwarded them has recorded them.
             for request in requests:

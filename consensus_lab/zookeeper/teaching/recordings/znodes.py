@@ -21,7 +21,8 @@ from consensus_lab.protocols.zab.messages import ZERO, Txn, Zxid
 from consensus_lab.protocols.zab.teaching import board as zab
 from consensus_lab.protocols.zab.teaching.sentences import RECENT
 from consensus_lab.zookeeper.core.data_tree import DataTree
-from consensus_lab.zookeeper.teaching.explained import action_of, without_secrets
+from consensus_lab.zookeeper.teaching.explained import action_of, error_name, without_secrets
+from consensus_lab.zookeeper.teaching.recordings.rejections import with_rejected_boxes, with_rejecting_answers
 from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 
@@ -36,6 +37,8 @@ BUILT_IN = frozenset({"", "/", "/zookeeper", "/zookeeper/config", "/zookeeper/qu
 
 Change = tuple[str, str, str, int]
 """What happens (create, ephemeral, set, delete, close), to which path, the data in short, and the version."""
+REJECTED = "rejected"
+"""The kind of a rejected write's only `Change`. It has no path, and the name of the error in place of the data."""
 Changes = Mapping[str, tuple[Change, ...]]
 """The changes of each write, by its sentence."""
 Found = tuple[Sequence[tuple[str, str, int, int]], int]
@@ -76,6 +79,15 @@ def changes_of(txn: Any, type: int) -> Iterator[Change]:
         case tuple() if all(part.type != OpCode.error for part in txn):
             for part in txn:
                 yield from changes_of(part.txn, part.type)
+
+
+def outcome_of(txn: Any, type: int) -> list[Change]:
+    """What a server records of a transaction's effect: its changes, or else the error with which it is rejected."""
+    records = [part.txn for part in txn] if type == OpCode.multi else [txn]
+    for record in records:
+        if isinstance(record, r.ErrorTxn):
+            return [(REJECTED, "", error_name(record.err), 0)]
+    return list(changes_of(txn, type))
 
 
 def short(data: bytes | None) -> str:
@@ -163,7 +175,22 @@ def earlier_writes(view: View, tree: KnownTree, changes: Changes) -> EarlierWrit
     for peer in remembered(view).values():  # Even the log of a server that is down may still be committed.
         for txn in [*peer.history.after(last_zxid), *peer.not_logged]:
             later_changes[txn.body.what] = changes.get(txn.body.what, ())
+        for txn in peer.history.log:  # A committed rejection is still drawn, and a follower may have yet to answer it.
+            if _error_in(changes.get(txn.body.what, ())):
+                later_changes[txn.body.what] = changes[txn.body.what]
     return EarlierWrites(last_zxid, tree, later_changes)
+
+
+def recorded_error(changes: Changes, view: View, action: str) -> str:
+    """Return the error with which the write with this sentence was rejected, or "" if it was accepted."""
+    earlier = _earlier_writes_in(view)
+    if earlier is not None:
+        changes = earlier.later_changes
+    return _error_in(changes.get(action, ()))
+
+
+def _error_in(outcome: Iterable[Change]) -> str:
+    return next((error for what, _, error, _ in outcome if what == REJECTED), "")
 
 
 def _earlier_writes_in(view: View) -> EarlierWrites | None:
@@ -192,12 +219,18 @@ def committed_tree(changes: Changes, trees: Sequence[Found], view: View) -> Know
 def boards_of(changes: Changes, trees: Sequence[Found]) -> dict[str, Callable[[View], Board]]:
     """`changes` are those of each write, by its sentence, and `trees` gets that of the first leader. Both grow."""
     tree = partial(tree_board, changes, trees=trees)
-    return {"tree": tree, "logs": partial(logs_board, changes), "votes": zab.BOARDS["votes"]}
+    return {"tree": tree, "logs": partial(logs_board, changes), "votes": partial(_votes_board, changes)}
+
+
+def _votes_board(changes: Changes, view: View) -> Board:
+    return with_rejecting_answers(zab.BOARDS["votes"](view), view, partial(recorded_error, changes, view))
 
 
 def logs_board(changes: Changes, view: View) -> Board:
     """ZAB's board. No client asks for the end of a session that has expired, or for that of a container."""
-    board = zab.board(view)
+    error_of = partial(recorded_error, changes, view)
+    board = with_rejected_boxes(zab.board(view), view, error_of)
+    board = with_rejecting_answers(board, view, error_of)
     earlier = _earlier_writes_in(view)
     if earlier is not None:
         changes = earlier.later_changes

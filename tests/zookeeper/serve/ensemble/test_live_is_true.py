@@ -207,6 +207,9 @@ def test_the_drawn_tree_is_the_real_one_after_each_kind_of_transaction(tmp_path:
         watched.check_tree()
         other.stop()
         watched.check_tree()
+        recordings = read_recordings(server.recording for server in watched.servers.values())
+        outcomes = [entry.facts[3] for entries in recordings.values() for entry in entries if entry.kind == "write"]
+        assert {(("rejected", "", error, 0),) for error in ("NONODE", "BADVERSION", "NODEEXISTS")} <= set(outcomes)
         refused = followed(tmp_path, "multi /m9")
         assert refused.listed().cells[4] == "BADVERSION"
         assert followed(tmp_path, "multi /m0").listed().cells[4] == "OK"

@@ -69,7 +69,7 @@ def test_a_write_without_a_quorum_is_not_said_to_have_happened(servers: BusyEnse
 
 
 def test_the_commit_of_a_refusal_says_that_it_changes_nothing(servers: BusyEnsemble, feed: Feed) -> None:
-    servers.record("n3", "write", SESSION, 1, "asks for a write that is rejected: NODEEXISTS", [])
+    servers.record("n3", "write", SESSION, 1, "asks for a write", [["rejected", "", "NODEEXISTS", 0]])
     servers.record("n3", "hear", "n3", "ACK", [1, 1])
     servers.record("n1", "hear", "n3", "PROPOSAL", [1, 1])
     servers.record("n3", "hear", "n1", "ACK", [1, 1])

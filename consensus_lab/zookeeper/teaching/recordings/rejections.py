@@ -1,0 +1,60 @@
+"""Draws the writes that real servers have rejected.
+
+A rejected write is a transaction, too: it is proposed, logged and committed like any other, so that its client gets the
+error in order. Without a mark, it would therefore look like a success.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from itertools import islice
+
+from consensus_lab.kernel import View
+from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Board, Chip, Grid, remembered
+from consensus_lab.protocols.zab.messages import Response
+
+ErrorOf = Callable[[str], str]
+"""Returns the recorded error of the write with this description, such as NONODE. It is empty for an accepted write."""
+MOST_ANSWERS = 200
+"""So many of the latest answers are searched for the last one of each server. A round has far fewer."""
+
+
+def with_rejected_boxes(logs: Board, view: View, error_of: ErrorOf) -> Board:
+    """Mark the box of each rejected write in the logs."""
+    assert isinstance(logs.body, Grid)
+    cells = dict(logs.body.cells)
+    for node, peer in remembered(view).items():
+        for txn in (*peer.history.log, *peer.not_logged):
+            box = cells.get((node, txn.zxid))
+            if box is not None and not box.joins and error_of(txn.body.what):  # The boxes of a snapshot are joined.
+                cells[node, txn.zxid] = box._replace(text=f"{box.text}✗", tone="grey")
+    if cells == logs.body.cells:
+        return logs
+    legend = (*logs.legend, Chip(f"✗ {tr('rejected')}", "grey"))
+    return logs._replace(body=logs.body._replace(cells=cells), legend=legend)
+
+
+def with_rejecting_answers(board: Board, view: View, error_of: ErrorOf) -> Board:
+    """Let each server say no if its last answer is about a rejected write. A round draws only that answer."""
+    answers = getattr(view, "answers", ())  # Only a simulated world has them.
+    last_errors: dict[str, str] = {}
+    for answer in islice(reversed(answers), MOST_ANSWERS):
+        if isinstance(answer.message, Response):
+            last_errors.setdefault(answer.sender, error_of(answer.message.result))
+    reworded = {}
+    for node, error in last_errors.items():
+        if error:
+            reworded[node, Response.__name__] = (Chip("✗", "red"), _speech(error))
+    return board._replace(reworded=reworded)
+
+
+def _speech(error: str) -> str:
+    """The transaction holds only the error, so we know neither the path nor the versions."""
+    speeches = {
+        "BADVERSION": tr("No: the znode has a different version."),
+        "NODEEXISTS": tr("No: the znode already exists."),
+        "NONODE": tr("No: the znode or its parent does not exist."),
+        "NOTEMPTY": tr("No: the znode still has children."),
+    }
+    return speeches.get(error, tr("No: your write is rejected with {error}.", error=error))
