@@ -40,7 +40,7 @@ def with_groups(scene: Scene, world: World) -> Scene:
 
 
 def _card_of_group(name: str, board: Board, world: World) -> Card:
-    """A group is down if all of its servers are. Otherwise its facts name a missing majority, and who is cut off."""
+    """A group is down if all of its servers are. Otherwise its facts say who is cut off, and who is a majority."""
     members = world.cast.groups[name]
     role = tr("group")
     standing = board.standings.get(name, Standing())
@@ -54,6 +54,8 @@ def _card_of_group(name: str, board: Board, world: World) -> Card:
         facts.insert(0, Chip(tr("no majority"), "red"))
     elif cut_off:
         facts.insert(0, Chip(tr("{who} cut off", who=Names(cut_off)), "red"))
+        majority = [server for server in members if server in connected]
+        facts.append(Chip(tr("majority: {who}", who=" ".join(majority))))
     return Card(name, role, board.badges.get(name, Chip()), standing=standing._replace(facts=tuple(facts)))
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from consensus_lab.board.deck import deck_of
+from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.board.scenes import scene_of
 from consensus_lab.narrator.stuck import why_stuck
 from consensus_lab.protocols.replicated_commit.teaching.board import board
@@ -37,7 +37,7 @@ def test_only_the_messages_between_groups_get_arrows_and_one_live_receiver_is_en
     [
         (["crash a1", "crash b1", "crash s1"], [], "up"),
         (["crash a1", "pause a2"], ["no majority"], "up"),
-        (["partition a1 | a2 a3 s1 s2 s3 b1 b2 b3 c1"], ["a1 cut off"], "up"),
+        (["partition a1 | a2 a3 s1 s2 s3 b1 b2 b3 c1"], ["a1 cut off", "majority: a2 a3"], "up"),
         (["crash a3", "partition a1 | a2 a3 s1 s2 s3 b1 b2 b3 c1"], ["no majority"], "up"),
         (["crash a1", "crash a2", "crash a3"], [], "down"),
     ],
@@ -57,3 +57,18 @@ def test_a_partition_between_whole_groups_separates_their_rows():
 
 def test_a_partition_through_a_group_keeps_the_names_of_the_servers():
     assert ("a1",) in scene_after("partition a1 | a2 a3 s1 s2 s3 b1 b2 b3 c1").sides
+
+
+@pytest.mark.parametrize(
+    ("faults", "sentence"),
+    [
+        ([], "s3 works on the log of the coordinator"),
+        (["crash s1"], "s3 works on the log of the coordinator"),
+        (["crash s1", "crash s2"], "s3 cannot reach a majority of the coordinator"),
+        (["partition s1 s2 | s3 a1 a2 a3 b1 b2 b3 c1"], "s3 cannot reach a majority of the coordinator"),
+    ],
+)
+def test_only_a_server_that_acts_and_has_a_majority_is_said_to_work_on_its_log(faults, sentence):
+    world = world_after(*faults)
+    timeout = world.step(read_choice("fire s3 LeaderSilent", world))
+    assert Deck(world, [timeout]).sentence(1).startswith(sentence)

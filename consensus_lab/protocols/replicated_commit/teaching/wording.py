@@ -11,6 +11,7 @@ from typing import Any
 
 from consensus_lab.kernel import View
 from consensus_lab.kernel.client import Answered, AskAgain, Call
+from consensus_lab.narrator.stuck import largest_side_of
 from consensus_lab.presentation.facts import (
     DETAIL,
     RESULT,
@@ -49,6 +50,7 @@ from consensus_lab.protocols.two_phase_commit.messages import (
     No,
     VotesOverdue,
 )
+from consensus_lab.sim import World
 
 
 def of_step(step: Arrival) -> Iterator[Fact]:
@@ -69,7 +71,25 @@ def of_step(step: Arrival) -> Iterator[Fact]:
         case sent if isinstance(sent, BETWEEN_GROUPS):
             yield _message_fact(step.message, groups)
         case _ if step.to in cast.servers:
-            yield fact("The servers in {who} work on their log.", DETAIL, **groups)
+            yield _log_fact(step)
+
+
+def _log_fact(step: Arrival) -> Fact:
+    """Describe a step of a group's own log, which gets nowhere without a majority."""
+    group = step.after.cast.group_of(step.to)
+    if _lacks_majority(step.before, step.to) and _lacks_majority(step.after, step.to):
+        words = "{who} cannot reach a majority of {group}."
+    else:
+        words = "{who} {who:works|work} on the log of {group}."
+    return fact(words, DETAIL, who=step.to, group=called(group))
+
+
+def _lacks_majority(view: View, server: str) -> bool:
+    """Whether too few servers of its group are running and connected to this one."""
+    assert isinstance(view, World)
+    members = view.cast.groups[view.cast.group_of(server)]
+    connected = largest_side_of(view, members)
+    return server not in connected or 2 * len(connected) <= len(members)
 
 
 def _message_fact(sent: Any, groups: dict[str, str]) -> Fact:
