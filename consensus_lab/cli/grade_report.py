@@ -13,6 +13,7 @@ import shutil
 import textwrap
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager
+from itertools import groupby
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -32,7 +33,8 @@ from consensus_lab.grading.workbook import Workbook, lesson_meant_instead
 from consensus_lab.language.command_lines import words_of
 from consensus_lab.language.line_breaks import columns, padded
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.comparison import Comparison
+from consensus_lab.presentation.comparison import Action, Comparison, Panel
+from consensus_lab.presentation.facts import Names
 from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim.trace_files import command
@@ -267,7 +269,32 @@ def failure_lines(result: Result, at_length: bool) -> Iterator[str]:
         if not command_in(line):
             yield f"        {line}"
     if at_length and result.picture:
-        yield from ("", *picture_lines(result.picture, terminal_width()), "")
+        listed = {_step_number(line) for line in details} - {""}
+        before = _citing_listed_steps(result.picture.before, listed)
+        yours = _citing_listed_steps(result.picture.yours, listed)
+        yield from ("", *picture_lines(result.picture._replace(before=before, yours=yours), terminal_width()), "")
+
+
+def _step_number(line: str) -> str:
+    """The number of a line such as "26. s2 restarts". Empty if the line is not a step."""
+    numbered = re.match(r"\s*(\d+)\. ", line)
+    return numbered[1] if numbered else ""
+
+
+def _citing_listed_steps(panel: Panel, listed: set[str]) -> Panel:
+    """Give only the numbers of the steps that the report has just listed. A marked step keeps its words."""
+
+    def is_listed(action: Action) -> bool:
+        return not action.is_marked and _step_number(action.text) in listed
+
+    actions: list[Action] = []
+    for are_listed, neighbors in groupby(panel.actions, is_listed):
+        if are_listed:
+            numbers = Names(_step_number(action.text) for action in neighbors)
+            actions.append(Action("note", tr("{numbers:step|steps} {numbers} (see above)", numbers=numbers)))
+        else:
+            actions += neighbors
+    return panel._replace(actions=tuple(actions))
 
 
 def _end_of_details(details: list[str], has_difference: bool) -> list[str]:

@@ -27,6 +27,7 @@ MOST_FIELDS = 6
 MOST_FIELDS_OF_EACH = 3
 MOST_TERMS = 2
 MOST_ENTRIES = 3
+SNAPSHOT_WORDS = ("snap", "checkpoint", "compact", "base", "image", "state")
 
 Rows = dict[str, Chips]
 
@@ -146,15 +147,18 @@ class ServerRows:
         logs = logs_of(world, self._run.servers)
         is_up = server in world.processes
         entries = logs.memory[server] if is_up else logs.disk[server]
-        if logs.name and not entries:
-            return [Chip(tr("empty"), "grey")]
         fields = self._run.fields_after(after, server) if is_up else self._run.disk_after(after, server)
+        has_snapshot = any(_is_snapshot(name, value) for name, value in fields.items() if name != logs.name)
+        if logs.name and not entries and not has_snapshot:
+            return [Chip(tr("empty"), "grey")]
         # Behind a snapshot, an entry's place in its list is not its index.
         knows_indexes = not any(_may_be_snapshot(value) for name, value in fields.items() if name != logs.name)
         indexes = sorted(entries)
         if knows_indexes and last_index is not None:
             indexes = [index for index in indexes if index <= last_index] or indexes
         chips = []
+        if has_snapshot and len(indexes) <= MOST_ENTRIES:  # Otherwise the row does not reach back to the snapshot.
+            chips.append(Chip(tr("snapshot"), "grey", "hollow"))
         for index in indexes[-MOST_ENTRIES:]:
             is_on_disk = entries[index] in logs.disk[server].values()
             text = self._entry_text(entries[index], is_on_disk)
@@ -184,6 +188,11 @@ def fields_named_in(reason: str, fields: Collection[str]) -> list[str]:
 def _may_be_snapshot(field: object) -> bool:
     """Outside of its entries, the only bytes that a server is given are states of the application."""
     return any(isinstance(part, bytes) and part for part in parts_of(field).values())
+
+
+def _is_snapshot(name: str, field: object) -> bool:
+    """Whether a field holds a snapshot. Its name must say so, too, because other bytes may be a waiting command."""
+    return _may_be_snapshot(field) and any(word in name.lower() for word in SNAPSHOT_WORDS)
 
 
 def _is_term(name: str, value: object) -> bool:
