@@ -7,11 +7,13 @@
 - the cells of the grid.
 
 All rounds of a story are measured together, so that nothing jumps. If they are too wide, a tighter `Fit` is tried. Then
-the story is cut into stretches with columns of their own. In the end, the cells scroll.
+the story is cut into stretches with columns of their own. In the end, the cells scroll. But a round whose text names a
+hidden column gives up words beside its nodes instead, if that brings all columns into sight.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from enum import IntEnum
 from itertools import accumulate
@@ -41,6 +43,8 @@ from consensus_lab.language.sentences import translated
 from consensus_lab.presentation.picture import Grid
 
 ROOM_FOR_SPEECH = 26
+COLUMN_NAME = re.compile(r"\w+\.\w+", re.ASCII)
+"""A name such as 2.p1. A plain word or number in a sentence need not mean the column that has it as its head."""
 
 
 class Loss(IntEnum):
@@ -272,7 +276,32 @@ def plan_columns(frame: Frame, rows: Mapping[int, Rows], width: int) -> dict[int
     # Only scenes with the same lanes can be measured apart from the others.
     if any(list(grid.rows) != frame.rows for grid in frame.grids):
         return together
-    return _in_stretches(frame, rows, width, together)
+    planned = _in_stretches(frame, rows, width, together)
+    for index, columns in planned.items():
+        if _hides_named_column(frame, index, columns):
+            planned[index] = _with_all_columns(frame, index, rows[index], width) or columns
+    return planned
+
+
+def _hides_named_column(frame: Frame, index: int, columns: Columns) -> bool:
+    """Whether the sentence or the narration of a scene names a column that is out of sight, such as a ballot."""
+    grid = frame.scenes[index].board.body
+    assert isinstance(grid, Grid)
+    in_sight = [columns.keys[place] for place in columns.window]
+    hidden_heads = {column.head.text for key, column in grid.columns.items() if key not in in_sight}
+    if not hidden_heads or not frame.texts:
+        return False
+    return not hidden_heads.isdisjoint(COLUMN_NAME.findall(" ".join(frame.texts[index])))
+
+
+def _with_all_columns(frame: Frame, index: int, rows: Rows, width: int) -> Columns | None:
+    """Lay one scene out with so few words beside its nodes that all its columns fit. None if they never do."""
+    stretch = Frame(frame.scenes[max(index - 1, 0) : index + 1])
+    for fit in FITS[FULL_FITS:]:
+        widths = _measured(stretch, [(frame.scenes[index], rows)], fit)
+        if _loss(stretch, widths, width) == Loss.NOTHING:
+            return _spread(stretch, widths, width)
+    return None
 
 
 def _in_stretches(frame: Frame, rows: Mapping[int, Rows], width: int, whole: dict[int, Columns]) -> dict[int, Columns]:

@@ -157,7 +157,7 @@ def _measured(whole: Frame, noted: list[tuple[Scene, str]], width: int, height: 
     remarks = [remarks_of(scene, footnotes, width, room, is_torn(scene, whole)) for scene, footnotes in noted]
     heights = [max(height - len(lines), 1) for lines in remarks]
     most_items = max(min(heights) - 1, FEWEST_ITEMS)
-    frame = Frame(tuple(with_fewer_items(with_events_as_facts(scene), most_items) for scene, _ in noted))
+    frame = Frame(tuple(with_fewer_items(with_events_as_facts(scene), most_items) for scene, _ in noted), whole.texts)
     has_outline = any(scene.board.beside for scene in frame.scenes)
     body_width = width - width * 3 // 10 if has_outline else width
     kinds = {type(scene.board.body) for scene in frame.scenes}
