@@ -128,9 +128,6 @@ def test_the_speakers_window_stays_in_step_from_either_side_also_between_files(b
         press(browser, "]]")
         browser.switch_to.window(speaker)
         until(lambda: shown(browser, ".slide-bar output") == "5 / 19")
-        press(browser, ".")
-        browser.switch_to.window(hall)
-        until(lambda: not browser.find_element(By.CSS_SELECTOR, ".slide").is_displayed())
     finally:
         browser.switch_to.window(speaker)
         browser.close()
@@ -180,3 +177,23 @@ def test_a_period_blanks_the_slides_until_the_next_key(browser, address):
         assert not browser.find_element(By.CSS_SELECTOR, ".slide").is_displayed()
         press(browser, key)
         assert shown(browser) == before
+
+
+def test_a_period_in_the_speakers_window_blanks_the_hall(browser, address):
+    browser.get(f"{address}lecture-two-phase-commit.html#slide-3")
+    shown(browser)
+    hall = browser.current_window_handle
+    press(browser, "s")
+    browser.switch_to.window(until(lambda: next(iter({*browser.window_handles} - {hall}), None)))
+    speaker = browser.current_window_handle
+    try:
+        shown(browser, ".speaker-clock")
+        press(browser, ".")
+        browser.switch_to.window(hall)
+        until(lambda: not browser.find_element(By.CSS_SELECTOR, ".slide").is_displayed())
+    finally:
+        browser.switch_to.window(speaker)
+        browser.close()
+        browser.switch_to.window(hall)
+    press(browser, ".")
+    assert shown(browser, ".slide")
