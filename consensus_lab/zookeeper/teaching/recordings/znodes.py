@@ -16,6 +16,7 @@ from consensus_lab.kernel.display import brief
 from consensus_lab.kernel.invariant import View
 from consensus_lab.language.escaping import quoted_bytes
 from consensus_lab.language.sentences import counted, tr
+from consensus_lab.old_versions.rejected_writes import error_in_sentence
 from consensus_lab.presentation.picture import Board, Chip, Grid, Item, Path, Tone, Tree, remembered
 from consensus_lab.protocols.zab.messages import ZERO, Txn, Zxid
 from consensus_lab.protocols.zab.teaching import board as zab
@@ -186,7 +187,7 @@ def recorded_error(changes: Changes, view: View, action: str) -> str:
     earlier = _earlier_writes_in(view)
     if earlier is not None:
         changes = earlier.later_changes
-    return _error_in(changes.get(action, ()))
+    return _error_in(changes.get(action, ())) or error_in_sentence(action)
 
 
 def _error_in(outcome: Iterable[Change]) -> str:

@@ -291,3 +291,24 @@ def test_only_a_rejected_write_is_answered_with_no(asked: str, forgets: bool, tm
         assert answers == [("✗", "No: the znode has a different version."), ("✓", "Done.")]
     cells = deck.scene(deck.last).board.body.cells
     assert [cells["n3", (1, counter)].text for counter in (1, 2)] == ["1.1✗", "1.2"]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("action", "token"),
+    [
+        ("asks for a write that is rejected: NONODE", "✗"),
+        ("asks for a multi that is refused and changes nothing: NONODE in part 1 of 2", "✗"),
+        ("请求写入，但被拒绝：NONODE", "✗"),
+        ("writes 'asks for a write that is rejected: NONODE' to /a", "✓"),
+    ],
+)
+def test_an_earlier_release_has_recorded_the_error_in_the_sentence(action: str, token: str, tmp_path: Path) -> None:
+    servers = BusyEnsemble(tmp_path)
+    servers.record("n3", "write", SESSION, 1, action, [])
+    for node, sender, kind in [("n3", "n3", "ACK"), ("n1", "n3", "PROPOSAL"), ("n3", "n1", "ACK")]:
+        servers.record(node, "hear", sender, kind, [1, 1])
+    servers.flush()
+    deck = latest(Feed(Following(tmp_path))).deck
+    arrows = [arrow for at in range(deck.last + 1) for arrow in deck.scene(at).arrows]
+    assert [arrow.token.text for arrow in arrows if arrow.to == "client"] == [token]
