@@ -340,7 +340,10 @@ class SteppingApp(KeysInOrder):
             self.action_change_view()
         self.change_to(session)
         self.walk = walk
-        self.say(tr("Press s to submit a request, and then → for each round. c crashes a node."))
+        if session.start.requests:
+            self.say(tr("Press → for each round. The clients' requests arrive by themselves, and c crashes a node."))
+        else:
+            self.say(tr("Press s to submit a request, and then → for each round. c crashes a node."))
 
     def _give_lecture(self, talk: Talk) -> None:
         """Start presenting a lecture. Its slides are shown on the board, so switch to that view if necessary."""

@@ -429,11 +429,15 @@ def _check_announced_values(
 ) -> None:
     """The learner announces only the chosen value, and only once it is chosen."""
     turn = node.turn
+    acceptor_count = len(_acceptors(node))
     values_sent = [decided.value for decided in turn.sent(m.Decided)]
     for value in [*turn.decided, *values_sent]:
         why = tr(
             "A value is chosen only when more than half of the acceptors "
-            "have voted for it in the same ballot."
+            "have voted for it in the same ballot. "
+            "Here that takes {needed} of {count}.",
+            needed=acceptor_count // 2 + 1,
+            count=acceptor_count,
         )
         node.must(
             has_learned and value == chosen_value,
