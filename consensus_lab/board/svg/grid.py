@@ -26,6 +26,7 @@ class Style(NamedTuple):
     least: int  # the width of the narrowest column
     gap: int  # between two cells
     padding: int  # between the words of a cell and its edge
+    has_narrow_tallies: bool = False  # as they always are on a phone
 
 
 class Columns:
@@ -60,6 +61,11 @@ class Columns:
         styles.append(Style(size.small, UNLIMITED, square * 3 // 4, gap, PADDING))
         return styles + [Style(size.least, room, 0, tight_gap, 4) for room in (UNLIMITED, 110, 70)]
 
+    def style_with_narrow_tallies(self) -> Style:
+        """The last style to try before columns are hidden. The words below the columns take more lines in it."""
+        tightest = self.styles()[-1]
+        return tightest._replace(gap=min(tightest.gap, 10), has_narrow_tallies=True)
+
     def words(self, chip: Chip, style: Style, room: float) -> Piece:
         """The words of a cell that is `room` wide."""
         return words_in_box(chip, style.font, self.size, room + 2 * (PADDING - style.padding))
@@ -77,8 +83,9 @@ class Columns:
 
     def _own_widths(self, style: Style) -> list[float]:
         widths = [float(max(style.least, style.gap + 6))] * len(self.keys)
+        tally_width = self.size.least * (5 if self.size.is_narrow or style.has_narrow_tallies else 7)
         for index in self.counted:
-            widths[index] = max(widths[index], self.size.least * (5 if self.size.is_narrow else 7) + style.gap)
+            widths[index] = max(widths[index], tally_width + style.gap)
         for index, chip in self.captions:
             widths[index] = max(widths[index], (self.caption(chip, min(style.room, 110)).width + 7) / (self.axis or 1))
         for first, count, chip in sorted(self.bars, key=lambda bar: (bar[1], bar[0], bar[2].text, bar[2].label)):
