@@ -27,6 +27,9 @@
       for (const end of ["pointerup", "pointercancel", "change"]) addEventListener(end, () => { this.pressed = false; });
     }
 
+    // Changes whenever the Python that has these runs forgets them.
+    get pythonLife() { return lab.python.life; }
+
     get branch() { return this.branches && this.branches[this.on]; }
 
     // What is in sight, as Python names it.
@@ -72,12 +75,12 @@
     // A Python that had to be started again is first told the rules, and then the run that it is asked about.
     async remind(branch) {
       await lab.python.start();
-      const { life } = lab.python;
+      const life = this.pythonLife;
       if (this.life !== life) await this.send({ ...this.edition, ask: "open", edits: this.edits, taken: [] });
       this.life = life;
       if (branch.life === life) return;
       const step = this.player.position;
-      keep(branch, await this.send({ ask: "follow", ...branch.saved }));
+      keep(this, branch, await this.send({ ask: "follow", ...branch.saved }));
       if (branch === this.branch) this.put(this.on, { step });
     }
 
@@ -112,7 +115,7 @@
         const own = this.free ? lab.tr("first run") : saved.taken ? lab.tr("your run") : lab.tr("the story");
         this.player.stop();
         this.wanted = stopped ? saved : null; // tried again after the next change of a rule
-        Object.assign(this, { story, edits, edition: answer.edition, life: lab.python.life, on: 0, branches: [keep({ name: edited ? lab.tr("with your rules") : own, isStory: !saved.taken }, answer)] });
+        Object.assign(this, { story, edits, edition: answer.edition, life: this.pythonLife, on: 0, branches: [keep(this, { name: edited ? lab.tr("with your rules") : own, isStory: !saved.taken }, answer)] });
         this.restyle(answer.style);
         this.handles ||= new lab.Handles(this);
         this.panel ||= new lab.Panel(this);
@@ -156,7 +159,7 @@
       const { branch } = this;
       this.wish = branch && !has(branch, place) ? then : null;
       if (!this.wish || this.fetching) return Boolean(this.wish);
-      this.fetching = this.trying(async () => keep(branch, await this.ask({ ask: "view", place }))).then((came) => {
+      this.fetching = this.trying(async () => keep(this, branch, await this.ask({ ask: "view", place }))).then((came) => {
         this.fetching = null;
         if (came === this.branch && this.wish) this.player.load(branch.data, branch.deck);
         if (came || branch !== this.branch) this.wish?.();
@@ -214,15 +217,15 @@
 
     // The number of the branch that an answer is about, which may be a new one.
     kept(answer, name = lab.tr("branch {number}", { number: this.branches.length })) {
-      let on = this.branches.findIndex(({ run, life }) => run === answer.run && life === lab.python.life);
+      let on = this.branches.findIndex(({ run, life }) => run === answer.run && life === this.pythonLife);
       if (on < 0) on = this.branches.push({ name }) - 1;
-      keep(this.branches[on], answer).isStory = false;
+      keep(this, this.branches[on], answer).isStory = false;
       this.wanted = null;
       return on;
     }
 
     // Gives a branch another run, and drops the pictures of its former one.
-    replace(branch, answer) { return keep(Object.assign(branch, { life: null }), answer); }
+    replace(branch, answer) { return keep(this, Object.assign(branch, { life: null }), answer); }
 
     edit(edits) {
       const saved = this.wanted || (this.branch.isStory ? {} : this.branch.saved);
@@ -245,13 +248,13 @@
   }
 
   // Adds an answer to what the page knows of a branch. The rounds that were never sent are holes in their list.
-  function keep(branch, { run, title, saved, since, data, deck, place, offers }) {
-    if (branch.life !== lab.python.life) Object.assign(branch, { deck: { rounds: [] }, saved: { taken: [] }, offers: new Map() });
+  function keep({ pythonLife }, branch, { run, title, saved, since, data, deck, place, offers }) {
+    if (branch.life !== pythonLife) Object.assign(branch, { deck: { rounds: [] }, saved: { taken: [] }, offers: new Map() });
     branch.deck.rounds.length = deck.last + 1;
     deck.rounds.forEach((round, index) => { branch.deck.rounds[deck.first + index] = round; });
     if (offers) branch.offers.set(JSON.stringify(data.frames.length ? { step: place.step } : { round: place.round }), offers);
     const taken = branch.saved.taken.slice(0, since).concat(saved.taken);
-    return Object.assign(branch, { run, title, data, saved: { ...saved, taken }, life: lab.python.life });
+    return Object.assign(branch, { run, title, data, saved: { ...saved, taken }, life: pythonLife });
   }
 
   function has({ deck, data }, { round, step }) {

@@ -79,7 +79,8 @@ def run_my_protocol(browser, lesson: Lesson) -> None:
     ending.find(".step-own .lab-side")
     assert "with your rules" in ending.find(".step-own figure").get_property("textContent")
     ending.click(".step-own .tp-do-step")
-    ending.find(".step-own trace-player:not([data-round='0'])")
+    player = ending.find(".step-own trace-player:not([data-round='0'])")
+    assert player.get_attribute("data-branches") == "1", "letting a run go on does not branch it"
 
 
 def test_a_newcomer_gets_from_the_tour_to_their_own_paxos(newcomer, address):

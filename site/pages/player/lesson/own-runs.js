@@ -121,6 +121,9 @@
 
     // The lesson's Python says so itself if it has forgotten this board.
     async remind() {}
+
+    // In a chapter with steps, `lab.python.life` changes with each request of this board, although its runs are kept.
+    get pythonLife() { return 0; }
   }
 
   /**
