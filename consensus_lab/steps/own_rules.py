@@ -254,10 +254,18 @@ def own_board(book: Workbook, exercise: Exercise | None = None, *, may_be_unwrit
     name = translated(board.title) if first.role != RECIPE else first.exercise.name
     if len(plan.parts) == 1:
         title = tr("{protocol} with your rules (exercise {number})", protocol=name, number=plan.number)
+    elif all(part in plan.parts for part in _written(book, parts_of(book.lesson))):
+        # The numbers only tell which rules are left out, and a learner who follows the steps has never seen them.
+        title = tr("{protocol} with your rules", protocol=name)
     else:
         numbers = tr(", ").join(str(part.exercise.number) for part in plan.parts)
         title = tr("{protocol} with your rules (exercises {numbers})", protocol=name, numbers=numbers)
     return Scenario(title, board.cast, board.script, name=board.name)
+
+
+def _written(book: Workbook, parts: Sequence[Part]) -> list[Part]:
+    text = book.text
+    return [part for part in parts if not is_unwritten(text, book.lesson, part.exercise.name)]
 
 
 def _with_written_parts(book: Workbook, plan: OwnBoard) -> OwnBoard:
@@ -265,8 +273,7 @@ def _with_written_parts(book: Workbook, plan: OwnBoard) -> OwnBoard:
 
     If none is begun, all stay, and the board reports the first missing rule.
     """
-    text = book.text
-    written = [part for part in plan.parts if not is_unwritten(text, book.lesson, part.exercise.name)]
+    written = _written(book, plan.parts)
     if not written or len(written) == len(plan.parts):
         return plan
     if plan.parts[0].role == PART:

@@ -397,8 +397,10 @@ def learns_from_a_majority(trial: Trial) -> None:
         # `turn.decided` has the values that the learner has learned in this step.
         if has_majority and not had_majority:
             why = tr(
-                "A majority has voted in {ballot}, so that ballot's value is chosen "
-                "and its proposer must be told.",
+                "A majority, here {needed} of {count}, has voted in {ballot}, so that "
+                "ballot's value is chosen and its proposer must be told.",
+                needed=majority_size,
+                count=acceptor_count,
                 ballot=Short(vote.ballot),
             )
             # `receivers` are the nodes to which it has sent this message.
