@@ -127,7 +127,7 @@ def reaches(world: World, node: Address, other: Address) -> bool:
 
 
 def blocked(world: World) -> str:
-    """Say who is blocked: ``p1 and p2 wait for the decision of coordinator, which is down``. Empty if nobody is."""
+    """Say who is blocked: ``p1 and p2 wait for the decision from coordinator, which is down``. Empty if nobody is."""
     return _describe_waits(world, [wait for wait in waits(world) if wait.blocked and wait.absent])
 
 
@@ -164,7 +164,9 @@ def _describe_waits(world: World, described_waits: list[Wait]) -> str:
         waiting_nodes.setdefault((wait.awaited.what, wait.absent), []).append(wait.node)
     clauses = []
     for (what, absent), nodes in waiting_nodes.items():
-        template = "{nodes} wait for {what} of {absent}" if len(nodes) > 1 else "{nodes} waits for {what} of {absent}"
+        template = (
+            "{nodes} wait for {what} from {absent}" if len(nodes) > 1 else "{nodes} waits for {what} from {absent}"
+        )
         clauses.append(tr(template, nodes=Names(nodes), what=translated(what), absent=_describe_absent(world, absent)))
     return tr("; ").join(clauses)
 

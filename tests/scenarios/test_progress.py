@@ -18,19 +18,19 @@ def world_after(name: str, steps: int) -> World:
 def test_participants_are_blocked_without_their_coordinator_and_not_before() -> None:
     name = "two-phase-commit/coordinator-crashes-undecided"
     assert blocked(world_after(name, 5)) == ""
-    assert blocked(world_after(name, 6)) == "p1 and p2 wait for the decision of coordinator, which is down"
+    assert blocked(world_after(name, 6)) == "p1 and p2 wait for the decision from coordinator, which is down"
 
 
 def test_three_phase_commit_waits_where_two_phase_commit_is_blocked() -> None:
     worlds = [step.world for step in load_scenario("three-phase-commit/coordinator-crashes-prepared").perform().trace]
     assert {blocked(world) for world in worlds} == {""}
-    assert "p1 and p2 wait for the decision of coordinator, which is down" in map(held_up, worlds)
+    assert "p1 and p2 wait for the decision from coordinator, which is down" in map(held_up, worlds)
 
 
 def test_a_coordinator_that_may_still_abort_waits_and_a_paused_node_is_not_down() -> None:
     world = world_after("two-phase-commit/commits", 1).take(Pause("p1"))
     assert blocked(world) == ""
-    assert held_up(world) == "coordinator waits for votes of p1, which is paused"
+    assert held_up(world) == "coordinator waits for votes from p1, which is paused"
 
 
 @pytest.mark.parametrize(
@@ -61,7 +61,7 @@ def test_a_majority_that_is_left_is_not_blocked() -> None:
     assert [wait.missing for wait in waits(one)] == [2]
     assert blocked(one) == ""
     both = one.take(Crash("a2"))
-    assert blocked(both) == "p1 waits for promises for 1.p1 of a2 and a3, which are down"
+    assert blocked(both) == "p1 waits for promises for 1.p1 from a2 and a3, which are down"
     (wait,) = waits(both)
     assert described(wait).endswith("none so far, and a2 and a3 cannot answer")
 

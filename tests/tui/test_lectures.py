@@ -31,7 +31,7 @@ def test_why_two_phase_commit_blocks(size: tuple[int, int], tmp_path: Path) -> N
         lab.keys(".")
         shows(lab, "step 5/22", "¶")
         lab.keys(".")
-        shows(lab, "blocked: p1 and p2 wait for the decision of coordinator, which is down")
+        shows(lab, "blocked: p1 and p2 wait for the decision from coordinator, which is down")
 
 
 @pytest.mark.sample("size0", "size2")

@@ -12,7 +12,7 @@ from consensus_lab.tui.view_model import ViewModel
 from consensus_lab.tui.widgets.bar import Status, headline
 from tests.tui.screens import on_screen, running, screen_text, settled
 
-BLOCKED = "blocked: p1 and p2 wait for the decision of coordinator, which is down"
+BLOCKED = "blocked: p1 and p2 wait for the decision from coordinator, which is down"
 
 
 def status(name: str, step: int, width: int) -> str:

@@ -41,8 +41,12 @@ def agreement(view: View) -> str | None:
     first = decisions[0]
     for decision in decisions:
         if decision.value != first.value and decision.node != first.node:
+            # If possible, name a node that still stands by the first decision.
+            dissenters = {node for node, value in decisions if value != first.value}
+            steady = [node for node, _ in decisions if node not in dissenters]
+            witness = steady[0] if steady else first.node
             return (
-                f"{first.node} decided {render(first.value)}, "
+                f"{witness} decided {render(first.value)}, "
                 f"but {decision.node} decided {render(decision.value)}"
             )
     return None

@@ -68,9 +68,9 @@ def split(*sides):
             "two-phase-commit",
             2,
             [2, Crash("coordinator")],
-            "Blocked: p1 and p2 wait for the decision of the coordinator",
+            "Blocked: p1 and p2 wait for the decision from the coordinator",
         ),
-        ("clocks", None, [Crash("r3")], "Blocked: r1 and r2 wait for a newer timestamp of r3, which is"),
+        ("clocks", None, [Crash("r3")], "Blocked: r1 and r2 wait for a newer timestamp from r3, which is"),
         ("transactions", None, [2, Pause("t1")], "t1 has not ended its transaction. t1 is paused."),
         ("zookeeper:lock", None, [Crash("zk")], "Without a repair, c1 cannot get a reply from zk."),
         ("election", 3, [split("n1", "n2", "n3")], "Cut links leave no quorum: the largest working group has 1 of 3"),
@@ -183,7 +183,7 @@ def test_paxos_names_the_role_that_nobody_plays(down, said):
 @pytest.mark.parametrize(
     ("story", "said"),
     [
-        ("clocks/by-stamp", "Blocked: r1 and r2 wait for a newer timestamp of r3, which is down. Only a repair"),
+        ("clocks/by-stamp", "Blocked: r1 and r2 wait for a newer timestamp from r3, which is down. Only a repair"),
         ("voting/three-proposers", "p1 waits for votes for red: so far only from a1, and 1 more is needed. Nothing"),
         ("zab/observer", "Only 1 of 3 voters is up, but 2 are needed."),
     ],

@@ -361,12 +361,19 @@ def refusal(step: Arrival) -> Iterator[Fact]:
         )
     elif step.refusal and step.old.promised == getattr(step.message, "ballot", None):
         yield step.fact("{who} {who:does|do} not promise the same ballot twice.")
-    elif step.refusal:
+    elif step.refusal or _ignores_lower_prepare(step):
         yield step.fact(
             "{who} {who:has|have} already promised {ballot}, and {who:rejects|reject} "
             "the request.",
             ballot=brief(step.old.promised),
         )
+
+
+def _ignores_lower_prepare(step: Arrival) -> bool:
+    """A student's acceptor may reject a Prepare by simply doing nothing."""
+    if not isinstance(step.message, Prepare) or step.effects or step.new != step.old:
+        return False
+    return bool(step.message.ballot < getattr(step.old, "promised", BOTTOM))
 
 
 def _learner_facts(step: Arrival) -> Iterator[Fact]:
