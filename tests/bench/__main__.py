@@ -15,6 +15,7 @@ PARTS = (
     "simulator",
     "grading",
     "verdicts",
+    "core_path",
     "browser",
     "checker",
     "cores",
