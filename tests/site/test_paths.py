@@ -43,10 +43,8 @@ def test_the_core_path_goes_from_the_first_run_of_two_phase_commit_to_paxos_and_
     for link in ("zab.md", "lesson-ensemble.md", "lesson-own-zookeeper.md", "index.md#the-course"):
         assert f"]({link})" in invitation
 
-    anchor = re.search(r"\]\(two-phase-commit\.md#([\w-]+)\)", index.partition('"tour-end"')[2])[1]
-    before_first_run = re.split(r"<!-- (?:step|trace):", text_of("two-phase-commit", folder))[0]
-    heading = HEADING.findall(before_first_run)[-1]
-    assert anchor in re.sub(r"[^\w-]+", "-", heading.lower())
+    # An anchor would skip the introduction, which explains the transfer and the words commit and abort.
+    assert "](two-phase-commit.md)" in index.partition('"tour-end"')[2].partition("</div>")[0]
 
 
 def test_next_skips_a_lesson_only_if_a_chapter_has_its_steps(monkeypatch):
