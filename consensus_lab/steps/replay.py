@@ -56,6 +56,8 @@ def replay(lesson: Lesson, step: Step, file: Path) -> Replay | None:
     if violated is None:
         harm = ""
         error = translated(str(run.failure)) if run.failure else ""
+        if not error:
+            run = _until_last_decision(run)
     else:
         step_count, violation = violated
         harm = violation.in_words
@@ -69,6 +71,17 @@ def replay(lesson: Lesson, step: Step, file: Path) -> Replay | None:
     deck = Deck(run.start, run.steps, narration)
     first = deck.round_of(shared + 1) if shared < min(len(run.steps), len(story.trace)) else 0
     return Replay(deck, first, harm, error)
+
+
+def _until_last_decision(run: Rerun) -> Rerun:
+    """If the last decision comes after the story's own steps, end the run there.
+
+    What follows are late messages, such as the rejection of an old proposal, which would make a success look like a
+    failure.
+    """
+    decision_counts = [len(run.start.decisions), *(len(step.world.decisions) for step in run.steps)]
+    step_count = decision_counts.index(decision_counts[-1])
+    return replace(run, steps=run.steps[:step_count]) if step_count > run.guided_count else run
 
 
 def _story_beside(file: Path, lesson: Lesson, step: Step) -> str:

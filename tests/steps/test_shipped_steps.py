@@ -6,6 +6,7 @@ from consensus_lab.grading.lessons import lessons
 from consensus_lab.scenarios.descriptor import built_in
 from consensus_lab.steps import checking
 from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.replay import replay
 from consensus_lab.turns.files import load_turn, turns_of
 
 STEPS = {f"{lesson.short}/{step.name}": (lesson, step) for lesson in lessons() for step in steps_of(lesson).all}
@@ -31,3 +32,10 @@ def test_a_turn_fits_a_small_terminal_and_explains_each_move(name):
         assert 0 < len(move.why) <= 150
     stored = {file.name for file in turn.path.parent.glob(f"{turn.path.stem}.*.txt")}
     assert stored == {turn.run_file(move).name for move in turn.moves}
+
+
+@pytest.mark.long
+def test_a_run_on_the_right_rule_ends_with_its_last_decision():
+    lesson, step = STEPS["paxos/different-votes"]
+    deck = replay(lesson, step, lesson.folder / "solution.py").deck
+    assert "learns that blue is chosen" in deck.sentence(deck.last)
