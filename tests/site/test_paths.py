@@ -35,7 +35,7 @@ def neighbors(page: str, path: str) -> dict[str, str]:
 
 
 @pytest.mark.parametrize("folder", FOLDERS)
-def test_the_core_path_goes_from_the_first_run_of_two_phase_commit_to_paxos_and_offers_zookeeper(folder):
+def test_the_core_path_goes_from_two_phase_commit_to_paxos_and_offers_zookeeper(folder):
     index = text_of("index", folder)
     assert home.short_paths(index) == home.short_paths(text_of("index"))
     assert home.short_paths(index)["core"][:2] == ["two-phase-commit", "paxos"]
