@@ -59,7 +59,7 @@ def test_the_answer_is_hidden_until_the_reader_has_chosen(player):
     assert player.text(".tp-caption") == "\n".join(performance.captions[newest])
     player.until(lambda: hidden(player))
     player.root.find_element(By.XPATH, ".//button[text()='blue']").click()
-    assert "Not this time." in player.text(".tp-question")
+    assert "Your answer is wrong." in player.text(".tp-question")
     assert player.text(".tp-right") == "red"
     player.until(lambda: not hidden(player))
     player.root.find_element(By.XPATH, ".//button[text()='Show me']").click()

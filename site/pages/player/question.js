@@ -108,7 +108,7 @@
       this.done.add(after);
       this.player.isResting = false; // the next round now shows the answer
       this.mark(chosen);
-      const verdict = lab.element("span", "tp-verdict", chosen === right ? lab.tr("Right.") : lab.tr("Not this time."));
+      const verdict = lab.element("span", "tp-verdict", chosen === right ? lab.tr("Right.") : lab.tr("Your answer is wrong."));
       const on = lab.action("tp-go-on", lab.tr("Show me"), () => { this.player.act("step"); this.player.focusPicture(); });
       const outcome = lab.element("span", "tp-outcome");
       outcome.append(verdict, on);

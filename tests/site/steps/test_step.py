@@ -166,3 +166,30 @@ def test_a_game_is_played_by_clicks_inside_its_step(newcomer, address):
     game.click(".work-move")
     game.find(".step-saved a")
     assert game.run().startswith("✗ Not yet")
+
+
+def test_the_text_that_answers_a_turn_is_veiled_until_the_reader_has_moved(newcomer, address):
+    newcomer.get(f"{address}two-phase-commit.html")
+    card = StepOnPage(newcomer, "in-doubt")
+    assert card.all("+ .step-rule + .tp-veiled")
+    card.open("turn")
+    card.click("[data-move]")
+    until(lambda: not card.all("+ .step-rule + .tp-veiled"))
+
+
+def test_next_stays_under_the_pointer_while_the_own_board_grows(newcomer, address):
+    lesson = find_lesson("paxos")
+    newcomer.get(f"{address}paxos.html")
+    editor_of(newcomer, "different-votes").write(lesson.solution(lesson.exercise_named("ListeningProposer")).rule)
+    ending = Place(newcomer, "#run-my-paxos")
+    ending.click(".step-run-mine")
+    ending.find(".step-own .lab-side")
+    ending.click(".step-own .tp-do-step")
+    first_height = ending.find("trace-player[data-round='1']").size["height"]
+    ActionChains(newcomer).move_to_element(ending.find(".tp-do-step")).perform()
+    for number in range(2, 9):
+        until(lambda: ending.all(".tp-do-step:hover"))
+        ActionChains(newcomer).click().perform()
+        player = ending.find(f"trace-player[data-round='{number}']")
+    assert player.size["height"] > first_height
+    assert player.get_attribute("data-branches") == "1"

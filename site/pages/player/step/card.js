@@ -11,7 +11,7 @@
   const SOUGHT = ":target, :has(:target, mark[data-md-highlight])";
 
   /**
-   * The text below a step, which discusses its answer. As below a figure, it is blurred while the reader is being asked.
+   * The text below a step, which discusses its answer. As below a figure, it is blurred until the reader answers or clicks it.
    * @param {Element} element
    */
   function discussionAfter(element) {
@@ -100,7 +100,7 @@
       });
       this.frame.toggleAttribute("data-uncovered", !this.isCovered);
       if (!this.isCovered) this.lifter?.remove();
-      const isAsking = this.isCovered && (this.current.name === "turn" || this.facts.story?.asks === true);
+      const isAsking = this.isCovered && Boolean(this.facts.turn || this.facts.story?.asks);
       for (const text of this.discussion) text.classList.toggle("tp-veiled", isAsking && !text.matches(SOUGHT));
     }
 

@@ -7,6 +7,25 @@
 
   /** @typedef {{step: string, name: string, rule: string, further: boolean, isOnBoard: boolean}} Rule */
 
+  /**
+   * A free board grows with its run. The page scrolls along, so that a button stays under the pointer that has pressed it.
+   * @param {HTMLElement} board
+   */
+  function keepPressedButtonInPlace(board) {
+    /** @type {{control: Element, top: number} | null} */
+    let pressed = null;
+    board.addEventListener("pointerdown", ({ target }) => {
+      const control = target instanceof Element ? target.closest("button") : null;
+      pressed = control && { control, top: control.getBoundingClientRect().top };
+      control?.addEventListener("pointerleave", () => { pressed = null; }, { once: true });
+    });
+    new ResizeObserver(() => {
+      const box = pressed?.control.getBoundingClientRect();
+      // A button that is gone has no height.
+      if (pressed && box?.height) scrollBy({ top: box.top - pressed.top, behavior: "instant" });
+    }).observe(board);
+  }
+
   class Ending {
     list = make("ul.step-rules");
     bar = new Bar();
@@ -21,6 +40,7 @@
       this.offer = offer; // such as "Run my Paxos"
       this.boardNumber = boardNumber;
       if (this.rules.length) element.append(make("div.step-tally", this.list, this.bar.box, this.board));
+      keepPressedButtonInPlace(this.board);
       desk.onChange(() => this.#update());
       this.#update();
     }
