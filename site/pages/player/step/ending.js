@@ -12,17 +12,18 @@
    * @param {HTMLElement} board
    */
   function keepPressedButtonInPlace(board) {
-    /** @type {{control: Element, top: number} | null} */
+    /** @type {{control: Element, top: number, scrolled: number} | null} */
     let pressed = null;
     board.addEventListener("pointerdown", ({ target }) => {
       const control = target instanceof Element ? target.closest("button") : null;
-      pressed = control && { control, top: control.getBoundingClientRect().top };
-      control?.addEventListener("pointerleave", () => { pressed = null; }, { once: true });
+      pressed = control && { control, top: control.getBoundingClientRect().top, scrolled: scrollY };
     });
     new ResizeObserver(() => {
-      const box = pressed?.control.getBoundingClientRect();
-      // A button that is gone has no height.
-      if (pressed && box?.height) scrollBy({ top: box.top - pressed.top, behavior: "instant" });
+      if (!pressed || pressed.scrolled !== scrollY) return; // The reader has scrolled elsewhere since.
+      const box = pressed.control.getBoundingClientRect();
+      if (!box.height) return; // The button is gone.
+      scrollBy({ top: box.top - pressed.top, behavior: "instant" });
+      pressed.scrolled = scrollY;
     }).observe(board);
   }
 
