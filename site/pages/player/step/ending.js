@@ -20,9 +20,8 @@
     });
     new ResizeObserver(() => {
       if (!pressed || pressed.scrolled !== scrollY) return; // The reader has scrolled elsewhere since.
-      const box = pressed.control.getBoundingClientRect();
-      if (!box.height) return; // The button is gone.
-      scrollBy({ top: box.top - pressed.top, behavior: "instant" });
+      if (!pressed.control.getClientRects().length) return; // The button is gone.
+      lab.keepInPlace(pressed.control, pressed.top);
       pressed.scrolled = scrollY;
     }).observe(board);
   }
