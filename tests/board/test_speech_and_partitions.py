@@ -34,3 +34,10 @@ def test_a_bubble_stands_on_its_speakers_side(story, monkeypatch):
                 speaker_rows = [spot.y for spot in drawing.spots if spot.what == place.mouth.bubble.speaker]
                 rows = [place.area.top, *speaker_rows]
                 assert not [y for y in tear_rows if min(rows) < y < max(rows)], drawing.plain()
+
+
+def test_speech_that_moves_below_the_picture_does_not_push_out_the_event():
+    slide = deck_of(load_scenario("three-phase-commit/quorum-partition").perform()).slide(5)
+    text = draw_picture(slide, 80, 20).plain()
+    assert "coordinator says:" in text
+    assert "timer ran out" in text

@@ -235,8 +235,14 @@ def state_lines(card: Card, slots: Slots, width: int) -> list[Line]:
         lines = _arranged(card._replace(standing=standing), BREVITIES[0], slots, width)
         if lines is not None:
             return lines
-    for brevity in BREVITIES:
-        lines = _arranged(card, brevity, slots, width)
+    wordings = [(card, brevity) for brevity in BREVITIES]
+    if card.event and card.status != "down":
+        # The event is the first fact. It matters more than the dots and the role, which the briefest wording keeps.
+        without_tally = card._replace(standing=card.standing._replace(tally=None))
+        wordings.insert(-1, (without_tally, BREVITIES[-2]))
+        wordings.insert(-1, (without_tally._replace(badge=Chip()), BREVITIES[-2]))
+    for shown, brevity in wordings:
+        lines = _arranged(shown, brevity, slots, width)
         if lines is not None:
             return lines
     room = slots.widths(width)[0]
