@@ -133,7 +133,7 @@ def test_keys_alone_lead_through_the_tour_to_the_core_path(newcomer, address, fo
     keyboard.send_keys(Keys.ARROW_RIGHT * 10).perform()  # The tour stops at the visitor's first turn.
     for _ in range(int(newcomer.find_element(By.ID, "tour").get_attribute("data-round")), len(tour.tour_stops())):
         keyboard.send_keys(Keys.ENTER).perform()
-    until(lambda: f"{folder}two-phase-commit.html#" in newcomer.current_url)
+    until(lambda: newcomer.current_url.endswith(f"{folder}two-phase-commit.html"))
     until(lambda: next_page(newcomer) == "paxos.html")
 
 
