@@ -113,7 +113,8 @@ def test_a_stall_without_a_leader_blames_no_rule_that_never_ran(book: Workbook):
 
 def test_the_state_before_does_not_show_a_crash_that_comes_later(book: Workbook):
     told = output_of("grade", ".", "4")
-    assert re.search(r"│ +8\. s2 crashes \(step 7\)", told), "the crash is in the second panel"
+    assert "8. ✗ s2 crashes (step 7)" in told
+    assert re.search(r"│ +steps 8, ", told), "the crash is in the second panel"
     assert "s2 down" not in told
     assert "that no server has on disk" in told
     assert "grade it alone" not in told
