@@ -30,8 +30,10 @@ SENDERS, WHO, WHAT = range(3)
 """The indexes of these placeholders in `Fact.parts`."""
 SUBJECT = re.compile(r"\{(senders|who)\} (?!的)")
 """The placeholder that is the subject of a sentence. In Chinese, a name before 的 is a possessive instead."""
-BARE_COORDINATOR = re.compile(r"(?:^|(?<=: )|(?<=of )|(?<=but |yet |and )|(?<=[^ -~] )|(?<=[^ -~]))coordinator\b")
-"""The name "coordinator" where it lacks an article: at the start of a clause, after "of", or in Chinese text."""
+BARE_COORDINATOR = re.compile(
+    r"(?:^|(?<=: )|(?<=of )|(?<=from )|(?<=but |yet |and )|(?<=[^ -~] )|(?<=[^ -~]))coordinator\b"
+)
+"""The name "coordinator" where it lacks an article: at the start of a clause, after "of" or "from", or in Chinese."""
 GAP_IN_CHINESE = re.compile(r"(?<=[。！？]) |(?<=[\u4e00-\u9fff）]) (?=[\u4e00-\u9fff“])")
 """A blank after a Chinese sentence or between Chinese words, where none belongs."""
 SECOND_CLAUSE = re.compile(r", (and|but|so|which|whose|for|as) |\. |，")
