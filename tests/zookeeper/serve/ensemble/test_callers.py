@@ -21,6 +21,7 @@ from tests.ports import free_ports
 from tests.zookeeper.serve.authority import Authority
 from tests.zookeeper.serve.ensemble.scripted import PeerConnection, ScriptedEnsemble, lead, playing, reach
 from tests.zookeeper.serve.ensemble.test_election_port import until, with_sasl
+from tests.zookeeper.serve.reserved_ports import release_ports  # noqa: F401
 
 BEGINNINGS = {
     "quorum": struct.pack(">iqi", 11, 0, 4000),

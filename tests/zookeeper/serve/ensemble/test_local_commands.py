@@ -8,6 +8,7 @@ import pytest
 
 from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble, ServerProcess
 from consensus_lab.zookeeper.serve.on_log.ensemble import FIRST_START, JOURNAL, LogEnsemble
+from tests.zookeeper.serve.reserved_ports import release_ports  # noqa: F401
 
 
 def prepared(folder: Path, size: int, output: list[str]) -> LocalEnsemble:

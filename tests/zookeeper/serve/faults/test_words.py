@@ -17,6 +17,7 @@ from consensus_lab.zookeeper.serve.local_ensemble import WORDS, LocalEnsemble, S
 from consensus_lab.zookeeper.serve.on_log.ensemble import LogEnsemble
 from consensus_lab.zookeeper.shell.prompt import EnsemblePrompt
 from consensus_lab.zookeeper.shell.show import Show
+from tests.zookeeper.serve.reserved_ports import release_ports  # noqa: F401
 
 ID = 0x100007F3A2C0000
 
