@@ -1,10 +1,15 @@
 """Which fields of a process a screen shows, and how it labels a message.
 
 A protocol calls `shown` to attach such labels to its classes of messages. So the classes themselves, which students
-read, contain only the fields that the protocol's paper has.
+read, contain only the fields that the protocol's paper has. The subjects of the course make these calls in their
+teaching material, and point to it with `worded_in`.
 """
 
+import sys
 from collections.abc import Callable, Iterable, Set
+from contextlib import suppress
+from dataclasses import is_dataclass
+from importlib import import_module
 from typing import Any, TypedDict, Unpack
 
 from consensus_lab.kernel.cast import PACKAGE_PREFIX
@@ -12,6 +17,9 @@ from consensus_lab.kernel.display import message_text, read_briefly
 from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.process import Process
 from consensus_lab.presentation.picture import Chip
+
+WORDS = ("on_arrow", "name_on_arrow", "on_clock", "token", "token_on_line", "speech", "is_always_drawn")
+"""The attributes of `Looks` that only pictures need, so that they can be loaded on first use."""
 
 
 def key_values(process: Process, names: Iterable[str] | None = None) -> dict[str, str]:
@@ -78,4 +86,40 @@ def shown(*kinds: type, **looks: Unpack[Looks]) -> None:
     """Give these classes of messages the attributes that screens read. A class may also define them itself."""
     for kind in kinds:
         for name, value in looks.items():
+            # This loads any words that are pending. Loaded later, they would replace the caller's.
+            getattr(kind, name, None)
             setattr(kind, name, value)
+
+
+def worded_in(home: str, messages: str) -> None:
+    """Say that the module `home` calls `shown` for the classes that the module `messages` has defined so far.
+
+    `home` may be a relative name. It is imported when one of the `WORDS` is first looked up, so a real server, which
+    draws nothing, loads no teaching material.
+    """
+    module = sys.modules[messages]
+    for kind in vars(module).values():
+        if isinstance(kind, type) and is_dataclass(kind) and kind.__module__ == messages:
+            for name in WORDS:
+                if name not in vars(kind):
+                    setattr(kind, name, _PendingWords(kind, name, home, module.__package__))
+
+
+class _PendingWords:
+    """Stands in for an attribute of a class of messages until the module with its words has been imported."""
+
+    def __init__(self, kind: type, name: str, home: str, package: str | None) -> None:
+        self._kind = kind
+        self._name = name
+        self._home = home
+        self._package = package
+
+    def __get__(self, message: object, owner: type) -> Any:
+        import_module(self._home, self._package)
+        if vars(self._kind).get(self._name) is self:  # The module has no such words for this class.
+            with suppress(AttributeError):  # Another thread may have removed it just now.
+                delattr(self._kind, self._name)
+        if self._name not in vars(self._kind):
+            return getattr(super(self._kind, owner if message is None else message), self._name)  # type: ignore[arg-type]
+        words = vars(self._kind)[self._name]
+        return words.__get__(message, owner) if hasattr(words, "__get__") else words
