@@ -16,7 +16,6 @@ from typing import NamedTuple
 
 from consensus_lab.board import scenes
 from consensus_lab.board.branch_rounds import LONGEST, BranchRound
-from consensus_lab.board.bystanders import with_bystanders
 from consensus_lab.board.changes import (
     rows_with_saved_boxes,
     with_changes,
@@ -24,6 +23,7 @@ from consensus_lab.board.changes import (
     with_phase_of_arrows,
     with_restarted_nodes,
 )
+from consensus_lab.board.focus import focused
 from consensus_lab.board.rounds import LATE, Sorter
 from consensus_lab.board.slide import Arrow, Frame, Scene, Slide
 from consensus_lab.board.style import elected_leaders, style_of
@@ -384,7 +384,7 @@ class Deck:
         question = self._question_after(at)
         if question:
             texts += [question.question, *question.answers]
-        return with_bystanders(scene, texts)
+        return focused(scene, texts)
 
     def _stale_thought(self, at: int, details: bool) -> Thought | None:
         """The thought that is no news in the round `at`. A thought is drawn when the reader can first see it."""

@@ -39,6 +39,7 @@ class Arrow(NamedTuple):
     speech: str = ""  # what the message means in plain words
     is_earlier: bool = False  # it was sent in an earlier round, and is still in flight
     is_routine: bool = False  # it is a heartbeat, or is drawn only as an aside
+    is_faint: bool = False  # it is no part of the round's main event, so it may be left out if there is no room
 
     @property
     def technical_name(self) -> str:
@@ -126,6 +127,7 @@ class Frame:
     scenes: tuple[Scene, ...]
     texts: tuple[tuple[str, str], ...] = ()  # the sentence and the narration of each scene
     layouts: dict[Any, Any] = field(default_factory=dict)  # for the renderers to keep what they have measured
+    story: Frame | None = None  # if these are the pictures of a branch, those of its story, whose seats they keep
 
     @cached_property
     def grids(self) -> list[Grid]:

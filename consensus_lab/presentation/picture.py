@@ -25,7 +25,7 @@ Tone = Literal["ink", "grey", "red", "blue", "green", "amber", "teal", "violet",
 Look = Literal["plain", "dashed", "hollow", "solid", "gone"]
 Path = tuple[str, ...]
 Rank = Literal["member", "contender", "leader"]
-"""How prominently a node is drawn. A contender steps out of the line of members, and a leader is also filled."""
+"""How prominently a node is drawn. A contender has a heavy border, and a leader is filled."""
 
 COLOUR_WORD = re.compile(r"(?<![A-Za-z0-9_])(red|blue|green|teal)(?![A-Za-z0-9_])")
 PENCIL = "✎"
@@ -58,7 +58,7 @@ class Chip(NamedTuple):
 class Tally(NamedTuple):
     """A count toward a quorum. It is drawn as a dot for each member, with a frame around as many as are needed.
 
-    Beside a node, it counts the answers that have *arrived* there, and it stays when the quorum is reached.
+    Beside a node, it counts the answers that have *arrived* there. A full one stays only among the details.
     """
 
     text: str  # such as "2 votes in, needs 3"
@@ -70,6 +70,8 @@ class Tally(NamedTuple):
     topic: str = ""
     newly_counted: tuple[Address, ...] = ()  # those that were not counted in the round before; set for the renderers
     slot: int | None = None  # the slot of a log, if the answers are about that slot alone
+    # The class names of the question and of its answers. While the node exchanges other messages, the tally is hidden.
+    about: frozenset[str] = frozenset()
 
 
 class Standing(NamedTuple):

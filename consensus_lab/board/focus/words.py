@@ -1,0 +1,88 @@
+"""Chooses the two short lines that stand beside a node. Whatever else is known about it is among the details."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from dataclasses import replace
+
+from consensus_lab.board.slide import Card, Scene
+from consensus_lab.board.text import width_of
+from consensus_lab.presentation.picture import Chip, Tally
+
+MOST_LINES = 2
+SHORT_LINE = 22
+"""Several facts share a line as long as it has no more cells than this."""
+SEPARATOR = " · "
+
+
+def lines_of(card: Card) -> list[list[Chip] | Tally]:
+    """The lines beside a node: first its badge and its facts, then its event, and then its tally.
+
+    The event of a node that is down gets no line, because it takes the place of the badge.
+    """
+    rows: list[list[Chip]] = []
+    for chip in (card.badge, *card.standing.facts):
+        if not chip.text:
+            continue
+        if rows and _width([*rows[-1], chip]) <= SHORT_LINE:
+            rows[-1].append(chip)
+        else:
+            rows.append([chip])
+    lines: list[list[Chip] | Tally] = [*rows]
+    if card.event and card.status != "down":
+        lines.append([Chip(card.event, "amber", new=True)])
+    if card.standing.tally:
+        lines.append(card.standing.tally)
+    return lines
+
+
+def _words_of(chip: Chip) -> str:
+    return f"{chip.label} {chip.text}".strip()
+
+
+def _width(chips: Sequence[Chip]) -> int:
+    return width_of(SEPARATOR.join(map(_words_of, chips)))
+
+
+def with_few_words(scene: Scene, caption: str) -> Scene:
+    """The picture with at most two lines beside each node."""
+    return replace(scene, cards=tuple(_within_budget(card, caption) for card in scene.cards))
+
+
+def _within_budget(card: Card, caption: str) -> Card:
+    """Start with the badge alone, and add each further part if it fits, beginning with the most urgent."""
+    if len(lines_of(card)) <= MOST_LINES:
+        return card
+    kept: list[Chip | Tally | str] = []
+    for part in _by_urgency(card, caption):
+        if len(lines_of(_with_only(card, [*kept, part]))) <= MOST_LINES:
+            kept.append(part)
+    return _with_only(card, kept)
+
+
+def _by_urgency(card: Card, caption: str) -> list[Chip | Tally | str]:
+    """The event, the tally and the facts of a node. A red fact is what is at stake, and news comes before the rest."""
+    facts = card.standing.facts
+    tallies = [card.standing.tally] if card.standing.tally else []
+    return [
+        *(fact for fact in facts if fact.tone == "red" and fact.look == "dashed"),
+        card.event,
+        *(tally for tally in tallies if tally.newly_counted or tally.against),
+        *(fact for fact in facts if fact.new),
+        *(fact for fact in facts if _is_mentioned(fact, caption)),
+        *tallies,
+        *facts,
+    ]
+
+
+def _is_mentioned(fact: Chip, caption: str) -> bool:
+    return re.search(rf"(?<!\w){re.escape(_words_of(fact))}(?!\w)", caption, re.ASCII) is not None
+
+
+def _with_only(card: Card, parts: Sequence[Chip | Tally | str]) -> Card:
+    """The card with its badge and these parts, which keep their usual order."""
+    facts = tuple(fact for fact in card.standing.facts if fact in parts)
+    tally = card.standing.tally if card.standing.tally in parts else None
+    event = card.event if card.event in parts else ""
+    return card._replace(event=event, standing=card.standing._replace(facts=facts, tally=tally))
