@@ -131,8 +131,9 @@ def _tally_with_changes(old: Tally | None, new: Tally | None) -> Tally | None:
     if new is None:
         return None
     # A count only grows. If somebody is missing from it, the node has begun to count something else.
-    is_same_count = old is not None and set(old.counted) <= set(new.counted)
-    counted_before = old.counted if old is not None and is_same_count else ()
+    counted_before: tuple[Address, ...] = ()
+    if old is not None and (old.about, old.slot) == (new.about, new.slot) and set(old.counted) <= set(new.counted):
+        counted_before = old.counted
     return new._replace(newly_counted=tuple(node for node in new.counted if node not in counted_before))
 
 

@@ -131,7 +131,7 @@ def _with_extra_answers(arrows: Sequence[Arrow], board: Board) -> tuple[Arrow, .
         is_missing = arrow.sender in tally.members and arrow.sender not in (*tally.counted, *tally.against)
         if tally.reached and is_missing and (arrow.to, arrow.label) in counted:
             extra.append(arrow)
-    return tuple(_labeled(arrow, tr("extra")) if arrow in extra else arrow for arrow in arrows)
+    return tuple(arrow._replace(is_surplus=True) if arrow in extra else arrow for arrow in arrows)
 
 
 def _without_tally_of_other_slot(card: Card, arrows: Sequence[Arrow]) -> Card:
@@ -317,7 +317,7 @@ def alarm_of(world: World, past: Sequence[WorldStep], on_branch: bool, is_brief:
     """Say which invariants a world violates, beginning with the most important. Empty if all of them hold.
 
     `past` are the steps that have led to the world. `on_branch` says whether the viewer has chosen some of them.
-    A brief text only names the first invariant, but it still blames a fault that the protocol does not allow for.
+    A brief text only says what has gone wrong, but it still blames a fault that the protocol does not allow for.
     """
     unsorted = world.violations()
     if not unsorted:
@@ -339,7 +339,7 @@ def alarm_of(world: World, past: Sequence[WorldStep], on_branch: bool, is_brief:
         return tr("✗ A disk was lost, which the protocol does not tolerate: {why}. [{names}]", why=why, names=names)
     alarm = joined([f"✗ {with_articles(first.in_words)}", *_also_violated(others, settings, disk_was_lost)])
     if is_brief:
-        words = tr("{headline}. This violates the rule {name}.", headline=first.headline, name=first.invariant.name)
+        words = tr("{headline}.", headline=first.headline)
         alarm = f"✗ {with_articles(words)}"
 
     # If the viewer has caused a fault that the protocol never claimed to tolerate, we say so.
@@ -633,7 +633,7 @@ def with_counts(arrows: Sequence[Arrow], steps: Sequence[WorldStep], after: Worl
     for arrow in arrows:
         count = counts[arrow.sender, arrow.to, arrow.token]
         if count > 1 and _is_client(arrow.sender, after) and arrow.fate == "arrived" and not arrow.token.label:
-            arrow = arrow._replace(token=arrow.token._replace(label=f"{count} ×", label_topic=""))
+            arrow = arrow._replace(token=arrow.token._replace(label=tr("{count} times", count=count), label_topic=""))
         counted.append(arrow)
     return tuple(counted)
 

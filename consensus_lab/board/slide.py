@@ -39,6 +39,7 @@ class Arrow(NamedTuple):
     speech: str = ""  # what the message means in plain words
     is_earlier: bool = False  # it was sent in an earlier round, and is still in flight
     is_routine: bool = False  # it is a heartbeat, or is drawn only as an aside
+    is_surplus: bool = False  # it is an answer that no tally counts, because the others were already enough
     is_faint: bool = False  # it is no part of the round's main event, so it may be left out if there is no room
 
     @property
@@ -101,7 +102,7 @@ class Scene:
     verdicts: tuple[SideVerdict, ...] = ()
     variant: str = ""  # how this run's protocol is broken or simplified; every picture of the run says so
     details: bool = False  # the reader has asked for details, so the note and the legend are drawn, too
-    brief_alarm: str = ""  # `alarm` for a small picture: only the first invariant, and only by its name
+    brief_alarm: str = ""  # `alarm` for a small picture: what has gone wrong, without the names of invariants
     event: str = ""  # says that the network was repaired in this round
 
     def is_cut_off(self, node: Address) -> bool:

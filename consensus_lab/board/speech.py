@@ -92,11 +92,12 @@ def _most_telling_arrow(scene: Scene) -> Arrow | None:
     speech_counts = Counter(arrow.speech for arrow in candidates)
     tallied_slots = {card.standing.tally.slot for card in scene.cards if card.standing.tally} - {None}
 
-    def importance(arrow: Arrow) -> tuple[bool, bool, bool, bool, bool, int]:
+    def importance(arrow: Arrow) -> tuple[bool, bool, bool, bool, bool, bool, int]:
         return (
             not arrow.is_routine,
             arrow.to == CLIENT,  # the answer to a request is what the whole run is for
             arrow.fate in ("arrived", "refused"),  # it has caused what the picture shows
+            not arrow.is_surplus,
             arrow.sender not in down,
             arrow.slot in tallied_slots,  # the bubble and the tally are about the same thing
             speech_counts[arrow.speech],  # it speaks for most of the tokens

@@ -31,8 +31,8 @@ NAMES = "names"
 """The topic that stands for the technical names of all messages."""
 SIDES = "sides"
 """A story introduces this topic to show which side of a partition has a quorum, although a question follows."""
-BLANK_TOKEN = Chip("•")
-"""It travels in place of a token that the reader could not understand yet."""
+BLANK_TOKEN = Chip()
+"""It replaces a token that the reader could not understand yet, so that only the line is drawn."""
 
 Part = Brace | Chip | Column | Group | Limit | Phases | Tally | Thought
 """The parts of a board that may have a topic."""

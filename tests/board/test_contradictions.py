@@ -36,7 +36,7 @@ def test_a_bubble_and_a_full_tally_are_about_the_same_slot():
 def test_an_answer_that_has_arrived_is_counted_or_says_that_it_is_extra():
     scene = deck("paxos/without-p1").scene(3)
     assert set(tally_at(scene, "p1").counted) == {"a1", "a3"}
-    assert [arrow.sender for arrow in scene.arrows if arrow.token.label == "extra:"] == ["a2"]
+    assert [arrow.sender for arrow in scene.arrows if arrow.is_surplus and arrow.is_faint] == ["a2"]
 
 
 def test_an_old_promise_is_not_drawn_beside_a_proposer_that_waits_for_new_ones():

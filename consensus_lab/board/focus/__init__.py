@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from consensus_lab.board.focus.bystanders import with_bystanders
-from consensus_lab.board.focus.event import with_one_event
+from consensus_lab.board.focus.event import with_one_event, with_surplus_explained
 from consensus_lab.board.focus.words import with_few_words
 from consensus_lab.board.slide import Scene
 
@@ -15,6 +15,8 @@ def focused(scene: Scene, texts: Sequence[str]) -> Scene:
 
     A picture with details keeps all of its arrows and words.
     """
-    if not scene.details:
+    if scene.details:
+        scene = with_surplus_explained(scene)
+    else:
         scene = with_few_words(with_one_event(scene), " ".join(texts))
     return with_bystanders(scene, texts)

@@ -6,12 +6,15 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from consensus_lab.board.slide import Arrow, Card, Scene
+from consensus_lab.kernel import CLIENT
+from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Standing
 
 
 def with_one_event(scene: Scene) -> Scene:
     """Let the arrows fade that the bubble is not about, and hide the tallies that count something else."""
     main = _main_arrow(scene)
-    arrows = tuple(arrow._replace(is_faint=not _belongs_to(main, arrow)) for arrow in scene.arrows)
+    arrows = tuple(arrow._replace(is_faint=not _belongs_to(main, arrow, scene)) for arrow in scene.arrows)
     bright = [arrow for arrow in arrows if not arrow.is_faint]
     cards = tuple(_without_other_tally(card, bright) for card in scene.cards)
     return replace(scene, arrows=arrows, cards=cards)
@@ -32,24 +35,47 @@ def _main_arrow(scene: Scene) -> Arrow | None:
     return candidates[0] if candidates else None
 
 
-def _belongs_to(main: Arrow | None, arrow: Arrow) -> bool:
-    """Whether an arrow is part of the event: a message of the same class, or another answer to the same node."""
-    if arrow.is_earlier:
+def _belongs_to(main: Arrow | None, arrow: Arrow, scene: Scene) -> bool:
+    """Whether an arrow is part of the event: a message like the `main` one, or one that has caused it."""
+    if arrow.is_earlier or arrow.is_surplus:
         return False
     if main is None or arrow.kind is main.kind:
         return True
     # A "yes" and a "no" may have classes of their own.
-    return arrow.to == main.to and not arrow.is_routine
+    is_other_answer = arrow.to == main.to and not arrow.is_routine
+    is_request = main.to == CLIENT and (arrow.sender, arrow.to) == (CLIENT, main.sender)
+    is_lost_reaction = arrow.fate == "lost" and arrow.sender == main.to
+    is_counted_by_speaker = arrow.to == main.sender and _is_newly_counted(arrow, scene)
+    return is_other_answer or is_request or is_lost_reaction or is_counted_by_speaker
 
 
-def _without_other_tally(card: Card, bright: Sequence[Arrow]) -> Card:
+def _is_newly_counted(arrow: Arrow, scene: Scene) -> bool:
+    tally = scene.board.standings.get(arrow.to, Standing()).tally
+    if tally is None or arrow.sender not in tally.newly_counted:
+        return False
+    return not tally.about or arrow.technical_name in tally.about
+
+
+def _without_other_tally(card: Card, arrows: Sequence[Arrow]) -> Card:
     """Hide a tally that was full before this round, or whose node is now busy with other messages."""
     tally = card.standing.tally
     if tally is None:
         return card
-    exchanged = {arrow.technical_name for arrow in bright if card.name in (arrow.sender, arrow.to)}
-    is_old_news = tally.reached and not tally.newly_counted
+    exchanged = {arrow.technical_name for arrow in arrows if card.name in (arrow.sender, arrow.to)}
+    received = {arrow.technical_name for arrow in arrows if arrow.to == card.name}
+    # A full tally still explains why a late answer changes nothing.
+    is_old_news = tally.reached and not tally.newly_counted and tally.about.isdisjoint(received)
     is_about_others = bool(tally.about and exchanged) and tally.about.isdisjoint(exchanged)
     if is_old_news or is_about_others:
         return card._replace(standing=card.standing._replace(tally=None))
     return card
+
+
+def with_surplus_explained(scene: Scene) -> Scene:
+    """Say on its token why an answer is not counted. A picture with details needs that, as it has no faint arrows."""
+    arrows = []
+    for arrow in scene.arrows:
+        if arrow.is_surplus:
+            arrow = arrow._replace(token=arrow.token._replace(label=tr("not needed:")))
+        arrows.append(arrow)
+    return replace(scene, arrows=tuple(arrows))
