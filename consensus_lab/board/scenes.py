@@ -339,7 +339,7 @@ def alarm_of(world: World, past: Sequence[WorldStep], on_branch: bool, is_brief:
         return tr("✗ A disk was lost, which the protocol does not tolerate: {why}. [{names}]", why=why, names=names)
     alarm = joined([f"✗ {with_articles(first.in_words)}", *_also_violated(others, settings, disk_was_lost)])
     if is_brief:
-        words = tr("{headline}.", headline=first.headline)
+        words = tr("{happened}.", happened=first.headline)
         alarm = f"✗ {with_articles(words)}"
 
     # If the viewer has caused a fault that the protocol never claimed to tolerate, we say so.

@@ -1,0 +1,72 @@
+"""A picture is about one event, and has two lines beside each node."""
+
+from consensus_lab.board.focus import focused
+from consensus_lab.board.focus.words import lines_of
+from consensus_lab.board.slide import Arrow, Bubble, Card, Scene
+from consensus_lab.kernel import CLIENT
+from consensus_lab.presentation.picture import Board, Chip, Grid, Standing, Tally
+
+KINDS = {name: type(name, (), {}) for name in ("Yes", "No", "Store", "Done")}
+VOTES = Tally("2 votes", ("a", "b", "c"), ("a", "b"), 2, True, newly_counted=("b",), about=frozenset({"Yes", "No"}))
+LONG_FACTS = tuple(Chip(f"a long fact, number {number}") for number in range(3))
+
+
+def arrow(sender, to, name, **more):
+    return Arrow(sender, to, name, name, "arrived", kind=KINDS[name], speech=name, **more)
+
+
+def picture(*arrows, tally=None, facts=(), caption="", details=False):
+    """The first arrow has the bubble, and the tally and the facts are those of the node a."""
+    standing = Standing(facts=facts, tally=tally)
+    cards = (Card("a", "", Chip("candidate"), standing=standing), Card("b", "", Chip()), Card("c", "", Chip()))
+    bubble = Bubble(arrows[0].sender, arrows[0].speech, to=arrows[0].to) if arrows else None
+    board = Board({}, Grid((), {}, {}), standings={"a": standing})
+    return focused(Scene(board, cards, arrows, bubble=bubble, details=details), [caption])
+
+
+def bright(scene):
+    return [(each.sender, each.name) for each in scene.arrows if not each.is_faint]
+
+
+def test_answers_of_both_kinds_are_one_event_and_other_messages_are_faint():
+    scene = picture(arrow("b", "a", "Yes"), arrow("c", "a", "No"), arrow("b", "c", "Store"))
+    assert bright(scene) == [("b", "Yes"), ("c", "No")]
+
+
+def test_an_older_message_is_faint_even_if_it_is_of_the_same_kind():
+    assert bright(picture(arrow("b", "a", "Yes"), arrow("c", "a", "Yes", is_earlier=True))) == [("b", "Yes")]
+
+
+def test_an_answer_to_the_client_keeps_the_count_that_has_allowed_it():
+    scene = picture(arrow("a", CLIENT, "Done"), arrow("b", "a", "Yes"), tally=VOTES)
+    assert bright(scene) == [("a", "Done"), ("b", "Yes")]
+    assert scene.cards[0].standing.tally == VOTES
+
+
+def test_a_tally_is_hidden_beside_messages_that_it_does_not_count():
+    assert picture(arrow("a", "b", "Store"), tally=VOTES).cards[0].standing.tally is None
+
+
+def test_a_tally_that_was_already_full_returns_only_for_a_late_answer():
+    old = VOTES._replace(newly_counted=())
+    assert picture(tally=old).cards[0].standing.tally is None
+    assert picture(arrow("c", "a", "Yes"), tally=old).cards[0].standing.tally == old
+
+
+def test_the_second_line_goes_to_the_fact_that_the_caption_mentions():
+    card = picture(facts=LONG_FACTS, caption="a has a long fact, number 2.").cards[0]
+    assert lines_of(card) == [[card.badge], [LONG_FACTS[2]]]
+
+
+def test_what_is_at_stake_is_kept_before_any_news():
+    stake = Chip("lacks the write 2.1", "red", "dashed")
+    card = picture(facts=(LONG_FACTS[0]._replace(new=True), stake), tally=VOTES).cards[0]
+    assert lines_of(card) == [[card.badge], [stake]]
+
+
+def test_the_details_keep_everything_and_explain_a_surplus_answer():
+    arrows = (arrow("a", "b", "Store"), arrow("c", "a", "Yes", is_surplus=True))
+    scene = picture(*arrows, tally=VOTES, facts=LONG_FACTS, details=True)
+    assert scene.cards[0].standing == Standing(facts=LONG_FACTS, tally=VOTES)
+    assert bright(scene) == [("a", "Store"), ("c", "Yes")]
+    assert scene.arrows[1].token.label == "not needed:"
