@@ -10,9 +10,7 @@ from enum import Enum
 from typing import NamedTuple
 
 from consensus_lab.kernel import Address, message
-from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.labels import shown
-from consensus_lab.presentation.picture import Chip, tone_number
+from consensus_lab.presentation.labels import shown, worded_in
 
 
 class State(Enum):
@@ -188,85 +186,8 @@ class InitLimit:
 
 # -- for screens and checks, not for the rules -----------------------------------------
 
-
-def _label(notification: Notification) -> str:
-    """The text on the arrow of a notification, such as ``vote n3 (epoch 2, 1.7)``."""
-    vote = notification.vote
-    if notification.state is not State.LOOKING:
-        return tr("{node} leads", node=vote.candidate)
-    if vote == NOBODY:
-        return tr("who leads?")
-    text = tr("vote {node}", node=vote.candidate)
-    if vote.peer_epoch <= 0:  # it has not followed any leader yet
-        return text
-    epoch = tr("epoch {number}", number=vote.peer_epoch)
-    zxid = "{}.{}".format(*vote.zxid)
-    return f"{text} ({epoch}, {zxid})"
-
-
-def _token(notification: Notification) -> Chip:
-    """The server that a notification names, with the newest thing on its disk."""
-    vote = notification.vote
-    if notification.state is not State.LOOKING:
-        return Chip(tr("{node} leads", node=vote.candidate))
-    if vote == NOBODY:
-        return Chip("?")
-    text = vote.candidate
-    if _ends_with_write_of_its_epoch(vote):
-        text += f" · {vote.zxid}"
-    elif vote.peer_epoch > 0:
-        text += " · " + tr("epoch {number}", number=vote.peer_epoch)
-    tone = tone_number(vote.peer_epoch) if vote.peer_epoch > 0 else "ink"
-    return Chip(text, tone, label=tr("vote"))
-
-
-def _speech(notification: Notification) -> str:
-    vote = notification.vote
-    node = vote.candidate
-    if notification.state is State.LEADING:
-        return tr("I am the leader.")
-    if notification.state is not State.LOOKING:
-        return tr("My leader is {node}.", node=node)
-    if vote == NOBODY:
-        return tr("Who is the leader?")
-    if _ends_with_write_of_its_epoch(vote):
-        zxid = str(vote.zxid)
-        return tr(
-            "I vote for {node}, whose last write is {zxid}.", node=node, zxid=zxid
-        )
-    if vote.peer_epoch > 0:
-        epoch = vote.peer_epoch
-        return tr(
-            "I vote for {node}, which is in epoch {epoch}.", node=node, epoch=epoch
-        )
-    return tr("I vote for {node}.", node=node)
-
-
-def _ends_with_write_of_its_epoch(vote: Vote) -> bool:
-    """If not, a vote is shown with its epoch, because that is compared first."""
-    return vote.zxid.epoch == vote.peer_epoch and vote.zxid.counter > 0
-
-
-# `shown` tells the screens how to draw a class: its most important fields, the label on
-# its arrow, or the words beside its timer's clock.
+# `key_fields` are the fields that the short text of a message shows.
 shown(Vote, key_fields=("candidate", "zxid"))
-shown(Notification, key_fields=("vote",), on_arrow=_label)
+shown(Notification, key_fields=("vote",))
 shown(Elected, key_fields=("leader",))
-# These two labels leave out the number of the connection, because a reader would
-# mistake it for the number of a server or a round.
-shown(Follow, on_arrow=lambda _: "Follow")
-shown(Welcome, on_arrow=lambda _: "Welcome")
-shown(FinalizeWait, on_clock=lambda *_: tr("the wait for a better vote"))
-shown(NotificationTimeout, on_clock=lambda *_: tr("the wait for votes"))
-shown(ConnectTimeout, on_clock=lambda *_: tr("the attempt to connect"))
-shown(InitLimit, on_clock=lambda *_: tr("the wait for a quorum"))
-
-# A `token` travels along a message's line, and `speech` is what its bubble says.
-shown(Notification, token=_token, speech=_speech)
-shown(Follow, token=lambda _: Chip("?"), speech=lambda _: tr("May I follow you?"))
-shown(Welcome, token=lambda _: Chip("✓", "green"))
-shown(Welcome, speech=lambda _: tr("I am the leader, and you may follow me."))
-shown(Closed, token=lambda _: Chip(tr("hang up")))
-shown(Closed, speech=lambda _: tr("I'm hanging up to find a new leader."))
-shown(LeaderLost, token=lambda _: Chip(tr("timeout"), "amber"))
-shown(LeaderLost, speech=lambda _: tr("You have heard nothing for too long."))
+worded_in(".teaching.words.messages", __name__)

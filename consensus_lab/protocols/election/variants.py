@@ -10,9 +10,7 @@ from __future__ import annotations
 from functools import cache
 
 from consensus_lab.kernel import Address, Context, Disconnected, Process, message, upon
-from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.labels import shown
-from consensus_lab.presentation.picture import Chip
+from consensus_lab.presentation.labels import shown, worded_in
 from consensus_lab.protocols.election.messages import Closed, LeaderLost, State, Welcome
 from consensus_lab.protocols.election.peer import LEARNING, Peer
 
@@ -130,12 +128,5 @@ def _pinging(original_class: type) -> type[Peer]:
 
 # -- for screens and checks, not for the rules -----------------------------------------
 
-# `shown` tells screens how to present these classes. Heartbeats are routine, and
-# `on_clock` gives the words for a timer that is running.
 shown(Ping, Tick, heartbeat=True)
-shown(Ping, token=lambda _: Chip("♥"), speech=lambda _: tr("I am still here."))
-shown(
-    ReadTimeout,
-    on_clock=lambda silence, _: tr("the timeout for {node}", node=silence.peer),
-)
-shown(Tick, on_clock=lambda *_: tr("the next ping"))
+worded_in(".teaching.words.messages", __name__)

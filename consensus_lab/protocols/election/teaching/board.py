@@ -6,7 +6,7 @@ When the server compares them with another vote, the first field that differs de
 That field is highlighted, and says how it compares, as in ``1.4: older``.
 
 ZAB draws its elections with this board, too. The votes and tallies are in `standings`,
-and the sentences under the board in `sentences`. A story can introduce the topics
+and the sentences under the board in `words`. A story can introduce the topics
 ``epoch``, ``zxid``, ``id``, ``tally`` and ``round``.
 """
 
@@ -32,7 +32,6 @@ from consensus_lab.presentation.picture import (
 from consensus_lab.protocols.election.elector import Elector
 from consensus_lab.protocols.election.messages import NOBODY, UNTRUSTED, State, Vote
 from consensus_lab.protocols.election.peer import Peer
-from consensus_lab.protocols.election.teaching import sentences
 from consensus_lab.protocols.election.teaching.standings import (
     rank_of,
     tally_of,
@@ -41,15 +40,16 @@ from consensus_lab.protocols.election.teaching.standings import (
     vote_facts,
     vote_tally,
 )
+from consensus_lab.protocols.election.teaching.words import captions
 from consensus_lab.protocols.reading import running
 
 if TYPE_CHECKING:
     from consensus_lab.sim import World
 
 # `consensus_lab.board.style` looks for these three names beside `board`.
-phase = sentences.phase
-say = sentences.say
-WORDING = Wording(of_results=sentences.results)
+phase = captions.phase
+say = captions.say
+WORDING = Wording(of_results=captions.results)
 
 # The keys of the columns, from left to right.
 GROUP, WEIGHT, ACCEPTED, EPOCH, ZXID, ID = range(6)

@@ -5,7 +5,7 @@ epoch, under a strip with the phases.
 data and its last answer to a client, and ``replies`` does so without the tallies.
 ``long`` leaves out the tallies to make room for the logs, and ``votes`` is the board of
 the election. What stands beside a server is in `standings`, and the sentences under a
-board are in `sentences`.
+board are in `words`.
 
 A transaction is dashed while it is only in memory, hollow once it is on disk, and solid
 once the server also knows that it is committed. A story can introduce the topics
@@ -51,24 +51,24 @@ from consensus_lab.protocols.zab.application import (
 )
 from consensus_lab.protocols.zab.messages import ZabState, Zxid
 from consensus_lab.protocols.zab.peer import Peer
-from consensus_lab.protocols.zab.teaching import sentences
 from consensus_lab.protocols.zab.teaching.disk_state import is_writing, last_on_disk
-from consensus_lab.protocols.zab.teaching.sentences import RECENT
 from consensus_lab.protocols.zab.teaching.standings import (
     RIVALS,
     epoch_chip,
     phases_of,
     standing_of,
 )
+from consensus_lab.protocols.zab.teaching.words import captions
+from consensus_lab.protocols.zab.teaching.words.captions import RECENT
 from consensus_lab.protocols.zab.variants import ReconfigPeer
 
 if TYPE_CHECKING:
     from consensus_lab.sim import World
 
 # `consensus_lab.board.style` looks for these three names beside `BOARDS`.
-phase = sentences.phase
-say = sentences.say
-WORDING = Wording(of_results=sentences.results, of_record=sentences.record_name)
+phase = captions.phase
+say = captions.say
+WORDING = Wording(of_results=captions.results, of_record=captions.record_name)
 
 Peers = Mapping[Address, Peer]
 ColumnKey = tuple[float, int]

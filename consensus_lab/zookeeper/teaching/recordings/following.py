@@ -23,7 +23,7 @@ from consensus_lab.presentation.picture import Board
 from consensus_lab.protocols.reading import running
 from consensus_lab.protocols.zab import messages as m
 from consensus_lab.protocols.zab.peer import Peer
-from consensus_lab.protocols.zab.teaching import sentences
+from consensus_lab.protocols.zab.teaching.words import captions
 from consensus_lab.sim import Deliver, Submit, Sync, World, WorldStep
 from consensus_lab.sim.moves import Skipped
 from consensus_lab.zookeeper.serve.event_files import Reader
@@ -244,7 +244,7 @@ class Following:
         """Return the sentence of a round."""
         burst = event.deliveries[-1].message
         if not isinstance(burst, Burst):
-            return _with_rejection(sentences.say(event), event, self._first_changes)
+            return _with_rejection(captions.say(event), event, self._first_changes)
         if not burst.has_steps:
             return tr("The board forgets old writes to save memory. Nothing happens on the servers in this round.")
         if burst.count == 0:
@@ -263,7 +263,7 @@ class Following:
 def _with_rejection(sentence: str | None, event: Event, changes: Changes) -> str | None:
     """A rejected write is a transaction, too. Say so when it is committed, or it would look like a success."""
     packet = event.deliveries[-1].message
-    txn = sentences.recorded_txn(packet, event.after) if isinstance(packet, m.COMMIT | m.INFORM) else None
+    txn = captions.recorded_txn(packet, event.after) if isinstance(packet, m.COMMIT | m.INFORM) else None
     if txn is None or not recorded_error(changes, event.after, txn.body.what):
         return sentence
     return tr("{zxid} is a rejected write, so it changes nothing. {said}", zxid=brief(txn.zxid), said=sentence or "")

@@ -23,7 +23,7 @@ from consensus_lab.protocols.zab.application import Actions
 from consensus_lab.protocols.zab.history import History
 from consensus_lab.protocols.zab.invariants import disk_of
 from consensus_lab.protocols.zab.peer import Peer
-from consensus_lab.protocols.zab.teaching.sentences import RECENT
+from consensus_lab.protocols.zab.teaching.words.captions import RECENT
 from consensus_lab.sim import World
 from consensus_lab.sim.append_only import Growing
 from consensus_lab.sim.machine import Machine

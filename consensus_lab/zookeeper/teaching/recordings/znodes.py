@@ -20,7 +20,7 @@ from consensus_lab.old_versions.rejected_writes import error_in_sentence
 from consensus_lab.presentation.picture import Board, Chip, Grid, Item, Path, Tone, Tree, remembered
 from consensus_lab.protocols.zab.messages import ZERO, Txn, Zxid
 from consensus_lab.protocols.zab.teaching import board as zab
-from consensus_lab.protocols.zab.teaching.sentences import RECENT
+from consensus_lab.protocols.zab.teaching.words.captions import RECENT
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.teaching.explained import action_of, error_name, without_secrets
 from consensus_lab.zookeeper.teaching.recordings.rejections import with_rejected_boxes, with_rejecting_answers

@@ -26,7 +26,7 @@ from consensus_lab.presentation.facts import (
 )
 from consensus_lab.presentation.picture import QUIET, remembered, unwritten
 from consensus_lab.protocols.election import messages as election_messages
-from consensus_lab.protocols.election.teaching import sentences as election
+from consensus_lab.protocols.election.teaching.words import captions as election
 from consensus_lab.protocols.reading import running
 from consensus_lab.protocols.zab import messages as m
 from consensus_lab.protocols.zab.application import Ask, Done

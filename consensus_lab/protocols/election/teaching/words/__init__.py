@@ -1,0 +1,1 @@
+"""The words of the election: what its messages say, and the captions of its board."""

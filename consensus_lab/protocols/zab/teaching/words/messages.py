@@ -1,0 +1,384 @@
+"""What the messages and timers of ZAB are called in a picture.
+
+`on_arrow` labels an arrow, and `on_clock` names a running timer. A `token` travels
+along a message's line, and `speech` says in plain words what the message means.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from consensus_lab.kernel.display import brief, message_text
+from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.labels import shown
+from consensus_lab.presentation.picture import Chip, Look, tone_number
+from consensus_lab.protocols.zab import messages as m
+from consensus_lab.protocols.zab.application import (
+    CloseSession,
+    Delete,
+    Get,
+    Increment,
+    Put,
+    Refused,
+    Total,
+)
+
+# -- connections and timers ------------------------------------------------------------
+
+shown(
+    m.Connect,
+    on_arrow=lambda _: "Connect",
+    token=lambda _: Chip(tr("join?")),
+    speech=lambda _: tr("May I join you?"),
+)
+shown(
+    m.Connected,
+    on_arrow=lambda _: "Connected",
+    token=lambda _: Chip(tr("welcome"), "green"),
+    speech=lambda _: tr("Yes, you are connected."),
+)
+shown(
+    m.Closed,
+    token=lambda _: Chip(tr("hang up")),
+    speech=lambda _: tr("I am closing our connection."),
+)
+shown(
+    m.PING, token=lambda _: Chip(tr("alive")), speech=lambda _: tr("I am still here.")
+)
+shown(m.ConnectTimeout, on_clock=lambda *_: tr("the attempt to connect"))
+shown(m.ReadTimeout, on_clock=lambda *_: tr("the wait for the leader"))
+shown(m.InitLimit, on_clock=lambda *_: tr("the wait for a quorum"))
+shown(m.Tick, on_clock=lambda *_: tr("the next ping"))
+
+
+# -- phase 1, discovery ----------------------------------------------------------------
+
+
+def _epoch_token(zxid: m.Zxid, sign: str = "") -> Chip:
+    return Chip(tr("epoch {number}", number=zxid.epoch) + sign, tone_number(zxid.epoch))
+
+
+def _info_speech(info: m.FOLLOWERINFO | m.OBSERVERINFO) -> str:
+    if info.zxid.epoch == 0:
+        return tr("I have not accepted any epoch yet.")
+    return tr("The last epoch that I accepted is {epoch}.", epoch=info.zxid.epoch)
+
+
+shown(
+    m.FOLLOWERINFO,
+    m.OBSERVERINFO,
+    token=lambda info: _epoch_token(info.zxid),
+    speech=_info_speech,
+)
+
+
+def _leaderinfo_speech(info: m.LEADERINFO) -> str:
+    return tr("Promise to obey no leader before epoch {epoch}.", epoch=info.zxid.epoch)
+
+
+shown(
+    m.LEADERINFO,
+    token=lambda info: _epoch_token(info.zxid, "?"),
+    speech=_leaderinfo_speech,
+)
+
+
+def _ackepoch_token(ack: m.ACKEPOCH) -> Chip:
+    if ack.current_epoch == -1:
+        return Chip(tr("no promise"), "amber")
+    if ack.zxid.counter == 0:
+        return Chip(tr("promise"), "green")
+    return Chip(tr("up to {zxid}", zxid=str(ack.zxid)), "green")
+
+
+def _ackepoch_speech(ack: m.ACKEPOCH) -> str:
+    if ack.current_epoch == -1:
+        return tr("I had accepted this epoch before. Do not count me.")
+    if ack.zxid == m.ZERO:
+        return tr("I accept your epoch. My log is empty.")
+    if ack.zxid.counter == 0:  # it is no write, but the start of an epoch
+        return tr("I accept your epoch and report zxid {zxid}.", zxid=str(ack.zxid))
+    return tr("I accept your epoch. My last write is {zxid}.", zxid=str(ack.zxid))
+
+
+shown(m.ACKEPOCH, token=_ackepoch_token, speech=_ackepoch_speech)
+
+
+# -- phase 2, synchronization ----------------------------------------------------------
+
+shown(
+    m.DIFF,
+    token=lambda _: Chip(tr("keep log")),
+    speech=lambda _: tr("Keep your log. I will send whatever it lacks."),
+)
+shown(
+    m.SNAP,
+    token=lambda snap: Chip(tr("snapshot"), tone_number(snap.zxid.epoch)),
+    speech=lambda _: tr("Replace all your data with this copy of mine."),
+)
+
+
+def _trunc_speech(trunc: m.TRUNC) -> str:
+    if trunc.zxid == m.ZERO:
+        return tr("Delete your whole log.")
+    if trunc.zxid.counter == 0:  # it is no write, but the start of an epoch
+        return tr("Delete every write from epoch {epoch} on.", epoch=trunc.zxid.epoch)
+    return tr("Delete every write after {zxid}.", zxid=str(trunc.zxid))
+
+
+shown(m.TRUNC, token=lambda _: Chip(tr("truncate"), "amber"), speech=_trunc_speech)
+
+
+def _newleader_speech(newleader: m.NEWLEADER) -> str:
+    epoch = newleader.zxid.epoch
+    return tr("That was my log. Epoch {epoch} begins with it.", epoch=epoch)
+
+
+shown(m.NEWLEADER, token=lambda new: _epoch_token(new.zxid), speech=_newleader_speech)
+shown(
+    m.UPTODATE,
+    token=lambda _: Chip(tr("ready"), "green"),
+    speech=lambda _: tr("I lead, and a quorum has my log. Serve clients."),
+)
+
+
+# -- phase 3, broadcast ----------------------------------------------------------------
+
+
+def _write_token(zxid: m.Zxid, look: Look) -> Chip:
+    """A transaction, drawn like its box in a log."""
+    return Chip(str(zxid), tone_number(zxid.epoch), look)
+
+
+def _proposal_speech(proposal: m.PROPOSAL) -> str:
+    return tr("Store write {zxid}.", zxid=str(proposal.txn.zxid))
+
+
+shown(
+    m.PROPOSAL,
+    token=lambda proposal: _write_token(proposal.txn.zxid, "hollow"),
+    speech=_proposal_speech,
+)
+
+
+def _ack_token(ack: m.ACK) -> Chip:
+    if ack.zxid.counter == 0:
+        return Chip(tr("log stored"), "green")
+    return Chip(tr("stored {zxid}", zxid=str(ack.zxid)), "green")
+
+
+def _ack_speech(ack: m.ACK) -> str:
+    if ack.zxid.counter == 0:
+        return tr("I have your log and am in epoch {epoch}.", epoch=ack.zxid.epoch)
+    return tr("I have stored write {zxid}.", zxid=str(ack.zxid))
+
+
+shown(m.ACK, token=_ack_token, speech=_ack_speech)
+
+
+def _commit_token(zxid: m.Zxid) -> Chip:
+    """A bare zxid would look like a write for a server that has stored it already."""
+    return _write_token(zxid, "solid")._replace(label=tr("commit"))
+
+
+def _commit_speech(commit: m.COMMIT) -> str:
+    return tr("Write {zxid} is committed. Apply it.", zxid=str(commit.zxid))
+
+
+shown(m.COMMIT, token=lambda sent: _commit_token(sent.zxid), speech=_commit_speech)
+
+
+def _inform_speech(inform: m.INFORM) -> str:
+    return tr("Here is write {zxid}. It is committed.", zxid=str(inform.txn.zxid))
+
+
+shown(
+    m.INFORM,
+    token=lambda sent: _write_token(sent.txn.zxid, "solid"),
+    speech=_inform_speech,
+)
+
+
+# -- clients' requests -----------------------------------------------------------------
+
+
+def _operation_token(operation: Any) -> Chip:
+    match operation:
+        case Increment(int(amount)):
+            return Chip(tr("add {amount}", amount=amount), look="hollow")
+        case Put(key, value):
+            return Chip(f"{key}={brief(value)}", look="hollow")
+    return Chip(tr("write"), look="hollow")
+
+
+def _write_speech(request: m.WriteRequest) -> str:
+    match request.operation:
+        case Increment(amount):
+            return tr("Please add {amount} to the total.", amount=amount)
+        case Put(key, value):
+            return tr("Please set {key} to {value}.", key=key, value=brief(value))
+        case Delete(key):
+            return tr("Please delete {key}.", key=key)
+        case CloseSession():
+            return tr("Please end session {session}.", session=request.session)
+        case m.Reconfig(voters):
+            return tr("Please make {who} the voters.", who=tr(", ").join(voters))
+    return tr("Please carry out this write.")
+
+
+shown(
+    m.WriteRequest,
+    on_arrow=lambda request: message_text(request.operation),
+    token=lambda request: _operation_token(request.operation),
+    speech=_write_speech,
+)
+
+
+def _read_speech(request: m.ReadRequest) -> str:
+    if isinstance(request.query, Get):
+        return tr("What is the value of {key}?", key=request.query.key)
+    if isinstance(request.query, Total) or request.query == "Total":  # as stories say
+        return tr("What is the total?")
+    return tr("What does your data say?")
+
+
+shown(m.ReadRequest, token=lambda _: Chip(tr("read?")), speech=_read_speech)
+shown(
+    m.SyncRequest,
+    token=lambda _: Chip(tr("catch up")),
+    speech=lambda _: tr("Please catch up with your leader."),
+)
+shown(
+    m.SYNC,
+    token=lambda _: Chip(tr("caught up")),
+    speech=lambda _: tr("I have sent you all commits up to your request."),
+)
+
+
+def _request_label(request: m.REQUEST) -> str:
+    if request.type == m.SYNC_TYPE:
+        return "REQUEST (sync)"
+    return f"REQUEST ({message_text(request.request)})"
+
+
+def _request_token(request: m.REQUEST) -> Chip:
+    is_sync = request.type == m.SYNC_TYPE
+    return Chip(tr("catch up")) if is_sync else _operation_token(request.request)
+
+
+def _request_speech(request: m.REQUEST) -> str:
+    if request.type == m.SYNC_TYPE:
+        return tr("Tell me when I have all that is committed.")
+    return tr("My client asks for this write.")
+
+
+shown(m.REQUEST, on_arrow=_request_label, token=_request_token, speech=_request_speech)
+
+
+# -- sessions --------------------------------------------------------------------------
+
+
+def _session_token(is_open: bool | None) -> Chip:
+    if is_open is None:
+        return Chip(tr("open?"))
+    return Chip(tr("open"), "green") if is_open else Chip(tr("closed"), "red")
+
+
+def _session_speech(session: int, is_open: bool | None) -> str:
+    """A question about a session if `is_open` is None, and otherwise its answer."""
+    if is_open is None:
+        return tr("Is session {session} still open?", session=session)
+    if is_open:
+        return tr("Session {session} is still open.", session=session)
+    return tr("Session {session} has ended.", session=session)
+
+
+shown(
+    m.ConnectRequest,
+    on_arrow=lambda request: tr("session {session}", session=request.session),
+    token=lambda _: _session_token(None),
+    speech=lambda request: _session_speech(request.session, None),
+)
+shown(
+    m.REVALIDATE,
+    on_arrow=lambda sent: f"REVALIDATE ({_session_token(sent.valid).text})",
+    token=lambda sent: _session_token(sent.valid),
+    speech=lambda sent: _session_speech(sent.session, sent.valid),
+)
+
+
+# -- the answers to clients ------------------------------------------------------------
+
+
+def _response_label(response: m.Response) -> str:
+    if response.cxid == 0:  # the answer to a ConnectRequest
+        return tr("session open") if response.result else tr("session closed")
+    if isinstance(response.result, int | str):
+        return message_text(response)
+    return "Response"
+
+
+def _has_short_result(response: m.Response) -> bool:
+    """A recorded write is answered with its description, which is too long to show."""
+    result = response.result
+    return isinstance(result, int) or (isinstance(result, str) and " " not in result)
+
+
+def _response_token(response: m.Response) -> Chip:
+    if response.cxid == 0 and isinstance(response.result, bool):
+        return _session_token(response.result)
+    if isinstance(response.result, Refused):
+        return Chip(tr("rejected"), "red")
+    if _has_short_result(response):
+        return Chip(tr("result {value}", value=brief(response.result)), "green")
+    return Chip(tr("done"), "green")
+
+
+def _response_speech(response: m.Response) -> str:
+    if response.cxid == 0 and isinstance(response.result, bool):
+        return _session_speech(response.session, response.result)
+    if isinstance(response.result, Refused):
+        return tr("Your request is rejected.")
+    if _has_short_result(response):
+        return tr("Done. The result is {value}.", value=brief(response.result))
+    return tr("Done.")
+
+
+shown(
+    m.Response, on_arrow=_response_label, token=_response_token, speech=_response_speech
+)
+shown(
+    m.ConnectionLoss,
+    token=lambda _: Chip(tr("unknown"), "amber"),
+    speech=lambda _: tr("I cannot tell whether your request was done."),
+)
+
+
+# -- reconfiguration -------------------------------------------------------------------
+
+shown(
+    m.Proposed,
+    token=lambda _: Chip(tr("members")),
+    speech=lambda _: tr("This is my latest list of members."),
+)
+shown(
+    m.Activated,
+    token=lambda _: Chip(tr("members")),
+    speech=lambda _: tr("This list of members is in force."),
+)
+
+
+def _activation_speech(_: object) -> str:
+    return tr("The new list of members is committed. Use it.")
+
+
+shown(
+    m.COMMITANDACTIVATE,
+    token=lambda sent: _commit_token(sent.zxid),
+    speech=_activation_speech,
+)
+shown(
+    m.INFORMANDACTIVATE,
+    token=lambda sent: _write_token(sent.txn.zxid, "solid"),
+    speech=_activation_speech,
+)
