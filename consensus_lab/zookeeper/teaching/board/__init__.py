@@ -1,20 +1,20 @@
 """The boards of ZooKeeper, and the sentences below them.
 
 Each board shows one part of the real server or the real client, and works for every run with one server. `reading`,
-`received_calls` and `locks` look up what the boards need in a simulated world. `sentences` makes the sentence of a
-round, mostly from the events that the server and the clients have reported, and `speech` says what each message
-means. An ensemble has its own board, `ensemble`.
+`received_calls` and `locks` look up what the boards need in a simulated world. `words.captions` makes the sentence
+of a round, mostly from the events that the server and the clients have reported, and `words.messages` says what each
+message means. An ensemble has its own board, `ensemble`.
 """
 
-from consensus_lab.zookeeper.teaching.board import speech
 from consensus_lab.zookeeper.teaching.board.client import client_board
 from consensus_lab.zookeeper.teaching.board.disk import files_board
 from consensus_lab.zookeeper.teaching.board.packet_bytes import packet_board
-from consensus_lab.zookeeper.teaching.board.sentences import WORDING, phase, say
 from consensus_lab.zookeeper.teaching.board.server import processors_board
 from consensus_lab.zookeeper.teaching.board.sessions import sessions_board
 from consensus_lab.zookeeper.teaching.board.tree import tree_board
 from consensus_lab.zookeeper.teaching.board.watches import watches_board
+from consensus_lab.zookeeper.teaching.words import messages as speech
+from consensus_lab.zookeeper.teaching.words.captions import WORDING, phase, say
 
 BOARDS = {
     "tree": tree_board,

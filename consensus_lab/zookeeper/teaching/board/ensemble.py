@@ -18,12 +18,12 @@ from consensus_lab.protocols.zab.messages import REVALIDATE, Tick
 from consensus_lab.protocols.zab.teaching import board as zab
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.quorum.messages import Requests
-from consensus_lab.zookeeper.teaching.board.client_sentences import failed_call_clauses
 from consensus_lab.zookeeper.teaching.board.reading import client_names, connection_chip, quoted
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.client_process import ZooKeeperClient
 from consensus_lab.zookeeper.teaching.simulation.ensemble import connection_number
 from consensus_lab.zookeeper.teaching.simulation.whole_servers import WholeServer
+from consensus_lab.zookeeper.teaching.words.client_captions import failed_call_clauses
 from consensus_lab.zookeeper.wire.paths import PROC
 
 phase = zab.phase

@@ -21,12 +21,12 @@ from consensus_lab.zookeeper.teaching.board.reading import (
     saved_by_server,
 )
 from consensus_lab.zookeeper.teaching.board.sessions import deadlines_of
-from consensus_lab.zookeeper.teaching.board.speech import is_list, is_receipt
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER, STORE
 from consensus_lab.zookeeper.teaching.simulation.events import CallsLost, WatchFired
 from consensus_lab.zookeeper.teaching.simulation.live_server import ServerView, Znode
 from consensus_lab.zookeeper.teaching.simulation.store_process import Store
+from consensus_lab.zookeeper.teaching.words.messages import is_list, is_receipt
 from consensus_lab.zookeeper.wire.paths import SPECIAL, parent_of
 
 MOST_NODES = 48

@@ -18,13 +18,13 @@ from consensus_lab.narrator.events import happening, lost_in
 from consensus_lab.narrator.lines import Line, Weight, up_to_the_end
 from consensus_lab.sim import Deliver, Fire, Reset, Submit, Sync, World, WorldStep
 from consensus_lab.sim.moves import OfEnvelope
-from consensus_lab.zookeeper.teaching.board.client_sentences import ClientNews, client_clauses
 from consensus_lab.zookeeper.teaching.board.reading import client_names, error_of, quoted, reason, server_of
 from consensus_lab.zookeeper.teaching.board.rounds import Round
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from consensus_lab.zookeeper.teaching.simulation.client_process import ZooKeeperClient
 from consensus_lab.zookeeper.teaching.simulation.live_server import ServerView, Znode
+from consensus_lab.zookeeper.teaching.words.client_captions import ClientNews, client_clauses
 
 LAST_LINES = 12  # the lines at the end of a run that a report always keeps
 MOST_NODES = 6  # in the description of the final tree

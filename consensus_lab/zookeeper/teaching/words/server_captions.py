@@ -1,6 +1,6 @@
 """Puts the events of the server into words. Each type of event gets its words in one function.
 
-A function returns or yields clauses, which `sentences` turns into sentences. Some take all events of their type in a
+A function returns or yields clauses, which `captions` turns into sentences. Some take all events of their type in a
 round, so that one clause can name several clients.
 """
 

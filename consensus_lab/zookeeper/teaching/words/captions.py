@@ -1,7 +1,7 @@
 """The rounds of ZooKeeper, and the sentence of each: what the server has done, and what that means for the clients.
 
-A sentence is made of clauses, such as "c1 deletes /lock". They come from `server_sentences`, `request_sentences` and
-`client_sentences`. If a round has none of those, this module describes the messages that have arrived in it.
+A sentence is made of clauses, such as "c1 deletes /lock". They come from `server_captions`, `request_captions` and
+`client_captions`. If a round has none of those, this module describes the messages that have arrived in it.
 """
 
 from __future__ import annotations
@@ -12,15 +12,15 @@ from consensus_lab.kernel import CLIENT, Address, Disconnected, View
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import RESULT, USUAL, Event, Fact, Names, Wording, fact, told
 from consensus_lab.presentation.picture import QUIET
-from consensus_lab.zookeeper.teaching.board.client_sentences import ClientNews, client_clauses, failed_call_clauses
 from consensus_lab.zookeeper.teaching.board.reading import quoted, sorted_names
-from consensus_lab.zookeeper.teaching.board.request_sentences import CallsOfRound, request_clauses
 from consensus_lab.zookeeper.teaching.board.rounds import Round
-from consensus_lab.zookeeper.teaching.board.server_sentences import server_clauses, timeout_clauses
 from consensus_lab.zookeeper.teaching.board.watches import NAMES
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER, STORE
 from consensus_lab.zookeeper.teaching.simulation.events import ClientEvent
+from consensus_lab.zookeeper.teaching.words.client_captions import ClientNews, client_clauses, failed_call_clauses
+from consensus_lab.zookeeper.teaching.words.request_captions import CallsOfRound, request_clauses
+from consensus_lab.zookeeper.teaching.words.server_captions import server_clauses, timeout_clauses
 
 
 def phase(message: object) -> str | None:
