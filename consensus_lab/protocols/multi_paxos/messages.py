@@ -14,8 +14,7 @@ from typing import Any
 from consensus_lab.kernel import Address, message
 from consensus_lab.kernel.display import brief
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.labels import shown
-from consensus_lab.presentation.picture import Chip, Look, Tone, tone_number, tone_of
+from consensus_lab.presentation.labels import shown, worded_in
 from consensus_lab.protocols.multi_paxos.key_value import Add, Get, Operation, Put
 from consensus_lab.protocols.paxos.messages import BOTTOM, Ballot, Nack
 
@@ -330,166 +329,17 @@ def in_short(command: object) -> str:
     return brief(command)
 
 
-def _slot_and_ballot(slot: int, ballot: Ballot) -> str:
-    """``slot 3, 1.s1``, or only the ballot if the slot is 0, which means none yet."""
-    if not slot:
-        return brief(ballot)
-    slot_text = tr("slot {slot}", slot=slot)
-    return f"{slot_text}, {brief(ballot)}"
-
-
-def _accept_label(accept: Accept) -> str:
-    place = _slot_and_ballot(accept.slot, accept.ballot)
-    return f"Accept {in_short(accept.command)} ({place})"
-
-
-def _accepted_label(accepted: Accepted) -> str:
-    return f"Accepted ({_slot_and_ballot(accepted.slot, accepted.ballot)})"
-
-
-def _commit_label(commit: Commit) -> str:
-    return f"Commit ({_slot_and_ballot(commit.committed, commit.ballot)})"
-
-
-# How screens show each message: the fields that its short form has, the label on its
-# arrow, and for a timer the label on its clock.
-shown(Call, on_arrow=in_short)
-shown(
-    Request,
-    key_fields=("operation",),
-    on_arrow=lambda request: f"Request {in_short(request)}",
-)
-shown(Reply, key_fields=("result",), on_arrow=lambda _: "Reply")
+# The fields that the short form of each message has.
+shown(Request, key_fields=("operation",))
+shown(Reply, key_fields=("result",))
 shown(Redirect, key_fields=("leader",))
 shown(Prepare, Promise, key_fields=("ballot",))
-# `shown` tells screens how to label messages. With `for_one_slot`, the arrow of a
-# message does not hide the arrows for other slots.
-shown(Accept, Accepted, for_one_slot=True)
 shown(Accept, key_fields=("ballot", "slot", "command"))
-shown(Accept, on_arrow=_accept_label)
-shown(Accepted, on_arrow=_accepted_label)
 shown(Snapshot, key_fields=("slot",))
-shown(Commit, on_arrow=_commit_label)
 shown(Decisions, key_fields=("from_slot",))
-shown(Confirm, on_arrow=lambda confirm: f"Confirm {brief(confirm.ballot)}")
-shown(Confirmed, on_arrow=lambda confirmed: f"Confirmed {brief(confirmed.ballot)}")
+# The arrow of such a message does not hide the arrows for other slots.
+shown(Accept, Accepted, for_one_slot=True)
 # These are routine, so many rounds of them can be shown as one.
 shown(Commit, Confirm, Confirmed, HeartbeatDue, LeaseEnds, heartbeat=True)
-# `on_clock` gives the words for a running timer.
-shown(HeartbeatDue, on_clock=lambda *_: tr("the next heartbeat"))
-shown(LeaderSilent, on_clock=lambda *_: tr("the wait for a leader"))
-shown(Unanswered, on_clock=lambda *_: tr("the wait for an answer"))
-shown(LeaseEnds, on_clock=lambda *_: tr("the end of one lease period"))
-shown(GrantEnds, on_clock=lambda *_: tr("the end of a granted lease"))
-
-
-# -- what travels along a message's line, and what the message means in plain words ----
-
-
-def command_chip(command: Command, look: Look, ballot: Ballot = BOTTOM) -> Chip:
-    """A command in a box, in the color that it names, or else in that of the ballot."""
-    text = in_short(command)
-    otherwise: Tone = "ink" if ballot == BOTTOM else tone_number(ballot.number)
-    return Chip(text, tone_of(text, otherwise), look)
-
-
-def _request_speech(request: Request) -> str:
-    match request.operation:
-        case Put(key, value):
-            return tr("Please set {key} to {value}.", key=key, value=brief(value))
-        case Add(key, amount):
-            return tr("Please add {amount} to {key}.", amount=amount, key=key)
-        case Get(key):
-            return tr("What is {key}?", key=key)
-
-
-def _reply_speech(reply: Reply) -> str:
-    # The result of a Put is the old value, so the words must fit that, too.
-    return tr("Your request number {number} is done.", number=reply.number)
-
-
-def _prepare_speech(prepare: Prepare) -> str:
-    text = "Let me lead. Promise to reject all ballots below {ballot}."
-    return tr(text, ballot=brief(prepare.ballot))
-
-
-def _promise_speech(promise: Promise) -> str:
-    if promise.snapshot is not None:
-        return tr("I promise. Here are my snapshot and my later votes.")
-    if not promise.votes:
-        return tr("I promise to reject older leaders.")
-    if len(promise.votes) > 1:
-        slots = tr(", ").join(str(vote.slot) for vote in promise.votes)
-        return tr("I promise. I have votes in slots {slots}.", slots=slots)
-    vote = promise.votes[0]
-    text = "I promise. In slot {slot}, I voted for {command}."
-    return tr(text, slot=vote.slot, command=in_short(vote.command))
-
-
-def _accept_speech(accept: Accept) -> str:
-    text = "Vote for {command} in slot {slot}."
-    return tr(text, command=in_short(accept.command), slot=accept.slot)
-
-
-def _accept_token(accept: Accept) -> Chip:
-    return command_chip(accept.command, "hollow", accept.ballot)
-
-
-def _accepted_speech(accepted: Accepted) -> str:
-    return tr("You have my vote in slot {slot}.", slot=accepted.slot)
-
-
-def _commit_speech(commit: Commit) -> str:
-    if not commit.committed:
-        return tr("I am the leader, and I am still here.")
-    return tr("The log is chosen up to slot {slot}.", slot=commit.committed)
-
-
-def _commit_token(commit: Commit) -> Chip:
-    text = tr("chosen") if commit.committed else "♥"
-    return Chip(text, tone_number(commit.ballot.number))
-
-
-def _decisions_token(decisions: Decisions) -> Chip:
-    if len(decisions.commands) == 1:
-        return command_chip(decisions.commands[0], "solid")
-    return Chip(tr("{count} slots", count=len(decisions.commands)), look="solid")
-
-
-shown(Request, token=lambda request: command_chip(request, "hollow"))
-shown(Request, speech=_request_speech)
-shown(Confirmed, token=lambda _: Chip("✓", "green"))
-shown(Reply, token=lambda _: Chip("✓", "green", label=tr("done")))
-shown(Promise, token=lambda _: Chip("✓", "green", label=tr("promise")))
-shown(Accepted, token=lambda _: Chip("✓", "green", label=tr("vote")))
-shown(Reply, speech=_reply_speech)
-shown(Prepare, Confirm, token=lambda asked: Chip("?", tone_number(asked.ballot.number)))
-shown(Prepare, speech=_prepare_speech)
-shown(Promise, speech=_promise_speech)
-shown(Accept, token=_accept_token, speech=_accept_speech)
-shown(Accepted, speech=_accepted_speech)
-shown(Commit, token=_commit_token, speech=_commit_speech)
-shown(Confirm, speech=lambda _: tr("Am I still your leader?"))
-shown(Confirmed, speech=lambda _: tr("Yes, I have promised no higher ballot."))
-shown(
-    Redirect,
-    token=lambda redirect: Chip(f"→ {redirect.leader}", "amber"),
-    speech=lambda redirect: tr(
-        "I'm not the leader. Ask {leader}.", leader=redirect.leader
-    ),
-)
-shown(
-    CatchUp,
-    token=lambda _: Chip("?"),
-    speech=lambda ask: tr("What was chosen from slot {slot} on?", slot=ask.from_slot),
-)
-shown(
-    Decisions,
-    token=_decisions_token,
-    speech=lambda sent: tr("This was chosen from slot {slot} on.", slot=sent.from_slot),
-)
-shown(
-    Snapshot,
-    token=lambda _: Chip(tr("snapshot"), "grey", "solid"),
-    speech=lambda sent: tr("This is the state after slot {slot}.", slot=sent.slot),
-)
+# The words and colors with which a picture shows these messages.
+worded_in(".teaching.words.messages", __name__)

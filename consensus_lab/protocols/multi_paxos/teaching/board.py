@@ -35,12 +35,12 @@ from consensus_lab.protocols.multi_paxos.messages import (
     LeaseEnds,
     Returned,
     State,
-    command_chip,
     in_short,
 )
 from consensus_lab.protocols.multi_paxos.read_index import ReadIndexServer
 from consensus_lab.protocols.multi_paxos.server import Server
-from consensus_lab.protocols.multi_paxos.teaching import wording
+from consensus_lab.protocols.multi_paxos.teaching.words import captions
+from consensus_lab.protocols.multi_paxos.teaching.words.messages import command_chip
 from consensus_lab.protocols.reading import addresses
 from consensus_lab.sim import World
 
@@ -118,7 +118,7 @@ def phase(message: object) -> str | None:
     return QUIET if isinstance(message, periodic) else None
 
 
-WORDING = wording.WORDING
+WORDING = captions.WORDING
 say = WORDING.say
 
 
@@ -308,7 +308,7 @@ def _client_badge(view: View, address: Address, client: Client) -> Chip:
         # then suggest that this request was answered.
         return Chip()
     request = in_short(last_event.request)
-    result = wording.result_of(last_event.request, last_event.reply)
+    result = captions.result_of(last_event.request, last_event.reply)
     if not result:
         return Chip(tr("done: {request}", request=request), tone_of(request, "green"))
     text = tr("{request} gave {result}", request=request, result=result)

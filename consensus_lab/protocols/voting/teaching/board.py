@@ -1,4 +1,4 @@
-"""The board of a vote, and the sentences that describe its steps.
+"""The board of a vote.
 
 The board has a lane for each acceptor, and a column for each proposer's ballot. Beside
 a proposer stands what it knows, and below a column what only the viewer can count.
@@ -6,11 +6,8 @@ a proposer stands what it knows, and below a column what only the viewer can cou
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.facts import RESULT, Arrival, Fact, Wording
 from consensus_lab.presentation.picture import (
     Board,
     Chip,
@@ -25,20 +22,14 @@ from consensus_lab.presentation.picture import (
     tone_of,
     unwritten,
 )
-from consensus_lab.protocols.paxos.teaching.board import newly_chosen
 from consensus_lab.protocols.reading import addresses
 from consensus_lab.protocols.voting.acceptors import Acceptor, AcceptsHigher
 from consensus_lab.protocols.voting.invariants import chosen
 from consensus_lab.protocols.voting.messages import (
     Accept,
-    Accepted,
-    Ask,
-    Overdue,
-    Propose,
-    Refused,
-    Report,
 )
 from consensus_lab.protocols.voting.proposer import Proposer
+from consensus_lab.protocols.voting.teaching.words import captions
 from consensus_lab.protocols.voting.variants import AsksFirst
 
 
@@ -219,7 +210,7 @@ def _feared_majority(proposer: AsksFirst) -> tuple[Group, ...]:
     return (Group(vote.ballot, tuple(sorted(possible)), caption),)
 
 
-# -- the sentences under the board -----------------------------------------------------
+# -- rounds and their sentences --------------------------------------------------------
 
 
 def phase(message: object) -> str | None:
@@ -230,74 +221,5 @@ def phase(message: object) -> str | None:
     return f"Accept {message.value}" if isinstance(message, Accept) else None
 
 
-def _describe_step(step: Arrival) -> Iterator[Fact]:
-    """Say what happens when a message or a timer reaches a proposer or an acceptor.
-
-    In a sentence, {who} is the receiver and {senders} the sender. Equal sentences about
-    several nodes are merged, so a verb has two forms, as in {who:accepts|accept}.
-    """
-    match step.message:
-        case Propose(value):
-            yield step.fact("A client asks {who} for {value}.", value=value)
-        case Accept(value=value) if step.message in step.new.votes:
-            yield step.fact("{who} {who:accepts|accept} {value}.", value=value)
-        case Accept(value=value):
-            yield step.fact("{who} {who:rejects|reject} {value}.", value=value)
-        case Accepted(proposal):
-            yield from _describe_vote(step, proposal)
-        case Refused():
-            yield step.fact("{who} {who:receives|receive} a rejection from {senders}.")
-        case Ask():
-            yield step.fact("{senders} {senders:asks|ask} {who} for a report.")
-        case Report(vote=vote):
-            yield _describe_report(step, vote)
-        case Overdue():
-            yield step.fact(
-                "{who} {who:is|are} missing a reply, and {who:asks|ask} again."
-            )
-
-
-def _describe_vote(step: Arrival, proposal: Accept) -> Iterator[Fact]:
-    """Say what a proposer does when it hears that an acceptor has accepted.
-
-    `step.old` and `step.new` are the proposer before and after it hears that.
-    {who:counts|count} picks the verb for one node or for several.
-    """
-    if proposal != step.old.proposal:
-        yield step.fact("{who} {who:ignores|ignore} a late answer from {senders}.")
-    elif step.sender in step.old.voters:
-        yield step.fact("{who} {who:does|do} not count a vote twice.")
-    else:
-        value = proposal.value
-        yield step.fact(
-            "{who} {who:counts|count} the {senders:vote|votes} from {senders} for "
-            "{value}.",
-            value=value,
-        )
-        if step.new.has_won and not step.old.has_won:
-            yield step.fact(
-                "{who} {who:learns|learn} that {value} is chosen.", RESULT, value=value
-            )
-
-
-def _describe_report(step: Arrival, vote: Accept | None) -> Fact:
-    """Say which vote an acceptor reports to a proposer that has asked."""
-    if not isinstance(vote, Accept):
-        return step.fact("{senders} {senders:reports|report} no vote to {who}.")
-    return step.fact(
-        "{senders} {senders:reports|report} a vote for {value} to {who}.",
-        value=vote.value,
-    )
-
-
-def _describe_results(before: View, after: View) -> Iterator[Fact]:
-    """Say which values have been chosen during a round."""
-    return newly_chosen(chosen(before), chosen(after))
-
-
-def _describe_record(vote: Accept) -> str:
-    return tr("the vote for {value}", value=vote.value)
-
-
 # The board finds the functions for its sentences under this name.
-WORDING = Wording(_describe_step, _describe_results, _describe_record)
+WORDING = captions.WORDING

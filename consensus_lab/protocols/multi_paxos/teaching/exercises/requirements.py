@@ -38,7 +38,7 @@ from consensus_lab.protocols.multi_paxos.key_value import (
     execute,
 )
 from consensus_lab.protocols.multi_paxos.server import Server
-from consensus_lab.protocols.multi_paxos.teaching.exercises.wording import (
+from consensus_lab.protocols.multi_paxos.teaching.words.reports import (
     in_words,
     vote_in_words,
 )

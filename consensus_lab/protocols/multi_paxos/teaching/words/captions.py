@@ -26,7 +26,7 @@ from consensus_lab.protocols.multi_paxos import messages as m
 from consensus_lab.protocols.multi_paxos.client import Client
 from consensus_lab.protocols.multi_paxos.messages import State, in_short
 from consensus_lab.protocols.multi_paxos.server import Server
-from consensus_lab.protocols.paxos.teaching.board import (
+from consensus_lab.protocols.paxos.teaching.words.captions import (
     is_outdated,
     old_promise,
     refusal,

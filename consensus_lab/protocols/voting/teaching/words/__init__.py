@@ -1,0 +1,1 @@
+"""The words with which screens describe a vote."""
