@@ -24,7 +24,7 @@ from consensus_lab.presentation.facts import (
     with_articles,
 )
 from consensus_lab.presentation.picture import Board, Chip, Phases, remembered
-from consensus_lab.protocols.paxos.teaching.board import refusal
+from consensus_lab.protocols.paxos.teaching.words.captions import refusal
 from consensus_lab.protocols.reading import records
 from consensus_lab.protocols.two_phase_commit import messages as m
 from consensus_lab.protocols.two_phase_commit.coordinator import Coordinator
