@@ -6,9 +6,7 @@ from typing import Any
 
 from consensus_lab.kernel import Address, client, message
 from consensus_lab.kernel.client import Answered, AskAgain, Call, Called
-from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.labels import shown
-from consensus_lab.presentation.picture import Chip
+from consensus_lab.presentation.labels import shown, worded_in
 from consensus_lab.protocols.two_phase_commit.messages import (
     Abort,
     Ack,
@@ -140,44 +138,5 @@ class Applied:
 OF_CLIENTS = (Call, Called, Answered, AskAgain)
 """Stories and traces can name these, because this module imports them."""
 
-
-def _request_token(request: Request) -> Chip:
-    match request.operation:
-        case Transfer(amount=amount):
-            return Chip(tr("pay {amount}", amount=amount), "violet", "hollow")
-        case Audit():
-            return Chip(tr("audit"), "violet", "hollow")
-    return Chip("?")
-
-
-def _request_speech(request: Request) -> str:
-    match request.operation:
-        case Transfer(source, target, amount):
-            sentence = "Move {amount} from {source} to {target}."
-            return tr(sentence, amount=amount, source=source, target=target)
-        case Balance(account):
-            return tr("How much does {account} have?", account=account)
-    return tr("How much do Ann and Bob have?")
-
-
-def _reply_speech(reply: Reply) -> str:
-    if isinstance(reply.result, int):
-        return tr("The balance is {balance}.", balance=reply.result)
-    ann, bob = reply.result
-    return tr("Ann has {ann}, and Bob has {bob}.", ann=ann, bob=bob)
-
-
-shown(Request, token=_request_token, speech=_request_speech)
-shown(Reply, token=lambda _: Chip("✓", "green"), speech=_reply_speech)
-shown(Due, on_clock=lambda due, server: due.timer.on_clock(server))
-shown(
-    Lock,
-    key_fields=("tx", "change"),
-    token=lambda _: Chip("?"),
-    speech=lambda _: tr("Can you do your part? Then lock your account."),
-)
-shown(
-    Locked,
-    token=lambda _: Chip(tr("yes"), "green", "hollow"),
-    speech=lambda _: tr("Yes. I will do what you decide."),
-)
+shown(Lock, key_fields=("tx", "change"))
+worded_in(".teaching.words.messages", __name__)

@@ -10,9 +10,7 @@ from __future__ import annotations
 from enum import Enum
 
 from consensus_lab.kernel import message
-from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.labels import shown
-from consensus_lab.presentation.picture import Chip
+from consensus_lab.presentation.labels import worded_in
 from consensus_lab.protocols.two_phase_commit.messages import (
     Abort,
     Begin,
@@ -344,79 +342,4 @@ class ReportsOverdue:
     tx: str
 
 
-# -- for screens and checks, not for the rules -----------------------------------------
-# `on_clock` gives the words with which a screen labels such a timer while it runs.
-
-shown(VotesOverdue, on_clock=lambda *_: tr("the wait for votes"))
-shown(
-    PreAcksOverdue, AcksOverdue, on_clock=lambda *_: tr("the wait for acknowledgments")
-)
-# The labels of a participant's timers.
-shown(RequestOverdue, on_clock=lambda *_: tr("the wait for the vote request"))
-shown(PreCommitOverdue, on_clock=lambda *_: tr("the wait for PreCommit"))
-shown(CommitOverdue, DecisionOverdue, on_clock=lambda *_: tr("the wait for a decision"))
-shown(ElectionOverdue, on_clock=lambda *_: tr("the wait for a better candidate"))
-shown(ReportsOverdue, on_clock=lambda *_: tr("the wait for state reports"))
-
-
-def _report_token(report: StateReport) -> Chip:
-    if report.state is State.PRECOMMIT:
-        return Chip(tr("precommit"), "green", "hollow")
-    if report.state is State.PREABORT:
-        return Chip(tr("preabort"), "red", "hollow")
-    return Chip(tr("in doubt"), "grey", "dashed")
-
-
-def _report_speech(report: StateReport) -> str:
-    if report.state is State.PRECOMMIT:
-        return tr("I was told that everybody voted yes.")
-    if report.state is State.PREABORT:
-        return tr("I have promised to reject PreCommit.")
-    return tr("I voted yes, and I know nothing more.")
-
-
-# What travels along the line of each message, and what its sender says with it.
-shown(CanCommit, Election, StateRequest, token=lambda _: Chip("?"))
-shown(PreAck, PreAbortAck, Ack, token=lambda _: Chip("✓", "green"))
-shown(CanCommit, speech=lambda _: tr("Can you do your part of the transfer?"))
-shown(
-    Yes,
-    token=lambda _: Chip(tr("yes"), "green", "hollow"),
-    speech=lambda _: tr("Yes, I can do my part."),
-)
-shown(
-    No,
-    token=lambda _: Chip(tr("no"), "red", "hollow"),
-    speech=lambda _: tr("No, I cannot do my part."),
-)
-shown(
-    PreCommit,
-    token=lambda _: Chip(tr("all yes"), "green", "hollow"),
-    speech=lambda _: tr("Everybody voted yes. Do not commit yet."),
-)
-shown(PreAck, speech=lambda _: tr("Now I know that everybody voted yes."))
-shown(Ack, speech=lambda _: tr("I have received your decision."))
-shown(
-    DecisionRequest,
-    token=lambda _: Chip("?", "amber"),
-    speech=lambda _: tr("Was it commit or abort?"),
-)
-shown(Election, speech=lambda _: tr("Are you up? Then replace the coordinator."))
-shown(
-    Standing,
-    token=lambda _: Chip(tr("I am up")),
-    speech=lambda _: tr("I am up, and I come before you."),
-)
-shown(StateRequest, speech=lambda _: tr("I am taking over. What do you know?"))
-shown(
-    PreAbort,
-    token=lambda _: Chip(tr("preabort"), "red", "hollow"),
-    speech=lambda _: tr("Promise to reject PreCommit. Do not abort yet."),
-)
-shown(PreAbortAck, speech=lambda _: tr("I have promised to reject PreCommit."))
-shown(StateReport, token=_report_token, speech=_report_speech)
-shown(
-    Withdraw,
-    token=lambda _: Chip("$", "amber"),
-    speech=lambda _: tr("Pay out all the money in this account."),
-)
+worded_in(".teaching.words.messages", __name__)

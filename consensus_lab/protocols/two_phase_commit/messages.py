@@ -10,9 +10,7 @@ from __future__ import annotations
 from enum import Enum
 
 from consensus_lab.kernel import message
-from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.labels import shown
-from consensus_lab.presentation.picture import Chip
+from consensus_lab.presentation.labels import worded_in
 
 # Paxos Commit sends these, and its stories find them in this module.
 from consensus_lab.protocols.paxos.messages import (
@@ -215,52 +213,4 @@ class DecisionOverdue:
     tx: str
 
 
-# -- for screens and checks, not for the rules -----------------------------------------
-
-# `on_clock` gives the words that a screen shows beside a running timer.
-shown(VotesOverdue, on_clock=lambda *_: tr("the wait for votes"))
-shown(AcksOverdue, on_clock=lambda *_: tr("the wait for acknowledgments"))
-shown(RequestOverdue, on_clock=lambda *_: tr("the wait for the vote request"))
-shown(DecisionOverdue, on_clock=lambda *_: tr("the wait for a decision"))
-
-# What travels along the line of each message, and what its sender says with it.
-shown(
-    Begin,
-    token=lambda begin: Chip(str(begin.tx), "violet", "hollow"),
-    speech=lambda _: tr("Make this transfer: change all accounts, or none."),
-)
-shown(
-    VoteRequest,
-    token=lambda _: Chip("?"),
-    speech=lambda _: tr("Can you do your part of the transfer?"),
-)
-shown(
-    Yes,
-    token=lambda _: Chip(tr("yes"), "green", "hollow"),
-    speech=lambda _: tr("Yes. I will do what you decide."),
-)
-shown(
-    No,
-    token=lambda _: Chip(tr("no"), "red", "hollow"),
-    speech=lambda _: tr("No, I cannot do my part."),
-)
-shown(
-    Commit,
-    token=lambda _: Chip(tr("commit"), "green", "solid"),
-    speech=lambda _: tr("Commit: make your change final."),
-)
-shown(
-    Abort,
-    token=lambda _: Chip(tr("abort"), "red", "solid"),
-    speech=lambda _: tr("Abort: the transfer is off."),
-)
-shown(
-    Ack,
-    token=lambda _: Chip("✓", "green"),
-    speech=lambda _: tr("I have received your decision."),
-)
-shown(
-    DecisionRequest,
-    token=lambda _: Chip("?", "amber"),
-    speech=lambda _: tr("Commit or abort? I cannot decide alone."),
-)
+worded_in(".teaching.words.messages", __name__)

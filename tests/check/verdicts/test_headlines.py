@@ -16,7 +16,7 @@ from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import translated
 from consensus_lab.presentation.facts import told, with_articles
 from consensus_lab.protocols import ping
-from consensus_lab.protocols.two_phase_commit.teaching.board import of_results
+from consensus_lab.protocols.two_phase_commit.teaching.words.captions import of_results
 from consensus_lab.sim import World
 from tests.check.verdicts.refuters import REFUTERS
 from tests.check.verdicts.test_every_claim import BY_NAME, each, end_of, fuzzed

@@ -42,7 +42,7 @@ from consensus_lab.protocols.replicated_commit.teaching.reading import (
     most_advanced,
     replicas_of,
 )
-from consensus_lab.protocols.replicated_commit.teaching.wording import WORDING
+from consensus_lab.protocols.replicated_commit.teaching.words.captions import WORDING
 from consensus_lab.protocols.two_phase_commit.messages import Abort, Commit, State
 
 __all__ = ["WORDING", "board", "phase"]

@@ -1,0 +1,1 @@
+"""The words for the messages and steps of three-phase commit."""

@@ -1,0 +1,105 @@
+"""How pictures show the messages and timers of three-phase commit.
+
+A `token` travels along a message's line, and `speech` is what its sender says with it.
+`on_clock` gives the words beside a running timer.
+"""
+
+from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.labels import shown
+from consensus_lab.presentation.picture import Chip
+from consensus_lab.protocols.three_phase_commit import messages as m
+
+shown(
+    m.CanCommit,
+    token=lambda _: Chip(tr("vote?")),
+    speech=lambda _: tr("Can you do your part of the transfer?"),
+)
+shown(
+    m.Yes,
+    token=lambda _: Chip(tr("yes"), "green", "hollow"),
+    speech=lambda _: tr("Yes, I can do my part."),
+)
+shown(
+    m.No,
+    token=lambda _: Chip(tr("no"), "red", "hollow"),
+    speech=lambda _: tr("No, I cannot do my part."),
+)
+shown(
+    m.PreCommit,
+    token=lambda _: Chip(tr("all yes"), "green", "hollow"),
+    speech=lambda _: tr("Everybody voted yes. Do not commit yet."),
+)
+shown(
+    m.PreAck,
+    token=lambda _: Chip(tr("got it"), "green"),
+    speech=lambda _: tr("Now I know that everybody voted yes."),
+)
+shown(
+    m.Ack,
+    token=lambda _: Chip(tr("got it"), "green"),
+    speech=lambda _: tr("I have received your decision."),
+)
+shown(
+    m.DecisionRequest,
+    token=lambda _: Chip(tr("outcome?"), "amber"),
+    speech=lambda _: tr("Was it commit or abort?"),
+)
+shown(
+    m.Withdraw,
+    token=lambda _: Chip(tr("withdraw"), "amber"),
+    speech=lambda _: tr("Pay out all the money in this account."),
+)
+shown(
+    m.Election,
+    token=lambda _: Chip(tr("alive?")),
+    speech=lambda _: tr("Are you up? Then replace the coordinator."),
+)
+shown(
+    m.Standing,
+    token=lambda _: Chip(tr("I am up")),
+    speech=lambda _: tr("I am up, and I come before you."),
+)
+shown(
+    m.StateRequest,
+    token=lambda _: Chip(tr("state?")),
+    speech=lambda _: tr("I am taking over. What do you know?"),
+)
+shown(
+    m.PreAbort,
+    token=lambda _: Chip(tr("preabort"), "red", "hollow"),
+    speech=lambda _: tr("Promise to reject PreCommit. Do not abort yet."),
+)
+shown(
+    m.PreAbortAck,
+    token=lambda _: Chip(tr("got it"), "green"),
+    speech=lambda _: tr("I have promised to reject PreCommit."),
+)
+
+
+def _report_token(report: m.StateReport) -> Chip:
+    if report.state is m.State.PRECOMMIT:
+        return Chip(tr("precommit"), "green", "hollow")
+    if report.state is m.State.PREABORT:
+        return Chip(tr("preabort"), "red", "hollow")
+    return Chip(tr("in doubt"), "grey", "dashed")
+
+
+def _report_speech(report: m.StateReport) -> str:
+    if report.state is m.State.PRECOMMIT:
+        return tr("I was told that everybody voted yes.")
+    if report.state is m.State.PREABORT:
+        return tr("I have promised to reject PreCommit.")
+    return tr("I voted yes, and I know nothing more.")
+
+
+shown(m.StateReport, token=_report_token, speech=_report_speech)
+
+shown(m.VotesOverdue, on_clock=lambda *_: tr("the wait for votes"))
+shown(m.AcksOverdue, on_clock=lambda *_: tr("the wait for acknowledgments"))
+shown(m.RequestOverdue, on_clock=lambda *_: tr("the wait for the vote request"))
+shown(m.DecisionOverdue, on_clock=lambda *_: tr("the wait for a decision"))
+shown(m.PreAcksOverdue, on_clock=lambda *_: tr("the wait for acknowledgments"))
+shown(m.PreCommitOverdue, on_clock=lambda *_: tr("the wait for PreCommit"))
+shown(m.CommitOverdue, on_clock=lambda *_: tr("the wait for a decision"))
+shown(m.ElectionOverdue, on_clock=lambda *_: tr("the wait for a better candidate"))
+shown(m.ReportsOverdue, on_clock=lambda *_: tr("the wait for state reports"))

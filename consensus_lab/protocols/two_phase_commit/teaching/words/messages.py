@@ -1,0 +1,56 @@
+"""How pictures show the messages and timers of two-phase commit.
+
+A `token` travels along a message's line, and `speech` is what its sender says with it.
+`on_clock` gives the words beside a running timer.
+"""
+
+from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.labels import shown
+from consensus_lab.presentation.picture import Chip
+from consensus_lab.protocols.two_phase_commit import messages as m
+
+shown(
+    m.Begin,
+    token=lambda _: Chip(tr("transfer"), "violet", "hollow"),
+    speech=lambda _: tr("Make this transfer: change all accounts, or none."),
+)
+shown(
+    m.VoteRequest,
+    token=lambda _: Chip(tr("vote?")),
+    speech=lambda _: tr("Can you do your part of the transfer?"),
+)
+shown(
+    m.Yes,
+    token=lambda _: Chip(tr("yes"), "green", "hollow"),
+    speech=lambda _: tr("Yes. I will do what you decide."),
+)
+shown(
+    m.No,
+    token=lambda _: Chip(tr("no"), "red", "hollow"),
+    speech=lambda _: tr("No, I cannot do my part."),
+)
+shown(
+    m.Commit,
+    token=lambda _: Chip(tr("commit"), "green", "solid"),
+    speech=lambda _: tr("Commit: make your change final."),
+)
+shown(
+    m.Abort,
+    token=lambda _: Chip(tr("abort"), "red", "solid"),
+    speech=lambda _: tr("Abort: the transfer is off."),
+)
+shown(
+    m.Ack,
+    token=lambda _: Chip(tr("got it"), "green"),
+    speech=lambda _: tr("I have received your decision."),
+)
+shown(
+    m.DecisionRequest,
+    token=lambda _: Chip(tr("outcome?"), "amber"),
+    speech=lambda _: tr("Commit or abort? I cannot decide alone."),
+)
+
+shown(m.VotesOverdue, on_clock=lambda *_: tr("the wait for votes"))
+shown(m.AcksOverdue, on_clock=lambda *_: tr("the wait for acknowledgments"))
+shown(m.RequestOverdue, on_clock=lambda *_: tr("the wait for the vote request"))
+shown(m.DecisionOverdue, on_clock=lambda *_: tr("the wait for a decision"))
