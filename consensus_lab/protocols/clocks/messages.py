@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 from consensus_lab.kernel import Address, message
-from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.labels import shown
-from consensus_lab.presentation.picture import Chip
+from consensus_lab.presentation.labels import worded_in
 
 
 @message
@@ -60,27 +58,4 @@ def with_stamp(stamped: Stamped) -> str:
     return f"{in_short(stamped.command)} @{stamped.time}.{stamped.origin}"
 
 
-def _in_words(command: Deposit | Double) -> str:
-    if isinstance(command, Deposit):
-        return tr("Add {amount}.", amount=command.amount)
-    return tr("Double the balance.")
-
-
-def _stamped_speech(stamped: Stamped) -> str:
-    command = _in_words(stamped.command)
-    return tr("{command} My clock shows {time}.", command=command, time=stamped.time)
-
-
-# What travels along the line of each message, and what its sender says with it.
-shown(Deposit, Double, token=lambda command: Chip(in_short(command)), speech=_in_words)
-shown(
-    Stamped,
-    token=lambda stamped: Chip(in_short(stamped.command), look="hollow"),
-    speech=_stamped_speech,
-)
-shown(
-    Reached,
-    token=lambda reached: Chip(str(reached.time), "grey"),
-    speech=lambda reached: tr("My clock has reached {time}.", time=reached.time),
-)
-shown(Stamped, on_arrow=lambda stamped: f"Stamped {with_stamp(stamped)}")
+worded_in(".teaching.words.messages", __name__)  # how pictures show these messages

@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 from consensus_lab.kernel import message
-from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.labels import shown
-from consensus_lab.presentation.picture import Chip
+from consensus_lab.presentation.labels import worded_in
 
 
 @message
@@ -82,19 +80,4 @@ class AnswerOverdue:
 
 # -- for screens and checks, not for the rules -----------------------------------------
 
-shown(AnswerOverdue, on_clock=lambda *_: tr("the wait for an answer"))
-
-# What travels along the line of each message, and what its sender says with it.
-shown(Book, Request, token=lambda sent: Chip(f"{sent.seat}?"))
-shown(Book, speech=lambda sent: tr("I would like seat {seat}.", seat=sent.seat))
-shown(Request, speech=lambda sent: tr("Please book seat {seat}.", seat=sent.seat))
-shown(
-    Done,
-    token=lambda done: Chip(f"✓ {done.seat}", "green"),
-    speech=lambda done: tr("Seat {seat} is yours.", seat=done.seat),
-)
-shown(
-    Refused,
-    token=lambda _: Chip(tr("no"), "red"),
-    speech=lambda refused: tr("There is no seat {seat}.", seat=refused.seat),
-)
+worded_in(".teaching.words.messages", __name__)  # how pictures show these messages

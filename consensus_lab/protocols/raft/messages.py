@@ -13,9 +13,7 @@ from enum import Enum
 
 from consensus_lab.kernel import Address, message
 from consensus_lab.kernel.display import brief
-from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.labels import shown
-from consensus_lab.presentation.picture import Chip, Tone
+from consensus_lab.presentation.labels import shown, worded_in
 from consensus_lab.protocols.replicated_log.application import Restarted
 from consensus_lab.protocols.replicated_log.client import (
     Confirmation,
@@ -28,7 +26,6 @@ from consensus_lab.protocols.replicated_log.messages import (
     Deliver,
     Install,
     Submit,
-    name_of,
 )
 
 
@@ -382,17 +379,6 @@ class Overwritten:
 # -- for screens and checks, not for the rules -----------------------------------------
 
 
-def _entries_on_arrow(request: AppendEntries) -> str:
-    """The label of a request's arrow, such as "AppendEntries 3–5"."""
-    if not request.entries:
-        return tr("heartbeat")
-    first = request.prev_log_index + 1
-    last = request.prev_log_index + len(request.entries)
-    if last > first:
-        return f"AppendEntries {first}–{last}"
-    return f"AppendEntries {first}"
-
-
 def _request_in_short(request: AppendEntries) -> str:
     """The key facts of a request, such as "term 2, entries 3–5, commit 1"."""
     first = request.prev_log_index + 1
@@ -410,10 +396,6 @@ def _reply_in_short(reply: AppendEntriesReply) -> str:
     return f"term {reply.term}, {brief(reply.success)}, index {reply.index}"
 
 
-def _reply_on_arrow(reply: AppendEntriesReply) -> str:
-    return f"{tr('yes')} {reply.index}" if reply.success else tr("no")
-
-
 # `shown` tells screens how to label a class of messages. `key_fields` stand beside its
 # name, and may include the computed text `in_short`. `heartbeat` marks a message as
 # routine, so that many rounds of such messages can be shown as one.
@@ -421,7 +403,6 @@ shown(
     AppendEntries,
     key_fields=("in_short",),
     in_short=property(_request_in_short),
-    name_on_arrow=_entries_on_arrow,
     heartbeat=property(lambda request: not request.entries),
 )
 shown(
@@ -429,194 +410,10 @@ shown(
     key_fields=("in_short",),
     in_short=property(_reply_in_short),
     heartbeat=property(lambda reply: reply.success),
-    name_on_arrow=_reply_on_arrow,
 )
-shown(
-    RequestVoteReply,
-    name_on_arrow=lambda reply: tr("vote") if reply.vote_granted else tr("no"),
-)
-shown(
-    PreVoteReply,
-    name_on_arrow=lambda reply: tr("pre-vote") if reply.vote_granted else tr("no"),
-)
-shown(
-    ConfirmLeaderReply,
-    name_on_arrow=lambda reply: tr("yes") if reply.success else tr("no"),
-)
-shown(
-    InstallSnapshot,
-    name_on_arrow=lambda request: f"Snapshot {request.snapshot.last_included_index}",
-)
-# `shown` tells screens how to label messages. `key_fields` stand beside the name,
-# `on_arrow` is the label of an arrow, and `on_clock` names a running timer.
 shown(ConfirmLeader, Read, key_fields=())
 shown(ReadReply, key_fields=("value",))
 shown(Elected, RequestVote, key_fields=("term",))
-# These two labels say "term", because a bare number would look like an index.
-shown(RequestVote, on_arrow=lambda request: f"RequestVote term {request.term}")
-shown(
-    PreVote,
-    key_fields=("next_term",),
-    on_arrow=lambda request: f"PreVote term {request.next_term}",
-)
-shown(HeartbeatDue, heartbeat=True, on_clock=lambda *_: tr("the next heartbeat"))
-shown(ElectionTimeout, on_clock=lambda *_: tr("the election timeout"))
-shown(LeaderSilent, on_clock=lambda *_: tr("the shortest election timeout"))
-shown(QuorumDue, heartbeat=True, on_clock=lambda *_: tr("the wait for a majority"))
-shown(CatchUpDue, on_clock=lambda *_: tr("the wait for the new server"))
-shown(Unconfirmed, on_clock=lambda *_: tr("the wait for an answer"))
-shown(InquiryDue, on_clock=lambda *_: tr("the wait for the missing answers"))
-
-
-# -- what travels along a message's line, and what the message means in plain words ----
-
-TONES: tuple[Tone, ...] = ("green", "blue", "violet", "teal", "pink", "olive", "brown")
-"""The colors of terms. With seven, no two terms at one index of Figure 7 look alike."""
-
-
-def tone_of_term(term: int) -> Tone:
-    return TONES[term % len(TONES)] if term else "grey"
-
-
-def name_of_entry(entry: Entry, index: int) -> str:
-    """What an entry holds, in a word.
-
-    That is empty for the entries with which a run begins. Their commands, such as
-    ``4.6``, only repeat the entry's term and index.
-    """
-    if entry.members:
-        return tr("members")
-    if entry.command is None:
-        return tr("no-op")
-    is_initial = entry.command == f"{entry.term}.{index}".encode()
-    return "" if is_initial else name_of(entry.command)
-
-
-def _question(term: int) -> Chip:
-    return Chip("?", tone_of_term(term))
-
-
-def _answer(is_yes: bool) -> Chip:
-    return Chip("✓", "green") if is_yes else Chip("✗", "red")
-
-
-def _entries_token(request: AppendEntries) -> Chip:
-    """The entry that a request carries, or their number, or a heart if it has none."""
-    count = len(request.entries)
-    if count == 0:
-        return Chip("♥", tone_of_term(request.term))
-    last = request.entries[-1]
-    if count > 1:
-        text = tr("{count} entries", count=count)
-    else:
-        text = name_of_entry(last, request.prev_log_index + 1) or f"t{last.term}"
-    return Chip(text, tone_of_term(last.term), "hollow")
-
-
-def _entries_speech(request: AppendEntries) -> str:
-    first = request.prev_log_index + 1
-    last = request.prev_log_index + len(request.entries)
-    if not request.entries:
-        return _heartbeat_speech(request)
-    if last > first:
-        return tr("Store my entries {first} to {last}.", first=first, last=last)
-    entry = request.entries[0]
-    if entry.members:
-        return tr("The members are now {members}.", members=" ".join(entry.members))
-    if entry.command is None:
-        return tr("Store an empty entry at index {index}.", index=first)
-    command = name_of_entry(entry, first)
-    if not command:
-        return tr("Store my entry {index}.", index=first)
-    return tr("Store {command} at index {index}.", command=command, index=first)
-
-
-def _heartbeat_speech(request: AppendEntries) -> str:
-    """A heartbeat also checks the follower's log, and carries the commit index."""
-    index = request.prev_log_index
-    if request.leader_commit < index:
-        return tr("I lead. Do you have my entry {index}?", index=index)
-    if index:
-        return tr("I lead, and my log is committed up to index {index}.", index=index)
-    return tr("I am the leader, and I am still here.")
-
-
-def _reply_speech(reply: AppendEntriesReply) -> str:
-    # A refusal doesn't say whether the term or the log was the reason.
-    if not reply.success:
-        text = "No: my log doesn't match yours, or my term, {term}, is newer."
-        return tr(text, term=reply.term)
-    if reply.index:
-        return tr("I have your log up to index {index}.", index=reply.index)
-    return tr("I follow you.")
-
-
-def _vote_request_speech(request: RequestVote) -> str:
-    if not request.last_log_index:
-        return tr("Will you vote for me?")
-    return tr(
-        "Will you vote for me? My last entry is number {index}, from term {term}.",
-        index=request.last_log_index,
-        term=request.last_log_term,
-    )
-
-
-def _vote_speech(reply: RequestVoteReply) -> str:
-    if reply.vote_granted:
-        return tr("You have my vote.")
-    return tr("You don't get my vote.")
-
-
-def _pre_vote_speech(reply: PreVoteReply) -> str:
-    return tr("Yes, I would.") if reply.vote_granted else tr("No, I would not.")
-
-
-def _confirmation_speech(reply: ConfirmLeaderReply) -> str:
-    if reply.success:
-        return tr("Yes, I still follow you.")
-    return tr("No, I am already in term {term}.", term=reply.term)
-
-
-def _value_token(reply: ReadReply) -> Chip:
-    return Chip("–" if reply.value is None else name_of(reply.value), "green", "solid")
-
-
-def _value_speech(reply: ReadReply) -> str:
-    if reply.value is None:
-        return tr("There is no value yet.")
-    return tr("The value is {value}.", value=name_of(reply.value))
-
-
-shown(RequestVote, ConfirmLeader, token=lambda request: _question(request.term))
-shown(PreVote, token=lambda request: _question(request.next_term))
-shown(RequestVoteReply, PreVoteReply, token=lambda reply: _answer(reply.vote_granted))
-shown(AppendEntriesReply, token=lambda reply: _answer(reply.success))
-shown(ConfirmLeaderReply, token=lambda reply: _answer(reply.success))
-shown(RequestVote, speech=_vote_request_speech)
-shown(RequestVoteReply, speech=_vote_speech)
-shown(AppendEntries, token=_entries_token, speech=_entries_speech)
-shown(AppendEntriesReply, speech=_reply_speech)
-shown(PreVote, speech=lambda _: tr("If I ran for election, would you vote for me?"))
-shown(PreVoteReply, speech=_pre_vote_speech)
-shown(Read, token=lambda _: Chip("?"), speech=lambda _: tr("What is the latest value?"))
-shown(ReadReply, token=_value_token, speech=_value_speech)
-shown(ConfirmLeader, speech=lambda _: tr("Am I still your leader?"))
-shown(ConfirmLeaderReply, speech=_confirmation_speech)
-shown(
-    InstallSnapshot,
-    token=lambda _: Chip(tr("snapshot"), "grey", "solid"),
-    speech=lambda request: tr(
-        "Take this snapshot in place of the log up to index {index}.",
-        index=request.snapshot.last_included_index,
-    ),
-)
-shown(
-    AddServer,
-    token=lambda request: Chip(f"+{request.server}", look="hollow"),
-    speech=lambda request: tr("Please make {server} a member.", server=request.server),
-)
-shown(
-    RemoveServer,
-    token=lambda request: Chip(f"-{request.server}", look="hollow"),
-    speech=lambda request: tr("Please remove {server}.", server=request.server),
-)
+shown(PreVote, key_fields=("next_term",))
+shown(HeartbeatDue, QuorumDue, heartbeat=True)
+worded_in(".teaching.words.messages", __name__)  # how pictures show these messages

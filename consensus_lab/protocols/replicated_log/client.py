@@ -8,10 +8,8 @@ from dataclasses import dataclass
 from functools import lru_cache
 
 from consensus_lab.kernel import Address, Context, Process, message, upon
-from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.labels import shown
-from consensus_lab.presentation.picture import Chip
-from consensus_lab.protocols.replicated_log.messages import Submit, name_of
+from consensus_lab.presentation.labels import worded_in
+from consensus_lab.protocols.replicated_log.messages import Submit
 
 RETRY = (0.3, 1.2)  # the range of seconds after which a client submits again
 ODD = (
@@ -153,8 +151,4 @@ class Client(Process):
 
 # -- for screens and checks, not for the rules -----------------------------------------
 
-shown(
-    Confirmation,
-    token=lambda _: Chip("✓", "green"),
-    speech=lambda reply: tr("{command} is saved.", command=name_of(reply.command)),
-)
+worded_in(".teaching.words.messages", __name__)  # how pictures show these messages

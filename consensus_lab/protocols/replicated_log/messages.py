@@ -9,9 +9,7 @@ from __future__ import annotations
 
 from consensus_lab.kernel import message
 from consensus_lab.kernel.display import brief
-from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.labels import shown
-from consensus_lab.presentation.picture import Chip
+from consensus_lab.presentation.labels import worded_in
 
 
 @message
@@ -81,14 +79,4 @@ def name_of(command: object) -> str:
     return repr(beginning)[2:-1]  # That is the literal without b and the quotes.
 
 
-# A `token` travels along a message's line, and `speech` is what its sender would say.
-shown(
-    Submit,
-    token=lambda submit: Chip(name_of(submit.command), look="hollow"),
-    speech=lambda submit: tr("Please save {command}.", command=name_of(submit.command)),
-)
-shown(
-    Compact,
-    token=lambda _: Chip(tr("snapshot"), "grey", "solid"),
-    speech=lambda offer: tr("Here is my state after index {index}.", index=offer.index),
-)
+worded_in(".teaching.words.messages", __name__)  # how pictures show these messages

@@ -1,4 +1,4 @@
-"""Two boards of the replicas, and the sentences that describe their steps.
+"""Two boards of the replicas.
 
 The board `logs` shows each replica's log and balance. The board `times` shows its
 events on the axis of logical time.
@@ -10,14 +10,6 @@ from collections.abc import Iterator
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.facts import (
-    RESULT,
-    Arrival,
-    Fact,
-    Wording,
-    fact,
-    new_decisions,
-)
 from consensus_lab.presentation.picture import (
     Board,
     Chip,
@@ -29,13 +21,11 @@ from consensus_lab.presentation.picture import (
     tone_number,
 )
 from consensus_lab.protocols.clocks.messages import (
-    Deposit,
-    Double,
-    Reached,
     Stamped,
     in_short,
 )
 from consensus_lab.protocols.clocks.replica import OrderedReplica
+from consensus_lab.protocols.clocks.teaching.words import captions
 
 
 def logs(view: View) -> Board:
@@ -120,9 +110,6 @@ def _chip(view: View, text: str, stamped: Stamped, look: Look) -> Chip:
     return Chip(text, tone_number(origin_number), look, fleeting=True)
 
 
-# -- the sentences under the board -----------------------------------------------------
-
-
 def phase(message: object) -> str | None:
     """Return a label for a message. Messages with one label are shown together.
 
@@ -133,37 +120,4 @@ def phase(message: object) -> str | None:
     return None
 
 
-def _describe_step(step: Arrival) -> Iterator[Fact]:
-    """Say what happens when a request or a message reaches a replica.
-
-    In a sentence, {who} is the receiver and {senders} the sender. Equal sentences about
-    several replicas are merged, so a verb has two forms, as in {who:receives|receive}.
-    """
-    match step.message:
-        case Deposit(amount):
-            yield step.fact("A client asks {who} to add {amount}.", amount=amount)
-        case Double():
-            yield step.fact("A client asks {who} to double the balance.")
-        case Stamped(time, origin, command):
-            yield step.fact(
-                "{who} {who:receives|receive} the command {command}, which {origin} "
-                "sent at time {time}.",
-                command=in_short(command),
-                origin=origin,
-                time=time,
-            )
-        case Reached():
-            yield step.fact("{senders} {senders:tells|tell} {who} the time.")
-
-
-def _describe_results(before: View, after: View) -> Iterator[Fact]:
-    """Give the new balance of each replica that has run a command during a round."""
-    # A replica announces its balance after each command, and the dict keeps the last.
-    balances = dict(new_decisions(before, after))
-    for who, balance in balances.items():
-        yield fact(
-            "The balance at {who} is now {balance}.", RESULT, who=who, balance=balance
-        )
-
-
-WORDING = Wording(_describe_step, _describe_results)
+WORDING = captions.WORDING

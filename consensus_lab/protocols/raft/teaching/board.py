@@ -33,7 +33,11 @@ from consensus_lab.protocols.raft.invariants import leaders
 from consensus_lab.protocols.raft.reads import ReadIndexServer
 from consensus_lab.protocols.raft.server import Server
 from consensus_lab.protocols.raft.surroundings import compacted, entries_of
-from consensus_lab.protocols.raft.teaching import wording
+from consensus_lab.protocols.raft.teaching.words import captions
+from consensus_lab.protocols.raft.teaching.words.messages import (
+    name_of_entry,
+    tone_of_term,
+)
 from consensus_lab.protocols.replicated_log import board as any_log
 from consensus_lab.protocols.replicated_log.invariants import Deliveries
 from consensus_lab.protocols.replicated_log.messages import name_of
@@ -108,7 +112,7 @@ def phase(message: object) -> str | None:
 
 
 BOARDS = {"state": board, "logs": logs}
-WORDING = wording.WORDING
+WORDING = captions.WORDING
 say = WORDING.say  # the text of a whole round, for a user's board to build on
 
 
@@ -144,7 +148,7 @@ def _grid(
             cells[server.me, (LOG, index)] = chip
         # nextIndex and matchIndex belong to the leader, but stand in a follower's lane.
         if leader and server.me in leader.peers and server.me in leader.next_index:
-            tone = m.tone_of_term(leader.current_term)
+            tone = tone_of_term(leader.current_term)
             cells[server.me, NEXT] = Chip(str(leader.next_index[server.me]), tone)
             cells[server.me, MATCH] = Chip(str(leader.match_index[server.me]), tone)
     cells = {place: chip for place, chip in cells.items() if place[1] in columns}
@@ -200,7 +204,7 @@ def _log_cells(server: Server, on_disk: Server) -> Iterator[tuple[int, Chip]]:
             look = "hollow"
         name = _name_at(server, index)
         term = f"t{entry.term}"
-        chip = Chip(name or term, m.tone_of_term(entry.term), look)
+        chip = Chip(name or term, tone_of_term(entry.term), look)
         if name:
             chip = chip._replace(label=term, label_topic="entry-terms")
         yield index, chip
@@ -210,7 +214,7 @@ def _name_at(server: Server, index: int) -> str:
     """The command of an entry. A change of members is named like ``+s5`` or ``-s1``."""
     entry = entries_of(server)[index]
     if not entry.members:
-        return m.name_of_entry(entry, index)
+        return name_of_entry(entry, index)
     old_members = server.members_at(index - 1)
     added = [f"+{member}" for member in entry.members if member not in old_members]
     removed = [f"-{member}" for member in old_members if member not in entry.members]
@@ -222,7 +226,7 @@ def _name_at(server: Server, index: int) -> str:
 
 def _badge(server: Server, highest_won_term: int) -> Chip:
     """The role of a server, in a word or two."""
-    tone = m.tone_of_term(server.current_term)
+    tone = tone_of_term(server.current_term)
     if server.leads and server.current_term < highest_won_term:
         return Chip(tr("old leader"), tone)
     if server.leads:
@@ -275,7 +279,7 @@ def _standing(
             facts += _register(view, server)
         text = tr("commit index {index}", index=server.commit_index)
         facts.append(Chip(text, "grey", topic="commit-index"))
-    return Standing(rank, m.tone_of_term(server.current_term), tuple(facts), tally)
+    return Standing(rank, tone_of_term(server.current_term), tuple(facts), tally)
 
 
 def _in_short(members: Sequence[Address], servers: Sequence[Address]) -> str:
@@ -292,7 +296,7 @@ def _term_and_vote(
 ) -> list[Chip]:
     """A server's term and its vote. A pencil marks what is not on disk yet."""
     term = server.current_term
-    term_chip = Chip(tr("term {term}", term=term), m.tone_of_term(term))
+    term_chip = Chip(tr("term {term}", term=term), tone_of_term(term))
     is_term_stored = on_disk.current_term == term
     if not is_term_stored:
         term_chip = not_on_disk(term_chip)

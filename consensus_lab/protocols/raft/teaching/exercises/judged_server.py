@@ -22,7 +22,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.raft import cast
 from consensus_lab.protocols.raft import messages as m
 from consensus_lab.protocols.raft.server import ELECTION_TIMEOUT, Server
-from consensus_lab.protocols.raft.teaching.exercises.wording import (
+from consensus_lab.protocols.raft.teaching.words.reports import (
     describe_event,
     describe_log,
     describe_message,

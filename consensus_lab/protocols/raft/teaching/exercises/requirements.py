@@ -19,7 +19,7 @@ from consensus_lab.protocols.raft.teaching.exercises.environment import (
     fresh_int,
 )
 from consensus_lab.protocols.raft.teaching.exercises.judged_server import JudgedServer
-from consensus_lab.protocols.raft.teaching.exercises.wording import (
+from consensus_lab.protocols.raft.teaching.words.reports import (
     describe_state,
     explain_commit_rule,
 )

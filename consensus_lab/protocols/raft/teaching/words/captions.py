@@ -29,6 +29,7 @@ from consensus_lab.protocols.raft.catch_up import CatchUpServer
 from consensus_lab.protocols.raft.server import Server
 from consensus_lab.protocols.raft.surroundings import compacted, entries_of
 from consensus_lab.protocols.raft.teaching.lost_writes import lost_write_facts
+from consensus_lab.protocols.raft.teaching.words.messages import name_of_entry
 from consensus_lab.protocols.reading import running
 from consensus_lab.protocols.replicated_log import board as any_log
 from consensus_lab.protocols.replicated_log.messages import name_of
@@ -288,7 +289,7 @@ def _entry_range(first: int, last: int) -> str:
 
 def _with_command(entry: m.Entry, index: int) -> str:
     """An entry by its command, or by its index if it has none that people can read."""
-    has_name = entry.command is not None and m.name_of_entry(entry, index)
+    has_name = entry.command is not None and name_of_entry(entry, index)
     return name_of(entry.command) if has_name else _entry_range(index, index)
 
 

@@ -1,0 +1,41 @@
+"""How pictures show the messages and timers of the replicas.
+
+A `token` travels along a message's line, and `speech` is what its sender would say.
+"""
+
+from __future__ import annotations
+
+from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.labels import shown
+from consensus_lab.presentation.picture import Chip, Tone, tone_of
+from consensus_lab.protocols.clocks import messages as m
+
+
+def _in_words(command: m.Deposit | m.Double) -> str:
+    if isinstance(command, m.Deposit):
+        return tr("Add {amount}.", amount=command.amount)
+    return tr("Double the balance.")
+
+
+def _stamped_speech(stamped: m.Stamped) -> str:
+    command = _in_words(stamped.command)
+    return tr("{command} My clock shows {time}.", command=command, time=stamped.time)
+
+
+shown(
+    m.Deposit,
+    m.Double,
+    token=lambda command: Chip(m.in_short(command)),
+    speech=_in_words,
+)
+shown(
+    m.Stamped,
+    on_arrow=lambda stamped: f"Stamped {m.with_stamp(stamped)}",
+    token=lambda stamped: Chip(m.in_short(stamped.command), look="hollow"),
+    speech=_stamped_speech,
+)
+shown(
+    m.Reached,
+    token=lambda reached: Chip(tr("clock {time}", time=reached.time), "grey"),
+    speech=lambda reached: tr("My clock has reached {time}.", time=reached.time),
+)

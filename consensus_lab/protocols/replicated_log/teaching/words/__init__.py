@@ -1,0 +1,1 @@
+"""The words in which the course speaks of any replicated log."""
