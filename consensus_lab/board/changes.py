@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from itertools import pairwise
 from typing import Any
 
 from consensus_lab.board.slide import Card, Scene, in_order
@@ -20,9 +21,12 @@ from consensus_lab.presentation.picture import (
     Board,
     Chip,
     Column,
+    Diagram,
     Grid,
     Item,
+    Occupant,
     Path,
+    Pipe,
     Standing,
     Tally,
     Tree,
@@ -46,6 +50,8 @@ def with_changes(old: Board, new: Board) -> Board:
         new = new._replace(beside=_tree_with_changes(old.beside, new.beside))
     if isinstance(old.body, Grid) and isinstance(new.body, Grid):
         return new._replace(body=_grid_with_changes(old.body, new.body, old.legend))
+    if isinstance(old.body, Diagram) and isinstance(new.body, Diagram):
+        return new._replace(body=diagram_with_changes(old.body, new.body))
     if isinstance(old.body, Tree) and isinstance(new.body, Tree):
         tree = _tree_with_changes(old.body, new.body)
         count = sum(watch.fires for watch in tree.watches)
@@ -185,6 +191,50 @@ def _with_continued_bars(grid: Grid) -> Grid:
                 bar_text = chip.text if chip.joins else None
                 is_interrupted = False
     return grid._replace(cells=cells)
+
+
+def diagram_with_changes(old: Diagram, new: Diagram) -> Diagram:
+    """Mark the occupants that have arrived or changed since the `old` diagram, and light the pipes that they took."""
+    old_places = _places_of_occupants(old)
+    new_places = _places_of_occupants(new)
+    stations = {}
+    movers: dict[tuple[str, str], list[str]] = {}  # the texts of those that went from one station to another
+    for place, station in new.stations.items():
+        earlier = old.stations[place].occupants if place in old.stations else ()
+        occupants = []
+        for occupant in station.occupants:
+            is_new = not any(other.key == occupant.key and other.chip.text == occupant.chip.text for other in earlier)
+            occupants.append(occupant._replace(chip=occupant.chip._replace(new=is_new)))
+            if is_new:
+                for hop in pairwise(_route(occupant, old_places.get(occupant.key), place)):
+                    movers.setdefault(hop, []).append(occupant.chip.text)
+        for occupant in earlier:
+            if occupant.key and occupant.key not in new_places and _stays_struck_out(occupant.chip):
+                occupants.append(occupant._replace(chip=occupant.chip._replace(look="gone", new=True)))
+        stations[place] = station._replace(occupants=tuple(occupants))
+
+    pipes = [pipe._replace(is_lit=(pipe.source, pipe.target) in movers) for pipe in new.pipes]
+    if new.timeline:
+        for (source, target), texts in movers.items():
+            if source in stations:
+                pipes = [Pipe(source, target, tr("{names}: postponed", names=tr(", ").join(texts)), is_lit=True)]
+    return new._replace(stations=stations, pipes=tuple(pipes))
+
+
+def _places_of_occupants(diagram: Diagram) -> dict[str, str]:
+    """The station of each occupant that has a key."""
+    places = {}
+    for place, station in diagram.stations.items():
+        places.update({occupant.key: place for occupant in station.occupants if occupant.key})
+    return places
+
+
+def _route(occupant: Occupant, old_place: str | None, place: str) -> list[str]:
+    """The stations that an occupant has visited since it was at `old_place`, which is None for a newcomer."""
+    route = [*occupant.via, place]
+    if old_place is None:
+        return route
+    return route[route.index(old_place) :] if old_place in route else [old_place, place]
 
 
 def _tree_with_changes(old: Tree, new: Tree) -> Tree:

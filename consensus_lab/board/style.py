@@ -37,6 +37,7 @@ from consensus_lab.presentation.picture import (
     Bytes,
     Chip,
     Column,
+    Diagram,
     Grid,
     Group,
     Item,
@@ -382,6 +383,8 @@ def well_formed(board: Board) -> Board:
         body_chips = _checked_chips_of_grid(board.body)
     elif isinstance(board.body, Tree):
         body_chips = _checked_chips_of_tree(board.body)
+    elif isinstance(board.body, Diagram):
+        body_chips = _checked_chips_of_diagram(board.body)
     else:
         body_chips = _checked_chips_of_bytes(board.body)
     for chip in (*board.badges.values(), board.note, *board.legend, *body_chips):
@@ -441,7 +444,7 @@ def _checked_chips_of_tally(tally: Tally | None) -> Iterator[Chip]:
     yield from map(Chip, tally.members)
 
 
-# Each of the next three functions handles one kind of body. `well_formed` checks the chips that they yield.
+# Each of the next four functions handles one kind of body. `well_formed` checks the chips that they yield.
 
 
 def _checked_chips_of_bytes(body: Bytes) -> Iterator[Chip]:
@@ -452,6 +455,20 @@ def _checked_chips_of_bytes(body: Bytes) -> Iterator[Chip]:
         _require_type(field.data, bytes, "the data of a field must be")
         yield Chip(field.name, field.tone)
         yield Chip(field.value)
+
+
+def _checked_chips_of_diagram(diagram: Diagram) -> Iterator[Chip]:
+    """Check that a diagram joins only its own stations, and yield its chips and texts."""
+    for station in diagram.stations.values():
+        yield Chip(station.title, label=station.purpose)
+        yield from (occupant.chip for occupant in station.occupants)
+    joined = list(diagram.ring or ())
+    for pipe in diagram.pipes:
+        joined += [pipe.source, pipe.target]
+        yield Chip(pipe.label)
+    for key in joined:
+        if key not in diagram.stations:
+            raise ValueError(f"{key!r} is no station of the diagram")
 
 
 def _checked_chips_of_grid(grid: Grid) -> Iterator[Chip]:

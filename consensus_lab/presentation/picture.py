@@ -186,6 +186,70 @@ class Bytes(NamedTuple):
     fields: tuple[Field, ...]
 
 
+class Occupant(NamedTuple):
+    """A chip in a station of a diagram. One that has a `key` is followed from station to station."""
+
+    chip: Chip
+    key: str = ""
+    via: tuple[str, ...] = ()  # the stations through which it has come here, in order
+
+
+class Station(NamedTuple):
+    """A box at a fixed place of a diagram, such as a queue. It may span several columns or rows."""
+
+    title: str
+    column: int
+    row: int
+    occupants: tuple[Occupant, ...] = ()
+    purpose: str = ""  # a few plain words that explain the title
+    columns: int = 1
+    rows: int = 1
+    is_absent: bool = False  # it does not exist at this moment, so only its place is marked
+
+    @property
+    def is_lit(self) -> bool:
+        """Whether something has just happened here."""
+        return any(occupant.chip.new for occupant in self.occupants)
+
+
+class Pipe(NamedTuple):
+    """A straight arrow between two stations that share a row or a column. It is lit if something has just passed."""
+
+    source: str
+    target: str
+    label: str = ""  # left out where it has no room
+    is_lit: bool = False
+
+
+class Timeline(NamedTuple):
+    """An axis below a single row of stations, whose titles are its times."""
+
+    title: str
+    now: float  # the present, measured in columns; it is at least -1
+    label: str  # the words for the present
+
+
+class Diagram(NamedTuple):
+    """Stations at fixed places, by their keys, and the pipes between them.
+
+    A phone swaps the rows and columns of a wide diagram, so its words should not speak of left and right.
+    """
+
+    stations: Mapping[str, Station]
+    pipes: tuple[Pipe, ...] = ()
+    bands: Mapping[int, str] = {}  # the title of each group of rows, by its first row
+    ring: tuple[str, str, str] | None = None  # the stations at the top, right and left of a clockwise ring
+    timeline: Timeline | None = None  # with it, there is at most one pipe, which arches over the stations
+
+    @property
+    def column_count(self) -> int:
+        return max((station.column + station.columns for station in self.stations.values()), default=1)
+
+    @property
+    def row_count(self) -> int:
+        return max((station.row + station.rows for station in self.stations.values()), default=1)
+
+
 class Phases(NamedTuple):
     """A strip with the phases of a protocol, in which one is marked."""
 
@@ -216,7 +280,7 @@ class Board(NamedTuple):
     """
 
     badges: Mapping[Address, Chip]
-    body: Grid | Tree | Bytes
+    body: Grid | Tree | Bytes | Diagram
     note: Chip = Chip()
     legend: tuple[Chip, ...] = ()
     beside: Tree | None = None
