@@ -50,9 +50,9 @@ class Mark(NamedTuple):
 def marks() -> dict[str, Mark]:
     """The marks that all protocols share, by name."""
     return {
-        "token": Mark("(?)", "ink", tr("a message; square brackets mean that it carries something to be stored")),
-        "any token": Mark("(•)", "ink", tr("one or more messages whose labels don't fit")),
-        "heartbeat": Mark("(♥)", "ink", tr("a heartbeat, which shows that its sender is still running")),
+        "token": Mark("( )", "ink", tr("a message; square brackets mean that it carries something to be stored")),
+        "speaker": Mark("“”", "ink", tr("the node whose words or thoughts are written below")),
+        "faint": Mark("─▶", "grey", tr("a message that is not part of this round's main event")),
         "arrived": Mark("━▶", "ink", tr("a message that arrived in this round")),
         "refused": Mark("━⊘", "amber", tr("a message that arrived and was rejected")),
         "flying": Mark("╌▷", "ink", tr("a message that is still in flight")),
@@ -72,7 +72,6 @@ def marks() -> dict[str, Mark]:
         "enough": Mark("✓", "green", tr("a quorum is reached, or something has succeeded")),
         "timer": Mark("◷", "amber", tr("a timer is running")),
         "countdown": Mark("█▌··", "grey", tr("the time left until a node's timer expires")),
-        "empty": Mark("·", "grey", tr("an empty cell")),
         "nothing": Mark(NOTHING, "grey", tr("no value, as in a reply that carries no data")),
         "hidden": Mark("‹ › …", "grey", tr("there is more to see in a larger window")),
         "footnote": Mark("*1", "grey", tr("a long text, which is written out below the picture")),

@@ -11,7 +11,7 @@ import pytest
 from consensus_lab.board.deck import deck_of
 from consensus_lab.board.legend import chips_of, explained
 from consensus_lab.board.terminal import draw
-from consensus_lab.board.terminal.nodes import is_in_two_groups, with_events_as_facts
+from consensus_lab.board.terminal.nodes import as_written, is_in_two_groups
 from consensus_lab.board.text import wrapped
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import tr
@@ -62,7 +62,7 @@ def slides_of(story, details):
 
 def needed(scene):
     """The words that must be in sight. Columns of a grid may be out of sight, but none in which a cell is new."""
-    for card in with_events_as_facts(scene).cards:
+    for card in (as_written(card, scene) for card in scene.cards):
         if is_in_two_groups(card, scene):
             yield tr("in both")
         elif card.event and card.status != "down":  # Below a box, there is room only for one of the event and the role.

@@ -11,8 +11,8 @@ from typing import NamedTuple
 
 from consensus_lab.board.scenes import timer_in_words
 from consensus_lab.board.slide import FAILURE, Slide
-from consensus_lab.board.terminal.canvas import Area, Canvas, Line, Span, Spot, colored, length_of
-from consensus_lab.board.terminal.picture import draw_scene, motion_seconds
+from consensus_lab.board.terminal.canvas import Area, Canvas, Line, Span, Spot, colored
+from consensus_lab.board.terminal.picture import Size, draw_scene, motion_seconds
 from consensus_lab.board.text import width_of, wrapped
 
 __all__ = ["Drawing", "Foot", "Span", "Spot", "draw", "draw_picture", "margin_of", "motion_seconds"]
@@ -21,6 +21,8 @@ NARROWEST = 20
 WIDEST_TEXT = 110
 NARRATION_FROM = 30
 """From this height on, the narration stands below the sentence even without details."""
+QUESTION_ROWS = 6
+"""No node sits in so many rows at the bottom of the window, so that a question can take them."""
 WIDEST_ROUND = 4
 """The most cells for one round in the strip of rounds."""
 
@@ -48,7 +50,7 @@ class Foot(NamedTuple):
 
 def draw_picture(slide: Slide, width: int, height: int, *, progress: float = 1) -> Drawing:
     """The picture alone. `progress` goes from 0, where its motion begins, to 1, which is the still."""
-    canvas = draw_scene(slide, max(width, NARROWEST), height, progress=progress)
+    canvas = draw_scene(slide, Size(max(width, NARROWEST), height), progress=progress)
     return Drawing(canvas.lines(), list(canvas.spots), len(canvas.rows), canvas.overflow)
 
 
@@ -84,7 +86,8 @@ def draw(
     usual_rows = foot.usual_rows + (_most_narrated_rows(slide, text_width) + 1 if has_narration else 2)
     rows_below = max(len(words) + foot.rows, usual_rows)
     usual_height = max(height - top - usual_rows, 1)
-    canvas.paste(draw_scene(slide, canvas.width, usual_height, rows_below - usual_rows, progress), top)
+    size = Size(canvas.width, usual_height, reserve=max(QUESTION_ROWS - usual_rows, 2))
+    canvas.paste(draw_scene(slide, size, rows_below - usual_rows, progress), top)
 
     words_top = len(canvas.rows)
     for y, line in enumerate(words, words_top):
@@ -110,20 +113,19 @@ def _words(slide: Slide, width: int, has_narration: bool) -> list[Line]:
 
 
 def _most_narrated_rows(slide: Slide, width: int) -> int:
-    """The most rows that the sentence and the narration take in any round."""
-    texts = slide.frame.texts or ((slide.sentence, slide.narration),)
+    """The most rows that the sentence and the narration take in any round of the story."""
+    story = slide.frame.story or slide.frame
+    if not story.scenes:  # The run has no known end.
+        return 3
+    texts = story.texts or ((slide.sentence, slide.narration),)
     return max(len(wrapped(sentence, width)) + len(wrapped(narration, width)) for sentence, narration in texts)
 
 
 def _draw_title(canvas: Canvas, slide: Slide, area: Area, status: str, count: str) -> int:
     """The title and the variant at the left, and the status and the count at the right. Returns the row below them."""
     lines = [[Span(text, "grey", bold=True)] for text in wrapped(slide.title, area.width)] or [[]]
-    if slide.scene.variant:
-        variant = [Span(text, "amber", bold=True) for text in wrapped(f"({slide.scene.variant})", area.width)]
-        if length_of(lines[-1]) + 1 + length_of(variant) <= area.width:
-            lines[-1] += [Span(" "), *variant]
-        else:
-            lines += [[span] for span in variant]
+    if slide.scene.variant:  # It has a row of its own, so that the shorter title of a branch moves nothing.
+        lines += [[Span(text, "amber", bold=True)] for text in wrapped(f"({slide.scene.variant})", area.width)]
     for y, line in enumerate(lines):
         canvas.write(area.left, y, *line)
     at_right = [Span(count, "grey"), *(Span(text, "amber", bold=True) for text in wrapped(status, area.width))]

@@ -1,6 +1,7 @@
 """Draws the messages of a round as tokens on lines that have no label, and the links that are cut.
 
 `wires.py` finds the ways. A line is heavy if its message has arrived, and dashed otherwise. Its tip tells the fate.
+A faint message has a thin grey line, and is left out if that would cross another.
 """
 
 from __future__ import annotations
@@ -10,14 +11,24 @@ from typing import NamedTuple
 
 from consensus_lab.board.slide import DASHED, FAILURE, Arrow, Scene, tone_in
 from consensus_lab.board.terminal.canvas import Area, Canvas, Span, Spot
-from consensus_lab.board.terminal.wires import AROUND_TOKEN, Cell, Fan, Router, Stage, Wire, fans_of, token_text
+from consensus_lab.board.terminal.wires import (
+    AROUND_TOKEN,
+    MOST_FANS,
+    Cell,
+    Fan,
+    Router,
+    Stage,
+    Wire,
+    fans_of,
+    token_text,
+)
 from consensus_lab.board.text import width_of, wrapped
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.picture import Chip
 
-MOST_FANS = 3
-"""With more trunks than these, nobody can follow the lines."""
+MOST_WITH_FAINT = 3
+"""A picture that has so many trunks gets no further one for faint messages."""
 TIPS = {"arrived": "▶◀▲▼", "refused": "⊘⊘⊘⊘", "flying": "▷◁△▽", "held": "✂✂✂✂", "lost": "✗✗✗✗"}
 """For each fate, the tips that point right, left, up and down. Messages that share a tip show the first fate."""
 TIP_TONES = {"refused": "amber", "held": FAILURE, "lost": FAILURE}
@@ -28,6 +39,7 @@ JOINTS = {
     "dru": "┣├", "dlu": "┫┤", "dlr": "┳┬", "lru": "┻┴", "dlru": "╋┼",
 }  # fmt: skip
 """The heavy and the dashed character, by the directions in which lines leave a cell, in alphabetical order."""
+THIN = str.maketrans("╌┊", "─│")
 
 
 class OneWayCut:
@@ -42,29 +54,28 @@ class Traffic(NamedTuple):
     """What has become of a round's messages on the canvas."""
 
     unplaced: list[Arrow]  # those for which there was no room
-    guests: dict[Arrow, Area]  # where the name of a message's sender stands, if that sender has no box
     tokens: dict[Arrow, Area]  # the level stretch of each message's line on which its token comes to rest
 
 
 def draw_messages(canvas: Canvas, stage: Stage, scene: Scene, travel: float = 1) -> Traffic:
     """Draw the messages of a scene, when they have come the share `travel` of their way."""
     arrows = [arrow for arrow in scene.arrows if arrow.sender in stage.seats or arrow.to in stage.seats]
+    faint = [arrow for arrow in arrows if arrow.is_faint]
+    arrows = [arrow for arrow in arrows if not arrow.is_faint]
     exchange = _exchange_in(arrows, stage, scene)
     if exchange and _draw_exchange(canvas, stage, scene, exchange, travel):
         arrows = [arrow for arrow in arrows if arrow not in exchange]
     router, unplaced = _routed(canvas, stage, scene, arrows)
     if not stage.tears:
         _route_cuts(router, scene)
+    _route_faint(router, scene, faint)
 
-    guests = {}
     tokens = {}
     wires = [wire for net in router.nets for wire in net]
     for wire in wires:
         if wire.name:
-            name = Span(wire.name, "grey") if wire.arrow.is_earlier else Span(wire.name, bold=True)
+            name = Span(wire.name, "grey") if _is_faded(wire.arrow) else Span(wire.name, bold=True)
             canvas.write(*wire.name_at, name)
-            if wire.arrow.sender not in stage.seats:
-                guests[wire.arrow] = Area(*wire.name_at, width_of(wire.name), 1)
         if wire.token_at is not None:
             tokens[wire.arrow] = _stretch_in_row(wire, wire.token_at[1])
     for wire in wires:
@@ -74,7 +85,7 @@ def draw_messages(canvas: Canvas, stage: Stage, scene: Scene, travel: float = 1)
     _draw_lines(canvas, scene, router.nets, travel)
     for net in router.nets:
         _count_at_tear(canvas, stage, scene, net, travel)
-    return Traffic(unplaced, guests, tokens)
+    return Traffic(unplaced, tokens)
 
 
 def _stretch_in_row(wire: Wire, row: int) -> Area:
@@ -121,17 +132,31 @@ def _routed(canvas: Canvas, stage: Stage, scene: Scene, arrows: list[Arrow]) -> 
     return min(attempts, key=lambda attempt: (len(attempt[1]), len(attempt[0].nets)))
 
 
+def _route_faint(router: Router, scene: Scene, arrows: list[Arrow]) -> None:
+    """Add the messages that are no part of the main event, as far as they have clean ways."""
+    stage = router.stage
+    inner = [arrow for arrow in arrows if len({arrow.sender, arrow.to} & stage.seats.keys()) == 2]
+    torn = _fans_into_tears(inner, stage, scene)
+    whole = [arrow for arrow in inner if not (stage.tears and (arrow.sender, arrow.to) in scene.cuts)]
+    for fan in [*fans_of(whole, stage.wing), *torn]:
+        if not router.join_fan(fan) and len(router.nets) < MOST_WITH_FAINT:
+            router.route_fan(fan, is_alone=False)
+    _route_stubs(
+        router, [arrow for arrow in arrows if arrow not in inner and arrow.sender != arrow.to], at_sender=False
+    )
+
+
 def _fans_with_earlier(arrows: list[Arrow], stage: Stage) -> tuple[list[Fan], list[Arrow]]:
     """The fans for these arrows, and those that are left for stubs.
 
     Messages of earlier rounds must not distract, so they get lines only if these need no further trunk.
     """
     current = [arrow for arrow in arrows if not arrow.is_earlier]
-    fans = fans_of(current, stage.seats)
+    fans = fans_of(current, stage.wing)
     stragglers: list[Arrow] = []
     earlier = [arrow for arrow in arrows if arrow.is_earlier]
-    for fan in fans_of(earlier, stage.seats):
-        together = fans_of([*current, *fan.arrows], stage.seats)
+    for fan in fans_of(earlier, stage.wing):
+        together = fans_of([*current, *fan.arrows], stage.wing)
         if len(together) <= max(len(fans), 1):
             current += fan.arrows
             fans = together
@@ -183,7 +208,7 @@ def _route_cuts(router: Router, scene: Scene) -> None:
         if frozenset((sender, to)) not in busy and not (is_two_way and sender > to):
             kind = TwoWayCut if is_two_way else OneWayCut
             cuts.append(Arrow(sender, to, "", "", "flying", kind=kind, token=Chip("✂", "red")))
-    fans = fans_of([cut for cut in cuts if cut.sender in seats and cut.to in seats], seats)
+    fans = fans_of([cut for cut in cuts if cut.sender in seats and cut.to in seats], router.stage.wing)
     if len(fans) <= 2:
         for fan in fans:
             router.route_fan(fan, is_alone=False)
@@ -197,13 +222,17 @@ def _is_cut(arrow: Arrow) -> bool:
     return arrow.kind in (OneWayCut, TwoWayCut)
 
 
+def _is_faded(arrow: Arrow) -> bool:
+    return arrow.is_faint or arrow.is_earlier
+
+
 def _is_at_rest(arrow: Arrow, travel: float) -> bool:
     return travel >= 1 or arrow.is_earlier or _is_cut(arrow)
 
 
 def _tone(arrow: Arrow, scene: Scene) -> str:
-    """A token without a color of its own has that of its sender. One of an earlier round is faded."""
-    if arrow.is_earlier:
+    """A token without a color of its own has that of its sender. A faint one is grey."""
+    if _is_faded(arrow):
         return "grey"
     if arrow.token.tone != "ink":
         return tone_in(arrow.token)
@@ -223,7 +252,10 @@ def _reached(wire: Wire, travel: float) -> int:
 def _draw_token(canvas: Canvas, wire: Wire, tone: str, travel: float) -> None:
     arrow, width = wire.arrow, width_of(wire.token)
     is_moving = not _is_at_rest(arrow, travel)
-    token = Span(wire.token, tone, bold=True, filled=is_moving or arrow.fate not in DASHED)
+    if not width:
+        return
+    is_bright = not _is_faded(arrow)
+    token = Span(wire.token, tone, bold=is_bright, filled=is_bright and (is_moving or arrow.fate not in DASHED))
     if is_moving:
         x, y = wire.path[_reached(wire, travel)]
         # Near a box, the token moves aside until it has room. Tokens on one trunk hide each other.
@@ -246,7 +278,7 @@ def _ends_in_tear(wire: Wire, stage: Stage) -> bool:
 def _draw_tips(canvas: Canvas, stage: Stage, scene: Scene, net: list[Wire], travel: float) -> None:
     """The tip of each wire. Where answers share one, a fate that it does not tell stands beside the token."""
     tip_fates: dict[Cell, str] = {}
-    for wire in sorted(net, key=lambda wire: list(TIPS).index(wire.arrow.fate)):
+    for wire in sorted(net, key=lambda wire: (wire.arrow.is_faint, list(TIPS).index(wire.arrow.fate))):
         arrow = wire.arrow
         if arrow.kind is TwoWayCut or not _is_at_rest(arrow, travel):
             continue
@@ -283,16 +315,17 @@ def _draw_lines(canvas: Canvas, scene: Scene, nets: list[list[Wire]], travel: fl
         directions: dict[Cell, set[str]] = {}
         owners: dict[Cell, Arrow] = {}
         # A cell that several messages pass has the style of one that has arrived.
-        for wire in sorted(net, key=lambda wire: wire.arrow.fate in DASHED):
+        for wire in sorted(net, key=lambda wire: (wire.arrow.is_faint, wire.arrow.fate in DASHED)):
             for cell, ways in list(_strokes(wire))[: _reached(wire, travel) + 1]:
                 directions.setdefault(cell, set()).update(ways)
                 owners.setdefault(cell, wire.arrow)
         for cell, ways in directions.items():
             arrow = owners[cell]
             heavy, dashed = tuple(JOINTS["".join(sorted(ways))])
+            solid = dashed.translate(THIN) if arrow.is_faint else heavy
             tone = "grey" if arrow.fate in ("lost", "held") else _tone(arrow, scene)
             if cell not in characters or "u" in ways:
-                characters[cell] = Span(dashed if arrow.fate in DASHED else heavy, tone)
+                characters[cell] = Span(dashed if arrow.fate in DASHED else solid, tone)
             # A trunk belongs to several messages, so a click on it means none.
             is_clickable = ways == {"l", "r"} and not _is_cut(arrow)
             canvas.spots.append(Spot(*cell, 1, 1, arrow if is_clickable else None))
@@ -307,8 +340,6 @@ def _count_at_tear(canvas: Canvas, stage: Stage, scene: Scene, net: list[Wire], 
         return
     text = tr("{count} lost", count=len(net)) if first.arrow.fate == "lost" else tr("{count} stuck", count=len(net))
     label = [Span(f" {text} ", FAILURE, bold=True, filled=True)]
-    if first.token_at is None and len({wire.token for wire in net}) == 1:
-        label.append(Span(f"{first.token} ", _tone(first.arrow, scene), bold=True))
     x, y = first.path[-1]
     width = sum(width_of(span.text) for span in label)
     if not canvas.write_if_unused(x + 1, y, *label):

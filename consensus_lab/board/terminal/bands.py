@@ -13,7 +13,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Phases
 
 WIDEST_PHASE = 26
-ROOM_IN_TEAR = 24
+ROOM_IN_TEAR = 20
 """The columns of a tear that its verdicts leave for its title and for lost messages."""
 
 
@@ -26,7 +26,7 @@ def _phase_widths(names: Sequence[str], room: int) -> list[int]:
 
 def draw_phases(canvas: Canvas, phases: Phases, rows: int) -> None:
     """The names in the first row. A second row says what the current phase means, and who is in another one."""
-    widths = _phase_widths(phases.names, canvas.width)
+    widths = _phase_widths(phases.names, canvas.width - 2)
     left = (canvas.width - sum(widths) - len(widths) + 1) // 2
     lefts = list(accumulate((width + 1 for width in widths), initial=left))
     for place, (name, width) in enumerate(zip(phases.names, widths, strict=True)):
@@ -46,7 +46,7 @@ def draw_phases(canvas: Canvas, phases: Phases, rows: int) -> None:
         notes[place] = Span(shortened("▴ " + " ".join(nodes), widths[place]), "grey")
     for place, note in notes.items():
         x = lefts[place] + (widths[place] - width_of(note.text)) // 2
-        canvas.write_if_unused(max(0, min(x, canvas.width - width_of(note.text))), 1, note)
+        canvas.write_if_unused(max(1, min(x, canvas.width - 1 - width_of(note.text))), 1, note)
 
 
 def _verdict(verdict: SideVerdict, pointer: str = "") -> Span:
@@ -63,7 +63,7 @@ def draw_tears(canvas: Canvas, scene: Scene, tears: Sequence[Tear], share: float
     """Draw each tear up to this share of the width. It leaves gaps for the lines that end in it or cross it."""
     for place, tear in enumerate(tears):
         end = round(canvas.width * share)
-        is_crowded = bool(scene.verdicts) and not tear.has_verdict_rows
+        is_crowded = bool(scene.verdicts)
         title = Span(f" {tr('SPLIT') if is_crowded else tr('NETWORK SPLIT')} ", bold=True, filled=True)
         for x in range(2, end - width_of(title.text)):
             if canvas.write_if_unused(x, tear.y, title):
@@ -83,16 +83,13 @@ def _wordings(verdict: SideVerdict) -> list[SideVerdict]:
 
 def _draw_verdicts(canvas: Canvas, scene: Scene, tear: Tear, is_first: bool) -> None:
     """Each side has its verdict at the tear above it, except for the first, which has no such tear."""
-    verdicts = [(scene.verdicts[tear.below], 1, "▼ ")]
+    verdicts = [(scene.verdicts[tear.below], "▼ ")]
     if is_first:
-        verdicts.append((scene.verdicts[tear.above], -1, "▲ "))
-    for verdict, step, pointer in verdicts:
-        if tear.has_verdict_rows:
-            y, spans = tear.y + step, [_verdict(each) for each in _wordings(verdict)]
-        else:
-            y, spans = tear.y, [_verdict(each, pointer) for each in _wordings(verdict)]
-            fair_share = (canvas.width - ROOM_IN_TEAR) // len(verdicts)
-            spans = [span for span in spans if width_of(span.text) <= fair_share] or spans[-1:]
-            spans.append(_verdict(verdict._replace(text=""), pointer))  # its sign and its color say the same
-        if not any(_write_from_right(canvas, y, [span]) for span in spans):
+        verdicts.append((scene.verdicts[tear.above], "▲ "))
+    fair_share = (canvas.width - ROOM_IN_TEAR) // len(verdicts)
+    for verdict, pointer in verdicts:
+        spans = [_verdict(each, pointer) for each in _wordings(verdict)]
+        spans = [span for span in spans if width_of(span.text) <= fair_share] or spans[-1:]
+        spans.append(_verdict(verdict._replace(text=""), pointer))  # its sign and its color say the same
+        if not any(_write_from_right(canvas, tear.y, [span]) for span in spans):
             canvas.left_out.append(verdict.text)

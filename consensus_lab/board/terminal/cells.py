@@ -10,6 +10,7 @@ from consensus_lab.board.terminal.canvas import Area, Canvas, Line, Span, colore
 from consensus_lab.board.terminal.columns import Columns
 from consensus_lab.board.terminal.feet import brace_height, foot_lines
 from consensus_lab.board.terminal.rows import LONGEST_TITLE, Rows
+from consensus_lab.board.terminal.scrolling import ELLIPSIS, Window
 from consensus_lab.board.terminal.shapes import BORDERS, Label, chip_width, draw_chip, edge
 from consensus_lab.board.text import width_of
 from consensus_lab.language.sentences import tr
@@ -19,18 +20,23 @@ from consensus_lab.presentation.picture import Brace, Grid, Group, Limit
 class Cells:
     """The cells of one grid on a canvas."""
 
-    def __init__(self, canvas: Canvas, grid: Grid, rows: Rows, columns: Columns) -> None:
+    def __init__(self, canvas: Canvas, grid: Grid, rows: Rows, columns: Columns, window: Window) -> None:
         self.canvas = canvas
         self.keys = columns.keys
         self.grid = grid
         self.rows = rows
         self.left = columns.cells
         self.gap = columns.gap
-        self.window = columns.window
+        self.window = window.indexes
+        self.end = max(self.window, default=-1) + 1
         self.labels: list[Label] = []  # they may reach into the gutter, so they are drawn after the messages
         self.places: dict[Any, Area] = {}  # of each column in sight; only the left edge and the width count
         x = columns.cells + columns.gap // 2
+        self.ellipses: list[int] = []  # where columns are left out between two that are in sight
         for index in self.window:
+            if index in window.after_gaps:
+                self.ellipses.append(x)
+                x += ELLIPSIS
             self.places[self.keys[index]] = Area(x, 0, columns.cell_widths[index] - columns.gap, 0)
             x += columns.cell_widths[index]
         self.shown = [key for key in self.places if key in grid.columns]
@@ -61,10 +67,12 @@ class Cells:
             if chip.gauge is None and chip_width(chip, has_inline_label=False) > area.width:
                 chip = chip._replace(text="…", label="")  # most of this bar is out of sight
             draw_chip(self.canvas, area, chip)
-        for key in self.shown:
-            if key != self.timers:
-                place = self.places[key]
-                self.canvas.write_if_unused(place.left + (place.width - 1) // 2, middle, Span("·", "faint"))
+            is_flat = size == 1 and self.rows.spacing.pitch > 1
+            if is_flat and chip.label and chip_width(chip, has_inline_label=True) > area.width:
+                left = area.left + (area.width - width_of(chip.label)) // 2
+                self.canvas.write_if_unused(left, middle + 1, Span(chip.label, "grey"))
+        for x in self.ellipses:
+            self.canvas.write_if_unused(x, middle, Span("…", "amber"))
 
     def _write_in_column(self, place: Area, y: int, line: Line) -> None:
         """Write words above or below a column. They may reach into the gaps beside it."""
@@ -75,12 +83,13 @@ class Cells:
         for key in self.shown:
             head, place = self.grid.columns[key].head, self.places[key]
             self._write_in_column(place, self.rows.head, colored(head.text, tone_in(head), bold=head.tone != "grey"))
-            if width_of(head.label) < place.width + self.gap:
+            has_free_row = self.rows.head > self.rows.phases  # A branch may have labels that its story lacks.
+            if has_free_row and width_of(head.label) + 2 <= place.width + self.gap:
                 self._write_in_column(place, self.rows.head - 1, colored(head.label, "grey"))
 
         indexes = [index for index, key in enumerate(self.keys) if key in self.grid.columns]
-        earlier = sum(index < self.window.start for index in indexes)
-        later = sum(index >= self.window.stop for index in indexes)
+        earlier = sum(index < min(self.window, default=0) for index in indexes)
+        later = sum(index >= self.end for index in indexes)
         more = tr("‹ more") if self.grid.lacks_earlier else tr("‹ {count} more", count=earlier)
         counts = [more] if earlier else []
         right = self._left_of_cells()
@@ -88,8 +97,8 @@ class Cells:
             counts.append(tr("{count} more ›", count=later))
         if counts:
             text = "  ".join(counts)
-            self.canvas.write(max(right - width_of(text), 0), self.rows.head, Span(text, "amber"))
-            right -= width_of(text) + 2
+            self.labels.append(Label(right - 1, self.rows.head, text, "amber"))
+            right -= width_of(text) + 3
         if any(key != self.timers for key in self.shown):
             title = self.grid.title
             if width_of(title) > LONGEST_TITLE:
@@ -104,7 +113,7 @@ class Cells:
 
         Beside the title "log index", their mere number would be taken for a number of entries.
         """
-        hidden = [key for key in self.keys[self.window.stop :] if key in self.grid.columns]
+        hidden = [key for key in self.keys[self.end :] if key in self.grid.columns]
         if any(key not in self.grid.asides for key in hidden):
             return False
         names = tr(", ").join(self.grid.columns[key].head.text for key in hidden)
@@ -120,11 +129,11 @@ class Cells:
     def _draw_feet(self, free_rows: list[int]) -> None:
         for key in self.shown:
             place = self.places[key]
-            lines = foot_lines(self.grid, key, place.width + self.gap - 1)
+            lines = foot_lines(self.grid, key, place.width + self.gap - 2)
             for y, line in zip(free_rows, lines, strict=False):
                 self._write_in_column(place, y, line)
         if free_rows and any(self.grid.columns[key].foot.text for key in self.shown):
-            self.labels.append(Label(self._left_of_cells(), free_rows[0], self.grid.feet))
+            self.labels.append(Label(self._left_of_cells() - 1, free_rows[0], self.grid.feet))
 
     def _draw_group(self, group: Group) -> None:
         """A frame around each run of neighboring rows. Lanes without a row between them get only its sides."""
@@ -149,7 +158,7 @@ class Cells:
         """A line from the heads down to the row `y`, which has its words."""
         if limit.after in self.places:
             x = self.places[limit.after].right
-        elif limit.after not in self.keys and self.window.start == 0:
+        elif limit.after not in self.keys and 0 in self.window:
             x = self.left - 1  # no column is kept, as when a whole log is cut off
         else:
             return

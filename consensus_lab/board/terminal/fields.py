@@ -11,7 +11,7 @@ from consensus_lab.board.slide import Frame, Scene
 from consensus_lab.board.terminal.canvas import Area, Canvas, Span, colored, length_of
 from consensus_lab.board.terminal.columns import Loss
 from consensus_lab.board.terminal.motion import Moment
-from consensus_lab.board.terminal.nodes import Slots, box_width, draw_node, state_lines
+from consensus_lab.board.terminal.nodes import box_width, draw_node, state_lines
 from consensus_lab.board.terminal.shapes import draw_chip
 from consensus_lab.board.terminal.wires import Stage
 from consensus_lab.board.text import digits, width_of, wrapped
@@ -75,8 +75,8 @@ class BytesPlan:
         """Returns the first row below them."""
         x, y = 1, 0
         for card in scene.cards:
-            size = box_width([card.name], has_star=card.standing.rank == "leader")
-            words = [span for line in state_lines(card, Slots(1), self.width - size - 3) for span in line]
+            size = box_width([card.name])
+            words = [span for line in state_lines(card, 1, self.width - size - 3) for span in line]
             if x > 1 and x + size + 1 + length_of(words) > self.width:
                 x, y = 1, y + 1
             draw_node(canvas, card, Area(x, y, size, 1))

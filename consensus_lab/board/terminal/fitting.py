@@ -13,6 +13,8 @@ from consensus_lab.presentation.picture import Chip, Grid, Item, Tree
 WORD = re.compile(r"[^\s,;，；、。：]+")
 LONG_VALUE = 16
 SHORTENED_VALUE = 10
+FEWEST_ITEMS = 4
+"""A tree keeps so many lines, however low the window is."""
 AFTER_ALL_PATHS = ("\U0010ffff",)
 
 
@@ -76,12 +78,6 @@ def abridged(note: str, width: int, most_lines: int) -> str:
             break
         best = beginning
     return best
-
-
-def with_fewer_items(scene: Scene, most: int) -> Scene:
-    """The scene with at most so many lines in its tree."""
-    body = scene.board.body
-    return replace(scene, board=scene.board._replace(body=pruned(body, most))) if isinstance(body, Tree) else scene
 
 
 def pruned(tree: Tree, most: int, last_first: bool = False) -> Tree:

@@ -3,25 +3,33 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from copy import copy
 
 from consensus_lab.board.slide import Frame, Scene
 from consensus_lab.board.terminal.bands import draw_phases
-from consensus_lab.board.terminal.canvas import Area, Canvas, Span, length_of
+from consensus_lab.board.terminal.canvas import Area, Canvas, Span
 from consensus_lab.board.terminal.cells import Cells
-from consensus_lab.board.terminal.columns import Columns, plan_columns
+from consensus_lab.board.terminal.columns import (
+    CALM_FITS,
+    EDGE,
+    FITS,
+    Columns,
+    Loss,
+    hidden_news,
+    plan_columns,
+    with_cells_of,
+)
 from consensus_lab.board.terminal.motion import Moment
 from consensus_lab.board.terminal.nodes import (
-    caption_of,
-    draw_in_lane,
-    draw_in_wing,
+    as_written,
+    box_width,
     draw_node,
-    in_both,
+    draw_words,
     is_in_two_groups,
-    steps_forward,
-    with_groups,
+    is_speaker,
+    with_role,
 )
-from consensus_lab.board.terminal.rows import RowPlanner, Rows, Wing
-from consensus_lab.board.terminal.shapes import inline
+from consensus_lab.board.terminal.rows import RowPlanner, Rows, Wing, partner_of_client
 from consensus_lab.board.terminal.wires import Seat, Stage
 from consensus_lab.board.text import width_of
 from consensus_lab.kernel import Address
@@ -34,47 +42,67 @@ class GridPlan:
     def __init__(self, frame: Frame, width: int, height: int, heights: Sequence[int]) -> None:
         self.frame = frame
         self.width = width
-        self.planner = RowPlanner(frame, height, heights)
-        rows = {}
-        for index, scene in enumerate(frame.scenes):
-            if isinstance(scene.board.body, Grid):
-                rows[index] = self.planner.rows_for(scene, heights[index])
-        usual = {index: own for index, own in rows.items() if self._is_usual(own)}
-        self._columns = plan_columns(frame, usual or rows, width)
-        self.loss = max(columns.loss for columns in self._columns.values())
-        self._own_columns: dict[tuple[int, int], Columns] = {}
+        self.planner, self.columns = self._planned(height, heights, has_words_below=False)
+        if self.planner.wing and _badness(self.columns) > (Loss.NOTHING, 0, 0):
+            planner, columns = self._planned(height, heights, has_words_below=True)
+            scene = next(scene for scene in frame.scenes if isinstance(scene.board.body, Grid))
+            is_acceptable = not planner.rows_for(scene, height).wing.is_cramped or self.loss >= Loss.A_CHANGE
+            if is_acceptable and _badness(columns) < _badness(self.columns):
+                self.planner, self.columns = planner, columns
 
-    def _is_usual(self, rows: Rows) -> bool:
-        """Whether the nodes have as many rows for their words as in most rounds."""
-        has_flat_wing = bool(rows.tears and rows.wing.tops) and rows.wing.spacing.size == 1
-        usual = self.planner.spacing
-        has_lost_captions = self.planner.wants_captions and usual.pitch > usual.size > 1 and not rows.has_captions
-        return rows.spacing.text_rows == usual.text_rows and not has_flat_wing and not has_lost_captions
+    def _planned(self, height: int, heights: Sequence[int], has_words_below: bool) -> tuple[RowPlanner, Columns]:
+        planner = RowPlanner(self.frame, self.width, height, heights, has_words_below)
+        scenes = [scene for scene in self.frame.scenes if isinstance(scene.board.body, Grid)]
+        planned = [(scene, planner.rows_for(scene, height)) for scene in scenes]
+        return planner, plan_columns(self.frame, planned, self.width)
 
-    def _columns_for(self, index: int, height: int, rows: Rows) -> Columns:
-        """A scene with lower lanes than the others needs wider ones."""
-        if index in self._columns and self._is_usual(rows):
-            return self._columns[index]
-        if (index, height) not in self._own_columns:
-            self._own_columns[index, height] = plan_columns(self.frame, {index: rows}, self.width)[index]
-        return self._own_columns[index, height]
+    @property
+    def loss(self) -> Loss:
+        return self.columns.loss
+
+    def for_branch(self, frame: Frame) -> GridPlan | None:
+        """A plan for other scenes with the same seats. None if they have a node or a row that has no seat."""
+        story = self.planner.frame
+        if not (set(frame.nodes) <= set(story.nodes) and set(frame.rows) <= set(story.rows)):
+            return None
+        plan = copy(self)
+        plan.frame = frame
+        plan.columns = with_cells_of(frame, self.columns, self.width)
+        return plan
+
+    def is_as_good_as(self, fresh: GridPlan) -> bool:
+        """Whether these seats leave room for all that a plan shows which was measured for the same scenes."""
+        own, other = self.planner, fresh.planner
+        has_rows = own.has_row_above_heads >= other.has_row_above_heads and own.most_feet >= other.most_feet
+        has_phases = own.shape.phases > 0 or other.shape.phases == 0
+        has_columns = all(has >= needs for has, needs in zip(self.columns.widths, fresh.columns.least, strict=True))
+        return has_rows and has_phases and has_columns and self.loss <= fresh.loss
+
+    def _rows_of(self, index: int, height: int) -> Rows:
+        scenes = self.frame.scenes
+        return self.planner.rows_for(scenes[index], height, partner_of_client(scenes[: index + 1]))
 
     def draw(self, canvas: Canvas, index: int, height: int, moment: Moment) -> Stage:
         """Draw a moment of the scene with this index, without its messages."""
         scene, grid = moment.scene, moment.scene.board.body
         assert isinstance(grid, Grid)
-        rows = self.planner.rows_for(self.frame.scenes[index], height)
-        columns = self._columns_for(index, height, rows)
+        rows, columns = self._rows_of(index, height), self.columns
         if moment.split < 1:
-            rows = _on_the_way(self.planner.rows_for(self.frame.scenes[index - 1], height), rows, moment.split)
-        if scene.board.phases is not None:
+            rows = _on_the_way(self._rows_of(index - 1, height), rows, moment.split)
+        if scene.board.phases is not None and rows.phases:
             draw_phases(canvas, scene.board.phases, rows.phases)
-        seats = draw_wing(canvas, scene, rows.wing, range(columns.wing, columns.gutter), columns.wing_box_width)
-        seats |= _draw_lanes(canvas, moment, grid, rows, columns)
-        cells = Cells(canvas, grid, rows, columns)
+        seats = draw_wing(canvas, scene, rows.wing, range(columns.wing, columns.gutter), height)
+        seats |= _draw_lanes(canvas, scene, rows, columns, height)
+        cells = Cells(canvas, grid, rows, columns, columns.windows[index])
         cells.draw()
-        body = Area(columns.line, rows.head, self.width - columns.line, rows.feet.start - rows.head)
+        bottom = max(rows.bottom, rows.feet.start + self.planner.most_feet)
+        body = Area(columns.line, rows.head, self.width - columns.line, bottom - rows.head)
         return Stage(seats, range(columns.gutter, columns.line), body, rows.tears, labels=cells.labels)
+
+
+def _badness(columns: Columns) -> tuple[Loss, int, int]:
+    """What some columns hide, and then how far they squeeze the words."""
+    return *hidden_news(columns), max(FITS.index(columns.fit) + 1 - CALM_FITS, 0)
 
 
 def _on_the_way(before: Rows, after: Rows, share: float) -> Rows:
@@ -87,20 +115,35 @@ def _on_the_way(before: Rows, after: Rows, share: float) -> Rows:
     return after._replace(lanes=lanes)
 
 
-def draw_wing(canvas: Canvas, scene: Scene, wing: Wing, columns: range, box_width: int) -> dict[Address, Seat]:
+def _above(room: Area, height: int) -> Area:
+    """The part of an area that lies within the first `height` rows, but at least its first row."""
+    return room._replace(height=min(room.height, max(height - room.top, 1)))
+
+
+def draw_wing(canvas: Canvas, scene: Scene, wing: Wing, columns: range, height: int) -> dict[Address, Seat]:
     """Draw the nodes that have no lane in these columns."""
+    width = box_width(list(wing.tops))
     seats = {}
     for card in scene.cards:
-        if card.name in wing.tops:
-            box = Area(columns.stop - box_width, wing.tops[card.name], box_width, wing.spacing.size)
-            draw_node(canvas, card, box)
-            draw_in_wing(canvas, card, box, wing.spacing.pitch, columns.start)
-            seats[card.name] = Seat(box, is_in_wing=True)
+        if card.name not in wing.tops:
+            continue
+        if wing.has_words_below:
+            box = Area(columns.start, wing.tops[card.name], width, wing.size)
+            room = Area(box.left, box.bottom, len(columns), min(wing.text_rows, height - box.bottom))
+        else:
+            box = Area(columns.stop - width, wing.tops[card.name], width, wing.size)
+            room = _above(Area(EDGE, box.top, box.left - 1 - EDGE, wing.text_rows), height)
+        draw_node(canvas, card, box, is_speaking=is_speaker(card, scene))
+        if room.height > 0:
+            draw_words(canvas, with_role(as_written(card, scene)), box, room)
+        seats[card.name] = Seat(box, is_in_wing=True)
     return seats
 
 
-def _draw_lanes(canvas: Canvas, moment: Moment, grid: Grid, rows: Rows, columns: Columns) -> dict[Address, Seat]:
-    cards = {card.name: card for card in moment.scene.cards}
+def _draw_lanes(canvas: Canvas, scene: Scene, rows: Rows, columns: Columns, height: int) -> dict[Address, Seat]:
+    grid = scene.board.body
+    assert isinstance(grid, Grid)
+    cards = {card.name: card for card in scene.cards}
     size = rows.spacing.size
     seats = {}
     for lane, middle in rows.lanes.items():
@@ -109,16 +152,9 @@ def _draw_lanes(canvas: Canvas, moment: Moment, grid: Grid, rows: Rows, columns:
                 canvas.write(columns.cells - 1 - width_of(lane), middle, Span(lane, "grey", bold=True))
             continue
         card = cards[lane]
-        is_in_front = steps_forward(card)
-        forward = moment.forward.get(lane, float(is_in_front))
-        left = round(columns.line + (columns.front - columns.line) * forward)
-        box = Area(left, middle - size // 2, columns.box_width + (2 if is_in_front else 0), size)
-        is_shared = is_in_two_groups(card, moment.scene)
-        draw_node(canvas, card, box, is_lit=is_shared)
-        if rows.has_captions:
-            caption = inline(in_both()) if is_shared and card.status == "up" else caption_of(card)
-            canvas.write(max(box.left + (box.width - length_of(caption)) // 2, 0), box.bottom, *caption)
-        else:
-            draw_in_lane(canvas, with_groups(card, moment.scene), box, rows.spacing.text_rows, right=columns.cells - 1)
-        seats[lane] = Seat(box, is_in_front=is_in_front and forward == 1)
+        box = Area(columns.line, middle - size // 2, columns.widths.box, size)
+        draw_node(canvas, card, box, is_in_two_groups(card, scene), is_speaker(card, scene))
+        room = Area(box.right + 1, box.top, columns.widths.words - 2, rows.spacing.text_rows)
+        draw_words(canvas, as_written(card, scene), box, _above(room, height))
+        seats[lane] = Seat(box)
     return seats

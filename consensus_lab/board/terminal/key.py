@@ -30,7 +30,7 @@ def explain_signs(canvas: Canvas, scene: Scene, lines: Mapping[Arrow, Area], hei
         else:
             written = [_write_beside(canvas, arrow, words, lines, height) for arrow in arrows]
             is_explained = all(written)
-        if arrows and not is_explained:
+        if not is_explained and not all(arrow.is_faint for arrow in arrows):
             unexplained.append(f"{TIPS[fate][0]} {words}")
     if not scene.details:  # The details have a whole legend.
         written_so_far = "".join(span.text for line in canvas.lines() for span in line)
@@ -61,8 +61,11 @@ def _meanings_of_boxes(scene: Scene) -> Iterator[str]:
     has_pencil = any(chip.text.startswith(PENCIL) for chip in chips_of(scene))
     if has_pencil or any(card.writing for card in scene.cards):
         yield f"{PENCIL} {tr('not on disk yet')}"
+    # An outline means something only in contrast to a filled box.
+    has_solid_box = any(chip.look == "solid" for chip in chips_of(scene))
     for chip in reversed(legend_of_cells(scene.board)):  # A legend ends with what is final, which matters most.
-        if chip.look in ("solid", "hollow") or (chip.look == "dashed" and not has_pencil):
+        is_needed = {"solid": True, "hollow": has_solid_box, "dashed": not has_pencil}
+        if is_needed.get(chip.look):
             yield box_in_words(chip)
 
 

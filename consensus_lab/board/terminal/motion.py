@@ -10,12 +10,11 @@ from dataclasses import replace
 from typing import Any, Literal, NamedTuple
 
 from consensus_lab.board.slide import Scene
-from consensus_lab.board.terminal.nodes import steps_forward
 from consensus_lab.kernel import Address
 from consensus_lab.presentation.picture import Chip, Column, Grid
 
-Part = Literal["time", "cause", "travel", "effect"]
-SECONDS: dict[Part, float] = {"time": 1.2, "cause": 0.6, "travel": 1.0, "effect": 0.4}
+Part = Literal["time", "split", "travel"]
+SECONDS: dict[Part, float] = {"time": 1.2, "split": 0.6, "travel": 1.0}
 CellKey = tuple[str, Any]
 
 
@@ -24,7 +23,6 @@ class Moment(NamedTuple):
 
     scene: Scene  # with the nodes and cells that have not changed yet as they were before
     travel: float | None = 1  # how far the tokens have come; None while no message is drawn
-    forward: Mapping[Address, float] = {}  # for a node that slides along its lane: 0 in the line, and 1 in front
     split: float = 1  # how far the sides have moved to their new rows
 
 
@@ -33,12 +31,6 @@ def _receivers(scene: Scene) -> set[Address]:
     down = {card.name for card in scene.cards if card.status == "down"}
     late = {arrow.to for arrow in scene.arrows if arrow.fate in ("arrived", "refused")}
     return late | {arrow.sender for arrow in scene.arrows if arrow.sender in down}
-
-
-def _movers(before: Scene, after: Scene) -> set[Address]:
-    """The nodes that step forward or back."""
-    was_in_front = {card.name: steps_forward(card) for card in before.cards}
-    return {card.name for card in after.cards if was_in_front.get(card.name, False) != steps_forward(card)}
 
 
 def _drained(before: Scene, after: Scene) -> dict[CellKey, float]:
@@ -63,12 +55,10 @@ def _parts(before: Scene, after: Scene) -> list[Part]:
     """The parts that the motion between two scenes has, in their order."""
     if type(before.board.body) is not type(after.board.body):
         return []
-    movers, receivers = _movers(before, after), _receivers(after)
     happens: dict[Part, bool] = {
         "time": bool(_drained(before, after)),
-        "cause": bool(movers - receivers) or before.sides != after.sides,
+        "split": before.sides != after.sides,
         "travel": any(not arrow.is_earlier for arrow in after.arrows),
-        "effect": bool(movers & receivers),
     }
     return [part for part in SECONDS if happens[part]]
 
@@ -89,21 +79,14 @@ def moment_between(before: Scene, after: Scene, progress: float) -> Moment:
 
 
 def _moment_in(part: Part, share: float, before: Scene, after: Scene) -> Moment:
-    receivers, movers = _receivers(after), _movers(before, after)
     everyone = {card.name for card in after.cards}
     if part == "time":
         scene = _with_drained_timers(_mixed(before, after, waiting=everyone), _drained(before, after), share)
         return Moment(scene, travel=None, split=0)
-    if part == "effect":
-        return Moment(after, forward=_sliding(after, movers & receivers, share))
-    scene = _mixed(before, after, waiting=receivers)
-    if part == "cause":
-        return Moment(scene, travel=None, forward=_sliding(after, movers - receivers, share), split=share)
+    scene = _mixed(before, after, waiting=_receivers(after))
+    if part == "split":
+        return Moment(scene, travel=None, split=share)
     return Moment(scene, travel=share)
-
-
-def _sliding(after: Scene, nodes: Collection[Address], share: float) -> dict[Address, float]:
-    return {card.name: share if steps_forward(card) else 1 - share for card in after.cards if card.name in nodes}
 
 
 def _mixed(before: Scene, after: Scene, waiting: Collection[Address]) -> Scene:

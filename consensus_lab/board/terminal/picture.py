@@ -1,29 +1,28 @@
-"""Draws the picture of a slide: its body, its messages, its bubble, and the lines below them.
+"""Draws the picture of a slide: its body, its messages, its speech, and the lines below them.
 
-Each part is drawn only on cells that the parts before it have left free, so nothing is covered. Messages or speech that
-find no room become a line of text below the body.
+Each part is drawn only on cells that the parts before it have left free, so nothing is covered. Messages that find no
+room become a line of text below the body.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import NamedTuple
 
 from consensus_lab.board.slide import Arrow, Frame, Scene, Slide
 from consensus_lab.board.terminal.arrows import draw_messages, in_words
 from consensus_lab.board.terminal.bands import draw_tears
-from consensus_lab.board.terminal.bubble import Mouth, Place, draw_bubble, find_place, is_free, mouths_of, quoted
-from consensus_lab.board.terminal.canvas import Area, Canvas, Line, Span
+from consensus_lab.board.terminal.canvas import Area, Canvas, Line, Span, length_of
 from consensus_lab.board.terminal.columns import Loss
 from consensus_lab.board.terminal.fields import BytesPlan
-from consensus_lab.board.terminal.fitting import abridged, with_fewer_items, with_footnotes
+from consensus_lab.board.terminal.fitting import FEWEST_ITEMS, abridged, with_footnotes
 from consensus_lab.board.terminal.grid import GridPlan
 from consensus_lab.board.terminal.key import explain_signs
 from consensus_lab.board.terminal.motion import Moment, moment_between, seconds_between
-from consensus_lab.board.terminal.nodes import with_events_as_facts
 from consensus_lab.board.terminal.remarks import paragraph, remarks_of
-from consensus_lab.board.terminal.rows import is_torn
+from consensus_lab.board.terminal.rows import Tear, is_torn
 from consensus_lab.board.terminal.shapes import draw_label
+from consensus_lab.board.terminal.speech import MOST_ROWS, speech_lines
 from consensus_lab.board.terminal.tree import TreePlan, draw_outline
 from consensus_lab.board.terminal.wires import Stage
 from consensus_lab.board.text import wrapped
@@ -36,10 +35,16 @@ FOOTNOTES_FROM = (32, 24, 16, 10, 4)
 """If a picture is too wide, texts from these widths on become footnotes, until it fits."""
 WORTH_A_FOOTNOTE = {Loss.SOME_COLUMNS: 16, Loss.A_CHANGE: 10, Loss.EVERYTHING: 0}
 """For each `loss` of a plan, the width of the shortest texts that become footnotes to avoid it."""
-FEWEST_ITEMS = 4
-"""A tree keeps so many lines, however low the window is."""
 MOST_TEXT_LINES = 2
 """The most lines for messages that could not be drawn."""
+
+
+class Size(NamedTuple):
+    """The room for a picture. No node sits in its last `reserve` rows, which a question or an alarm may need."""
+
+    width: int
+    height: int
+    reserve: int = 1
 
 
 class Still(NamedTuple):
@@ -47,13 +52,13 @@ class Still(NamedTuple):
 
     canvas: Canvas
     body_height: int
-    bubble: Place | None
+    speech: Mapping[int, Line]  # by row
 
 
 class Layout(NamedTuple):
     """What was measured of a frame, for one size of the picture."""
 
-    frame: Frame  # with footnotes in place of long texts, and without the items that have no room
+    frame: Frame  # with footnotes in place of long texts
     remarks: list[list[Line]]  # the lines below the body, for each scene
     plans: dict[type, Plan]  # by the kind of body
     body_width: int  # less than the picture's if a tree stands beside the body
@@ -74,19 +79,14 @@ def motion_seconds(slide: Slide) -> float:
     return seconds_between(slide.frame.scenes[index - 1], slide.scene) if index and slide.at else 0
 
 
-def draw_scene(slide: Slide, width: int, height: int, lent_rows: int = 0, progress: float = 1) -> Canvas:
+def draw_scene(slide: Slide, size: Size, lent_rows: int = 0, progress: float = 1) -> Canvas:
     """The picture, at the share `progress` of its motion. If it needs more rows than it has, it takes them.
 
     In this round only, the last `lent_rows` are needed for something else, such as a question.
     """
-    index, room = _index_of(slide), max(height - lent_rows, 1)
-    layout = _cached_layout(slide.frame, width, height)
+    index, width, room = _index_of(slide), size.width, max(size.height - lent_rows, 1)
+    layout = _cached_layout(slide.frame, size)
     still = _cached_still(layout, index, width, room)
-    if isinstance(slide.scene.board.body, Tree) and len(still.canvas.rows) > room:
-        # Words have taken rows that the tree needs. The layout for a lower window leaves out more of its items.
-        rows_left = still.body_height + len(layout.remarks[index])
-        layout = _cached_layout(slide.frame, width, rows_left)
-        still = _cached_still(layout, index, width, room)
     if progress >= 1 or not motion_seconds(slide):
         return still.canvas
 
@@ -95,8 +95,8 @@ def draw_scene(slide: Slide, width: int, height: int, lent_rows: int = 0, progre
     bubble = moment.scene.bubble
     # Speech travels with its message. A thought is a conclusion, so it waits for the still.
     is_spoken = bubble is not None and not bubble.is_thought and moment.travel is not None
-    if is_spoken and still.bubble and is_free(canvas, still.bubble):
-        draw_bubble(canvas, moment.scene, still.bubble)
+    if is_spoken:
+        _write_speech(canvas, still.speech)
     # An alarm that was raised before this round stays in sight.
     if layout.frame.scenes[index - 1].alarm == moment.scene.alarm:
         _add_below(canvas, layout.remarks[index], room)
@@ -104,10 +104,10 @@ def draw_scene(slide: Slide, width: int, height: int, lent_rows: int = 0, progre
     return canvas
 
 
-def _cached_layout(frame: Frame, width: int, height: int) -> Layout:
-    key = ("terminal", width, height, language())
+def _cached_layout(frame: Frame, size: Size) -> Layout:
+    key = ("terminal", size, language())
     if key not in frame.layouts:
-        frame.layouts[key] = _layout(frame, width, height)
+        frame.layouts[key] = _seated_layout(frame, size)
     layout: Layout = frame.layouts[key]
     return layout
 
@@ -122,12 +122,45 @@ def _cached_still(layout: Layout, index: int, width: int, height: int) -> Still:
 # -- measuring ---------------------------------------------------------------------------------------------------------
 
 
-def _layout(frame: Frame, width: int, height: int) -> Layout:
+def _seated_layout(frame: Frame, size: Size) -> Layout:
+    """A branch keeps the seats of its story, unless it has a further node or nothing would fit."""
+    if frame.story is None:
+        return _layout(frame, size, seats={})
+    if not frame.story.scenes:
+        return _layout_of_open_run(frame, frame.story, size)
+    kept = _layout(frame, size, seats=_cached_layout(frame.story, size).plans)
+    return kept if kept.loss < Loss.EVERYTHING else _layout(frame, size, seats={})
+
+
+def _layout_of_open_run(frame: Frame, story: Frame, size: Size) -> Layout:
+    """A run that cannot be measured in advance has an empty `story`, which remembers its seats while they suffice."""
+    key = ("terminal seats", size, language())
+    fresh = _layout(frame, size, seats={})
+    if key in story.layouts:
+        plans = {kind: _kept_or_fresh(story.layouts[key].get(kind), plan) for kind, plan in fresh.plans.items()}
+        if any(plans[kind] is not plan for kind, plan in fresh.plans.items()):
+            return fresh._replace(plans=plans)
+    story.layouts[key] = fresh.plans
+    return fresh
+
+
+def _kept_or_fresh(earlier: Plan | None, fresh: Plan) -> Plan:
+    if isinstance(earlier, GridPlan) and isinstance(fresh, GridPlan):
+        grid = earlier.for_branch(fresh.frame)
+        return grid if grid and grid.is_as_good_as(fresh) else fresh
+    if isinstance(earlier, TreePlan) and isinstance(fresh, TreePlan):
+        tree = earlier.for_branch(fresh.frame)
+        return tree if tree and tree.is_as_good_as(fresh) else fresh
+    return fresh
+
+
+def _layout(frame: Frame, size: Size, seats: Mapping[type, Plan]) -> Layout:
     """A column that is out of sight may be the one that the round is about, such as a hole in a log.
 
     So a footnote is the lesser evil, but only if it helps: of the layouts that hide the least, the first counts.
     """
-    best = _measured(frame, [(scene, "") for scene in frame.scenes], width, height)
+    width, height, _ = size
+    best = _measured(frame, [(scene, "") for scene in frame.scenes], size, seats)
     for widest in FOOTNOTES_FROM:
         if best.loss == Loss.NOTHING or widest < WORTH_A_FOOTNOTE[best.loss]:
             break
@@ -137,7 +170,7 @@ def _layout(frame: Frame, width: int, height: int) -> Layout:
             continue
         if height - most_lines < max(_least_height(frame) + 3, height // 2):
             noted = [with_footnotes(scene, widest, shorten=True) for scene in frame.scenes]
-        layout = _measured(frame, noted, width, height)
+        layout = _measured(frame, noted, size, seats)
         if layout.loss < best.loss:
             best = layout
     return best
@@ -151,17 +184,22 @@ def _least_height(frame: Frame) -> int:
     return max(lanes, len({*frame.nodes} - {*frame.rows}), FEWEST_ITEMS + 1)
 
 
-def _measured(whole: Frame, noted: list[tuple[Scene, str]], width: int, height: int) -> Layout:
-    """The layout of scenes with their footnotes."""
-    room = height - _least_height(whole)
+def _measured(whole: Frame, noted: list[tuple[Scene, str]], size: Size, seats: Mapping[type, Plan]) -> Layout:
+    """The layout of scenes with their footnotes. It keeps the `seats` of other plans where it can."""
+    width, height, reserve = size
+    room = height - _least_height(whole) - 1  # one row is for speech
     remarks = [remarks_of(scene, footnotes, width, room, is_torn(scene, whole)) for scene, footnotes in noted]
-    heights = [max(height - len(lines), 1) for lines in remarks]
-    most_items = max(min(heights) - 1, FEWEST_ITEMS)
-    frame = Frame(tuple(with_fewer_items(with_events_as_facts(scene), most_items) for scene, _ in noted), whole.texts)
+    speeches = [speech_lines(scene, width) for scene in whole.scenes]
+    heights = [max(height - len(lines) - len(speech), 1) for lines, speech in zip(remarks, speeches, strict=True)]
+    frame = Frame(tuple(scene for scene, _ in noted), whole.texts)
     has_outline = any(scene.board.beside for scene in frame.scenes)
     body_width = width - width * 3 // 10 if has_outline else width
     kinds = {type(scene.board.body) for scene in frame.scenes}
-    plans = {kind: PLANS[kind](frame, body_width, height, heights) for kind in kinds}
+    plans: dict[type, Plan] = {}
+    for kind in kinds:
+        story = seats.get(kind)
+        kept = story.for_branch(frame) if isinstance(story, GridPlan | TreePlan) else None
+        plans[kind] = kept or PLANS[kind](frame, body_width, max(height - reserve, 1), heights)
     return Layout(frame, remarks, plans, body_width, stills={})
 
 
@@ -173,7 +211,6 @@ class Body(NamedTuple):
 
     canvas: Canvas
     unplaced: str = ""  # the messages that have found no room, in words
-    mouths: Sequence[Mouth] = ()
     stage: Stage = Stage({}, range(0), body=Area(0, 0, 0, 0))
     lines: Mapping[Arrow, Area] = {}  # the level stretch of each message's line
 
@@ -190,13 +227,10 @@ def _draw_body(layout: Layout, index: int, width: int, height: int, moment: Mome
         return Body(canvas)
 
     stage = plan.draw(canvas, index, height, moment)
-    boxes = {node: seat.box for node, seat in stage.seats.items()}
     unplaced = ""
     tokens = {}
-    guests = {}
     if moment.travel is not None:
         traffic = draw_messages(canvas, stage, scene, moment.travel)
-        guests = traffic.guests
         tokens = traffic.tokens
         unplaced = in_words(traffic.unplaced)
     for label in stage.labels:
@@ -209,42 +243,62 @@ def _draw_body(layout: Layout, index: int, width: int, height: int, moment: Mome
         rows = max(height, 3)
         area = Area(layout.body_width, 0, width - layout.body_width, rows)
         draw_outline(canvas, scene.board.beside, area)
-
-    if stage.host is not None:
-        boxes[stage.host] = stage.body._replace(width=1)
-    return Body(canvas, unplaced, mouths_of(scene, boxes, guests, tokens), stage, tokens)
+    return Body(canvas, unplaced, stage, tokens)
 
 
 def _still(layout: Layout, index: int, width: int, height: int) -> Still:
-    """The last frame of a round. Speech that has room neither in a bubble nor in a row of its own is left out."""
-    still = _still_with_words(layout, index, width, height, may_quote=True)
-    is_quoted = layout.frame.scenes[index].bubble is not None and still.bubble is None
-    if is_quoted and len(still.canvas.rows) > height:
-        return _still_with_words(layout, index, width, height, may_quote=False)
-    return still
-
-
-def _still_with_words(layout: Layout, index: int, width: int, height: int, may_quote: bool) -> Still:
-    """Draw the body, and again with fewer rows for as long as something has to be said in words below it."""
+    """The last frame of a round. What stands below the nodes gets the rows that they leave."""
     scene, remarks = layout.frame.scenes[index], layout.remarks[index]
-    text_rows = 0
-    while True:
-        body_height = max(height - len(remarks) - text_rows, 1)
-        body = _draw_body(layout, index, width, body_height, Moment(scene))
-        texts = paragraph(abridged(body.unplaced, width - 2, MOST_TEXT_LINES), width, "ink")
-        place = None
-        if scene.bubble is not None:
-            place = find_place(body.canvas, body.mouths, body_height, body.stage)
-            if place is None and may_quote:
-                texts += paragraph(abridged(quoted(scene.bubble), width - 2, MOST_TEXT_LINES), width, "ink", bold=True)
-        if len(texts) <= text_rows:
-            break
-        text_rows += 1
-    if place is not None:
-        draw_bubble(body.canvas, scene, place)
-    explain_signs(body.canvas, scene, body.lines, body_height)
-    _add_below(body.canvas, [*texts, *remarks], height)
-    return Still(body.canvas, body_height, place)
+    room = max(height - len(remarks), 1)
+    body_height = room
+    body = _draw_body(layout, index, width, room, Moment(scene))
+    tear = _tear_below_speaker(scene, body.stage)
+    texts = paragraph(abridged(body.unplaced, width - 2, MOST_TEXT_LINES), width, "ink")
+    needed = len(texts) + (0 if tear else len(speech_lines(scene, width)))
+    if needed and len(body.canvas.rows) + needed > room:
+        lower = _draw_body(layout, index, width, max(room - needed, 1), Moment(scene))
+        if lower.stage.seats == body.stage.seats:
+            body, body_height = lower, max(room - needed, 1)
+
+    canvas = body.canvas
+    if tear:
+        lines = speech_lines(scene, width, tear.speech_rows)
+        speech = dict(enumerate(lines, tear.y - len(lines)))
+    else:
+        speech = _speech_below(scene, body, room - len(texts))
+    _write_speech(canvas, speech)
+    texts = texts[: max(room - len(canvas.rows), 0)]
+    explain_signs(canvas, scene, body.lines, room - len(texts))
+    _add_below(canvas, [*texts, *remarks], height)
+    return Still(canvas, body_height, speech)
+
+
+def _tear_below_speaker(scene: Scene, stage: Stage) -> Tear | None:
+    """The tear at which the speaker's side ends. A speaker from outside the picture is on its listener's side."""
+    if scene.bubble is None:
+        return None
+    seat = stage.seats.get(scene.bubble.speaker) or stage.seats.get(scene.bubble.to)
+    return next((tear for tear in stage.tears if seat and tear.y > seat.box.top), None)
+
+
+def _speech_below(scene: Scene, body: Body, room: int) -> dict[int, Line]:
+    """The speech by its rows. If there is room, an empty row stands above it, and the row of the key below it."""
+    used = len(body.canvas.rows)
+    lines = speech_lines(scene, body.canvas.width, min(room - used, MOST_ROWS))
+    usual = min(body.stage.body.bottom + 1, room - len(lines) - 1)
+    return dict(enumerate(lines, max(usual, used)))
+
+
+def _write_speech(canvas: Canvas, speech: Mapping[int, Line]) -> None:
+    """Center the lines, or move them aside for trunks that cross their rows. As a last resort, those pass behind."""
+    for y, line in speech.items():
+        length = length_of(line)
+        center = (canvas.width - length) // 2
+        lefts = sorted(range(1, canvas.width - length), key=lambda left: abs(left - center))
+        x = next((left for left in lefts if canvas.is_unused(left - 1, y, length + 2)), center) - 1
+        canvas.spots = [spot for spot in canvas.spots if spot.y != y or not x <= spot.x < x + length + 2]
+        for span in (Span(" "), *line, Span(" ")):
+            x = canvas.put(x, y, *span)
 
 
 def _add_below(canvas: Canvas, lines: list[Line], height: int) -> None:

@@ -1,24 +1,24 @@
 """Gives each part of a picture its rows: the phases, the heads of the columns, the lanes, the tears, and the feet.
 
-No two parts get the same row. If the window is low, the parts around the lanes shrink first, and then the lanes.
+The seats depend only on the story and on the sides of a partition, and never on what else a round shows.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from itertools import product
 from typing import NamedTuple
 
 from consensus_lab.board.slide import Frame, Scene
 from consensus_lab.board.terminal.feet import feet_height
-from consensus_lab.board.terminal.nodes import has_only_a_caption
+from consensus_lab.board.terminal.speech import MOST_ROWS, speech_lines
 from consensus_lab.board.text import width_of
 from consensus_lab.kernel import CLIENT
 from consensus_lab.presentation.picture import Grid
 
 LONGEST_TITLE = 30
 """A longer title of a grid stands above the heads of the columns, and not at their left."""
-TALLEST_IN_WING = 8
+TALLEST_IN_WING = 7
 """The most rows for a node in the wing, which is the column at the left for the nodes that have no lane."""
 
 
@@ -31,42 +31,15 @@ class Spacing(NamedTuple):
     @property
     def text_rows(self) -> int:
         """The rows for the words beside a box."""
-        return self.size if self.size > 1 else self.pitch
+        return self.size if self.size > 1 else min(self.pitch, 2)
 
     def height_of(self, count: int) -> int:
         return self.pitch * (count - 1) + self.text_rows if count else 0
 
 
-SPACINGS = (Spacing(5, 6), Spacing(3, 5), Spacing(3, 4), Spacing(3, 3), Spacing(1, 2), Spacing(1, 1))
-LARGE_FROM = 26
-"""A picture of fewer rows uses no spacing with a pitch of 5 or more."""
-
-
-class Trim(NamedTuple):
-    """The most rows for the parts around the lanes."""
-
-    has_verdict_rows: bool  # without them, the verdicts stand in the tear itself
-    phases: int
-    feet: int
-    wing_pitch: int  # only for a partition, where each side needs its own rows in the wing
-
-
-TRIMS = (
-    Trim(has_verdict_rows=True, phases=2, feet=9, wing_pitch=6),
-    Trim(has_verdict_rows=True, phases=2, feet=9, wing_pitch=5),
-    Trim(has_verdict_rows=True, phases=2, feet=9, wing_pitch=4),
-    Trim(has_verdict_rows=True, phases=1, feet=9, wing_pitch=4),
-    Trim(has_verdict_rows=False, phases=2, feet=9, wing_pitch=4),
-    Trim(has_verdict_rows=False, phases=1, feet=9, wing_pitch=3),
-    Trim(has_verdict_rows=False, phases=1, feet=9, wing_pitch=2),
-)
-ROOMY = TRIMS[2]
-"""The tightest trim in which nothing is missing."""
-LAST_RESORTS = (
-    Trim(has_verdict_rows=False, phases=1, feet=3, wing_pitch=1),
-    Trim(has_verdict_rows=False, phases=1, feet=1, wing_pitch=1),
-)
-"""Feet say what the lanes add up to, so they are cut only when the lanes are as low as they can be."""
+SPACINGS = (Spacing(3, 4), Spacing(3, 3), Spacing(1, 3), Spacing(1, 2), Spacing(1, 1))
+WING_PITCHES = (6, 5, 4, 3, 2, 1)
+"""The rows for a node in the wing during a partition, when each side has a wing of its own."""
 
 
 class Side(NamedTuple):
@@ -83,14 +56,40 @@ class Tear(NamedTuple):
     y: int
     above: int
     below: int
-    has_verdict_rows: bool
+    speech_rows: int  # so many rows above it are reserved for a speaker of the upper side
 
 
 class Wing(NamedTuple):
-    """The first row of each node that has no lane."""
+    """The first row of each node that has no lane. Its words stand below its box, or else at its left."""
 
-    spacing: Spacing
-    tops: Mapping[str, int]
+    pitch: int
+    has_words_below: bool
+    tops: Mapping[str, int] = {}
+
+    @property
+    def size(self) -> int:
+        """The height of a box."""
+        return 3 if self.pitch >= (6 if self.has_words_below else 3) else 1
+
+    @property
+    def text_rows(self) -> int:
+        if not self.has_words_below:
+            return min(self.pitch, 3)
+        free_rows = self.pitch - self.size
+        return free_rows - 1 if free_rows > 2 else free_rows  # an empty row separates them from the next box
+
+    @property
+    def is_cramped(self) -> bool:
+        """Whether the words of one node may touch the next node."""
+        return self.pitch < (4 if self.has_words_below else 3)
+
+    def height_of(self, count: int) -> int:
+        last = self.text_rows + (self.size if self.has_words_below else 0)
+        return self.pitch * (count - 1) + last if count else 0
+
+    @property
+    def bottom(self) -> int:
+        return max((top + self.height_of(1) for top in self.tops.values()), default=0)
 
 
 class Rows(NamedTuple):
@@ -99,21 +98,25 @@ class Rows(NamedTuple):
     spacing: Spacing
     phases: int  # the number of rows that they take at the top
     head: int  # the row of the columns' heads; their labels stand in the row above
-    has_captions: bool  # the role of each node stands below its box, which leaves more room for the cells
     lanes: Mapping[str, int]  # the middle row of each
     wing: Wing
     tears: tuple[Tear, ...]
     feet: range
 
+    @property
+    def bottom(self) -> int:
+        """The first row below all nodes and their words."""
+        return max(self.feet.start, self.wing.bottom)
 
-def wing_of(nodes: Sequence[str], room: range, middle: int) -> Wing:
+
+def wing_of(nodes: Sequence[str], room: range, middle: int, has_words_below: bool) -> Wing:
     """Spread nodes over these rows, as evenly around the row `middle` as they allow."""
-    pitch = max(1, min(TALLEST_IN_WING, len(room) // max(len(nodes), 1)))
-    spacing = Spacing(3 if pitch >= 3 else 1, pitch)
-    from_first_box_to_last = pitch * (len(nodes) - 1) + spacing.size
-    top = min(middle - from_first_box_to_last // 2, room.stop - pitch * len(nodes))
+    wings = [Wing(pitch, has_words_below) for pitch in range(TALLEST_IN_WING if has_words_below else 4, 0, -1)]
+    wing = next((wing for wing in wings if wing.height_of(len(nodes)) <= len(room)), wings[-1])
+    from_first_box_to_last = wing.pitch * (len(nodes) - 1) + wing.size
+    top = min(middle - from_first_box_to_last // 2, room.stop - wing.height_of(len(nodes)))
     top = max(top, room.start)
-    return Wing(spacing, {node: top + place * pitch for place, node in enumerate(nodes)})
+    return wing._replace(tops={node: top + place * wing.pitch for place, node in enumerate(nodes)})
 
 
 def is_torn(scene: Scene, frame: Frame) -> bool:
@@ -126,116 +129,162 @@ def is_torn(scene: Scene, frame: Frame) -> bool:
     return len(sides_in_sight) > 1 and sum(map(len, sides_in_sight)) == len(drawn)
 
 
-def _client_beside(partner: str, rows: Rows, height: int) -> Wing:
-    """A client that has the wing to itself stands in the lane of its partner, so that their line is straight."""
-    size = min(rows.spacing.size, 3)
-    top = rows.lanes[partner] - size // 2
-    bottom = min([height, *(tear.y for tear in rows.tears if tear.y > top)])
-    return Wing(Spacing(size, max(size, min(bottom - top, size + 2))), {CLIENT: top})
+def partner_of_client(scenes: Sequence[Scene]) -> str:
+    """The node with which the outside world has last spoken in these scenes. Empty if there is none."""
+    for scene in reversed(scenes):
+        for arrow in sorted(scene.arrows, key=lambda arrow: arrow.is_faint):
+            if CLIENT in (arrow.sender, arrow.to):
+                return arrow.to if arrow.sender == CLIENT else arrow.sender
+    return ""
+
+
+class Shape(NamedTuple):
+    """All that decides in which rows the nodes sit."""
+
+    spacing: Spacing
+    phases: int  # the rows for the strip of phases
+    wing_pitch: int = 4  # only for a partition
+    speech_rows: int = 1  # above each tear
+    offset: int = 0  # the empty rows at the top
 
 
 class RowPlanner:
-    """Plans the rows of all grids of a frame, so that the lanes stay in place from round to round."""
+    """Plans the rows of all grids of a story. Its branches use the same planner."""
 
-    def __init__(self, frame: Frame, height: int, heights: Sequence[int]) -> None:
-        """Each scene has its own entry in `heights`, which is less than `height` if an alarm stands below it."""
+    def __init__(self, frame: Frame, width: int, height: int, heights: Sequence[int], has_words_below: bool) -> None:
+        """The nodes sit in the first `height` rows. Each scene, with its feet, must fit its entry in `heights`."""
         self.frame = frame
+        self.width = width
+        self.height = height
+        self.has_words_below = has_words_below
         self.wing = [node for node in frame.nodes if node not in frame.rows]
-        self.has_phases = any(scene.board.phases for scene in frame.scenes)
         self.has_groups = any(grid.groups for grid in frame.grids)
-        self.has_heads = any(grid.title or grid.columns for grid in frame.grids)
         has_labels = any(column.head.label for grid in frame.grids for column in grid.columns.values())
         self.has_row_above_heads = has_labels or any(width_of(grid.title) > LONGEST_TITLE for grid in frame.grids)
-        in_lanes = [card for scene in frame.scenes for card in scene.cards if card.name in frame.rows]
-        self.wants_captions = any(card.badge.text for card in in_lanes) and all(map(has_only_a_caption, in_lanes))
-        self.least_height = min(heights)
+        self.most_feet = max(map(feet_height, frame.grids))
+        self._rooms = [pair for pair in zip(frame.scenes, heights, strict=True) if isinstance(pair[0].board.body, Grid)]
+        self._wing_bottom = min(height, *heights)
+        self.shape = self._usual_shape()
+        self._torn_shapes: dict[tuple[tuple[str, ...], ...], Shape] = {}
 
-        scenes = [pair for pair in zip(frame.scenes, heights, strict=True) if isinstance(pair[0].board.body, Grid)]
-        spacings = [spacing for spacing in SPACINGS if spacing.pitch < 5 or height >= LARGE_FROM]
-        fitting = (spacing for spacing in spacings if self._suits(spacing, scenes, height))
-        self.spacing = next(fitting, SPACINGS[-1])
-        spare = min(room - self._stacked(scene, self.spacing, ROOMY, 0).feet.stop for scene, room in scenes)
-        # A wing takes the room for speech at the left, so a few spare rows stay together for a bubble below.
-        needs_spare_rows = self.wing not in ([], [CLIENT]) and any(scene.bubble for scene in frame.scenes)
-        self.offset = 0 if needs_spare_rows and spare < 6 else max(spare + 1, 0) // 2  # the empty rows at the top
+    def _usual_shape(self) -> Shape:
+        """The most generous shape in which all rounds fit. But no partition takes away the gaps in the other rounds."""
+        phase_rows = (2, 1) if any(scene.board.phases for scene in self.frame.scenes) else (0,)
+        whole = [(scene, room) for scene, room in self._rooms if not is_torn(scene, self.frame)]
+        for spacing, phases in product(SPACINGS, phase_rows):
+            shape = Shape(spacing, phases, wing_pitch=4 if self.has_words_below else 3)
+            spare = self._spare(shape, self._rooms)
+            if spare >= 0 or (spacing.size == 1 and phases < 2 and whole and self._spare(shape, whole) >= 0):
+                break
+        return shape._replace(offset=max(spare, 0) // 2)
 
-    def _suits(self, spacing: Spacing, scenes: list[tuple[Scene, int]], height: int) -> bool:
-        """Empty rows between boxes are a luxury, so nothing is trimmed for them, unless something stands in them."""
-        is_needed = (self.has_groups or self.wants_captions) and spacing.pitch == 4
-        is_luxury = spacing.pitch > 3 and not is_needed
-        if is_luxury:
-            return all(self._stacked(scene, spacing, ROOMY, 0).feet.stop <= room for scene, room in scenes)
-        # A rare round that does not fit, such as one with a partition, gets lower lanes of its own.
-        fitting = [self._stacked(scene, spacing, TRIMS[-1], 0).feet.stop <= height for scene, _ in scenes]
-        return 2 * sum(fitting) > len(fitting)
+    def _spare(self, shape: Shape, rooms: Sequence[tuple[Scene, int]]) -> int:
+        """The rows that stay free in the fullest of these scenes. It is negative if one does not fit."""
+        spares = []
+        for scene, room in rooms:
+            rows = self._stacked(scene, shape)
+            speech = self._speech_above_tear(scene)  # It needs no rows below the picture.
+            spares += [self.height - rows.bottom, room + speech - rows.feet.stop]
+        return min(spares)
 
-    def rows_for(self, scene: Scene, height: int) -> Rows:
-        """The rows of one scene. They are more than `height` only if even the lowest lanes do not fit."""
-        options = list(self._options())
-        for spacing, trim in options:
-            spare = height - self._stacked(scene, spacing, trim, 0).feet.stop
+    def _speech_above_tear(self, scene: Scene) -> int:
+        """The rows of a scene's speech, if its speaker is not on the lowest side."""
+        above = [node for side in self.sides_of(scene)[:-1] for node in (*side.lanes, *side.wing)]
+        return len(speech_lines(scene, self.width)) if scene.bubble and scene.bubble.speaker in above else 0
+
+    def _shape_of(self, scene: Scene) -> Shape:
+        if not is_torn(scene, self.frame):
+            return self.shape
+        if scene.sides not in self._torn_shapes:
+            self._torn_shapes[scene.sides] = self._torn_shape(scene)
+        return self._torn_shapes[scene.sides]
+
+    def _torn_shape(self, scene: Scene) -> Shape:
+        """The shape for as long as this partition lasts. Nobody knows yet what will be said on a branch."""
+        rooms = [(other, room) for other, room in self._rooms if other.sides == scene.sides]
+        speech_rows = max((self._speech_above_tear(other) for other, _ in rooms), default=MOST_ROWS)
+        for shape in self._lower_shapes(max(speech_rows, 1)):
+            spare = self._spare(shape, rooms) if rooms else self.height - self._stacked(scene, shape).bottom
             if spare >= 0:
                 break
-        rows = self._stacked(scene, spacing, trim, offset=max(0, min(self.offset, spare)))
-        partner = self._partner_of_client(scene)
-        if self.wing == [CLIENT] and partner is not None and partner in rows.lanes:
-            return rows._replace(wing=_client_beside(partner, rows, height))
+        return shape._replace(offset=max(0, min(self.shape.offset, spare)))
+
+    def _lower_shapes(self, speech_rows: int) -> list[Shape]:
+        """The shapes to try if the usual one may not fit, the best first."""
+        spacings = SPACINGS[SPACINGS.index(self.shape.spacing) :]
+        pitches = [pitch for pitch in WING_PITCHES if self.has_words_below or pitch <= 4]
+        phases = min(self.shape.phases, 1)
+        shapes = [Shape(spacing, phases, pitch, speech_rows) for spacing, pitch in product(spacings, pitches)]
+        shapes.sort(key=self._crowding)
+        return [shapes[0]._replace(phases=self.shape.phases), *shapes, shapes[-1]._replace(speech_rows=1)]
+
+    def _crowding(self, shape: Shape) -> int:
+        wing = Wing(shape.wing_pitch, self.has_words_below)
+        missing_text_rows = max(2 - wing.text_rows, 0) + max(2 - shape.spacing.text_rows, 0)
+        return 2 * missing_text_rows + wing.is_cramped
+
+    def rows_for(self, scene: Scene, height: int, partner: str = "") -> Rows:
+        """The rows of one scene. The nodes leave their seats only if they would be cut off at this `height`.
+
+        In a partition, the outside world is on the side of its `partner`.
+        """
+        usual = self._shape_of(scene)
+        rows = self._placed(scene, usual, self._wing_bottom, partner)
+        # The last row of a flat lane or of the wing has only words, and is often empty.
+        if self._bottom_of_boxes(rows) > height:
+            for shape in self._lower_shapes(usual.speech_rows):
+                rows = self._placed(scene, shape, height, partner)
+                if rows.bottom <= height:
+                    break
+        return rows._replace(feet=range(rows.feet.start, min(rows.feet.stop, height)))
+
+    @staticmethod
+    def _bottom_of_boxes(rows: Rows) -> int:
+        bottoms = [middle + rows.spacing.size // 2 + 1 for middle in rows.lanes.values()]
+        bottoms += [top + rows.wing.size for top in rows.wing.tops.values()]
+        return max(bottoms, default=0)
+
+    def _placed(self, scene: Scene, shape: Shape, wing_bottom: int, partner: str) -> Rows:
+        rows = self._stacked(scene, shape, partner)
         if rows.tears:
             return rows
-        middles = list(rows.lanes.values()) or [height // 2]
-        room = range(rows.phases, min(height, self.least_height))
-        return rows._replace(wing=wing_of(self.wing, room, (middles[0] + middles[-1]) // 2))
+        middles = list(rows.lanes.values()) or [wing_bottom // 2]
+        middle = (middles[0] + middles[-1]) // 2
+        if self.wing == [CLIENT]:  # Its line to its partner is then straight.
+            middle = rows.lanes.get(partner_of_client(self.frame.scenes), middle)
+        room = range(rows.phases, wing_bottom)
+        return rows._replace(wing=wing_of(self.wing, room, middle, self.has_words_below))
 
-    def _partner_of_client(self, scene: Scene) -> str | None:
-        """The node with which the outside world has last spoken, up to this scene."""
-        partner = None
-        for earlier in self.frame.scenes if CLIENT in self.wing else ():
-            for arrow in earlier.arrows:
-                if CLIENT in (arrow.sender, arrow.to):
-                    partner = arrow.to if arrow.sender == CLIENT else arrow.sender
-            if earlier is scene:
-                break
-        return partner
-
-    def _options(self) -> Iterator[tuple[Spacing, Trim]]:
-        yield from product(SPACINGS[SPACINGS.index(self.spacing) :], TRIMS)
-        yield from product(SPACINGS[-1:], LAST_RESORTS)
-
-    def _stacked(self, scene: Scene, spacing: Spacing, trim: Trim, offset: int) -> Rows:
+    def _stacked(self, scene: Scene, shape: Shape, partner: str = "") -> Rows:
         """Stack the parts from the top. Without a partition, the wing is left empty."""
-        phases = trim.phases if self.has_phases else 0
-        head = phases + offset + int(self.has_row_above_heads)
-        has_gaps = spacing.pitch > spacing.size
-        has_captions = self.wants_captions and has_gaps and spacing.size > 1
-        group_margin = int(self.has_groups and has_gaps)
-        y = head + int(self.has_heads) + group_margin
+        spacing = shape.spacing
+        head = shape.phases + shape.offset + int(self.has_row_above_heads)
+        group_margin = int(self.has_groups and spacing.pitch > spacing.size)
+        y = head + 1 + group_margin
         sides = self.sides_of(scene)
-        wing_spacing = Spacing(3 if trim.wing_pitch >= 3 else 1, trim.wing_pitch)
+        wing = Wing(shape.wing_pitch, self.has_words_below)
         lanes: dict[str, int] = {}
         wing_tops: dict[str, int] = {}
         tears: list[Tear] = []
         for place, side in enumerate(sides):
             if place:
-                has_verdict_rows = trim.has_verdict_rows and bool(scene.verdicts)
-                y += int(has_verdict_rows and place == 1)  # only the first side has its verdict below it
-                tears.append(Tear(y, sides[place - 1].number, side.number, has_verdict_rows))
-                y += 1 + int(has_verdict_rows)
+                y += shape.speech_rows
+                tears.append(Tear(y, sides[place - 1].number, side.number, shape.speech_rows))
+                y += 1
             for number, lane in enumerate(side.lanes):
                 lanes[lane] = y + number * spacing.pitch + spacing.size // 2
-            wing = side.wing if len(sides) > 1 else []
-            for number, node in enumerate(wing):
-                wing_tops[node] = y + number * wing_spacing.pitch
-            last_gap = int(bool(side.lanes) and (has_captions or bool(group_margin)))
-            y += max(spacing.height_of(len(side.lanes)) + last_gap, len(wing) * wing_spacing.pitch)
+            in_wing = side.wing if len(sides) > 1 else []
+            for number, node in enumerate(in_wing):
+                if node not in wing_tops or partner in (*side.lanes, *side.wing):
+                    wing_tops[node] = y + number * wing.pitch
+            y += max(spacing.height_of(len(side.lanes)) + group_margin, wing.height_of(len(in_wing)))
         grid = scene.board.body
-        feet = min(feet_height(grid), trim.feet) if isinstance(grid, Grid) else 0
-        wing_rows = Wing(wing_spacing, wing_tops)
-        return Rows(spacing, phases, head, has_captions, lanes, wing_rows, tuple(tears), range(y, y + feet))
+        feet = range(y, y + (feet_height(grid) if isinstance(grid, Grid) else 0))
+        return Rows(spacing, shape.phases, head, lanes, wing._replace(tops=wing_tops), tuple(tears), feet)
 
     def sides_of(self, scene: Scene) -> list[Side]:
         """The sides that are drawn, from the top. There is only one unless a partition separates nodes in sight."""
         number_of = {node: number for number, nodes in enumerate(scene.sides) for node in nodes}
-        drawn = [card.name for card in scene.cards]
         if not is_torn(scene, self.frame):
             return [Side(0, self.frame.rows, self.wing)]
         sides: dict[int, Side] = {}
@@ -243,8 +292,10 @@ class RowPlanner:
         for row in self.frame.rows:
             number = number_of.get(row, number)  # a row that is no node, such as a disk, stays with the row above
             sides.setdefault(number, Side(number, [], [])).lanes.append(row)
-        number_of[CLIENT] = number_of.get(self._partner_of_client(scene) or "", next(iter(sides)))
         for node in self.wing:
-            if node in drawn:
+            if node in number_of:
                 sides.setdefault(number_of[node], Side(number_of[node], [], [])).wing.append(node)
+        if CLIENT in self.wing and CLIENT not in number_of:  # The outside world has a seat on every side.
+            for side in sides.values():
+                side.wing.append(CLIENT)
         return sorted(sides.values(), key=lambda side: bool(side.lanes))

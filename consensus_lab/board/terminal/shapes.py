@@ -78,7 +78,8 @@ def draw_label(canvas: Canvas, label: Label) -> None:
     words = without_remark(label.text).split(" ")
     shorter = [" ".join(words[:count]) + " …" for count in range(len(words) - 1, 0, -1)]
     for text in (label.text, " ".join(words), *shorter):
-        if canvas.write_if_unused(label.right - width_of(text), label.y, Span(text, label.tone)):
+        left = label.right - width_of(text)
+        if canvas.is_unused(left - 1, label.y) and canvas.write_if_unused(left, label.y, Span(text, label.tone)):
             return
 
 
@@ -100,24 +101,31 @@ def chip_width(chip: Chip, has_inline_label: bool) -> int:
 
 
 def draw_chip(canvas: Canvas, area: Area, chip: Chip) -> None:
-    """A chip that fills this area."""
+    """A chip that fills this area. What is new is bold, and has a heavy border."""
     if chip.gauge is not None:
         canvas.write(area.left + 1, area.middle, *gauge(chip.gauge, area.width - 1))
         return
     tone = "grey" if chip.look == "gone" else tone_in(chip)
     is_solid = chip.look == "solid"
-    is_bold = chip.new or chip.look in ("hollow", "solid", "gone")
+    is_bold = chip.new or chip.settled or chip.look == "gone" or is_at_stake(chip)
     content = [Span(text_of(chip), FAILURE if chip.look == "gone" else tone, is_bold, is_solid)]
     label_above = chip.label
     if chip.label and chip_width(chip, has_inline_label=True) <= area.width:
         separator = " " if chip.text else ""
         content.insert(0, Span(chip.label + separator, tone, filled=is_solid))
         label_above = ""
-    draw_box(canvas, area, chip.look, tone, content, label_above)
+    is_heavy = chip.new and chip.look == "hollow" and area.height > 1
+    draw_box(canvas, area, "heavy" if is_heavy else chip.look, tone, content, label_above)
+
+
+def is_at_stake(chip: Chip) -> bool:
+    return chip.tone == "red" and chip.look == "dashed"
 
 
 def inline(chip: Chip, is_faded: bool = False) -> Line:
     """A chip as words in a line of text."""
+    if is_at_stake(chip):
+        return [Span(labeled(chip), tone_in(chip), bold=True, filled=True)]
     tone = "grey" if is_faded else tone_in(chip)
     label = [Span(f"{chip.label} ", "grey" if is_faded else "ink")] if chip.label else []
     if chip.look == "solid":

@@ -7,15 +7,17 @@ watches it.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from copy import copy
+from itertools import product
 
 from consensus_lab.board.slide import FAILURE, Frame, Scene
 from consensus_lab.board.terminal.canvas import Area, Canvas, Line, Span, length_of
-from consensus_lab.board.terminal.columns import FITS, ROOM_FOR_SPEECH, Fit, Loss, run_width, wing_box_width, wing_width
-from consensus_lab.board.terminal.fitting import pruned
+from consensus_lab.board.terminal.columns import EDGE, FITS, USUAL_GUTTER, Fit, Loss, run_width, wing_width
+from consensus_lab.board.terminal.fitting import FEWEST_ITEMS, pruned
 from consensus_lab.board.terminal.grid import draw_wing
 from consensus_lab.board.terminal.motion import Moment
-from consensus_lab.board.terminal.nodes import box_width, caption_of, draw_node
-from consensus_lab.board.terminal.rows import Spacing, wing_of
+from consensus_lab.board.terminal.nodes import WIDEST_STATE, as_written, box_width, draw_node, state_lines
+from consensus_lab.board.terminal.rows import Spacing, Wing, wing_of
 from consensus_lab.board.terminal.shapes import draw_chip, labeled
 from consensus_lab.board.terminal.wires import Stage
 from consensus_lab.board.text import shortened, width_of, wrapped
@@ -25,8 +27,8 @@ from consensus_lab.presentation.picture import Item, Path, Tree
 
 INDENT = 3
 SPACINGS = (Spacing(3, 3), Spacing(1, 2), Spacing(1, 1))
-ROWS_OF_A_CLIENT = 6
-"""Enough for its box, two lines of words, and an empty row."""
+FEWEST_BESIDE = 6
+"""The least room for the words beside an item, which are shortened if they need more."""
 WALL = 2
 """The columns that the wall and the space behind it take."""
 
@@ -35,46 +37,78 @@ class TreePlan:
     """The layout of all trees of a frame. Each item keeps its row for the whole story, if all of them fit."""
 
     def __init__(self, frame: Frame, width: int, height: int, heights: Sequence[int]) -> None:
-        self.frame = frame
         self.height = min(heights)
+        self.window_width = width
         self.host = _host_of(frame)
-        room = self.height - 1  # the first row has the name of the server
-        self.has_fixed_rows = len(frame.paths) <= room
-        most = len(frame.paths) if self.has_fixed_rows else max(len(tree.items) for tree in frame.trees)
-        self.spacing = next((spacing for spacing in SPACINGS if spacing.height_of(most) <= room), SPACINGS[-1])
-        self.top = max(room - self.spacing.height_of(most), 0) // 2 + 1
         self.clients = [node for node in frame.nodes if node != self.host]
-        self.wing_height = _wing_height(len(self.clients), self.height)
-        self.wing = wing_of(self.clients, range(self.wing_height), self.height // 2)
-        self.wing_box_width = wing_box_width(frame)
+        self._measure_tree(frame, frame.paths)
 
-        items = [(tree, path) for tree in frame.trees for path in tree.items]
-        tree_width = WALL + max((self._width_of(tree, path) for tree, path in items), default=0)
-        tree_width = max(tree_width, *(WALL + self._title_width(scene) for scene in frame.scenes))
-        for fit in FITS:
-            wing, gutter = self._left_widths(fit)
-            spare = width - wing - gutter - tree_width
+        room = range(min(height, self.height))
+        beside = wing_of(self.clients, room, self.height // 2, has_words_below=False)
+        below = wing_of(self.clients, room, self.height // 2, has_words_below=True)
+        for fit, wing in product(FITS, [beside] if below.is_cramped else [beside, below]):
+            for_wing, gutter = self._left_widths(wing, fit)
+            spare = width - 2 * EDGE - for_wing - gutter - self.width
             if spare >= 0:
                 break
-        self.loss = Loss.NOTHING if spare >= 0 else Loss.EVERYTHING
+        self.wing = wing
+        self.least_wall = EDGE + for_wing + gutter
         spare = max(spare, 0)
-        longer_lines = min(spare // 2, max(ROOM_FOR_SPEECH - gutter, 0)) if frame.nodes else 0
-        margin = (spare - longer_lines) // 2
-        self.wing_columns = range(min(margin, 1), margin + wing)
-        self.wall = margin + wing + gutter + longer_lines
-        self.width = tree_width
+        longer_lines = min(spare // 2, max(USUAL_GUTTER - gutter, 4)) if frame.nodes else 0
+        margin = EDGE + (spare - longer_lines) // 3
+        self.wing_columns = range(margin, margin + for_wing)
+        self.wall = margin + for_wing + gutter + longer_lines
 
-    def _left_widths(self, fit: Fit) -> tuple[int, int]:
-        """The widths of the wing and of the gutter."""
-        wing = wing_width(self.frame, [(scene, self.wing) for scene in self.frame.scenes], fit.brevity)
-        names = 0 if self.host else 4  # without a host, a line has the name of its other end
-        return wing, max(run_width(self.frame, fit.token) + names, 2)
+    def _measure_tree(self, frame: Frame, paths: list[Path]) -> None:
+        self.frame = frame
+        self.paths = paths
+        room = self.height - 1  # the first row has the name of the server
+        most = len(paths) if len(paths) <= room else max(len(tree.items) for tree in frame.trees)
+        self.spacing = next((spacing for spacing in SPACINGS if spacing.height_of(most) <= room), SPACINGS[-1])
+        self.top = max(room - self.spacing.height_of(most), 0) // 2 + 1
+        self.trees = [pruned(tree, max(room, FEWEST_ITEMS)) for tree in frame.trees]
+        widths = [self._width_of(tree, path) for tree in self.trees for path in tree.items]
+        self.width = WALL + max([*widths, *map(self._title_width, frame.scenes)])
+
+    @property
+    def loss(self) -> Loss:
+        room = self.window_width - EDGE - self.wall
+        if self.width <= room:
+            return Loss.NOTHING
+        boxes = [_indent(path) + _box_width(item) for tree in self.trees for path, item in tree.items.items()]
+        least = WALL + max([*boxes, *map(self._title_width, self.frame.scenes)]) + FEWEST_BESIDE
+        return Loss.A_CHANGE if least <= room else Loss.EVERYTHING
+
+    def for_branch(self, frame: Frame) -> TreePlan | None:
+        """A plan for other scenes with the same seats. None if they have a node that has no seat."""
+        if not set(frame.nodes) <= {*self.clients, self.host} or _host_of(frame) not in (None, self.host):
+            return None
+        plan = copy(self)
+        plan._measure_tree(frame, self.paths if set(frame.paths) <= set(self.paths) else frame.paths)
+        return plan
+
+    def is_as_good_as(self, fresh: TreePlan) -> bool:
+        """Whether these seats leave room for all that a plan shows which was measured for the same scenes."""
+        has_columns = self.wall - self.wing_columns.start >= fresh.least_wall - EDGE
+        return has_columns and len(self.wing_columns) >= len(fresh.wing_columns) and self.loss <= fresh.loss
+
+    def _left_widths(self, wing: Wing, fit: Fit) -> tuple[int, int]:
+        """The widths of the wing and of the gutter. A line also runs above the words that stand below its box."""
+        if not self.clients:
+            return 0, 0
+        for_wing = wing_width([(scene, wing) for scene in self.frame.scenes], fit)
+        run = run_width((arrow for scene in self.frame.scenes for arrow in scene.arrows), fit.token)
+        if not self.host:  # A line then has the name of its other end.
+            return for_wing, run + 4
+        overhang = for_wing - box_width(self.clients) if wing.has_words_below else 0
+        return for_wing, max(run - 2 - overhang, 1)
 
     def _title_of(self, scene: Scene) -> Line:
         """The words in the top of the wall. A server that has a card, as when it is down, has its state there."""
         card = next((card for card in scene.cards if card.name == self.host), None)
         if card is not None:
-            return [Span(" "), *caption_of(card), Span(" ")]
+            lines = state_lines(as_written(card, scene), 1, WIDEST_STATE)
+            return [Span(" "), *(span for line in lines for span in line), Span(" ")]
         title = scene.board.body.title if isinstance(scene.board.body, Tree) else ""
         name = translated(self.host or "")
         text = f"{title} ({name})" if title and name else title or name
@@ -91,10 +125,14 @@ class TreePlan:
         """Draw a moment of the scene with this index, without its messages."""
         scene, tree = moment.scene, moment.scene.board.body
         assert isinstance(tree, Tree)
-        wing = self.wing if height >= self.wing_height else wing_of(self.clients, range(height), height // 2)
-        seats = draw_wing(canvas, scene, wing, self.wing_columns, self.wing_box_width)
+        is_current = tree is self.frame.scenes[index].board.body  # and not still the tree before, during the motion
+        tree = pruned(tree, max(min(height, self.height) - 1, FEWEST_ITEMS))
+        wing = self.wing
+        if any(top + wing.size > height for top in wing.tops.values()):
+            wing = wing_of(self.clients, range(height), height // 2, wing.has_words_below)
+        seats = draw_wing(canvas, scene, wing, self.wing_columns, height)
 
-        paths = self.frame.paths if self.has_fixed_rows else sorted(tree.items)
+        paths = self.paths if len(self.paths) < min(height, self.height) else sorted(tree.items)
         fitting = (each for each in SPACINGS[SPACINGS.index(self.spacing) :] if each.height_of(len(paths)) < height)
         spacing = next(fitting, SPACINGS[-1])
         top = max(1, min(self.top, height - spacing.height_of(len(paths))))
@@ -107,7 +145,7 @@ class TreePlan:
             draw_chip(canvas, box, tree.items[path].chip)
             _write_beside(canvas, box, _beside(tree, path, spacing.text_rows))
         _draw_branches(canvas, boxes)
-        if index and tree is self.frame.scenes[index].board.body:  # and not still the tree before, during the motion
+        if index and is_current:
             _mark_changes(canvas, boxes, self.frame.scenes[index - 1].board.body, tree)
 
         rows = min(height, self.height)
@@ -129,13 +167,6 @@ class TreePlan:
             canvas.write_if_unused(x, 0, Span("━", "grey"))
         for y in range(1, rows):
             canvas.write(self.wall, y, Span("┃", "grey"))
-
-
-def _wing_height(count: int, height: int) -> int:
-    """The rows for so many clients. If they can spare the last one, it stays free for speech that finds no room."""
-    count = max(count, 1)
-    needed = count * min(height // count, ROWS_OF_A_CLIENT)
-    return height - 1 if needed < height else height
 
 
 def _host_of(frame: Frame) -> Address | None:
@@ -177,7 +208,7 @@ def _beside(tree: Tree, path: Path, rows: int) -> list[Line]:
 
 
 def _write_beside(canvas: Canvas, box: Area, lines: list[Line]) -> None:
-    room = canvas.width - box.right - 1
+    room = canvas.width - EDGE - box.right - 1
     for y, line in enumerate(lines, box.middle - (len(lines) - 1) // 2):
         if length_of(line) > room > 0:  # a question has taken rows from the picture, so the words share one
             line = [Span(shortened("".join(span.text for span in line), room), "grey")]

@@ -9,7 +9,7 @@ If there is no room for trunks, each node gets short lines of its own, *stubs*, 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import product
 from typing import NamedTuple
 
@@ -26,8 +26,9 @@ Token = tuple[str, Cell | None]
 """The text of a token, and its first cell if it has found room."""
 AROUND_TOKEN = 5
 """The cells of a branch besides its token: the trunk, a tip, a mark, and a piece of line on each side."""
+MOST_FANS = 4
+"""With more trunks than these, nobody can follow the lines."""
 LONGEST_STUB = 20
-ANY_TOKEN = "(•)"
 
 
 class Seat(NamedTuple):
@@ -35,7 +36,6 @@ class Seat(NamedTuple):
 
     box: Area
     is_in_wing: bool = False
-    is_in_front: bool = False
 
     @property
     def port(self) -> int:
@@ -54,10 +54,14 @@ class Stage(NamedTuple):
 
     seats: Mapping[Address, Seat]
     gutter: range  # the columns for trunks
-    body: Area  # the state and the cells, where no bubble may stand
+    body: Area  # the state and the cells; speech stands below them
     tears: tuple[Tear, ...] = ()
     host: Address | None = None  # a node that has no box, because the body itself stands for it
     labels: Sequence[Label] = ()  # they are written where the messages leave room
+
+    @property
+    def wing(self) -> list[Address]:
+        return [node for node, seat in self.seats.items() if seat.is_in_wing]
 
 
 class Fan(NamedTuple):
@@ -85,14 +89,16 @@ class Wire(NamedTuple):
 
 def token_text(arrow: Arrow) -> str:
     """A token has square brackets if it is something that is stored, such as an entry, and round ones otherwise."""
-    text = labeled(arrow.token) or arrow.name
+    text = labeled(arrow.token)
+    if not text:
+        return ""
     return f"({text})" if arrow.token.look == "plain" else f"[{text}]"
 
 
 def _token_texts(arrow: Arrow) -> list[str]:
-    """A token, and shorter ones for a short line. No word is cut."""
+    """A token, and shorter ones for a short line. No word is cut, so the last resort is the bare line."""
     without_label = arrow._replace(token=arrow.token._replace(label=""))
-    return list(dict.fromkeys([token_text(arrow), token_text(without_label), ANY_TOKEN]))
+    return list(dict.fromkeys([token_text(arrow), token_text(without_label), ""]))
 
 
 def token_width(arrow: Arrow, room: int) -> int:
@@ -107,7 +113,7 @@ def _between(start: int, stop: int) -> range:
     return range(start, stop + 1) if start <= stop else range(start, stop - 1, -1)
 
 
-def fans_of(arrows: Sequence[Arrow], seats: Mapping[Address, Seat]) -> list[Fan]:
+def fans_of(arrows: Sequence[Arrow], wing: Collection[Address]) -> list[Fan]:
     """Sort the arrows into few fans, the largest first. The leaves of a fan are all in the wing or all in lanes."""
     fans = []
     remaining = list(arrows)
@@ -115,9 +121,9 @@ def fans_of(arrows: Sequence[Arrow], seats: Mapping[Address, Seat]) -> list[Fan]
         candidates: dict[tuple[Address, bool, bool], dict[Address, Arrow]] = {}
         for arrow in remaining:
             for hub, leaf, is_inbound in ((arrow.sender, arrow.to, False), (arrow.to, arrow.sender, True)):
-                candidates.setdefault((hub, is_inbound, seats[leaf].is_in_wing), {}).setdefault(leaf, arrow)
-        # Of fans of equal size, one with a prominent hub looks best.
-        best = max(candidates, key=lambda key: (len(candidates[key]), key[2] is False, seats[key[0]].is_in_front))
+                candidates.setdefault((hub, is_inbound, leaf in wing), {}).setdefault(leaf, arrow)
+        # Of fans of equal size, one with its leaves in lanes looks best.
+        best = max(candidates, key=lambda key: (len(candidates[key]), key[2] is False))
         hub, is_inbound, _ = best
         fans.append(Fan(hub, tuple(candidates[best].values()), is_inbound))
         for arrow in fans[-1].arrows:
@@ -132,6 +138,7 @@ class Router:
         self.canvas = canvas
         self.stage = stage
         self.nets: list[list[Wire]] = []  # the wires that are joined to each other, for each fan and each stub
+        self._fans: dict[int, tuple[Fan, int]] = {}  # each fan and the column of its trunk, by its place in `nets`
         self._used: dict[Cell, str] = {}  # "─" or "│" where a line may be crossed, and "" where it may not
 
     # -- which cells are free ------------------------------------------------------------------------------------------
@@ -167,27 +174,50 @@ class Router:
         best: list[Wire] = []
         for x in self._trunks(fan):
             wires = self._wires(fan, x, is_alone)
-            if wires and _token_room(wires) > _token_room(best):
+            if all(arrow.is_faint for arrow in fan.arrows) and not self._is_clean(wires):
+                continue
+            if wires and (not best or _token_room(wires) > _token_room(best)):
                 best = wires
+                self._fans[len(self.nets)] = (fan, x)
             if wires and all(wire.token == token_text(wire.arrow) for wire in wires):
                 break
         if best:
             self.add(best)
         return bool(best)
 
+    def join_fan(self, fan: Fan) -> bool:
+        """Add messages to the trunk that has the same hub and direction, such as a late answer to the other answers."""
+        for place, (other, x) in self._fans.items():
+            joined = other._replace(arrows=(*other.arrows, *fan.arrows))
+            hubs = {arrow.to if other.is_inbound else arrow.sender for arrow in joined.arrows}
+            leaves = {joined.leaf_of(arrow) for arrow in joined.arrows}
+            if fan.tear is not None or hubs != {other.hub} or len(leaves) < len(joined.arrows):
+                continue
+            without = Router(self.canvas, self.stage)
+            for net in (*self.nets[:place], *self.nets[place + 1 :]):
+                without.add(net)
+            wires = without._wires(joined, x, is_alone=not without.nets)
+            if wires and without._is_clean(wires):
+                without.add(wires)
+                self.nets[place], self._fans[place], self._used = wires, (joined, x), without._used
+                return True
+        return False
+
+    def _is_clean(self, wires: Sequence[Wire]) -> bool:
+        """Whether these wires cross no other line, and have room for the words of their tokens."""
+        has_words = all(wire.token or not token_text(wire.arrow) for wire in wires)
+        return has_words and all(self.is_free(wire.path) for wire in wires)
+
     def _trunks(self, fan: Fan) -> Iterator[int]:
         """The columns in which a fan's trunk could stand, the best first."""
         seats, gutter = self.stage.seats, self.stage.gutter
         leaves = [seats[fan.leaf_of(arrow)] for arrow in fan.arrows]
         ends = leaves if fan.tear is not None else [seats[fan.hub], *leaves]
-        if ends[0].is_in_front:  # a trunk may leave such a box at its top or its bottom
-            center = ends[0].box.center
-            yield from (center - 2, center + 2, center) if fan.tear is not None else (center, center - 2, center + 2)
         right = min((seat.port - 1 for seat in ends if not seat.is_in_wing), default=gutter.stop - 2)
-        columns = range(gutter.start + 1, right + 1)
+        columns = range(gutter.start + int(bool(self.stage.wing)), right + 1)
         run = max(width_of(token_text(arrow)) for arrow in fan.arrows) + AROUND_TOKEN
         if leaves[0].is_in_wing:
-            ideal = gutter.start + run
+            ideal = leaves[0].port + run
         elif any(seat.is_in_wing for seat in ends):
             ideal = gutter.start + 2
         else:
@@ -206,24 +236,18 @@ class Router:
                 return cells
         return []
 
-    def _lead(self, seat: Seat, x: int, toward: int, preferred_row: int | None = None) -> list[Cell]:
-        """Like `_branch`, but the trunk may also touch the top or the bottom of the box."""
-        if seat.box.left < x < seat.box.right - 1:
-            return [(x, seat.box.top - 1 if toward < seat.box.top else seat.box.bottom)]
-        return self._branch(seat, x, preferred_row)
-
     def _wires(self, fan: Fan, x: int, is_alone: bool) -> list[Wire]:
         """The wires of a fan with its trunk at x. Empty if one of them finds no way."""
         wires = []
         for arrow in fan.arrows:
             leaf = self.stage.seats[fan.leaf_of(arrow)]
             if fan.tear is not None:
-                branch, lead = self._lead(leaf, x, toward=fan.tear), [(x, fan.tear)]
+                branch, lead = self._branch(leaf, x), [(x, fan.tear)]
             else:
                 branch = self._branch(leaf, x)
                 # A single message goes straight across if it can.
                 straight = branch[0][1] if branch and len(fan.arrows) == 1 else None
-                lead = self._lead(self.stage.seats[fan.hub], x, leaf.box.middle, straight)
+                lead = self._branch(self.stage.seats[fan.hub], x, straight)
             if not branch or not lead:
                 return []
             trunk = [(x, y) for y in _between(lead[-1][1], branch[-1][1])]
@@ -231,7 +255,7 @@ class Router:
                 return []
             outward = [*lead[:-1], *trunk, *reversed(branch[:-1])]
             token, token_at = self._token_of(arrow, fan, branch, lead, is_alone)
-            if token_at is None and (fan.tear is None or len(branch) > 1):
+            if token_at is None:
                 return []
             wires.append(Wire(arrow, outward[::-1] if fan.is_inbound else outward, token, token_at))
         return wires
@@ -255,7 +279,7 @@ class Router:
 
     def _place_on(self, stretch: Sequence[Cell], token: str) -> Cell | None:
         """The first cell of a token on a stretch of a line, near to its start. None if it has no room there."""
-        width = width_of(token)
+        width = max(width_of(token), 1)
         for start in (*range(1, len(stretch) - width + 1), 0):
             cells = stretch[start : start + width]
             if len(cells) == width and self.is_free(cells):
@@ -271,7 +295,8 @@ class Router:
         others = list(dict.fromkeys(each.sender if is_inbound else each.to for each in arrows))
         name = " ".join(map(translated, others)) if others != [self.stage.host] else ""
         have_equal_tokens = len({token_text(each) for each in arrows}) == 1
-        for text in _token_texts(arrow) if have_equal_tokens else [ANY_TOKEN]:
+        texts = _token_texts(arrow) if have_equal_tokens else [""]
+        for text in texts[:1] if arrow.is_faint else texts:
             for cells, name_at in self._stubs(seat, others[0], name, text):
                 path = cells[::-1] if is_inbound else cells
                 token_at = self._place_on(path[-2:0:-1], text)

@@ -12,7 +12,7 @@ from functools import lru_cache
 
 from consensus_lab.board.branch_rounds import CALM
 from consensus_lab.board.branches import leave_story, next_round, why_nothing
-from consensus_lab.board.deck import Deck
+from consensus_lab.board.deck import WHOLE, Deck
 from consensus_lab.board.slide import Frame, Slide
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr, translated
@@ -39,6 +39,7 @@ class BoardModel:
         self._decks: dict[Branch, Deck] = {}
         self._place: tuple[Branch | None, int] = (None, 0)  # the branch and the cursor for which `_at` is the round
         self._at = 0
+        self._open_frames: dict[tuple[str, bool], Frame] = {}  # by the board and by `details`
         self._left_at: dict[Branch, int] = {}  # the round of the story at which a branch left it
 
     # -- what there is to see ----------------------------------------------------------------------------------------
@@ -82,13 +83,22 @@ class BoardModel:
     def slide(self) -> Slide:
         """The round in sight. That of a branch is laid out like the story, so that nothing jumps when it begins."""
         slide = self.deck.slide(self.at, details=self.details)
+        story = self._story_frame()
+        if story is not slide.frame:
+            slide = slide._replace(frame=_with_seats_of(story, slide.frame))
         if self.in_the_story or self.session.free:
             return slide
-        story = self.deck_of(self.session.branches[0])
-        story_frame = story.slide(self.left_at, details=self.details).frame
         # A branch has no end to count to, so we count to the last round that the viewer has seen.
         last_seen = max(slide.at, last_round_within(self.deck, self.session.branch.seen))
-        return slide._replace(frame=_like_the_story(slide.frame, story_frame), last=last_seen)
+        return slide._replace(last=last_seen)
+
+    def _story_frame(self) -> Frame:
+        """The pictures that decide where the nodes sit. There are none for a run that is very long or has no end."""
+        if not self.session.free:
+            story = self.deck_of(self.session.branches[0])
+            if story.last <= WHOLE and not story.telling.is_live:
+                return story.slide(self.at if self.in_the_story else self.left_at, details=self.details).frame
+        return self._open_frames.setdefault((self.board, self.details), Frame(()))
 
     @property
     def world(self) -> World:
@@ -321,11 +331,9 @@ class BoardModel:
 
 
 @lru_cache(maxsize=1)
-def _like_the_story(own: Frame, story: Frame) -> Frame:
-    """The layout for a branch. While it has no column or item of its own, all stays where it was in the story."""
-    if all(key in story.keys for key in own.keys) and set(own.paths) <= set(story.paths):
-        return Frame((*story.scenes, *own.scenes), (*story.texts, *own.texts))
-    return own
+def _with_seats_of(story: Frame, own: Frame) -> Frame:
+    """The result is cached, because the renderer keeps its measurements in it."""
+    return Frame(own.scenes, own.texts, story=story)
 
 
 def last_round_within(deck: Deck, steps: int) -> int:
