@@ -10,7 +10,7 @@ because the browser's Python draws with this package, too.
     lanes, measures   the form for all other boards, and how it shares the width
     grid, tree        what stands in the lanes: cells, or a tree or bytes
     ground            the outline of a lane, the tear of a partition, and the strip of phases
-    ways, tracks      the curves between nodes; the straight ways that replace them where it is crowded
+    ways, tracks      the curves between nodes; the straight ways between lanes
     arrows            the cut links, and the messages on their ways
     bubble, footer    the speech bubble; the lines below the nodes
     description       the text alternative
@@ -20,6 +20,7 @@ because the browser's Python draws with this package, too.
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from functools import lru_cache
 from html import escape
 from itertools import groupby
@@ -28,7 +29,7 @@ from typing import NamedTuple
 
 from consensus_lab.board.slide import FAILURE, Frame, Scene, Slide
 from consensus_lab.board.svg.arrows import Traffic
-from consensus_lab.board.svg.bubble import docked_bubble, moment_of, place_bubble
+from consensus_lab.board.svg.bubble import draw_bubble
 from consensus_lab.board.svg.description import description
 from consensus_lab.board.svg.footer import alarm_of, key_of, notes_of
 from consensus_lab.board.svg.ground import strip_of
@@ -42,8 +43,6 @@ __all__ = ["NARROW", "WIDE", "Picture", "Size", "picture", "svg"]
 
 FAILED = re.compile(rf'(<\w+ class="[^"]*){FAILURE}')
 MARKED = re.compile('<rect class="(mark|glow)"')
-TALL = 1.15
-"""On a laptop, nodes that need more than this many times the usual height are drawn tighter. A phone has no slack."""
 LINE_GAP = 6
 """Between the things below the nodes."""
 
@@ -80,25 +79,22 @@ def picture(slide: Slide, size: Size = WIDE) -> Picture:
     if key not in frame.layouts:
         frame.layouts[key] = _pictures(frame, size)
     pictures: dict[int, Picture] = frame.layouts[key]
-    return pictures.get(id(slide.scene)) or _pictures(Frame((*frame.scenes, slide.scene)), size)[id(slide.scene)]
+    if id(slide.scene) not in pictures:
+        pictures = _pictures(Frame((*frame.scenes, slide.scene), story=frame.story), size)
+    return pictures[id(slide.scene)]
 
 
 def _pictures(frame: Frame, size: Size) -> dict[int, Picture]:
     """Draw all scenes of a frame. The keys are the ids of the scenes."""
     scenes, frames = _staged(frame)
-    strips = []
-    for phases, rounds in groupby(scene.board.phases for scene in scenes):  # a phase lasts for several rounds
-        strip = strip_of(phases, size) if phases else Piece()
-        strips += [strip for _ in rounds]
-    strip_height = max((strip.height for strip in strips), default=0)
-    top = strip_height + size.margin + 4 if strip_height else 0
-    size, plans = _fitting_plans(frames, size, top)
+    strips = _strips(scenes, size)
+    plans = _plans_of_branch(frames, size, strips, frame.story) if frame.story else _plans(frames, size, strips, {})
 
-    canvases = [Canvas(size) for _ in scenes]
+    canvases = [Canvas(plans[type(scene.board.body)].size) for scene in scenes]
     keys = []
     height = 0
     for scene, canvas, strip in zip(scenes, canvases, strips, strict=True):
-        canvas.put("phases", strip, size.margin, size.margin)
+        canvas.put("phases", strip, size.margin, LINE_GAP)
         bottom = _draw(canvas, scene, plans[type(scene.board.body)])
         key = key_of(scene, size, has_marks=not size.is_narrow and any(map(MARKED.search, canvas.parts())))
         keys.append(key)
@@ -125,40 +121,52 @@ def _staged(frame: Frame) -> tuple[tuple[Scene, ...], dict[type, Frame]]:
         scenes = staged(frame.scenes).scenes
         frames = {}
         for kind in dict.fromkeys(type(scene.board.body) for scene in scenes):
-            frames[kind] = Frame(tuple(scene for scene in scenes if type(scene.board.body) is kind))
+            numbers = [number for number, scene in enumerate(scenes) if type(scene.board.body) is kind]
+            texts = tuple(frame.texts[number] for number in numbers if number < len(frame.texts))
+            frames[kind] = Frame(tuple(scenes[number] for number in numbers), texts)
         frame.layouts[key] = (scenes, frames)
     result: tuple[tuple[Scene, ...], dict[type, Frame]] = frame.layouts[key]
     return result
 
 
-def _fitting_plans(frames: dict[type, Frame], size: Size, top: float) -> tuple[Size, dict[type, Plan]]:
-    """A plan for each kind of body, in the most generous size that is not too high. The smallest font stays."""
-    cards = (card for frame in frames.values() for scene in frame.scenes for card in scene.cards)
-    has_timers = any(chip.gauge is not None for card in cards for chip in card.standing.facts)
-    tight = size._replace(font=size.least + 1, small=size.least, node=max(26, size.node * 4 // 5))
-    tight = tight._replace(rim=size.rim if has_timers else 2, air=3 if size.is_narrow else 5)
-    most = size.height if size.is_narrow else TALL * size.height
-    for candidate in (size, tight):
-        plans = {kind: plan_for(frame, candidate, top) for kind, frame in frames.items()}
-        if all(plan.bottom <= most for plan in plans.values()):
-            return candidate, plans
-    elastic = tight._replace(is_elastic=True)
-    return elastic, {kind: plan_for(frame, elastic, top, plans[kind]) for kind, frame in frames.items()}
+def _strips(scenes: Sequence[Scene], size: Size) -> list[Piece]:
+    """The strip of phases for each scene."""
+    strips = []
+    for phases, rounds in groupby(scene.board.phases for scene in scenes):  # a phase lasts for several rounds
+        strip = strip_of(phases, size) if phases else Piece()
+        strips += [strip for _ in rounds]
+    return strips
+
+
+def _plans(frames: dict[type, Frame], size: Size, strips: list[Piece], earlier: dict[type, Plan]) -> dict[type, Plan]:
+    """A plan for each kind of body. It begins below the strips, and keeps the seats of the `earlier` one."""
+    top = max((strip.height + LINE_GAP for strip in strips if strip.height), default=0)
+    return {kind: plan_for(frame, size, top, earlier.get(kind)) for kind, frame in frames.items()}
+
+
+def _plans_of_branch(frames: dict[type, Frame], size: Size, strips: list[Piece], story: Frame) -> dict[type, Plan]:
+    """Plans that keep the seats of the story.
+
+    A branch may need room that its story did not, for example for another client. The story remembers that, because a
+    branch is drawn a few rounds at a time, and a node that has made way must not jump back in the next few.
+    """
+    key = ("plans of branches", size, language())
+    if key not in story.layouts:
+        story_scenes, story_frames = _staged(story)
+        story.layouts[key] = _plans(story_frames, size, _strips(story_scenes, size), {})
+    plans = _plans(frames, size, strips, story.layouts[key])
+    story.layouts[key].update(plans)
+    return plans
 
 
 def _draw(canvas: Canvas, scene: Scene, plan: Plan) -> float:
     """Draw all of a scene but its phases and its key, and return the height at which it ends."""
     size = canvas.size
     stage = plan.draw(canvas, scene)
+    draw_bubble(canvas, scene, stage.speech_y)
     traffic = Traffic(canvas, stage, scene)
     traffic.draw()
     y = stage.channel.bottom
-    if scene.bubble and (box := place_bubble(canvas, stage, scene, traffic.tokens)):
-        y = max(y, box.bottom + LINE_GAP)
-    elif scene.bubble:
-        docked = docked_bubble(scene, size)
-        canvas.put("docked bubble", docked, size.margin, y + 2, moment_of(scene.bubble), "speech")
-        y += docked.height + 2 + LINE_GAP
     for name, piece in (("notes", notes_of(scene, size, has_bar=traffic.has_bar)), ("alarm", alarm_of(scene, size))):
         if piece.height:
             canvas.put(name, piece, (size.width - piece.width) / 2, y + 2, classes=name)

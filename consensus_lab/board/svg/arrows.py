@@ -23,7 +23,7 @@ from consensus_lab.board.svg.seats import Stage, side_of
 from consensus_lab.board.svg.shapes import Box, Point, Size, around, path, rectangle, turned
 from consensus_lab.board.svg.symbols import disc, icon, token
 from consensus_lab.board.svg.tracks import Link, routes_of
-from consensus_lab.board.svg.ways import Route, curve, into_the_tear
+from consensus_lab.board.svg.ways import Route, curve
 
 STOPPED = ("lost", "held")
 TOKEN_STEP = 4
@@ -39,6 +39,15 @@ class Line(NamedTuple):
     way: Route
     reach: float
     is_at_cut: bool = False
+
+
+class Token(NamedTuple):
+    piece: Piece
+    share: float  # its place on its line
+
+
+def _are_copies(one: Arrow, other: Arrow) -> bool:
+    return (one.sender, one.name, one.token) == (other.sender, other.name, other.token)
 
 
 def is_torn(arrow: Arrow, scene: Scene) -> bool:
@@ -78,7 +87,7 @@ def exchange_of(scene: Scene) -> dict[str, Arrow | None]:
 
 def tone_of_arrow(arrow: Arrow, scene: Scene) -> str:
     """A message has the color of its token, or else that of its sender."""
-    if arrow.fate == "lost":
+    if arrow.fate == "lost" or arrow.is_faint:
         return "grey"
     if arrow.token.tone != "ink":
         return tone_in(arrow.token)
@@ -86,13 +95,12 @@ def tone_of_arrow(arrow: Arrow, scene: Scene) -> str:
 
 
 class Traffic:
-    """Draws the lines of one scene. Afterward, `tokens` has the box of each token that found room."""
+    """Draws the lines of one scene."""
 
     def __init__(self, canvas: Canvas, stage: Stage, scene: Scene) -> None:
         self.canvas = canvas
         self.stage = stage
         self.scene = scene
-        self.tokens: dict[Arrow, Box] = {}
         self.has_bar = self._fits_on_bar(exchange_of(scene))
         self._cuts = [link for link in cut_links(scene) if set(link) <= stage.seats.keys()]
         self._arrows = [arrow for arrow in scene.arrows if arrow.sender != arrow.to]
@@ -104,8 +112,8 @@ class Traffic:
             self._draw_bar(exchange_of(self.scene))
             return
         # A message that stops at a cut travels on the cut's own line.
-        plain = [arrow for arrow in self._arrows if not is_torn(arrow, self.scene) and not self._stops_at_cut(arrow)]
-        ways = routes_of(self.stage, [*self._cuts, *((arrow.sender, arrow.to) for arrow in plain)])
+        plain = [arrow for arrow in self._arrows if not self._stops_at_cut(arrow)]
+        ways = routes_of(self.stage, [*(Link(*cut) for cut in self._cuts), *map(self._link, plain)])
         cut_ways = dict(zip(self._cuts, ways, strict=False))
         for (sender, to), way in cut_ways.items():
             self._draw_cut(sender, to, way)
@@ -113,35 +121,35 @@ class Traffic:
         for index, line in enumerate(lines):
             self.canvas.lines.add(index, line.way.up_to(1 if line.arrow.fate == "flying" else line.reach).curves)
         self.canvas.taken += [around(*line.way.at(line.reach), 12, 12) for line in lines if line.arrow.fate != "flying"]
+        tokens = self._place_tokens(lines)
         numbers: Counter[tuple[str, str]] = Counter()
         for index, line in enumerate(lines):
             link = (line.arrow.sender, line.arrow.to)
-            # On the canvas, the line of a message is named by its index, and that of a cut by its two nodes.
-            own_lines: list[Hashable] = [index, frozenset(link)] if line.is_at_cut else [index]
-            self._draw_message(line, numbers[link], own_lines)
+            self._draw_message(line, numbers[link], tokens.get(index))
             numbers[link] += 1
+
+    def _link(self, arrow: Arrow) -> Link:
+        look = (arrow.technical_name, arrow.token.tone, arrow.is_faint, arrow.is_earlier)
+        # Answers share their arrowhead, too. So one that is rejected or stopped must not join the others.
+        return Link(arrow.sender, arrow.to, look, arrow.fate in ("arrived", "flying"), is_torn(arrow, self.scene))
 
     def _stops_at_cut(self, arrow: Arrow) -> bool:
         return arrow.fate in STOPPED and not self.scene.sides and (arrow.sender, arrow.to) in self.scene.cuts
 
-    def _lines(self, cut_ways: Mapping[Link, Route], plain_ways: Iterator[Route]) -> list[Line]:
+    def _lines(self, cut_ways: Mapping[tuple[str, str], Route], plain_ways: Iterator[Route]) -> list[Line]:
         """Put each message on its way. `plain_ways` are those of the messages that meet no cut, in their order."""
-        torn = [arrow for arrow in self._arrows if is_torn(arrow, self.scene)]
         down = {card.name for card in self.scene.cards if card.status == "down"}
         lines = []
         for arrow in self._arrows:
-            if arrow in torn:
-                fan = [other for other in torn if other.sender == arrow.sender]
-                lines.append(
-                    Line(arrow, into_the_tear(self.stage, arrow.sender, arrow.to, fan.index(arrow), len(fan)), 1)
-                )
+            if is_torn(arrow, self.scene):
+                lines.append(Line(arrow, next(plain_ways), 1))
             elif self._stops_at_cut(arrow):
                 way = cut_ways.get((arrow.sender, arrow.to)) or cut_ways[arrow.to, arrow.sender].backward()
                 lines.append(Line(arrow, way, max(0.2, 0.5 - 12 / way.length), is_at_cut=True))
             else:
                 way = next(plain_ways)
                 ends_early = arrow.fate in STOPPED and arrow.to not in down
-                lines.append(Line(arrow, way, 0.72 if ends_early else 1 - 4 / way.length))
+                lines.append(Line(arrow, way, max(0.72, 1 - 26 / way.length) if ends_early else 1 - 4 / way.length))
         return lines
 
     def _draw_cut(self, sender: str, to: str, way: Route) -> None:
@@ -152,35 +160,75 @@ class Traffic:
         self.canvas.lines.add(frozenset((sender, to)), way.curves)
         self.canvas.taken.append(around(*way.at(0.5), 18, 18))
 
-    def _draw_message(self, line: Line, number: int, own_lines: Collection[Hashable]) -> None:
+    def _place_tokens(self, lines: Sequence[Line]) -> dict[int, Token]:
+        """Find room for the tokens, by the indexes of their lines. Those of the main event choose first."""
+        faint = [index for index, line in enumerate(lines) if line.arrow.is_faint]
+        bright = [index for index in range(len(lines)) if index not in faint]
+        tokens = {}
+        for index in bright:
+            if placed := self._place_token(lines[index], [index, *faint]):
+                tokens[index] = placed
+        # If no message of a broadcast has found room for its token, a single one lies across their lines.
+        for index in bright:
+            copies = [other for other in bright if _are_copies(lines[index].arrow, lines[other].arrow)]
+            needs_token = len(copies) > 1 and tokens.keys().isdisjoint(copies)
+            if needs_token and (placed := self._place_token(lines[index], [*copies, *faint])):
+                tokens[index] = placed
+        for index in faint:
+            if placed := self._place_token(lines[index], [index]):
+                tokens[index] = placed
+        return tokens
+
+    def _place_token(self, line: Line, may_cover: Sequence[int]) -> Token | None:
+        """Take room for the token of a line. If there is too little, the token gets smaller, and then a second line."""
         arrow = line.arrow
+        size = self.canvas.size
         tone = tone_of_arrow(arrow, self.scene)
-        piece = token(arrow.token, tone, self.canvas.size, is_lost=arrow.fate == "lost")
-        share = self._resting_place(line, piece, own_lines)
-        if share is None:
-            # A token never covers another line. Without room, it shrinks, and at last becomes a dot.
-            piece = token(arrow.token, tone, self.canvas.size, is_lost=arrow.fate == "lost", is_small=True)
-            share = self._resting_place(line, piece, own_lines)
-        if share is None:
-            share = line.reach / 2
-            face = "" if arrow.fate == "lost" else disc(0, 0, 4, f"solid {tone}")
-        else:
-            self.tokens[arrow] = around(*line.way.at(share), piece.width, piece.height)
-            self.canvas.taken.append(self.tokens[arrow])
-            face = moved(piece.svg, -piece.width / 2, -piece.height / 2)
+        is_pale = arrow.fate == "lost" or arrow.is_faint
+        small = token(arrow.token, tone, size, is_pale=is_pale, is_small=True)
+        pieces = [small]
+        if not arrow.is_faint:
+            folded = token(arrow.token, tone, size, small.width * 0.6, is_pale=is_pale, is_small=True)
+            pieces = [token(arrow.token, tone, size, is_pale=is_pale), small, folded]
+        # On the canvas, the line of a message is named by its index, and that of a cut by its two nodes.
+        ignored: set[Hashable] = set(may_cover)
+        if line.is_at_cut:
+            ignored.add(frozenset((arrow.sender, arrow.to)))
+        for piece in dict.fromkeys(pieces):
+            share = self._resting_place(line, piece, ignored)
+            if share is not None:
+                self.canvas.taken.append(around(*line.way.at(share), piece.width, piece.height))
+                return Token(piece, share)
+        return None
+
+    def _draw_message(self, line: Line, number: int, placed: Token | None) -> None:
+        arrow = line.arrow
+        piece, share = placed or Token(Piece(), line.reach / 2)
         reach = share if arrow.fate == "flying" else line.reach
-        svg = shaft(line.way, reach, arrow.fate, tone, has_end=not line.is_at_cut)
-        svg += _resting_token(face, line.way.at(share))
+        svg = shaft(line.way, reach, arrow.fate, tone_of_arrow(arrow, self.scene), has_end=not line.is_at_cut)
+        svg += _resting_token(moved(piece.svg, -piece.width / 2, -piece.height / 2), line.way.at(share))
         self._add_message(f"message {arrow.sender} {arrow.to} {number}", svg, arrow)
 
     def _add_message(self, key: str, svg: str, arrow: Arrow) -> None:
         data = [("from", arrow.sender), ("to", arrow.to), ("name", arrow.name), ("fate", arrow.fate)]
         classes = "arrow earlier" if arrow.is_earlier else "arrow"
-        self.canvas.add(key, svg, layer=Layer.LINES, classes=classes, data=data)
+        if arrow.is_faint or arrow.is_earlier:
+            classes += " quiet"
+        is_below = arrow.is_faint or 'class="token"' not in svg  # a token may lie across such a line
+        self.canvas.add(key, svg, layer=Layer.LOWER_LINES if is_below else Layer.LINES, classes=classes, data=data)
 
     def _resting_place(self, line: Line, piece: Piece, own_lines: Collection[Hashable]) -> float | None:
-        """A token rests as near to its receiver as it can without covering anything. In flight, it rests midway."""
-        wanted = 0.5 if line.arrow.fate == "flying" else line.reach - (piece.width / 2 + 20) / line.way.length
+        """A token rests as near to its receiver as it can without covering anything. In flight, it rests midway.
+
+        If several lines lead to that receiver, it rests near its sender instead, to show whose it is.
+        """
+        near = (piece.width / 2 + 20) / line.way.length
+        wanted = 0.5 if line.arrow.fate == "flying" else line.reach - near
+        if (
+            line.arrow.fate != "flying"
+            and len({arrow.sender for arrow in self._arrows if arrow.to == line.arrow.to}) > 1
+        ):
+            wanted = near
         channel = self.stage.channel
         rightmost = self.canvas.size.width - 1
         half_width, half_height = piece.width / 2, piece.height / 2
@@ -232,8 +280,6 @@ class Traffic:
             self.canvas.lines.add(name, stub.curves)
             if arrow:
                 card = self._card(arrow)
-                self.tokens[arrow] = around(*stub.at(0.5), card.width, card.height)
-                self.canvas.taken.append(self.tokens[arrow])
                 svg += _resting_token(moved(card.svg, -card.width / 2, -card.height / 2), stub.at(0.5))
             # A stub stands for all messages of its node, so its data names no single one.
             self._add_message(f"stub {name}", svg, Arrow(name, name, "", "", "arrived"))
@@ -301,8 +347,11 @@ def cut_line(way: Route, *, is_one_way: bool) -> str:
 
 
 def least_channel(scenes: Sequence[Scene], size: Size) -> float:
-    """The width that the channel needs for the cards of all-to-all rounds, or 0 if there are none."""
+    """The width that the channel needs for its tokens, and for the cards of all-to-all rounds."""
     widths = [0.0]
     for scene in scenes:
         widths += [token(arrow.token, "ink", size).width + BAR_ROOM for arrow in exchange_of(scene).values() if arrow]
+    chips = {arrow.token for scene in scenes for arrow in scene.arrows if not arrow.is_faint}
+    ends, most = (32, 96) if size.is_narrow else (58, 150)
+    widths += [min(most, token(chip, "ink", size, is_small=size.is_narrow).width + ends) for chip in chips]
     return min(max(widths), size.width / 3)

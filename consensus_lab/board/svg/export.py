@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Any
+from typing import Any, NamedTuple
 
 from consensus_lab.board.deck import Deck
 from consensus_lab.board.slide import Frame, Scene, Slide
@@ -23,10 +23,21 @@ def export_deck(deck: Deck, first: int = 0) -> dict[str, Any]:
     }
 
 
-def export_rounds(deck: Deck, numbers: range) -> list[dict[str, Any]]:
+class StoryFrames(NamedTuple):
+    """The pictures of a story, whose seats its branches keep."""
+
+    plain: Frame
+    detailed: Frame
+
+
+def frames_of(story: Deck) -> StoryFrames:
+    return StoryFrames(slides_of(story)[0].frame, slides_of(story, details=True)[0].frame)
+
+
+def export_rounds(deck: Deck, numbers: range, story: StoryFrames | None = None) -> list[dict[str, Any]]:
     """Export these rounds in one common layout. If their details show more, each round has those pictures, too."""
-    slides = _in_one_frame([deck.slide(at) for at in numbers])
-    detailed = _in_one_frame([deck.slide(at, details=True) for at in numbers])
+    slides = _in_one_frame([deck.slide(at) for at in numbers], story.plain if story else None)
+    detailed = _in_one_frame([deck.slide(at, details=True) for at in numbers], story.detailed if story else None)
     rounds = [export_round(slide, deck.cursor_of(slide.at)) for slide in slides]
     if any(_adds_something(more.scene, plain.scene) for more, plain in zip(detailed, slides, strict=True)):
         for exported, slide in zip(rounds, detailed, strict=True):
@@ -39,17 +50,17 @@ def _adds_something(detailed: Scene, plain: Scene) -> bool:
     return has_remarks or replace(detailed, details=False) != plain
 
 
-def slides_of(deck: Deck, first: int = 0, *, details: bool = False) -> list[Slide]:
+def slides_of(deck: Deck, first: int = 0, *, details: bool = False, story: Frame | None = None) -> list[Slide]:
     """These slides share one layout, however many they are, so that a figure keeps its height."""
-    return _in_one_frame([deck.slide(at, details) for at in range(first, deck.last + 1)])
+    return _in_one_frame([deck.slide(at, details) for at in range(first, deck.last + 1)], story)
 
 
-def _in_one_frame(slides: list[Slide]) -> list[Slide]:
+def _in_one_frame(slides: list[Slide], story: Frame | None) -> list[Slide]:
     """Give the slides a frame with just their scenes, unless they have it already."""
     scenes = tuple(slide.scene for slide in slides)
-    if len({slide.frame for slide in slides}) == 1 and len(slides[0].frame.scenes) == len(scenes):
+    if story is None and len({slide.frame for slide in slides}) == 1 and len(slides[0].frame.scenes) == len(scenes):
         return slides
-    frame = Frame(scenes)
+    frame = Frame(scenes, tuple((slide.sentence, slide.narration) for slide in slides), story=story)
     return [slide._replace(frame=frame) for slide in slides]
 
 

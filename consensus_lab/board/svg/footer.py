@@ -60,11 +60,10 @@ def alarm_of(scene: Scene, size: Size) -> Piece:
 def key_of(scene: Scene, size: Size, *, has_marks: bool) -> Piece:
     """The last lines of a picture: what its marks mean, and how its protocol differs from the real one."""
     legend = scene.board.legend if scene.details else legend_of_cells(scene.board)
-    names = [fate for fate in FATES_IN_KEY if any(arrow.fate == fate for arrow in scene.arrows)]
+    fates = {arrow.fate for arrow in scene.arrows if not arrow.is_faint}
+    names = [fate for fate in FATES_IN_KEY if fate in fates]
     if any(chip.gauge is not None for card in scene.cards for chip in card.standing.facts):
         names.insert(0, "timer")
-    if size.is_narrow and size.is_elastic and not scene.details:  # a crowded picture must still fit a phone
-        return _key_in(language(), (), (), False, scene.variant, size)
     return _key_in(language(), tuple(legend), tuple(names), has_marks and not size.is_narrow, scene.variant, size)
 
 

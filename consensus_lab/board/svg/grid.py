@@ -5,6 +5,8 @@ Columns that do not fit get a smaller font, and then shorter lines. If that is n
 
 from __future__ import annotations
 
+import re
+from bisect import bisect_right
 from collections.abc import Mapping
 from functools import lru_cache
 from itertools import accumulate, groupby, pairwise
@@ -13,7 +15,7 @@ from typing import Any, NamedTuple
 from consensus_lab.board.slide import FAILURE, Frame, bars, tone_in
 from consensus_lab.board.svg.parts import UNLIMITED, Canvas, Layer, Piece, clamp, column, moved, row, text
 from consensus_lab.board.svg.shapes import Box, Size, path, rectangle
-from consensus_lab.board.svg.symbols import PADDING, boxed, tally_of, words_in_box
+from consensus_lab.board.svg.symbols import PADDING, boxed, is_at_stake, tally_of, words_in_box
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Chip, Column, Grid, Group
 
@@ -38,6 +40,7 @@ class Columns:
         self.keys = frame.keys
         self.index = {key: index for index, key in enumerate(self.keys)}
         self.axis = max((grid.axis for grid in frame.grids), default=0)
+        self.head_gap = 6 if self.axis else size.least  # the least distance between two heads or feet
         self.bars: set[tuple[int, int, Chip]] = set()
         self.captions: set[tuple[int, Chip]] = set()
         self.counted: set[int] = set()  # the columns that have a tally or a group below them
@@ -72,7 +75,7 @@ class Columns:
 
     def caption(self, chip: Chip, room: float) -> Piece:
         """A head or a foot. A time on an axis may use all columns up to the next time."""
-        return _caption(chip, self.size.least, room * (self.axis or 1) - 6)
+        return _caption(chip, self.size.least, room * (self.axis or 1) - self.head_gap)
 
     def widths(self, style: Style) -> list[float]:
         """The width that each column needs, with the gap to its neighbor."""
@@ -85,9 +88,11 @@ class Columns:
         widths = [float(max(style.least, style.gap + 6))] * len(self.keys)
         tally_width = self.size.least * (5 if self.size.is_narrow or style.has_narrow_tallies else 7)
         for index in self.counted:
-            widths[index] = max(widths[index], tally_width + style.gap)
+            widths[index] = max(widths[index], tally_width + max(style.gap, 10))
         for index, chip in self.captions:
-            widths[index] = max(widths[index], (self.caption(chip, min(style.room, 110)).width + 7) / (self.axis or 1))
+            widths[index] = max(
+                widths[index], (self.caption(chip, min(style.room, 110)).width + self.head_gap + 1) / (self.axis or 1)
+            )
         for first, count, chip in sorted(self.bars, key=lambda bar: (bar[1], bar[0], bar[2].text, bar[2].label)):
             words = self.words(chip, style, style.room * count)
             lacking = words.width + 2 * style.padding + style.gap + 1 - sum(widths[first : first + count])
@@ -97,7 +102,7 @@ class Columns:
 
     def _even_widths(self, style: Style) -> list[float]:
         """Equal widths, so that the length of a bar on a time axis is true."""
-        shares = [(self.caption(chip, 110).width + 7) / self.axis for _, chip in self.captions]
+        shares = [(self.caption(chip, 110).width + self.head_gap + 1) / self.axis for _, chip in self.captions]
         for _, count, chip in self.bars:
             shares.append((self.words(chip, style, UNLIMITED).width + 2 * style.padding + style.gap + 1) / count)
         return [max([style.gap + 4, *shares])] * len(self.keys)
@@ -112,6 +117,13 @@ def _caption(chip: Chip, font: int, room: float) -> Piece:
 
 def _foot(grid: Grid, of: Column) -> Chip:
     return of.foot._replace(text=f"{grid.feet} {of.foot.text}".strip()) if of.foot.text else of.foot
+
+
+def mentions(sentence: str, words: str) -> bool:
+    """Whether these words occur in a sentence. A bare number does not count, because it could mean anything."""
+    if not words or words.isdigit() or words not in sentence:
+        return False
+    return re.search(rf"(?<![\w.]){re.escape(words)}(?!\.?\w)", sentence, re.ASCII) is not None
 
 
 def evened(widths: list[float], room: float, most: float) -> list[float]:
@@ -140,6 +152,9 @@ class Table:
         frame = columns.frame
         windows = zip(frame.scenes, frame.windows(self.widths, right - left + 0.5), strict=True)
         self._windows = {id(scene.board.body): window for scene, (window, _) in windows}
+        for scene, (sentence, _) in zip(frame.scenes, frame.texts, strict=False):
+            if isinstance(scene.board.body, Grid):
+                self._windows[id(scene.board.body)] = self._window_for(scene.board.body, sentence)
         # Most rounds change only cells, so a series of grids shares a header and a footer. We keep them by the id of
         # the first grid of the series.
         self._first_alike = self._series(frame.grids)
@@ -151,6 +166,27 @@ class Table:
             (self._words(chip, first, first + count).height for first, count, chip in columns.bars), default=0
         )
         self.cell_height = max(self.size.node, tallest + 6) if columns.keys else 0
+
+    def _window_for(self, grid: Grid, sentence: str) -> range:
+        """The window that shows the most of what the sentence mentions or is at stake, and is nearest to the usual."""
+        usual = self._windows[id(grid)]
+        if len(usual) == len(self.widths):
+            return usual
+        chips = [(key, chip) for (_, key), chip in grid.cells.items() if key in grid.columns]
+        chips += [(key, each.head) for key, each in grid.columns.items()]
+        wanted = set()
+        for key, chip in chips:
+            if is_at_stake(chip) or mentions(sentence, chip.text):
+                wanted.add((self.columns.index[key], chip.text))
+
+        def merit(window: range) -> tuple[int, int]:
+            return len({words for index, words in wanted if index in window}), -abs(window.start - usual.start)
+
+        room = self.right - self.left + 0.5
+        windows = [
+            range(first, bisect_right(self.edges, edge + room) - 1) for first, edge in enumerate(self.edges[:-1])
+        ]
+        return max([usual, *windows], key=merit)
 
     def _series(self, grids: list[Grid]) -> dict[int, int]:
         """For the id of each grid, that of the first in its series of grids that differ only in their cells."""
@@ -225,7 +261,7 @@ class Table:
             heads.append((min(x - head.width / 2, self.size.width - 2 - head.width), head))
         title_room = min([self.left, *(x for x, _ in heads)]) - self.lanes_left - 8
         title = text(grid.title if visible else "", self.size.least, "grey", self.right - self.lanes_left)
-        lines = [self._more(grid), self._limit_words(grid), self._brace(grid)]
+        lines = [self._limit_words(grid), self._brace(grid)]
         if title.width <= title_room:
             heads.append((self.lanes_left + title_room - title.width, title))
         else:
@@ -243,14 +279,16 @@ class Table:
         feet = []
         for index, key in self._visible(grid).items():
             each = grid.columns[key]
-            room = self.widths[index] - 4
-            lines = [self.columns.caption(group.caption, room) for group in grid.groups if group.column == key]
+            room = self.widths[index] - 10
+            lines = [
+                self.columns.caption(group.caption, self.widths[index]) for group in grid.groups if group.column == key
+            ]
             if each.tally:
                 lines.append(tally_of(each.tally, self.size, room, 0.5))
             lines.append(self._foot(_foot(grid, each), self.widths[index]))
             foot = column(lines, align=0.5, gap=4)
             feet.append((self._x(grid, index) + (self.widths[index] - foot.width) / 2, foot))
-        return self._line(feet, at_bottom=False)
+        return column([self._line(feet, at_bottom=False), self._more(grid)])
 
     def _foot(self, chip: Chip, room: float) -> Piece:
         words = words_in_box(chip, self.size.least, self.size, room)

@@ -8,7 +8,7 @@ from itertools import pairwise
 from math import sin
 
 from consensus_lab.board.slide import Scene
-from consensus_lab.board.svg.parts import NETWORK, Canvas, Layer, Piece, centered, column, text
+from consensus_lab.board.svg.parts import NETWORK, Canvas, Layer, Piece, centered, column, flow, text
 from consensus_lab.board.svg.shapes import Box, Size, path, rectangle
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Phases
@@ -36,7 +36,7 @@ def verdict_words(scene: Scene, side: int | None, size: Size, room: float) -> Pi
     if side is None or side >= len(scene.verdicts):
         return Piece()
     verdict = scene.verdicts[side]
-    return text(verdict.text, size.font, "green" if verdict.has_quorum else "amber", room, bold=True, align=1)
+    return text(verdict.text, size.small, "green" if verdict.has_quorum else "amber", room, bold=True, align=1)
 
 
 def draw_sides(canvas: Canvas, scene: Scene, edges: Sequence[float], lanes_left: float) -> None:
@@ -54,7 +54,6 @@ def draw_sides(canvas: Canvas, scene: Scene, edges: Sequence[float], lanes_left:
         x = max(lanes_left + 12 + label.width / 2, (lanes_left + size.width) / 2)
         svg = path(_tear(size.width), "tear") + centered(label, x, 0)
         canvas.add(f"tear {number}", svg, (0, y), layer=Layer.LANES, owner=NETWORK)
-        canvas.avoided.append(Box(0, y - TEAR / 2, size.width, y + TEAR / 2))
         canvas.taken.append(Box(x - label.width / 2, y - TEAR / 2, x + label.width / 2, y + TEAR / 2))
 
 
@@ -69,26 +68,29 @@ def _tear(width: int) -> str:
 
 
 def strip_of(phases: Phases, size: Size) -> Piece:
-    """The phases in a row of arrows, of which the current one is filled. If they do not fit, it stands alone."""
+    """The phases in a row of arrows, of which the current one is outlined. If they do not fit, it stands alone."""
     point = 6 if size.is_narrow else 12
-    font = size.least if size.is_narrow else size.small + 1
+    font = size.least if size.is_narrow else size.small
     shown = dict(enumerate(phases.names))
     needs = {index: text(name, font, "ink", bold=True).width + point + 6 for index, name in shown.items()}
     if sum(needs.values()) + point > size.inner:
         shown = {index: name for index, name in shown.items() if index == phases.current}
         needs = dict.fromkeys(shown, 0)
+    meaning_width = text(phases.meaning, size.least, "ink").width + 10
+    if not size.is_narrow and phases.current in needs:
+        needs[phases.current] += min(meaning_width, size.inner - point - sum(needs.values()))
     spare = (size.inner - point - sum(needs.values())) / max(1, len(shown))
 
     faces = {}
     for index, name in shown.items():
         room = needs[index] + spare - point - 6
         is_current = index == phases.current
-        ink = "ground" if is_current else "grey"
+        ink = "ink" if is_current else "grey"
         others = tr(", ").join(node for node, phase in phases.elsewhere.items() if phase == index and not is_current)
         remark = phases.meaning if is_current and not size.is_narrow else others
         heading = text(name, font, ink, room, bold=is_current, align=0.5)
-        faces[index] = column([heading, text(remark, size.least, ink, room, align=0.5)], align=0.5)
-    height = max([0 if size.is_narrow else 36, *(face.height for face in faces.values())]) + 8
+        faces[index] = flow([heading, text(remark, size.least, ink, room, align=0.5)], room, gap=8, align=0.5)
+    height = max([0 if size.is_narrow else 20, *(face.height for face in faces.values())]) + 6
 
     svg = ""
     x = 0.0
@@ -96,7 +98,7 @@ def strip_of(phases: Phases, size: Size) -> Piece:
         width = needs[index] + spare - 3
         notch = f"l{point} {-height / 2:.0f}" if x else ""
         outline = f"M{x:.0f} 0h{width:.0f}l{point} {height / 2:.0f}l{-point} {height / 2:.0f}H{x:.0f}{notch}Z"
-        svg += path(outline, "filled ink" if index == phases.current else "wash grey")
+        svg += path(outline, "tinted ink" if index == phases.current else "wash grey")
         svg += centered(face, x + (width + point * 1.4) / 2, height / 2)
         x += width + 3
     meaning = text(phases.meaning if size.is_narrow else "", size.least, "ink", size.inner, align=0.5)

@@ -1,62 +1,57 @@
 """The plan for all boards that are no ring: a lane for each row, and the other nodes facing the lanes from the left.
 
 On a phone, those others have lanes of their own at the top. A partition gives each side a band of lanes.
+
+Seats belong to a state of the network and not to a round. So a node moves only when a partition begins or ends.
 """
 
 from __future__ import annotations
 
 from collections.abc import Hashable, Sequence
 from dataclasses import dataclass, field
-from typing import NamedTuple
 
 from consensus_lab.board.slide import Card, Frame, Scene
-from consensus_lab.board.svg.arrows import cut_links, exchange_of, is_torn
+from consensus_lab.board.svg.bubble import speech_height
 from consensus_lab.board.svg.ground import TEAR, draw_sides, lane_outline, verdict_words
 from consensus_lab.board.svg.measures import GAP, Measures
 from consensus_lab.board.svg.nodes import draw_node, fading, is_person, is_prominent, only_looks_of, tone_of_node
 from consensus_lab.board.svg.parts import NETWORK, Canvas, Layer, Piece
-from consensus_lab.board.svg.seats import Company, Place, Seat, Stage, is_outside, shared_rows, side_of
-from consensus_lab.board.svg.shapes import Box, Size
-from consensus_lab.board.svg.tree import Panel, height_of, panels_of
+from consensus_lab.board.svg.seats import Company, Seat, Stage, is_outside, seat_name, shared_rows, side_of
+from consensus_lab.board.svg.shapes import Box, Size, line_height
+from consensus_lab.board.svg.tree import height_of, panels_of
 from consensus_lab.kernel import CLIENT
 from consensus_lab.presentation.picture import Grid
 
 NOBODY = ""
 """The name of the lane that holds a tree or bytes if the picture has no server to whom they belong."""
-WING_GAP = 10
+LEAST_GAP = 2
+"""On a branch, lanes may grow until they are this close. Only then do they push their neighbors away."""
 MOST_AIR = 22
 """How much farther apart the lanes may move if the picture has room to spare."""
+
+Split = tuple[frozenset[str], ...]
+"""The sides of a partition without the outside client, which may change sides. Empty while the network is whole."""
 
 
 @dataclass
 class Band:
-    """The lanes and the wings of one side of a partition, or of the nodes that are on no side."""
+    """The places on one side of a partition, or those of the nodes that are on no side."""
 
-    side: int | None
-    lanes: list[str] = field(default_factory=list)
-    wings: list[str] = field(default_factory=list)
-    # These two are set once the heights of the lanes are known.
-    stack: list[tuple[str, str, float]] = field(default_factory=list)  # see `Lanes._stack`
-    height: float = 0
+    bottom: float = 0
+    speech_y: float = 0
+    verdict_y: float = 0
+    ys: dict[str, float] = field(default_factory=dict)  # of the node in each lane and wing
 
 
-class Heights(NamedTuple):
-    """The room that is kept for each part of the picture."""
-
-    header: float
-    footer: float
-    lanes: dict[str, float]
-    wings: dict[str, float]
+def _split_of(scene: Scene) -> Split:
+    return tuple(frozenset(name for name in side if not is_outside(name)) for side in scene.sides)
 
 
 class Lanes:
-    """The lanes of a frame. Each has the same height in all scenes, and the same place unless the network is split.
+    """The lanes of a frame. Each has the same height in all scenes, and the same place unless the network is split."""
 
-    Only if the size is elastic does each scene have heights of its own. A plan of the same frame that differs only in
-    that respect is `equally_wide`, and lends this one its measures.
-    """
-
-    def __init__(self, frame: Frame, company: Company, size: Size, top: float, equally_wide: Lanes | None) -> None:
+    def __init__(self, frame: Frame, company: Company, size: Size, top: float, earlier: Lanes | None = None) -> None:
+        """The nodes keep the seats that an `earlier` plan gave them, as long as that leaves room for everything."""
         self.company = company
         self.size = size
         self.top = top
@@ -70,229 +65,215 @@ class Lanes:
             servers = machines if len(machines) == 1 else []
         self.holder = None if frame.grids else servers[0] if servers else NOBODY
         main = [*servers, *self.rows] if self.holder is None else [self.holder]
-        others = sorted((name for name in company.cards if name not in main), key=lambda name: not is_outside(name))
-        self.wings = [] if size.is_narrow else others
-        self.lanes = [*others, *main] if size.is_narrow else main
-
-        if equally_wide:
-            self.measures: Measures = equally_wide.measures
-            self.panels: dict[int, Panel] = equally_wide.panels
+        others = [name for name in dict.fromkeys(map(seat_name, company.cards)) if name not in main]
+        others.sort(key=lambda name: name != CLIENT)
+        self.wings: list[str] = [] if size.is_narrow else others
+        self.lanes: list[str] = [*others, *main] if size.is_narrow else main
+        if earlier and set(earlier.wings).isdisjoint(self.lanes) and set(earlier.lanes).isdisjoint(self.wings):
+            self.wings = list(dict.fromkeys([*earlier.wings, *self.wings]))
+            self.lanes = list(dict.fromkeys([*earlier.lanes, *self.lanes]))
         else:
-            self.measures = Measures(frame, company, self.wings, self.lanes, size)
-            self.panels = panels_of(frame, size, self.measures.right - GAP - self.measures.words_left)
-        self.table = self.measures.table
-        self._bands = {id(scene): self._bands_of(scene) for scene in frame.scenes}
-        self._forward = {id(scene): self._stepping_forward(scene) for scene in frame.scenes}
+            earlier = None
 
-        self._heights: dict[int, Heights] = {}  # by the id of a scene
-        self._bottoms: dict[int, float] = {}
+        self.measures: Measures = Measures(
+            frame, company, self.wings, self.lanes, size, earlier.measures if earlier else None
+        )
+        self.panels = panels_of(frame, size, self.measures.right - GAP - self.measures.words_left)
+        self.table = self.measures.table
+        self._speech: float = max(speech_height(frame, size), earlier._speech if earlier else 0)
+        self._header = max((self.table.header(grid).height for grid in frame.grids), default=0)
+        self._footer = max((self.table.footer(grid).height for grid in frame.grids), default=0)
+        self._heights: dict[str, float] = self._heights_for(earlier._heights if earlier else {})
+        self._holder_depth: float = (
+            earlier._holder_depth
+            if earlier and earlier.holder == self.holder
+            else self._heights.get(self.holder or NOBODY, 0) / 2
+        )
+
+        self._bands: dict[Split, dict[int | None, Band]] = dict(earlier._bands) if earlier else {}
+        self.bottom = top
+        # The whole network comes last, so that it can spread over the height that the partitions need.
+        for split in sorted(dict.fromkeys(map(_split_of, frame.scenes)), key=len, reverse=True):
+            scenes = [scene for scene in frame.scenes if _split_of(scene) == split]
+            self._bands[split] = self._sides(scenes) if split else {None: self._whole()}
+            self.bottom = max(self.bottom, *(band.bottom for band in self._bands[split].values()))
         # Most lanes look as they did in an earlier round. The keys are the arguments of `_lane`.
         self._drawn_lanes: dict[Hashable, tuple[Canvas, Seat | None]] = {}
-        for scenes in [(scene,) for scene in frame.scenes] if size.is_elastic else [frame.scenes]:
-            self._share_height(scenes)
-        self.bottom = max(self._bottoms.values())
-
-    # -- who stands where --
-
-    def _bands_of(self, scene: Scene) -> list[Band]:
-        present = dict(self.company.present(scene))
-        if self.size.is_elastic and CLIENT in self.company.guests and present[CLIENT].is_bystander:
-            del present[CLIENT]  # it has nothing to say, and the room is needed
-        if not scene.sides:
-            # The doubles of the outside client exist only while the network is split.
-            absent = {name for name in self.company.guests if name not in present}
-            lanes, wings = ([name for name in names if name not in absent] for names in (self.lanes, self.wings))
-            return [Band(None, lanes, wings)]
-        bands: dict[int | None, Band] = {side: Band(side) for side in (*range(len(scene.sides)), None)}
-        for name in self.lanes:
-            if name in present or name in self.rows or name == self.holder:
-                bands[side_of(name, scene)].lanes.append(name)
-        for name in self.wings:
-            if name in present:
-                bands[side_of(name, scene)].wings.append(name)
-        return [band for band in bands.values() if band.side is not None or band.lanes or band.wings]
-
-    def _stepping_forward(self, scene: Scene) -> set[str]:
-        """A node that leads or asks steps forward with its lane, unless a line must cross that lane."""
-        if not self.measures.step or exchange_of(scene):
-            return set()
-        prominent = [card.name for card in scene.cards if is_prominent(card)]
-        if not prominent:
-            return set()
-        bands = self._bands[id(scene)]
-        order = [name for band in bands for name in band.lanes]
-        band_of = {name: index for index, band in enumerate(bands) for name in (*band.lanes, *band.wings)}
-        forward = {name for name in prominent if name in order}
-        links = [(sender, to, False) for sender, to in cut_links(scene)]
-        links += [(arrow.sender, arrow.to, is_torn(arrow, scene)) for arrow in scene.arrows]
-        for sender, to, ends_in_tear in links:
-            if sender in order and to in order:
-                first, last = sorted((order.index(sender), order.index(to)))
-                crossed = set(order[first + 1 : last])
-                if last == first + 1 and sender in forward and not ends_in_tear:
-                    forward.discard(to)  # two neighbors in front would leave no room for the line between them
-            else:
-                first, last = sorted((band_of[sender], band_of[to]))
-                crossed = {name for name in order if first <= band_of[name] <= last}
-                if not ends_in_tear and sender not in order and to not in order:
-                    crossed = set()  # a line between two wings stays on the left of all lanes
-            if ends_in_tear:
-                crossed = {name for name in crossed if band_of[name] == band_of[sender]}
-            forward -= crossed - {sender, to}
-        return forward
 
     # -- heights --
 
-    def _words(self, name: str, card: Card | None, scene: Scene) -> Piece:
+    def _words(self, name: str, card: Card | None) -> Piece:
         if card is None:
-            return self.measures.row_name(name, self.measures.words_room)
-        return self.measures.lane_words(card, is_forward=name in self._forward[id(scene)], has_cells=name in self.rows)
+            return self.measures.row_name(name, self.measures.choice.words_room)
+        return self.measures.lane_words(card, has_cells=name in self.rows)
 
-    def _share_height(self, scenes: Sequence[Scene]) -> None:
-        """Give these scenes the same heights and the same bottom."""
-        self._heights |= dict.fromkeys(map(id, scenes), self._heights_for(scenes))
-        for scene in scenes:
-            self._stack_bands(scene)
-        needed = max(self._height(scene) for scene in scenes)
-        least = 0 if self.size.is_narrow else self.size.height * 0.62
-        self._bottoms |= dict.fromkeys(map(id, scenes), self.top + max(needed + 2 * self.size.air, least))
-
-    def _heights_for(self, scenes: Sequence[Scene]) -> Heights:
-        """Enough room for each of these scenes."""
-        grids = [scene.board.body for scene in scenes if isinstance(scene.board.body, Grid)]
-        wings = dict.fromkeys(self.wings, 2.0 * self.measures.radius)
-        for scene in scenes:
-            for name, card in self.company.present(scene).items():
-                if name in wings:
-                    wings[name] = max(wings[name], self._wing_height(card))
-        header = max((self.table.header(grid).height for grid in grids), default=0)
-        footer = max((self.table.footer(grid).height for grid in grids), default=0)
-        return Heights(header, footer, self._lane_heights(scenes), wings)
-
-    def _lane_heights(self, scenes: Sequence[Scene]) -> dict[str, float]:
-        heights = dict.fromkeys(self.lanes, 0.0)
-        air = self.size.air
-        for scene in scenes:
-            cards = self.company.present(scene)
-            for name in self.lanes:
-                content = self._words(name, cards.get(name), scene).height
-                if name == self.holder:
-                    content += height_of(self.panels[id(scene.board.body)]) + 2 * GAP
-                elif name in self.rows and self.measures.is_stacked:
-                    content += self.table.cell_height + air + 4
-                elif name in self.rows:
-                    content = max(content, self.table.cell_height + air - 1)
-                seat = 2 * self.measures.radius if name in self.company.cards else 0
-                heights[name] = max(heights[name], content + air + 1, seat)
-        if self.size.is_elastic:
-            return heights
+    def _heights_for(self, earlier: dict[str, float]) -> dict[str, float]:
+        """The height of each lane and wing, which is enough for all scenes."""
+        heights = {name: self._lane_height(name) for name in self.lanes}
+        heights |= {name: self._wing_height(name) for name in self.wings}
+        if earlier:
+            return {name: max(height, earlier.get(name, 0)) for name, height in heights.items()}
         # Rows look calmer if they are equally high, but one very high row should not stretch all the others.
         lowest = min((heights[name] for name in self.rows), default=0)
         common = max((heights[name] for name in self.rows if heights[name] <= lowest + 24), default=0)
         return {name: max(height, common) if name in self.rows else height for name, height in heights.items()}
 
-    def _wing_height(self, card: Card) -> float:
-        words = self.measures.wing_words(card).height
+    def _lane_height(self, name: str) -> float:
+        cards = self.company.cards.get(name, ())
+        air = self.size.air
+        content = max((self._words(name, card).height for card in cards), default=self._words(name, None).height)
+        if name == self.holder:
+            content += max(map(height_of, self.panels.values())) + 2 * GAP
+        elif name in self.rows and self.measures.choice.is_stacked:
+            content += self.table.cell_height + air + 4
+        elif name in self.rows:
+            content = max(content, self.table.cell_height + air)
+        return max(content + 4, 2 * self.measures.radius if cards else 0)
+
+    def _wing_height(self, name: str) -> float:
+        heights = [self.measures.wing_words(card).height for card in self.company.cards.get(name, ())]
+        words = max([line_height(self.size.small), *heights])
         seat = 2 * self.measures.radius
-        return seat + words - 4 if self.measures.are_words_below else max(seat, words)
+        return seat + words if self.measures.wings.are_words_below else max(seat, words + 6)
 
-    def _stack(self, scene: Scene, bands: list[Band], band: Band) -> list[tuple[str, str, float]]:
-        """What stands in a band from the top down, each as its kind, its name and its height."""
-        rows = [name for each in bands for name in each.lanes if name in self.rows]
-        heights = self._heights[id(scene)]
-        stack = []
-        for name in band.lanes:
-            if rows and name == rows[0] and heights.header:
-                stack.append(("header", name, heights.header - 3))
-            stack.append(("lane", name, heights.lanes[name]))
-            if rows and name == rows[-1] and heights.footer:
-                stack.append(("footer", name, heights.footer))
-        verdict = verdict_words(scene, band.side, self.size, self.measures.right - self.measures.lanes_left)
-        if verdict.height:  # it stands next to the tear
-            stack.insert(len(stack) if band.side == 0 else 0, ("verdict", "", verdict.height))
-        return stack
+    def _depth(self, name: str) -> float:
+        """How far a node is from the top of its lane or wing. A tree grows downward without moving its server."""
+        if name in self.wings and self.measures.wings.are_words_below:
+            return self.measures.radius
+        return self._holder_depth if name == self.holder else self._heights[name] / 2
 
-    def _stack_bands(self, scene: Scene) -> None:
-        """Give each band of a scene its stack and its height."""
-        bands = self._bands[id(scene)]
-        for band in bands:
-            band.stack = self._stack(scene, bands, band)
-            lanes = sum(height + self.size.air for _, _, height in band.stack)
-            wings = sum(self._heights[id(scene)].wings[name] + WING_GAP for name in band.wings)
-            band.height = max(lanes, wings, 30)
+    # -- who stands where --
 
-    def _height(self, scene: Scene) -> float:
-        tears = max(0, len(scene.sides) - 1)
-        return sum(band.height for band in self._bands[id(scene)]) + tears * (TEAR + GAP)
+    def _whole(self) -> Band:
+        """The places while the network is whole. Speech stands above all nodes."""
+        band = Band(speech_y=self.top + self._speech / 2)
+        top = self.top + self._speech + self.size.air
+        least = 0 if self.size.is_narrow else self.size.height * 0.56
+        earlier = self._bands.get((), {}).get(None)
+        rows = [name for name in self.lanes if name in self.rows]
+        room = max(least, self.bottom - top - self._speech)
+        band.bottom = self._seat(band, {*self.lanes, *self.wings}, rows, top, room, earlier) + self.size.air
+        return band
+
+    def _sides(self, scenes: Sequence[Scene]) -> dict[int | None, Band]:
+        """The places during one partition. A verdict stands next to the tear, and speech at the side's other end."""
+        count = len(scenes[0].sides)
+        earlier = self._bands.get(_split_of(scenes[0]), {})
+        names: dict[int | None, set[str]] = {side: set() for side in (*range(count), None)}
+        for scene in scenes:
+            for name in (*self.company.present(scene), *self.rows, *([] if self.holder is None else [self.holder])):
+                names[side_of(name, scene)].add(seat_name(name))
+        speaking = {side_of(scene.bubble.speaker, scene) for scene in scenes if scene.bubble}
+        rows = [name for group in names.values() for name in self.lanes if name in group and name in self.rows]
+
+        bands = {}
+        y = self.top
+        for side, group in names.items():
+            if side is None and not group:
+                continue
+            band = bands[side] = Band()
+            verdict = max(self._verdict(scene, side).height for scene in scenes)
+            if side == 0:
+                band.speech_y = y + self._speech / 2
+                y += max(self._speech, GAP)
+            else:
+                band.verdict_y = y + TEAR / 2 + 1
+                y = band.verdict_y + verdict
+            y = self._seat(band, group, rows, y, 0, earlier.get(side))
+            if side == 0:
+                band.verdict_y = y
+                y += verdict
+            elif side in speaking or side != count - 1:
+                band.speech_y = y + self._speech / 2
+                y += self._speech
+            y += self.size.air if side in (count - 1, None) else TEAR / 2 + 1
+            band.bottom = y
+        return bands
+
+    def _verdict(self, scene: Scene, side: int | None) -> Piece:
+        return verdict_words(scene, side, self.size, self.measures.right - self.measures.lanes_left)
+
+    def _seat(
+        self, band: Band, names: set[str], rows: list[str], top: float, room: float, earlier: Band | None
+    ) -> float:
+        """Give the lanes and the wings with these names their places, from `top` on. Return where they end.
+
+        They spread over at least the height `room`. The header and the footer go with the first and last of the `rows`.
+        """
+        above = dict.fromkeys(rows[:1], self._header + 3)
+        below = dict.fromkeys(rows[-1:], self._footer + 4)
+        lanes = [name for name in self.lanes if name in names]
+        wings = [name for name in self.wings if name in names]
+
+        def needed(column: list[str]) -> float:
+            return sum(above.get(name, 0) + self._heights[name] + below.get(name, 0) + self.size.air for name in column)
+
+        room = max(room, needed(lanes), needed(wings))
+        bottom = top if earlier else top + room
+        for column, most_air in ((lanes, MOST_AIR), (wings, room)):
+            spare = room - needed(column)
+            air = min(most_air, spare / max(1, len(column)))
+            gap = LEAST_GAP if earlier else self.size.air + air
+            y = top if earlier else top + (spare - air * len(column) + gap) / 2
+            for name in column:
+                y += above.get(name, 0) + self._depth(name)
+                if earlier:
+                    y = max(y - 1, earlier.ys.get(name, y + self.size.air))  # one pixel allows for rounding
+                band.ys[name] = round(y)
+                y += self._heights[name] - self._depth(name) + below.get(name, 0)
+                bottom = max(bottom, y)
+                y += gap
+        return bottom
 
     # -- drawing --
 
     def draw(self, canvas: Canvas, scene: Scene) -> Stage:
-        bands = self._bands[id(scene)]
-        end = self._bottoms[id(scene)]
-        spare = (end - self.top - self._height(scene)) / len(bands)
-        seats: dict[str, Seat] = {}
-        cell_ys: dict[str, float] = {}
-        edges = [self.top]  # of the bands
-        for index, band in enumerate(bands):
-            has_tear_above = band.side not in (None, 0)
-            has_tear_below = band.side is not None and band.side < len(scene.sides) - 1
-            top = edges[index] + ((TEAR + GAP) / 2 if has_tear_above else 0)
-            bottom = top + band.height + spare
-            self._draw_stack(canvas, scene, band, (top, bottom), seats, cell_ys)
-            self._draw_wings(canvas, scene, band, (top, bottom), seats)
-            edges.append(bottom + ((TEAR + GAP) / 2 if has_tear_below else 0))
-        if scene.sides:
-            draw_sides(canvas, scene, edges[: len(scene.sides) + 1], self.measures.lanes_left)
-        if isinstance(scene.board.body, Grid):
-            is_unbroken = not scene.sides and not self.measures.is_stacked
-            self.table.draw_marks(canvas, scene.board.body, cell_ys, is_unbroken=is_unbroken)
-        channel = Box(self.measures.wing_edge, self.top, self.measures.lanes_left, end)
-        return Stage(seats, channel, tuple(edges[1 : len(scene.sides)]), is_narrow=self.size.is_narrow)
-
-    def _draw_stack(
-        self,
-        canvas: Canvas,
-        scene: Scene,
-        band: Band,
-        span: tuple[float, float],
-        seats: dict[str, Seat],
-        cell_ys: dict[str, float],
-    ) -> None:
-        """Draw a band's stack in the middle of its `span` of heights, and add to `seats` and `cell_ys`."""
-        stack = band.stack
-        left = self.measures.lanes_left
+        bands = self._bands[_split_of(scene)]
         body = scene.board.body
         cards = self.company.present(scene)
-        spare = span[1] - span[0] - sum(height + self.size.air for _, _, height in stack)
-        air = min(MOST_AIR, max(0, spare - 2 * self.size.margin) / max(1, len(band.lanes) - 1))
-        y = span[0] + (spare - air * max(0, len(band.lanes) - 1) + self.size.air) / 2
-        above_footer = [name for kind, name, _ in stack if kind == "footer"]
-        for kind, name, height in stack:
-            if kind == "verdict":
-                words = verdict_words(scene, band.side, self.size, self.measures.right - left)
-                canvas.put(f"verdict {band.side}", words, self.measures.right - words.width, y, NETWORK)
-            elif kind == "header" and isinstance(body, Grid):
-                header = self.table.header(body)
-                canvas.put("header", header, left, y + self._heights[id(scene)].header - header.height)
-            elif kind == "footer" and isinstance(body, Grid):
-                canvas.put("footer", self.table.footer(body), left, y)
-            elif name in cards or name == self.holder or (isinstance(body, Grid) and name in body.rows):
-                box = Box(left, round(y), self.measures.right, round(y + height))
-                self._draw_lane(canvas, scene, name, cards.get(name), box, seats)
-                cell_ys |= self._draw_content(canvas, scene, name, cards.get(name), box)
-            y += height + self.size.air
-            if kind == "lane" and name != band.lanes[-1] and name not in above_footer:
-                y += air
+        left, right = self.measures.lanes_left, self.measures.right
+        seats: dict[str, Seat] = {}
+        cell_ys: dict[str, float] = {}
+        row_boxes = []
+        for side, band in bands.items():
+            client = next((name for name in cards if is_outside(name) and side_of(name, scene) == side), None)
+            for seat, y in band.ys.items():
+                name = client if seat == CLIENT and seat not in self.rows else seat
+                top = y - self._depth(seat)
+                box = Box(left, top, right, top + self._heights[seat])
+                if name in self.rows:
+                    row_boxes.append(box)
+                is_row = isinstance(body, Grid) and name in body.rows
+                if name is None or not (name in cards or name == self.holder or is_row):
+                    continue
+                if seat in self.wings:
+                    seats[name] = self._draw_wing(canvas, cards[name], box, side)
+                else:
+                    self._draw_lane(canvas, scene, name, cards.get(name), box, seats)
+                    cell_ys |= self._draw_content(canvas, scene, name, cards.get(name), box)
+            verdict = self._verdict(scene, side)
+            canvas.put(f"verdict {side}", verdict, right - verdict.width, band.verdict_y, NETWORK)
+
+        if isinstance(body, Grid) and row_boxes:
+            header = self.table.header(body)
+            canvas.put("header", header, left, row_boxes[0].top - 3 - header.height)
+            canvas.put("footer", self.table.footer(body), left, row_boxes[-1].bottom + 4)
+            is_unbroken = not scene.sides and not self.measures.choice.is_stacked
+            self.table.draw_marks(canvas, body, cell_ys, is_unbroken=is_unbroken)
+        edges = [self.top, *(band.bottom for side, band in bands.items() if side is not None)]
+        draw_sides(canvas, scene, edges, left)
+        channel = Box(self.measures.wings.edge, self.top, left, max(band.bottom for band in bands.values()))
+        speakers_side = side_of(scene.bubble.speaker, scene) if scene.bubble else None
+        speakers_band = bands.get(speakers_side) or bands[0]
+        return Stage(seats, channel, speakers_band.speech_y, tuple(edges[1:-1]), is_narrow=self.size.is_narrow)
 
     def _draw_lane(
         self, canvas: Canvas, scene: Scene, name: str, card: Card | None, box: Box, seats: dict[str, Seat]
     ) -> None:
         """Draw the outline of a lane and its node, and add to `seats`."""
-        is_forward = name in self._forward[id(scene)]
         body = scene.board.body
         is_shared = isinstance(body, Grid) and name in shared_rows(body)
-        key = (name, card and only_looks_of(card), box, side_of(name, scene), is_forward, is_shared)
+        key = (name, card and only_looks_of(card), box, side_of(name, scene), is_shared)
         if key not in self._drawn_lanes:
             self._drawn_lanes[key] = self._lane(*key)
         drawn, seat = self._drawn_lanes[key]
@@ -301,36 +282,34 @@ class Lanes:
             seats[name] = seat
 
     def _lane(
-        self, name: str, card: Card | None, box: Box, side: int | None, is_forward: bool, is_shared: bool
+        self, name: str, card: Card | None, box: Box, side: int | None, is_shared: bool
     ) -> tuple[Canvas, Seat | None]:
         """The outline of a lane and its node on a canvas of their own, and the seat of that node."""
         canvas = Canvas(self.size)
         radius = self.measures.radius
-        if is_forward:
-            box = box._replace(left=box.left - self.measures.step)
         tint = tone_of_node(card) if card and is_prominent(card) else ""
         outline = lane_outline(box.width, box.height, radius if card else 12, tint, is_shared=is_shared)
         canvas.add(f"lane {name}", outline, (box.left, box.top), layer=Layer.LANES, owner=NETWORK)
         canvas.taken.append(box)
         if not card:
             return canvas, None
-        place: Place = "front" if is_forward else "lane"
-        seat = Seat(place, box.left + radius + 1, box.middle[1], radius, box.left, box.height / 2, side)
+        depth = self._depth(seat_name(name))
+        seat = Seat("lane", box.left + radius + 1, box.top + depth, radius, box.left, depth, side)
         draw_node(canvas, card, seat, is_guest=self.company.is_guest(name))
         return canvas, seat
 
     def _draw_content(self, canvas: Canvas, scene: Scene, name: str, card: Card | None, box: Box) -> dict[str, float]:
         """Draw the words of a lane, and its cells or its panel. If it has cells, return their height by its name."""
         body = scene.board.body
-        words = self._words(name, card, scene)
-        left = self.measures.words_left - (self.measures.step if name in self._forward[id(scene)] else 0)
+        words = self._words(name, card)
+        left = self.measures.words_left
         words_y = cells_y = box.middle[1]
         if name == self.holder:
             words_y = box.top + GAP + words.height / 2
             top = box.top + words.height + 1.5 * GAP
             for key, piece, y in self.panels[id(body)]:
                 canvas.add(key, piece.svg, (self.measures.words_left, top + y), owner=name or None)
-        elif name in self.rows and self.measures.is_stacked:
+        elif name in self.rows and self.measures.choice.is_stacked:
             cells_y = box.bottom - self.size.air - 1 - self.table.cell_height / 2
             words_y = (box.top + cells_y - self.table.cell_height / 2) / 2
         classes = fading(card) if card else ""
@@ -340,26 +319,23 @@ class Lanes:
         self.table.draw_cells(canvas, body, name, cells_y)
         return {name: cells_y}
 
-    def _draw_wings(
-        self, canvas: Canvas, scene: Scene, band: Band, span: tuple[float, float], seats: dict[str, Seat]
-    ) -> None:
-        measures = self.measures
-        cards = self.company.present(scene)
-        heights = self._heights[id(scene)].wings
-        air = (span[1] - span[0] - sum(heights[name] for name in band.wings)) / max(1, len(band.wings))
-        top = span[0] + air / 2
-        for name in band.wings:
-            height = heights[name]
-            above = measures.radius if measures.are_words_below else height / 2  # from the top of its room to the node
-            y = round(top + above)
-            top += height + air
-            if name not in cards:
-                continue
-            seats[name] = Seat("wing", measures.wing_x, y, measures.radius, measures.wing_edge, side=band.side)
-            draw_node(canvas, cards[name], seats[name], is_guest=self.company.is_guest(name))
-            words = measures.wing_words(cards[name])
-            if measures.are_words_below:
-                at = (measures.wing_x - words.width / 2, y + measures.radius - 4)
-            else:
-                at = (measures.wing_x - measures.radius - 2 - words.width, y - words.height / 2)
-            canvas.put(f"words {name}", words, *at, name, fading(cards[name]))
+    def _draw_wing(self, canvas: Canvas, card: Card, level: Box, side: int | None) -> Seat:
+        """Draw a node and its words at the height of `level`. One outline holds both, to show whose words they are."""
+        wings = self.measures.wings
+        radius = self.measures.radius
+        box = level._replace(left=self.size.margin, right=wings.edge)
+        words = self.measures.wing_words(card)
+        if wings.are_words_below:
+            y = box.top + radius
+            at = (wings.x - words.width / 2, y + radius - 4)
+        else:
+            y = box.middle[1]
+            at = (wings.x - radius - 2 - words.width, y - words.height / 2)
+        tint = tone_of_node(card) if is_prominent(card) else ""
+        outline = lane_outline(box.width, box.height, 10, tint, is_shared=False)
+        canvas.add(f"lane {card.name}", outline, (box.left, box.top), layer=Layer.LANES, owner=NETWORK)
+        canvas.taken.append(box)
+        seat = Seat("wing", wings.x, y, radius, wings.edge, radius, side)
+        draw_node(canvas, card, seat, is_guest=self.company.is_guest(card.name))
+        canvas.put(f"words {card.name}", words, *at, card.name, fading(card))
+        return seat

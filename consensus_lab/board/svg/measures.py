@@ -6,23 +6,30 @@ cells. All lines between nodes stay in the channel, so they cannot meet any word
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from itertools import product
 from typing import NamedTuple
 
 from consensus_lab.board.slide import Card, Frame
 from consensus_lab.board.svg.arrows import least_channel
 from consensus_lab.board.svg.grid import Columns, Style, Table
-from consensus_lab.board.svg.nodes import is_person, is_prominent, only_words_of, words_of
-from consensus_lab.board.svg.parts import Piece, column, row, text
+from consensus_lab.board.svg.nodes import is_person, only_words_of, words_of
+from consensus_lab.board.svg.parts import Piece, clamp, text
 from consensus_lab.board.svg.seats import Company, is_outside
 from consensus_lab.board.svg.shapes import Size
-from consensus_lab.board.svg.symbols import tally_of
-from consensus_lab.presentation.picture import Chip
 
 GAP = 8
 """Between a node and its words, and between the words and the cells."""
-TALLY_GAP = 16
+NARROWEST_CHANNEL = 110
+
+
+class Wings(NamedTuple):
+    """The column of the nodes that face the lanes."""
+
+    x: float = 0  # of the nodes
+    edge: float = 0  # where the channel begins
+    room: float = 0  # for the words
+    are_words_below: bool = False
 
 
 class _Choice(NamedTuple):
@@ -34,42 +41,51 @@ class _Choice(NamedTuple):
 class Measures:
     """The horizontal measures of all scenes of a frame. `wings` face the `lanes`, which need not be nodes."""
 
-    def __init__(self, frame: Frame, company: Company, wings: Sequence[str], lanes: Sequence[str], size: Size) -> None:
+    def __init__(
+        self,
+        frame: Frame,
+        company: Company,
+        wings: Sequence[str],
+        lanes: Sequence[str],
+        size: Size,
+        earlier: Measures | None,
+    ) -> None:
+        """The nodes stay where `earlier` measures had them, and the words and the cells make do with the rest."""
         self.size = size
         self.radius = size.node / 2 + 2 + size.rim
         self.right = size.width - size.margin
-        self._lane_cards = [card for name in lanes for card in company.cards.get(name, ())]
-        # Most cards stay the same for many rounds, so their words are arranged only once.
-        self._lane_words: dict[tuple[Card, bool, bool], Piece] = {}
-        self._wing_words: dict[Card, Piece] = {}
+        self._lane_cards = {only_words_of(card) for name in lanes for card in company.cards.get(name, ())}
         self._words_widths: dict[int, float] = {}  # by their room. Each room is tried with several styles of cells.
-        self._row_names = [name for name in lanes if name not in company.cards]
-        self._measure_wings(
-            [card for name in wings for card in company.cards[name]], has_few_columns=len(frame.keys) <= 2
-        )
-
-        steps_forward = any(is_prominent(card) for card in self._lane_cards)
-        least, most = self._channel_limits(frame, has_wings=bool(wings), steps_forward=steps_forward)
-        self._seat_width = 2 * self.radius + GAP if self._lane_cards else 2 * GAP
+        self._row_names = [name for name in lanes if name in frame.rows and name not in company.cards]
         columns = Columns(frame, size)
-        room = self.right - GAP - self.wing_edge - least - self._seat_width
-        choice = self._choose(columns, room, wish=min(most - least, 60))
-        self.is_stacked = choice.is_stacked
-        self.words_room = choice.words_room
+        self.has_traffic: bool = any(scene.arrows or scene.cuts for scene in frame.scenes)
+        if earlier and earlier.has_traffic:
+            self.has_traffic = True
+        elif self.has_traffic:
+            earlier = None  # it has kept no room for lines
 
-        words, spare = self._share(columns, choice, room)
-        channel = min(most, least + spare)
-        self.lanes_left = round(self.wing_edge + channel)
-        self.words_left = self.lanes_left + self._seat_width
-        # A lane that steps forward leaves room on its left for the lines that reach it from there.
-        free = size.margin if size.is_narrow else 76 if wings else 44
-        self.step = round(min(channel - free, 190)) if steps_forward else 0
+        wing_cards = [card for name in wings for card in company.cards.get(name, ())]
+        self.wings: Wings = earlier.wings if earlier and earlier.wings.edge else self._wings_for(wing_cards, columns)
+        least, most = self._channel_limits(frame)
+        if earlier:
+            least = most = earlier.lanes_left - self.wings.edge
+            if self.wings != earlier.wings:
+                least = most = max(least, NARROWEST_CHANNEL)
+        seat_width = 2 * self.radius + GAP if self._lane_cards else 2 * GAP
+        room = self.right - GAP - self.wings.edge - least - seat_width
+        self.choice: _Choice = self._choose(columns, room, earlier.choice if earlier and earlier.table.widths else None)
 
-        # The words get a part of what even the channel does not take, and the cells get the rest.
+        words, spare = self._share(columns, self.choice, room)
+        channel = max(least, min(most, least + spare * 0.7))
+        self.lanes_left: int = round(self.wings.edge + channel)
+        self.words_left = self.lanes_left + seat_width
+
+        # The words get a part of what the channel does not take, and the cells get the rest.
         unused = spare - (channel - least)
-        cells_left = self.words_left + (0 if choice.is_stacked else words + min(unused / 3, 50))
-        self.table = Table(columns, choice.style, self.lanes_left, cells_left, self.right - GAP + 4)
-        self.words_right = cells_left - GAP if columns.keys and not choice.is_stacked else self.right - GAP
+        wanted = earlier.table.left - self.words_left - words if earlier else min(unused / 2, 60)
+        cells_left = self.words_left + (0 if self.choice.is_stacked else words + clamp(wanted, 0, unused))
+        self.table: Table = Table(columns, self.choice.style, self.lanes_left, cells_left, self.right - GAP + 4)
+        self.words_right = cells_left - GAP if columns.keys and not self.choice.is_stacked else self.right - GAP
 
     def _share(self, columns: Columns, choice: _Choice, room: float) -> tuple[float, float]:
         """Return the width of the words beside the cells, and how much of the `room` neither of them needs."""
@@ -78,53 +94,52 @@ class Measures:
         cells = sum(columns.widths(choice.style))
         if columns.axis or not columns.frame.grids:  # a time axis, a tree and bytes can use nearly all room
             cells = max(cells, room - words - 40)
-        if words and self._words_beside_tallies() + cells <= room:
-            words = max(words, self._words_beside_tallies())
         return words, max(0, room - max(words + cells, least_words))
 
-    def _measure_wings(self, cards: Sequence[Card], *, has_few_columns: bool) -> None:
+    def _wings_for(self, cards: Sequence[Card], columns: Columns) -> Wings:
         """The words of a wing stand on its left. Those of a few clients, which are short, stand below them."""
-        are_few = len({card.name for card in cards if not is_outside(card.name)}) <= 2
-        self.are_words_below = are_few and all(is_person(card) and not card.standing.tally for card in cards)
-        self.wing_room = 96 if self.are_words_below else 158 if has_few_columns else 132
-        widest = max((self.wing_words(card).width for card in cards), default=0)
         if not cards:
-            self.wing_x = self.wing_edge = 0.0
-        elif self.are_words_below:
-            width = max(widest, 2 * self.radius)
-            self.wing_x = self.size.margin + width / 2
-            self.wing_edge = self.size.margin + width + 2
-        else:
-            self.wing_x = self.size.margin + widest + 2 + self.radius
-            self.wing_edge = self.wing_x + self.radius
+            return Wings()
+        are_few = len({card.name for card in cards if not is_outside(card.name)}) <= 2
+        are_below = (
+            are_few and bool(columns.keys) and all(is_person(card) and not card.standing.tally for card in cards)
+        )
+        least, most = (64, 96) if are_below else (96, 164 if len(columns.keys) <= 2 else 140)
+        room = max(least, _widest(words_of(card, self.size, most) for card in cards))
+        if are_below:
+            edge = self.size.margin + room + GAP
+            return Wings((self.size.margin + edge) / 2, edge, room, are_words_below=True)
+        x = self.size.margin + GAP + room + 2 + self.radius
+        return Wings(x, x + self.radius, room)
 
-    def _channel_limits(self, frame: Frame, *, has_wings: bool, steps_forward: bool) -> tuple[float, float]:
+    def _channel_limits(self, frame: Frame) -> tuple[float, float]:
         """The width that the channel needs, and the width that it takes if there is room."""
-        if not any(scene.arrows or scene.cuts for scene in frame.scenes):
-            least = self.size.margin + (self.size.node * 2 if steps_forward else 0)
-            return least + 70 * (has_wings and steps_forward), least + 150
-        if self.size.is_narrow:
-            least, most = 70, 140
-        elif steps_forward:
-            least, most = (170 if has_wings else 150), 300
-        else:
-            least, most = (120 if self._lane_cards else 70), 260
+        if not self.has_traffic:
+            return self.size.margin, self.size.margin + 150
+        least, most = (70, 120) if self.size.is_narrow else (NARROWEST_CHANNEL, 230)
         return max(least, least_channel(frame.scenes, self.size)), most
 
-    def _choose(self, columns: Columns, room: float, wish: float) -> _Choice:
+    def _choose(self, columns: Columns, room: float, earlier: _Choice | None) -> _Choice:
         """The most generous way in which the words and all columns fit into the lanes.
 
-        The largest font is taken only if it leaves the channel the further width that it would `wish` for.
+        A branch does not move its cells below the words or back, because the lanes would change their heights.
         """
-        words_rooms = (120, 84) if self.size.is_narrow else (170, 124)
-        if not columns.keys:
-            return _Choice(columns.styles()[0], int(min(room, 2 * words_rooms[0])), is_stacked=False)
+        words_rooms = (190, 130, 100) if self.size.is_narrow else (250, 190, 140)
         styles = columns.styles()
+        if not columns.keys:
+            return _Choice(styles[0], int(min(room, words_rooms[0])), is_stacked=False)
+        if earlier:
+            words_room = int(room) if earlier.is_stacked else earlier.words_room
+            rest = room if earlier.is_stacked else room - self._words_width(words_room)
+            styles = [style for style in styles if style.font <= earlier.style.font]
+            style = next((style for style in styles if sum(columns.widths(style)) <= rest), styles[-2])
+            if max(columns.widths(style)) <= rest:
+                return _Choice(style, words_room, earlier.is_stacked)
         # A time axis rather stands below the words than has unequal columns, which the last two styles allow.
         for batch in (styles[:-2], styles[-2:]) if columns.axis else (styles,):
-            for style, words_room in product(batch, words_rooms):
-                need = self._words_width(words_room) + sum(columns.widths(style))
-                if need + (wish if style == styles[0] else 0) <= room:
+            # The cells get smaller before the words get so little room that they need further lines.
+            for style, words_room in (*product(batch[:3], words_rooms[:-1]), *product(batch, words_rooms[-1:])):
+                if self._words_width(words_room) + sum(columns.widths(style)) <= room:
                     return _Choice(style, words_room, is_stacked=False)
             for style in batch:
                 if sum(columns.widths(style)) <= room:
@@ -139,74 +154,25 @@ class Measures:
     def _words_width(self, room: int) -> float:
         """The width of the words in all lanes, with the gap behind them, if their lines are at most `room` long."""
         if room not in self._words_widths:
-            cards = {only_words_of(card) for card in self._lane_cards}
-            tallies = {card.standing.tally for card in self._lane_cards}
-            pieces = [words_of(card, self.size, room) for card in cards]
+            pieces = [words_of(card, self.size, room) for card in self._lane_cards]
             pieces += [self.row_name(name, room) for name in self._row_names]
-            pieces += [tally_of(tally, self.size, min(room, 124)) for tally in tallies if tally]
             self._words_widths[room] = _widest(pieces) + GAP + 2
         return self._words_widths[room]
-
-    def _words_beside_tallies(self) -> float:
-        """The width that the words need if no tally is to stand below them. A lane that steps forward has more room."""
-        widths = [0.0]
-        for card in self._lane_cards:
-            if card.standing.tally and not is_prominent(card):
-                tally = tally_of(card.standing.tally, self.size, 170)
-                widths.append(words_of(card, self.size, self.words_room).width + TALLY_GAP + tally.width + GAP + 2)
-        return max(widths)
 
     def row_name(self, name: str, room: float) -> Piece:
         """The words in a lane that belongs to no node, such as a queue."""
         return text(name, self.size.small, "ink", room, bold=True)
 
     def wing_words(self, card: Card) -> Piece:
-        if card not in self._wing_words:
-            self._wing_words[card] = self._make_wing_words(card)
-        return self._wing_words[card]
+        return words_of(card, self.size, self.wings.room, 0.5 if self.wings.are_words_below else 1)
 
-    def _make_wing_words(self, card: Card) -> Piece:
-        align = 0.5 if self.are_words_below else 1
-        if card.status == "down" and not is_person(card):  # Wings have different roles, so keep the role in sight.
-            crashed = card.badge._replace(text=card.event or card.badge.text.removeprefix("✗ "), new=bool(card.event))
-            card = card._replace(badge=Chip(), standing=card.standing._replace(facts=(crashed, *card.standing.facts)))
-        tally = tally_of(card.standing.tally, self.size, self.wing_room, align) if card.standing.tally else Piece()
-        return column([words_of(card, self.size, self.wing_room, align), tally], align, gap=4)
-
-    def lane_words(self, card: Card, *, is_forward: bool, has_cells: bool) -> Piece:
-        """The words and the tally of a node in a lane, in the first arrangement that does not make the lane higher.
-
-        If all of them do, it is the lowest one.
-        """
-        key = (card, is_forward, has_cells)
-        words = self._lane_words.get(key)
-        if words is None:
-            words = self._lane_words[key] = self._make_lane_words(card, is_forward=is_forward, has_cells=has_cells)
+    def lane_words(self, card: Card, *, has_cells: bool) -> Piece:
+        """The words of a node in a lane. They share lines if they stand above cells, or would make the lane higher."""
+        room = (self.words_right if has_cells else self.right - GAP) - self.words_left
+        words = words_of(card, self.size, room)
+        if (self.choice.is_stacked and has_cells) or words.height > 2 * self.radius:
+            return words_of(card, self.size, room, is_flat=True)
         return words
-
-    def _make_lane_words(self, card: Card, *, is_forward: bool, has_cells: bool) -> Piece:
-        right = self.words_right if has_cells else self.right - GAP
-        room = right - self.words_left + (self.step if is_forward else 0)
-        free_height = 0 if self.is_stacked and has_cells else 2 * self.radius
-        too_high = []
-        for arrangement in self._arrangements(card, room):
-            if arrangement.height <= free_height:
-                return arrangement
-            too_high.append(arrangement)
-        return min(too_high, key=lambda piece: piece.height)
-
-    def _arrangements(self, card: Card, room: float) -> Iterator[Piece]:
-        """The ways to arrange the words and the tally of a node, beginning with the best."""
-        tally = card.standing.tally
-        for is_flat in (False, True):
-            words = words_of(card, self.size, room, is_flat=is_flat)
-            if tally is None:
-                yield words
-                continue
-            rest = room - words.width - TALLY_GAP
-            if rest > 7 * self.size.least and tally_of(tally, self.size, rest).width <= rest:
-                yield row([words, tally_of(tally, self.size, rest)], gap=TALLY_GAP)
-            yield column([words, tally_of(tally, self.size, room)], gap=3)
 
 
 def _widest(pieces: Iterable[Piece]) -> float:

@@ -5,14 +5,17 @@ from __future__ import annotations
 from functools import lru_cache
 from math import pi
 
+from consensus_lab.board.focus.words import MOST_LINES, lines_of
 from consensus_lab.board.slide import FAILURE, Card, tone_in
 from consensus_lab.board.svg.parts import UNLIMITED, Canvas, Piece, centered, column, flow, text
 from consensus_lab.board.svg.seats import Seat, guest_name, is_outside
 from consensus_lab.board.svg.shapes import Size, around, path, rectangle
-from consensus_lab.board.svg.symbols import fact, icon, marked
+from consensus_lab.board.svg.symbols import SMALLEST_FONT, fact, icon, marked, tally_line
 from consensus_lab.language.sentences import language, tr
-from consensus_lab.presentation.picture import PENCIL, Chip, Standing
+from consensus_lab.presentation.picture import Chip, Standing, Tally
 
+WORD_GAP = 9
+"""Between two facts in one line."""
 NEARLY_OVER = 0.35
 """A timer with less than this share left is drawn in a stronger color."""
 
@@ -123,46 +126,54 @@ def _person(card: Card, radius: float) -> str:
 
 
 def words_of(card: Card, size: Size, room: float, align: float = 0, *, is_flat: bool = False) -> Piece:
-    """The words beside a node: its name if its shape has no room for it, its role, and its facts.
-
-    Each has a line of its own, unless the words are to be flat.
-    """
+    """The lines beside a node, after its name if its shape has no room for that. Flat words share lines if they can."""
     # Many cards differ only in what has no words here. And words that need no break look the same in every room.
     card = only_words_of(card)
     unbroken = _words_in(language(), card, size, UNLIMITED, align, is_flat)
-    return unbroken if unbroken.width <= room else _words_in(language(), card, size, room, align, is_flat)
+    if unbroken.width <= room:
+        return unbroken
+    usual = _words_in(language(), card, size, room, align, is_flat)
+    if usual.height <= unbroken.height:
+        return usual
+    smallest = max(SMALLEST_FONT, size.least - 1)
+    smaller = _words_in(language(), card, size._replace(small=smallest, least=smallest), room, align, is_flat)
+    saves_a_line = usual.height - smaller.height >= smallest
+    return smaller if saves_a_line else usual
 
 
 @lru_cache(maxsize=1 << 10)
 def only_words_of(card: Card) -> Card:
-    """The card without its tally, its timers and its fading."""
+    """The card without its timers and its fading."""
     facts = tuple(chip for chip in card.standing.facts if chip.gauge is None)
-    return card._replace(standing=card.standing._replace(facts=facts, tally=None), is_bystander=False)
+    return card._replace(standing=card.standing._replace(facts=facts), is_bystander=False)
 
 
 @lru_cache(maxsize=1 << 12)
 def _words_in(spoken: str, card: Card, size: Size, room: float, align: float, is_flat: bool) -> Piece:
     """The language that is `spoken` only keeps the entries of the cache apart."""
-    lines = []
-    has_heading = not shows_name(card, size)
-    if has_heading:
-        lines.append(text(guest_name(card.name), size.font, "ink", room, bold=not is_outside(card.name), align=align))
-    for chip in _roles(card):
-        is_bold = is_prominent(card) or chip.tone not in ("ink", "grey")
-        tone = card.standing.tone if is_prominent(card) and chip.tone == "ink" else tone_in(chip)
-        font = size.small if has_heading else size.font
-        role = text(chip.text, font, tone, room, bold=is_bold, align=align)
-        lines.append(marked(role) if chip.new else role)
-    chips = list(card.standing.facts)
-    if card.event and card.status != "down":
-        chips.insert(0, Chip(card.event, "amber", new=True))
-    if card.writing and not any(PENCIL in chip.text for chip in (card.badge, *chips)):
-        chips.append(Chip(f"{PENCIL} {tr('not on disk yet')}", "amber"))
-    facts = [fact(_quiet(chip), size.small, size, room, align) for chip in chips]
-    if is_flat:
-        return flow([*lines, *facts], room, gap=12)
-    lines += facts if len(facts) <= 2 else [flow(facts, room, gap=14, align=align)]
-    return column(lines, align)
+    lines = lines_of(card)
+    if not card.badge.text and len(lines) < MOST_LINES:
+        lines.insert(0, [card.badge])  # it becomes the node's role in the cast
+    pieces = []
+    for line in lines:
+        if isinstance(line, Tally):
+            pieces.append(tally_line(line, size, room, align))
+            continue
+        words = []
+        for chip in line:
+            is_badge = chip is card.badge
+            words.append(
+                _badge(card, size, room, align) if is_badge else fact(_quiet(chip), size.small, size, room, align)
+            )
+        pieces.append(flow(words, room, WORD_GAP, align))
+    pieces = [piece for piece in pieces if piece.height]
+    if not shows_name(card, size):
+        name = text(guest_name(card.name), size.small, "ink", room, bold=True, align=align)
+        if len(pieces) < MOST_LINES:
+            pieces.insert(0, name)
+        else:
+            pieces[0] = flow([name, pieces[0]], room, WORD_GAP, align)
+    return flow(pieces, room, WORD_GAP) if is_flat else column(pieces, align, gap=1)
 
 
 def _quiet(chip: Chip) -> Chip:
@@ -170,7 +181,7 @@ def _quiet(chip: Chip) -> Chip:
     return chip._replace(tone="grey") if chip.tone == "ink" and chip.look == "plain" and not chip.label else chip
 
 
-def _roles(card: Card) -> list[Chip]:
+def _badge(card: Card, size: Size, room: float, align: float) -> Piece:
     """What a node is now. Without a badge that is its role in the cast, unless its name says the same."""
     badge = card.badge
     if card.event and card.status == "down" and badge.text:
@@ -181,5 +192,11 @@ def _roles(card: Card) -> list[Chip]:
         badge = badge._replace(text=badge.text.removeprefix("✗ ").removeprefix("‖ "))  # and here the shape does
     if badge.label:
         badge = badge._replace(text=f"{badge.label} {badge.text}")
-    roles = [badge] if badge.text else [Chip(card.role)]
-    return [role for role in roles if role.text.lower() != guest_name(card.name).lower()]
+    if not badge.text:
+        badge = Chip(card.role, "grey")
+    if badge.text.lower() == guest_name(card.name).lower():
+        return Piece()
+    is_bold = is_prominent(card) or badge.tone not in ("ink", "grey")
+    tone = card.standing.tone if is_prominent(card) and badge.tone == "ink" else tone_in(badge)
+    words = text(badge.text, size.small, tone, room, bold=is_bold, align=align)
+    return marked(words) if badge.new else words

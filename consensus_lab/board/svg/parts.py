@@ -33,12 +33,7 @@ class Piece(NamedTuple):
 @lru_cache(maxsize=1 << 13)
 def text(words: str, font: int, tone: str, room: float = UNLIMITED, *, bold: bool = False, align: float = 0) -> Piece:
     """Words in lines of at most `room` pixels. `align` is 0 for flush left, 0.5 for centered and 1 for flush right."""
-    return written(lines_of(words, font, room, bold=bold), tone, align)
-
-
-def lines_of(words: str, font: int, room: float, *, bold: bool = False) -> Block:
-    """The lines that `text` would write, for a caller who needs only their measures."""
-    return block(words, font, bold, int(room), LONGEST_WORD * font)
+    return written(block(words, font, bold, int(room), LONGEST_WORD * font), tone, align)
 
 
 @lru_cache(maxsize=1 << 12)
@@ -131,10 +126,6 @@ def box_within(left: float, top: float, right: float, bottom: float, boxes: Iter
     return None
 
 
-def contains(box: Box, point: Point) -> bool:
-    return box.left < point[0] < box.right and box.top < point[1] < box.bottom
-
-
 def meets_point(box: Box, points: Iterable[Point]) -> bool:
     return point_within(*box, points) is not None
 
@@ -145,11 +136,6 @@ def point_within(left: float, top: float, right: float, bottom: float, points: I
         if top < y < bottom and left < x < right:
             return x, y
     return None
-
-
-def encloses(outer: Box, inner: Box) -> bool:
-    fits_across = outer.left <= inner.left and inner.right <= outer.right
-    return fits_across and outer.top <= inner.top and inner.bottom <= outer.bottom
 
 
 class Stretch(Protocol):
@@ -170,11 +156,6 @@ class LinePoints:
     def add(self, name: Hashable, stretches: Iterable[Stretch]) -> None:
         self._stretches += [(stretch.bounds(), name, stretch) for stretch in stretches]
 
-    def meet(self, box: Box, margin: float = 0) -> bool:
-        """Whether a point lies in the box or its `margin`."""
-        left, top, right, bottom = box
-        return self.point_within(left - margin, top - margin, right + margin, bottom + margin) is not None
-
     def point_within(
         self, left: float, top: float, right: float, bottom: float, ignored: Collection[Hashable] = ()
     ) -> Point | None:
@@ -192,9 +173,9 @@ class Layer(IntEnum):
     GROUND = 0
     LANES = 1
     FRAMES = 2
-    LINES = 3
-    THINGS = 4
-    SPEECH = 5
+    LOWER_LINES = 3
+    LINES = 4
+    THINGS = 5
 
 
 @lru_cache(maxsize=1 << 11)
@@ -211,7 +192,6 @@ class Canvas:
     def __init__(self, size: Size) -> None:
         self.size = size
         self.taken: list[Box] = []  # nothing else may be put here
-        self.avoided: list[Box] = []  # a token may be put here, but a bubble may not
         self.lines = LinePoints()  # along all lines between nodes
         self._parts: list[tuple[Layer, str]] = []
 
@@ -248,7 +228,6 @@ class Canvas:
         """Add the parts of another canvas, which has no lines, and keep their room free."""
         self._parts += other._parts
         self.taken += other.taken
-        self.avoided += other.avoided
 
     def parts(self) -> list[str]:
         return [svg for _, svg in sorted(self._parts, key=itemgetter(0))]

@@ -10,35 +10,38 @@ from math import cos, pi, sin
 
 from consensus_lab.board.slide import Card, Scene
 from consensus_lab.board.svg.nodes import draw_node, fading, words_of
-from consensus_lab.board.svg.parts import Canvas, Piece, clamp, column, grown, meets_box, meets_point
+from consensus_lab.board.svg.parts import Canvas, Piece, clamp, grown, meets_box, meets_point
 from consensus_lab.board.svg.seats import Company, Seat, Stage
-from consensus_lab.board.svg.shapes import WIDE, Box, Point, Size, around
-from consensus_lab.board.svg.symbols import tally_of
+from consensus_lab.board.svg.shapes import Box, Point, Size, around
 
 LINE_ROOM = 12
 """Words keep this far from the straight line between two nodes, because crossing messages bend away from it."""
-BUBBLE_ROOM = 46
-"""Above and below the ring."""
+WORDS_HEIGHT = 66
+"""The least room for the words of a node, so that those of a branch fit as well."""
 
 
 class Ring:
     """The seats of `names` for a whole frame. Use it only if `has_room` says that all their words fit."""
 
-    def __init__(self, company: Company, names: list[str], size: Size, top: float) -> None:
+    def __init__(
+        self, company: Company, names: list[str], size: Size, top: float, speech: float, earlier: Ring | None
+    ) -> None:
+        """`speech` is the height of the row for speech, which lies above the ring."""
         self.company = company
         self.size = size
-        self.top = top
+        self.top = top + speech
+        self.speech_y = top + speech / 2
         self.radius = (22 if size.is_narrow else 34 if len(names) <= 3 else 29) + size.rim
-        self.room = 150 if size.is_narrow else 156
+        self.room = 150 if size.is_narrow else 168
         self.centers = dict(zip(names, self._centers(len(names)), strict=True))
         self._chords = [point for a, b in combinations(self.centers.values(), 2) for point in _points_between(a, b)]
         self.boxes = {name: self._box_for_words(name) for name in names}
 
         # So far, the middle of the ring is at the height 0.
-        air = 0 if size.is_narrow else BUBBLE_ROOM
-        shapes = [around(x, y, 0, 2 * self.radius + air) for x, y in self.centers.values()]
+        shapes = [around(x, y, 0, 2 * self.radius) for x, y in self.centers.values()]
         everything = [*shapes, *self.boxes.values()]
-        self.shift = top + size.margin - min(box.top for box in everything)
+        highest = min(box.top for box in everything)
+        self.shift: float = max(earlier.shift, self.top - highest) if earlier else self.top + size.margin - highest
         self.bottom = self.shift + max(box.bottom for box in everything) + size.margin
 
     def _centers(self, count: int) -> list[Point]:
@@ -60,16 +63,13 @@ class Ring:
         return 1 if self.centers[name][0] < self.size.width / 2 - 1 else 0
 
     def _words(self, card: Card) -> Piece:
-        align = self._align(card.name)
-        words = words_of(card, self.size, self.room, align)
-        tally = tally_of(card.standing.tally, self.size, self.room, align) if card.standing.tally else Piece()
-        return column([words, tally], align, gap=6)
+        return words_of(card, self.size, self.room, self._align(card.name))
 
     def _box_for_words(self, name: str) -> Box:
         """Room for the most words that a node ever has, away from every line that it could have."""
         pieces = [self._words(card) for card in self.company.cards[name]]
         width = max(piece.width for piece in pieces)
-        height = max(piece.height for piece in pieces)
+        height = max(WORDS_HEIGHT, *(piece.height for piece in pieces))
         x, y = self.centers[name]
         if self.size.is_narrow:
             left = clamp(x - width / 2, self.size.margin, self.size.width - self.size.margin - width)
@@ -101,14 +101,13 @@ class Ring:
             x, y = self.centers[name]
             seat = Seat("ring", x, y + self.shift, self.radius)
             draw_node(canvas, card, seat, is_guest=self.company.is_guest(name))
-            # Lines keep their usual distance from a node, even in a tight picture that has no room for timers.
-            seats[name] = seat._replace(radius=self.radius - self.size.rim + WIDE.rim)
+            seats[name] = seat
             words = self._words(card)
             box = self.boxes[name]
             left = box.left + (box.width - words.width) * self._align(name)
             top = clamp(y - words.height / 2, box.top, box.bottom - words.height)  # as near to the node as can be
             canvas.put(f"words {name}", words, left, top + self.shift, name, fading(card))
-        return Stage(seats, Box(0, self.top, self.size.width, self.bottom))
+        return Stage(seats, Box(0, self.top, self.size.width, self.bottom), self.speech_y)
 
 
 def _points_between(start: Point, end: Point) -> list[Point]:

@@ -11,14 +11,15 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Literal, NamedTuple
 
+from consensus_lab.board.focus.words import MOST_LINES, lines_of
 from consensus_lab.board.slide import Card, Frame, Scene
 from consensus_lab.board.svg.shapes import Box
 from consensus_lab.kernel import CLIENT
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Chip, Grid
+from consensus_lab.presentation.picture import PENCIL, Chip, Grid
 
-Place = Literal["ring", "wing", "lane", "front"]
-"""A node sits on the ring, faces the lanes from the left wing, is in a lane, or has stepped forward with its lane."""
+Place = Literal["ring", "wing", "lane"]
+"""A node sits on the ring, faces the lanes from the left wing, or is in a lane."""
 
 
 class Seat(NamedTuple):
@@ -36,6 +37,7 @@ class Stage(NamedTuple):
 
     seats: dict[str, Seat]
     channel: Box
+    speech_y: float  # the middle of the row for speech on the speaker's side
     tears: tuple[float, ...] = ()  # the height of the tear below each side but the last
     is_narrow: bool = False
 
@@ -47,6 +49,11 @@ def is_outside(name: str) -> bool:
 
 def is_double(name: str) -> bool:
     return is_outside(name) and name != CLIENT
+
+
+def seat_name(name: str) -> str:
+    """The outside client and its doubles use the same seats."""
+    return CLIENT if is_outside(name) else name
 
 
 def guest_name(name: str) -> str:
@@ -72,7 +79,7 @@ def staged(scenes: Sequence[Scene]) -> Frame:
                 partner = arrow.to if arrow.sender == CLIENT else arrow.sender
         on_sides = _with_clients_on_sides(scene, partner)
         calm = _without_marks_of_passing_time(on_sides, prepared[-1]) if prepared else on_sides
-        prepared.append(_with_sliding_axis(_with_facts_from_grid(calm)))
+        prepared.append(_with_sliding_axis(_with_facts_from_grid(_with_unwritten_records(calm))))
     return Frame(tuple(prepared))
 
 
@@ -94,7 +101,22 @@ def _with_clients_on_sides(scene: Scene, partner: str) -> Scene:
         else:
             arrows.append(arrow)
     sides = tuple((*side, client) for side, client in zip(scene.sides, clients, strict=True))
-    return replace(scene, arrows=tuple(arrows), sides=sides)
+    bubble = scene.bubble
+    if bubble and bubble.speaker == CLIENT and (side := side_of(bubble.to, scene)) is not None:
+        bubble = bubble._replace(speaker=clients[side])
+    return replace(scene, arrows=tuple(arrows), sides=sides, bubble=bubble)
+
+
+def _with_unwritten_records(scene: Scene) -> Scene:
+    """Say of a node that it is still writing, unless its words say so already or have no line to spare."""
+    cards = []
+    for card in scene.cards:
+        facts = card.standing.facts
+        is_unsaid = card.writing and not any(PENCIL in chip.text for chip in (card.badge, *facts))
+        if is_unsaid and (scene.details or len(lines_of(card)) < MOST_LINES):
+            facts = (*facts, Chip(f"{PENCIL} {tr('not on disk yet')}", "amber"))
+        cards.append(card._replace(standing=card.standing._replace(facts=facts)))
+    return replace(scene, cards=tuple(cards))
 
 
 def _with_facts_from_grid(scene: Scene) -> Scene:
@@ -154,7 +176,7 @@ def _with_sliding_axis(scene: Scene) -> Scene:
 class Company:
     """The nodes and the guests of a frame."""
 
-    def __init__(self, frame: Frame) -> None:
+    def __init__(self, frame: Frame, earlier_guests: Sequence[str] = ()) -> None:
         self.nodes = frame.nodes
         ends: Counter[str] = Counter()
         for scene in frame.scenes:
@@ -166,7 +188,8 @@ class Company:
             for side in scene.sides:
                 if not any(name in self.nodes or name in ends for name in side if not is_outside(name)):
                     ends.update(side[:1])
-        self.guests = [name for name, _ in ends.most_common() if name not in self.nodes]  # the busiest comes first
+        names = dict.fromkeys([*earlier_guests, *(name for name, _ in ends.most_common())])  # the busiest comes first
+        self.guests = [name for name in names if name not in self.nodes]
         self.cards: dict[str, set[Card]] = {name: set() for name in (*self.guests, *self.nodes)}
         """All cards that each of them ever has."""
         self._present = {id(scene): self._cards_in(scene) for scene in frame.scenes}

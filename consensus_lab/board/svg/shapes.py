@@ -132,7 +132,6 @@ class Size(NamedTuple):
     node: int  # the height of a node
     rim: int = 7  # the room for a timer around a node
     air: int = 7  # between two lanes, and between the outline of a lane and its contents
-    is_elastic: bool = False  # each lane is only as high as its round needs, so the lanes move between rounds
 
     @property
     def inner(self) -> int:
@@ -180,7 +179,7 @@ RULES = """\
 .board .clock.urgent{opacity:1}
 .board .slot{stroke:var(--board-line);stroke-width:1.3}
 .board .hole{fill:var(--board-line);fill-opacity:.45;stroke:var(--board-line);stroke-width:1}
-.board .glow{stroke:var(--board-mark);stroke-width:9}
+.board .glow{stroke:var(--board-mark);stroke-width:11}
 .board .mark{fill:var(--board-mark);stroke:none}
 .board .struck{stroke-width:1.8;opacity:.65}
 .board .group{fill:currentColor;fill-opacity:.18;stroke-width:2.5}
@@ -189,8 +188,11 @@ RULES = """\
 .board .open{stroke-width:2;opacity:.7}
 .board .link{stroke-width:2.5}
 .board .balloon{fill:var(--board-card);stroke-width:1.8}
-.board .earlier :is(.way,.ahead){opacity:.4}
-.board .earlier .token{opacity:.7}
+.board .stake{fill:currentColor;fill-opacity:.13;stroke-width:3;stroke-dasharray:6 4;stroke-linecap:butt}
+.board .quiet :is(.way,.ahead,.end){opacity:.35}
+.board .quiet :is(.way,.hollow){stroke-width:1.1}
+.board .quiet .hollow{stroke:var(--board-line)}
+.board .quiet .token :is(text,path){opacity:.75}
 @media screen{.board .bystander{opacity:.62}}
 """
 

@@ -11,6 +11,7 @@ from consensus_lab.presentation.picture import Chip, Tally
 
 PADDING = 6
 """Between the words in a box and its left or right edge."""
+SMALLEST_FONT = 11
 DOT_MARGIN = 3
 """Between the dots of a tally and their frame."""
 ICONS = {  # Each fits into a circle with a radius of 10.
@@ -36,6 +37,10 @@ def icon(name: str, tone: str, radius: float, x: float = 0, y: float = 0) -> str
 
 def disc(x: float, y: float, radius: float, classes: str) -> str:
     return rectangle(around(x, y, 2 * radius, 2 * radius), classes, radius)
+
+
+def is_at_stake(chip: Chip) -> bool:
+    return chip.look == "dashed" and chip.tone == "red"
 
 
 def marked(piece: Piece) -> Piece:
@@ -73,6 +78,8 @@ def boxed(chip: Chip, words: Piece, width: float, height: float) -> Piece:
     if chip.look == "gone":
         svg += rectangle(box, "gone grey", radius)
         svg += path(f"M1 {height * 0.8:.0f}L{width - 1:.0f} {height * 0.2:.0f}", f"struck {FAILURE}")
+    elif is_at_stake(chip):
+        svg += rectangle(box, "card", radius) + rectangle(box, f"stake {tone}", radius)
     elif chip.look != "plain":
         svg += rectangle(box, f"{chip.look} {tone}", radius)
     return Piece(svg + centered(words, width / 2, height / 2), width, height)
@@ -98,41 +105,56 @@ def fact(chip: Chip, font: int, size: Size, room: float, align: float = 0) -> Pi
 
 
 @lru_cache(maxsize=1 << 10)
-def token(chip: Chip, tone: str, size: Size, *, is_lost: bool = False, is_small: bool = False) -> Piece:
+def token(
+    chip: Chip, tone: str, size: Size, room: float = UNLIMITED, *, is_pale: bool = False, is_small: bool = False
+) -> Piece:
     """What travels along a line. A value looks like the box in which it will be stored, and the rest is round."""
-    radius = (10 if size.is_narrow else 13) - (2 if is_small else 0)
+    radius = (10 if size.is_narrow else 12) - (2 if is_small else 0)
     is_value = chip.look in ("hollow", "dashed")
-    is_outlined = is_value or is_lost
+    is_outlined = is_value or is_pale
     ink = tone if is_outlined else "ground"
     if chip.text in ICON_OF_TOKEN and not chip.label:
-        width = 2.0 * radius
+        box = Box(0, 0, 2 * radius, 2 * radius)
         inside = icon(ICON_OF_TOKEN[chip.text], ink, radius * 0.8, radius, radius)
     else:
-        words = f"{chip.label} {chip.text}".strip()
-        face = text(words, size.font if len(words) == 1 and not is_small else size.least, ink, bold=True)
-        width = max(2 * radius, face.width + (6 if is_small else radius))
-        inside = centered(face, width / 2, radius)
+        font = SMALLEST_FONT if is_small else size.small
+        face = text(f"{chip.label} {chip.text}", font, ink, room, bold=not is_pale, align=0.5)
+        width = face.width + (8 if is_small else radius + 2)
+        box = Box(0, 0, max(2 * radius, width), max(2 * radius, face.height + 2))
+        inside = centered(face, *box.middle)
     style = "hollow" if is_outlined else "solid"
-    outline = rectangle(Box(0, 0, width, 2 * radius), f"{style} {tone}", 5 if is_value else radius)
-    return Piece(outline + inside, width, 2 * radius)
+    return Piece(rectangle(box, f"{style} {tone}", 5 if is_value else radius) + inside, box.width, box.height)
 
 
 @lru_cache(maxsize=1 << 10)
 def tally_of(tally: Tally, size: Size, room: float, align: float = 0) -> Piece:
     """The words of a tally above its dots."""
-    tone = "green" if tally.reached else "ink"
-    words = text(tally.text, size.least, tone, room, bold=tally.reached, align=align)
-    return column([words, _dots(tally, size, room)], align, gap=2)
+    dots = _dots(tally, room, 21 if size.is_narrow else 26, size.least)
+    return column([_tally_words(tally, size, room, align), dots], align, gap=2)
 
 
-def _dots(tally: Tally, size: Size, room: float) -> Piece:
+@lru_cache(maxsize=1 << 10)
+def tally_line(tally: Tally, size: Size, room: float, align: float = 0) -> Piece:
+    """The words of a tally, followed by its dots. The dots give up their names before they move to a second line."""
+    words = _tally_words(tally, size, room, align)
+    dots = _dots(tally, room, 20, SMALLEST_FONT)
+    if size.is_narrow or words.width + PADDING + dots.width > room:
+        dots = _dots(tally, room, 12, SMALLEST_FONT)
+    return flow([words, dots], room, PADDING, align)
+
+
+def _tally_words(tally: Tally, size: Size, room: float, align: float) -> Piece:
+    return text(tally.text, size.least, "green" if tally.reached else "ink", room, bold=tally.reached, align=align)
+
+
+def _dots(tally: Tally, room: float, widest_step: int, font: int) -> Piece:
     """A dot for each member. The frame holds as many as are needed, so a reader sees a quorum without counting."""
     refusers = [member for member in tally.against if member not in tally.counted]
     count = max(len(tally.members), len(tally.counted) + len(refusers))
     if not count:
         return Piece()
-    step = min(21 if size.is_narrow else 26, (room - 3 * DOT_MARGIN) / count)
-    return _row_of_dots(tally._replace(text=""), count, len(refusers), step, size.least)
+    step = min(widest_step, (room - 3 * DOT_MARGIN) / count)
+    return _row_of_dots(tally._replace(text=""), count, len(refusers), step, font)
 
 
 @lru_cache(maxsize=1 << 9)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import lru_cache
-from math import copysign, dist
+from math import dist
 from typing import NamedTuple
 
 from consensus_lab.board.svg.parts import clamp
@@ -125,7 +125,7 @@ def curve(start: Point, control: Point, end: Point) -> Route:
 
 
 def route(stage: Stage, sender: str, to: str, aside: float = 0) -> Route:
-    """The way from one node to another. It is the same in both directions.
+    """The way across the ring, or between a wing and a lane. It is the same in both directions.
 
     If two nodes have several lines, each has another `aside` between -1 and 1, which moves it away from the others.
     """
@@ -133,10 +133,6 @@ def route(stage: Stage, sender: str, to: str, aside: float = 0) -> Route:
     first, second = sorted((stage.seats[sender], stage.seats[to]), key=lambda seat: (seat.edge, seat.y, seat.x))
     if first.place == "ring":
         way = _chord(first, second, aside)
-    elif first.edge == second.edge:
-        way = _arc(stage, first, second, aside)
-    elif first.place == "front":
-        way = _from_the_front(first, second, aside)
     else:
         way = _across(first, second, aside)
     return way if stage.seats[sender] is first else way.backward()
@@ -154,51 +150,7 @@ def _chord(first: Seat, second: Seat, aside: float) -> Route:
 def _across(wing: Seat, lane: Seat, aside: float) -> Route:
     """From a wing to a lane. The ends lean toward each other, so that the lines of one node do not end in one point."""
     lean = clamp((lane.y - wing.y) * 0.1, -14, 14)
-    start = (wing.edge + 2, wing.y + lean + 6 * aside)
-    end = (lane.edge - 4, lane.y - lean + 6 * aside)
+    start = (wing.edge + 2, wing.y + lean + 10 * aside)
+    end = (lane.edge - 4, lane.y - lean + 10 * aside)
     x, y = between(start, end, 0.5)
-    return curve(start, (x, y + 24 * aside), end)
-
-
-def _arc(stage: Stage, upper: Seat, lower: Seat, aside: float) -> Route:
-    """Between two nodes of one column. The farther apart they are, the wider the line swings into the channel."""
-    distance = lower.y - upper.y
-    if upper.place == "wing":
-        x = upper.edge + 2
-        fronts = [seat.edge for seat in stage.seats.values() if seat.place == "front"]
-        room = min([stage.channel.right, *fronts]) - x - 12
-    else:
-        x = upper.edge - 4
-        room = stage.channel.left - x + 12
-    wanted = 36 + distance * 0.2 if upper.place == "wing" else 44 + distance * 0.45
-    depth = min(abs(room), wanted) * (0.72 + 0.28 * aside if aside else 1)
-    lean = clamp(16 - distance * 0.05, 0, 12) - 5 * aside
-    # A quadratic curve reaches half of the way to its control point.
-    return curve((x, upper.y + lean), (x + 2 * copysign(depth, room), (upper.y + lower.y) / 2), (x, lower.y - lean))
-
-
-def _from_the_front(front: Seat, lane: Seat, aside: float) -> Route:
-    """From a lane that has stepped forward. Lines to farther lanes leave it farther left, so none of them cross."""
-    direction = copysign(1, lane.y - front.y)
-    spread = clamp(1.1 - abs(lane.y - front.y) / 170, -0.8, 0.7) * front.radius
-    x = min(front.x + spread + 6 * aside, lane.edge - 14)
-    y = lane.y - 11 * aside * direction
-    return curve((x, front.y + direction * (front.half_height + 4)), (x, y), (lane.edge - 4, y))
-
-
-def into_the_tear(stage: Stage, sender: str, to: str, place: int, count: int) -> Route:
-    """The way of a message that ends in the tear. It is number `place` of the `count` that its sender has there."""
-    seat = stage.seats[sender]
-    assert seat.side is not None
-    direction = copysign(1, stage.seats[to].y - seat.y)
-    y = stage.tears[seat.side if direction > 0 else seat.side - 1]
-    channel = stage.channel
-    if seat.place == "front":
-        first = seat.x - seat.radius / 2
-        x = first + place * min(30, (channel.right - 8 - first) / count)
-        start = (min(x, first + place * 10), seat.y + direction * (seat.half_height + 4))
-        return curve(start, between(start, (x, y), 0.5), (x, y))
-    step = min(26, (channel.width - 30) / count)
-    inward = 1 if seat.place == "wing" else -1
-    x = seat.edge + inward * (24 + place * step)
-    return curve((seat.edge + 3 * inward, seat.y), (x, seat.y), (x, y))
+    return curve(start, (x, y + 30 * aside), end)

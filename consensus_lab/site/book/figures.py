@@ -41,7 +41,7 @@ def story_figure(name: str) -> str:
         return _caption(title, summary) + still
     deck = deck_of(performed(name))
     slide = deck.slide(deck.decisive)  # the key round
-    alone = slide._replace(frame=Frame((slide.scene,)))  # so it keeps no room for what other rounds show
+    alone = slide._replace(frame=Frame((slide.scene,), ((slide.sentence, ""),)))  # it keeps no room for other rounds
     # The caption has the summary, because the narration of one round may depend on earlier rounds, or answer a quiz.
     return _caption(title, summary) + svg(alone, PAPER)
 

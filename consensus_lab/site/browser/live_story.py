@@ -14,8 +14,8 @@ from typing import Any, NamedTuple
 
 from consensus_lab import __version__
 from consensus_lab.board.branches import leave_story, next_pick, next_round, why_nothing
-from consensus_lab.board.deck import Deck, StoryNarration, story_narration_of
-from consensus_lab.board.svg.export import export_rounds
+from consensus_lab.board.deck import Deck, StoryNarration, deck_of, story_narration_of
+from consensus_lab.board.svg.export import StoryFrames, export_rounds, frames_of
 from consensus_lab.kernel import Cast, Invariant, Violation
 from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.python_errors import explained
@@ -113,6 +113,7 @@ class LiveStory:
         self.words = self.story.scenario.words
         self.edits = Edits(self._rules, edits or {})
         self.runs: list[LiveRun] = []
+        self._frames: dict[str, StoryFrames] = {}  # see `_frames_for`
 
     @property
     def shows_harm(self) -> bool:
@@ -374,6 +375,16 @@ class LiveStory:
         counterexample.extend(steps[finding.prefix_length :])
         return answer | self._part_for_page(counterexample, {"step": finding.prefix_length})
 
+    def _frames_for(self, run: LiveRun) -> StoryFrames:
+        """Return the pictures whose seats a run keeps: the story's, or its own first one if it has another cast."""
+        key = repr(run.origin)
+        if key not in self._frames:
+            has_own_cast = run.origin.replaces_story or run.origin.changes
+            self._frames[key] = frames_of(
+                Deck(run.start, [], run.telling.up_to(0)) if has_own_cast else deck_of(self.story)
+            )
+        return self._frames[key]
+
     def _part_for_page(self, run: LiveRun, place: Place, since: int = 0, rounds_around: int = ROUNDS_AROUND) -> Json:
         """Return the part of a run around a place, for the page. The page already has the first `since` choices."""
         if run not in self.runs:
@@ -394,7 +405,11 @@ class LiveStory:
             "since": since,
             "place": {"round": round_number, "step": step},
             # The pictures of the rounds, and the data for the diagram of steps.
-            "deck": run.pictures(max(0, round_number - rounds_around), min(round_number + rounds_around, deck.last)),
+            "deck": run.pictures(
+                max(0, round_number - rounds_around),
+                min(round_number + rounds_around, deck.last),
+                self._frames_for(run),
+            ),
             "data": run.frames(self.story, max(0, step - steps_around), min(step + steps_around, len(run.steps))),
         }
 
@@ -524,12 +539,12 @@ class LiveRun:
         # The reader has "left" the story after so many steps, and "taken" has the steps as text.
         return {"origin": origin, "left": self.branch_point, "taken": self.taken[since:]}
 
-    def pictures(self, first: int, last: int) -> Json:
-        """Draw the rounds from `first` to `last` in one common layout.
+    def pictures(self, first: int, last: int, story: StoryFrames) -> Json:
+        """Draw the rounds from `first` to `last` with the seats of the `story`.
 
         The story's questions are not asked in a live run, but each still ends its round, as it does in the figure.
         """
-        rounds = [exported | {"question": None} for exported in export_rounds(self.deck, range(first, last + 1))]
+        rounds = [exported | {"question": None} for exported in export_rounds(self.deck, range(first, last + 1), story)]
         return {"first": first, "rounds": rounds, "last": self.deck.last}
 
     def frames(self, story: Performance, first: int, last: int) -> Json:
