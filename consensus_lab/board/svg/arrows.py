@@ -217,18 +217,21 @@ class Traffic:
         is_below = arrow.is_faint or 'class="token"' not in svg  # a token may lie across such a line
         self.canvas.add(key, svg, layer=Layer.LOWER_LINES if is_below else Layer.LINES, classes=classes, data=data)
 
-    def _resting_place(self, line: Line, piece: Piece, own_lines: Collection[Hashable]) -> float | None:
-        """A token rests as near to its receiver as it can without covering anything. In flight, it rests midway.
+    def _wanted_place(self, line: Line, piece: Piece) -> float:
+        """A token rests near its receiver, or near its sender if it is one of several answers.
 
-        If several lines lead to that receiver, it rests near its sender instead, to show whose it is.
+        In flight it keeps farther away, so that the dots of the remaining way are seen.
         """
-        near = (piece.width / 2 + 20) / line.way.length
-        wanted = 0.5 if line.arrow.fate == "flying" else line.reach - near
-        if (
-            line.arrow.fate != "flying"
-            and len({arrow.sender for arrow in self._arrows if arrow.to == line.arrow.to}) > 1
-        ):
-            wanted = near
+        arrow = line.arrow
+        distance = piece.width / 2 + (44 if arrow.fate == "flying" else 20)
+        share = min(0.5, distance / line.way.length)
+        alike = [other for other in self._arrows if other.technical_name == arrow.technical_name]
+        is_answer = sum(other.to == arrow.to for other in alike) > sum(other.sender == arrow.sender for other in alike)
+        return share if is_answer or is_torn(arrow, self.scene) else line.reach - share
+
+    def _resting_place(self, line: Line, piece: Piece, own_lines: Collection[Hashable]) -> float | None:
+        """The place nearest to the wanted one at which a token covers nothing."""
+        wanted = self._wanted_place(line, piece)
         channel = self.stage.channel
         rightmost = self.canvas.size.width - 1
         half_width, half_height = piece.width / 2, piece.height / 2

@@ -58,8 +58,8 @@ def _introduction(scene: Scene, bubble: Bubble) -> str:
     sent = [arrow for arrow in scene.arrows if arrow.sender == bubble.speaker and not arrow.is_earlier]
     receivers = dict.fromkeys(guest_name(arrow.to) for arrow in sent if arrow.speech == bubble.text)
     if receivers and any(arrow.speech != bubble.text for arrow in sent):
-        return tr("{speaker} to {nodes}: {speech}", speaker=speaker, nodes=tr(", ").join(receivers), speech="")
-    return tr("{speaker}: {speech}", speaker=speaker, speech="")
+        return tr("{speaker} to {nodes}:", speaker=speaker, nodes=tr(", ").join(receivers))
+    return tr("{speaker} says:", speaker=speaker)
 
 
 @lru_cache(maxsize=1 << 9)
@@ -68,7 +68,7 @@ def _balloon(introduction: str, bubble: Bubble, tone: str, size: Size) -> Piece:
     speech = bubble.text if bubble.is_thought else f"“{bubble.text}”"
     largest = size.font if size.is_narrow else size.font + 2
     for font in range(largest, size.least - 1, -1):
-        speaker = text(introduction, font, tone, size.inner / 3, bold=True)
+        speaker = text(introduction, font, tone, size.inner / 4, bold=True)
         room = size.inner - speaker.width - 3 * INSET
         said = flow([text(speech, font, "ink", room), text(bubble.name, size.least, "grey", room)], room, INSET)
         words = row([speaker, said], gap=INSET - 2)

@@ -24,7 +24,7 @@ def export_deck(deck: Deck, first: int = 0) -> dict[str, Any]:
 
 
 class StoryFrames(NamedTuple):
-    """The pictures of a story, whose seats its branches keep."""
+    """The pictures of a story, whose seats its branches keep. If they are empty, the first branch decides."""
 
     plain: Frame
     detailed: Frame

@@ -47,6 +47,17 @@ def _split_of(scene: Scene) -> Split:
     return tuple(frozenset(name for name in side if not is_outside(name)) for side in scene.sides)
 
 
+def _servers(frame: Frame, company: Company) -> list[str]:
+    """The server of a tree, or of a grid whose rows are no nodes, if there is one. It is the busiest guest."""
+    has_node_rows = any(name in company.cards for name in frame.rows)
+    servers = [] if has_node_rows else [name for name in company.guests if not is_outside(name)][:1]
+    if not servers and not frame.grids:
+        # The server of a tree has a card of its own once it crashes or pauses.
+        machines = [name for name, cards in company.cards.items() if not any(map(is_person, cards))]
+        servers = machines if len(machines) == 1 else []
+    return servers
+
+
 class Lanes:
     """The lanes of a frame. Each has the same height in all scenes, and the same place unless the network is split."""
 
@@ -56,13 +67,7 @@ class Lanes:
         self.size = size
         self.top = top
         self.rows = frame.rows
-        # The busiest guest is the server of a tree, or of a grid whose rows are no nodes.
-        has_node_rows = any(name in company.cards for name in self.rows)
-        servers = [] if has_node_rows else [name for name in company.guests if not is_outside(name)][:1]
-        if not servers and not frame.grids:
-            # The server of a tree has a card of its own once it crashes or pauses.
-            machines = [name for name, cards in company.cards.items() if not any(map(is_person, cards))]
-            servers = machines if len(machines) == 1 else []
+        servers = _servers(frame, company)
         self.holder = None if frame.grids else servers[0] if servers else NOBODY
         main = [*servers, *self.rows] if self.holder is None else [self.holder]
         others = [name for name in dict.fromkeys(map(seat_name, company.cards)) if name not in main]
@@ -254,18 +259,24 @@ class Lanes:
             verdict = self._verdict(scene, side)
             canvas.put(f"verdict {side}", verdict, right - verdict.width, band.verdict_y, NETWORK)
 
-        if isinstance(body, Grid) and row_boxes:
-            header = self.table.header(body)
-            canvas.put("header", header, left, row_boxes[0].top - 3 - header.height)
-            canvas.put("footer", self.table.footer(body), left, row_boxes[-1].bottom + 4)
-            is_unbroken = not scene.sides and not self.measures.choice.is_stacked
-            self.table.draw_marks(canvas, body, cell_ys, is_unbroken=is_unbroken)
+        self._draw_around_rows(canvas, scene, row_boxes, cell_ys)
         edges = [self.top, *(band.bottom for side, band in bands.items() if side is not None)]
         draw_sides(canvas, scene, edges, left)
         channel = Box(self.measures.wings.edge, self.top, left, max(band.bottom for band in bands.values()))
         speakers_side = side_of(scene.bubble.speaker, scene) if scene.bubble else None
         speakers_band = bands.get(speakers_side) or bands[0]
         return Stage(seats, channel, speakers_band.speech_y, tuple(edges[1:-1]), is_narrow=self.size.is_narrow)
+
+    def _draw_around_rows(self, canvas: Canvas, scene: Scene, rows: list[Box], cell_ys: dict[str, float]) -> None:
+        """Draw the header and the footer of a grid, and the marks that run through its rows."""
+        grid = scene.board.body
+        if not isinstance(grid, Grid) or not rows:
+            return
+        header = self.table.header(grid)
+        canvas.put("header", header, rows[0].left, rows[0].top - 3 - header.height)
+        canvas.put("footer", self.table.footer(grid), rows[-1].left, rows[-1].bottom + 4)
+        is_unbroken = not scene.sides and not self.measures.choice.is_stacked
+        self.table.draw_marks(canvas, grid, cell_ys, is_unbroken=is_unbroken)
 
     def _draw_lane(
         self, canvas: Canvas, scene: Scene, name: str, card: Card | None, box: Box, seats: dict[str, Seat]
@@ -333,7 +344,8 @@ class Lanes:
             at = (wings.x - radius - 2 - words.width, y - words.height / 2)
         tint = tone_of_node(card) if is_prominent(card) else ""
         outline = lane_outline(box.width, box.height, 10, tint, is_shared=False)
-        canvas.add(f"lane {card.name}", outline, (box.left, box.top), layer=Layer.LANES, owner=NETWORK)
+        if card.badge.text or not is_outside(card.name):
+            canvas.add(f"lane {card.name}", outline, (box.left, box.top), layer=Layer.LANES, owner=NETWORK)
         canvas.taken.append(box)
         seat = Seat("wing", wings.x, y, radius, wings.edge, radius, side)
         draw_node(canvas, card, seat, is_guest=self.company.is_guest(card.name))

@@ -59,18 +59,13 @@ class Measures:
         self._row_names = [name for name in lanes if name in frame.rows and name not in company.cards]
         columns = Columns(frame, size)
         self.has_traffic: bool = any(scene.arrows or scene.cuts for scene in frame.scenes)
-        if earlier and earlier.has_traffic:
-            self.has_traffic = True
-        elif self.has_traffic:
+        if earlier and self.has_traffic and not earlier.has_traffic:
             earlier = None  # it has kept no room for lines
+        self.has_traffic |= bool(earlier and earlier.has_traffic)
 
         wing_cards = [card for name in wings for card in company.cards.get(name, ())]
         self.wings: Wings = earlier.wings if earlier and earlier.wings.edge else self._wings_for(wing_cards, columns)
-        least, most = self._channel_limits(frame)
-        if earlier:
-            least = most = earlier.lanes_left - self.wings.edge
-            if self.wings != earlier.wings:
-                least = most = max(least, NARROWEST_CHANNEL)
+        least, most = self._channel_limits(frame, earlier)
         seat_width = 2 * self.radius + GAP if self._lane_cards else 2 * GAP
         room = self.right - GAP - self.wings.edge - least - seat_width
         self.choice: _Choice = self._choose(columns, room, earlier.choice if earlier and earlier.table.widths else None)
@@ -112,8 +107,13 @@ class Measures:
         x = self.size.margin + GAP + room + 2 + self.radius
         return Wings(x, x + self.radius, room)
 
-    def _channel_limits(self, frame: Frame) -> tuple[float, float]:
+    def _channel_limits(self, frame: Frame, earlier: Measures | None) -> tuple[float, float]:
         """The width that the channel needs, and the width that it takes if there is room."""
+        if earlier:
+            width = earlier.lanes_left - self.wings.edge
+            if self.wings != earlier.wings:
+                width = max(width, NARROWEST_CHANNEL)
+            return width, width
         if not self.has_traffic:
             return self.size.margin, self.size.margin + 150
         least, most = (70, 120) if self.size.is_narrow else (NARROWEST_CHANNEL, 230)

@@ -131,10 +131,7 @@ def route(stage: Stage, sender: str, to: str, aside: float = 0) -> Route:
     """
     # Order the ends from left to right, and then from top to bottom.
     first, second = sorted((stage.seats[sender], stage.seats[to]), key=lambda seat: (seat.edge, seat.y, seat.x))
-    if first.place == "ring":
-        way = _chord(first, second, aside)
-    else:
-        way = _across(first, second, aside)
+    way = _chord(first, second, aside) if first.place == "ring" else _across(first, second, aside)
     return way if stage.seats[sender] is first else way.backward()
 
 

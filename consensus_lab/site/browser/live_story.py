@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 from consensus_lab import __version__
 from consensus_lab.board.branches import leave_story, next_pick, next_round, why_nothing
 from consensus_lab.board.deck import Deck, StoryNarration, deck_of, story_narration_of
+from consensus_lab.board.slide import Frame
 from consensus_lab.board.svg.export import StoryFrames, export_rounds, frames_of
 from consensus_lab.kernel import Cast, Invariant, Violation
 from consensus_lab.kernel.notation import render
@@ -376,13 +377,11 @@ class LiveStory:
         return answer | self._part_for_page(counterexample, {"step": finding.prefix_length})
 
     def _frames_for(self, run: LiveRun) -> StoryFrames:
-        """Return the pictures whose seats a run keeps: the story's, or its own first one if it has another cast."""
+        """Return the pictures whose seats a run keeps. With another cast or other rules, it finds its own."""
         key = repr(run.origin)
         if key not in self._frames:
-            has_own_cast = run.origin.replaces_story or run.origin.changes
-            self._frames[key] = frames_of(
-                Deck(run.start, [], run.telling.up_to(0)) if has_own_cast else deck_of(self.story)
-            )
+            is_apart = run.origin.replaces_story or run.origin.changes or self.edits
+            self._frames[key] = StoryFrames(Frame(()), Frame(())) if is_apart else frames_of(deck_of(self.story))
         return self._frames[key]
 
     def _part_for_page(self, run: LiveRun, place: Place, since: int = 0, rounds_around: int = ROUNDS_AROUND) -> Json:

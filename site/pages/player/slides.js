@@ -24,7 +24,7 @@
     const length = Math.max(...runs.map((run) => run.places.length)), clicks = [];
     for (let index = 0, asked; index < length; index++) {
       const { question, narration } = roundOf(runs[0], index);
-      clicks.push({ index, answer: narration && asked?.answers[asked.right] });
+      clicks.push({ index, answered: narration && asked });
       if (narration) asked = null;
       if (question && runs.length === 1 && index < length - 1) clicks.push({ index, question: asked = question });
     }
@@ -50,13 +50,15 @@
     return made;
   }
 
-  function board(run, { index, question, answer }, alone, isWide) {
+  function board(run, { index, question, answered }, alone, isWide) {
     const round = roundOf(run, index), made = lab.element("div", "slide-run");
     const picture = lab.element("div", "slide-picture"), words = lab.element("div", "slide-words");
     picture.innerHTML = ((showsDetails && round.details) || round)[isWide ? "wide" : "narrow"];
-    if (question) words.append(lab.element("p", "slide-question", question.question), answers(question));
+    if (question) words.append(lab.element("p", "slide-context", round.narration), lab.element("p", "slide-question", question.question), answers(question));
     else {
       const first = round === run.deck.rounds[0] && round.narration;
+      const answer = answered && answered.answers[answered.right];
+      if (answered) words.append(lab.element("p", "slide-context", answered.question));
       words.append(answer ? lab.element("p", "slide-right", lab.tr("The answer: {answer}", { answer })) : lab.element("p", "slide-sentence", first || (!showsDetails && round.headline) || round.sentence));
       if (alone && !first) words.append(lab.element("p", "", round.narration));
     }

@@ -4,7 +4,7 @@ Only the SVG is used, and none of the layout's own boxes. So a mistake in those 
 """
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import combinations
 from math import dist
 from typing import NamedTuple
@@ -13,12 +13,14 @@ from xml.etree import ElementTree
 from consensus_lab.board.slide import Scene, Slide
 from consensus_lab.board.svg import Size, svg
 from consensus_lab.board.svg.footer import alarm_in
-from consensus_lab.board.svg.seats import guest_name
+from consensus_lab.board.svg.seats import guest_name, is_outside
 from consensus_lab.board.svg.shapes import Box, Point
+from consensus_lab.kernel import CLIENT
 from consensus_lab.presentation.picture import Bytes, Grid, Tree
 
 SVG = "{http://www.w3.org/2000/svg}"
 NUMBER = re.compile(r"-?[\d.]+")
+SEAT = re.compile(r'data-key="node ([^"]*)"[^>]*translate(\([^)]*\))')
 LEAST_FONT = 11
 LINES = {"way", "ahead", "link"}
 """The classes of the paths that run between two nodes."""
@@ -42,7 +44,6 @@ class Reading:
         self.texts: list[Text] = []
         self.shapes: dict[str, Box] = {}
         self.lines: dict[str, list[Point]] = {}
-        self.tips: list[Point] = []  # of the tails of bubbles
         for key, part in self.parts.items():
             self._read(part, key, (0, 0), is_in_shape=bool({"node", "guest", "speech"} & classes_of(part)))
 
@@ -58,9 +59,6 @@ class Reading:
         elif element.tag == f"{SVG}rect" and is_in_shape:
             left, top, width, height = (int(element.get(name)) for name in ("x", "y", "width", "height"))
             self.shapes.setdefault(key, Box(x + left, y + top, x + left + width, y + top + height))
-        elif "balloon" in classes and element.tag == f"{SVG}path":  # the second corner of a tail is its tip
-            tip_x, tip_y = map(float, NUMBER.findall(element.get("d"))[2:4])
-            self.tips.append((x + tip_x, y + tip_y))
         elif classes & LINES and key != "key":
             self.lines.setdefault(key, []).extend(_points_of(element.get("d")))
         elif "end" in classes and key != "key":
@@ -87,14 +85,14 @@ class Reading:
                 yield f"too small: {text.words}"
             if min(text.box.left, text.box.top) < 0 or text.box.right > self.width or text.box.bottom > self.height:
                 yield f"outside: {text.words}"
-            if any(_meet(text.box, Box(x, y, x, y)) for x, y in self.tips):
-                yield f"a bubble's tail covers {text.words}"
             for key, box in self.shapes.items():
                 if key != text.part and _meet(text.box, box):
                     yield f"{text.words} covers {key}"
         for one, other in combinations(self.texts, 2):
             if _meet(one.box, other.box):
                 yield f"{one.words} covers {other.words}"
+            elif one.part == other.part and one.part in ("header", "footer") and _run_together(one.box, other.box):
+                yield f"{one.words} runs into {other.words}"
         yield from self._covered_lines()
 
     def _covered_lines(self) -> Iterator[str]:
@@ -102,11 +100,20 @@ class Reading:
         covers += [(key, box, key) for key, box in self.shapes.items() if box.width > 8]  # a dot hides nothing
         for key, points in self.lines.items():
             for name, box, part in covers:
-                if not self._rides_on(part, key) and any(_meet(box, Box(x, y, x, y)) for x, y in points):
+                left, top, right, bottom = box
+                if any(left < x < right and top < y < bottom for x, y in points) and not self._rides_on(part, key):
                     yield f"{name} covers {key}"
 
     def _rides_on(self, part: str, line: str) -> bool:
-        """A token lies on its own line. If its message stops at a cut, that is the line of the cut link."""
+        """A token lies on its own line. If its message stops at a cut, that is the line of the cut link.
+
+        A token of the main event may also lie above a faint line, or above the bare lines of its own broadcast.
+        """
+        upper, lower = self.parts[part], self.parts[line]
+        if "arrow" in classes_of(upper) and list(self.parts).index(part) > list(self.parts).index(line):
+            is_same_broadcast = all(upper.get(name) == lower.get(name) for name in ("data-from", "data-name"))
+            if "quiet" in classes_of(lower) - classes_of(upper) or (is_same_broadcast and line not in self.shapes):
+                return True
         ends = [{self.parts[key].get("data-from"), self.parts[key].get("data-to")} for key in (part, line)]
         is_stopped = self.parts[part].get("data-fate") in ("lost", "held")
         return part == line or (is_stopped and line.startswith("cut ") and ends[0] == ends[1])
@@ -138,10 +145,48 @@ def _meet(one: Box, other: Box) -> bool:
     return one[0] < other[2] and other[0] < one[2] and one[1] < other[3] and other[1] < one[3]
 
 
+def _run_together(one: Box, other: Box) -> bool:
+    return _meet(one._replace(left=one.left - 3, right=one.right + 3), other)
+
+
+def _faults_of_speech(reading: Reading, scene: Scene) -> Iterator[str]:
+    if scene.bubble is None:
+        return
+    box = reading.shapes["bubble"]
+    speaker = scene.bubble.speaker
+    if not "".join(text.words for text in reading.texts if text.part == "bubble").startswith(guest_name(speaker)):
+        yield "the bubble does not name its speaker"
+    for key, shape in reading.shapes.items():
+        if key.startswith("node ") and shape.top < box.bottom and box.top < shape.bottom:
+            yield f"the bubble stands beside {key}"
+    # The outside client may be drawn on both sides. It speaks on that of its listener.
+    node = scene.bubble.to if speaker == CLIENT else speaker
+    for key, tear in reading.parts.items():
+        if key.startswith("tear ") and f"node {node}" in reading.parts:
+            heights = (box.top, box.bottom, reading.place_of(node)[1])
+            if min(heights) < origin_of(tear)[1] < max(heights):
+                yield "the bubble is on the wrong side"
+
+
+def jumps_in(slides: Sequence[Slide], size: Size) -> list[str]:
+    """Each move of a node between two pictures whose network is split in the same way, or not at all."""
+    seats = {}
+    jumps = []
+    for slide in slides:
+        for node, place in SEAT.findall(svg(slide, size)):
+            if slide.scene.sides and is_outside(node):
+                continue  # it goes to the side with which it talks
+            before = seats.get((slide.scene.sides, node), place)
+            seats[slide.scene.sides, node] = place
+            if before != place:
+                jumps.append(f"round {slide.at} at {size.width}: {node} jumps from {before} to {place}")
+    return jumps
+
+
 def faults_of(slide: Slide, size: Size) -> list[str]:
     """All overlaps in the picture of a slide, and all that its scene has and the picture lacks."""
     reading = Reading(svg(slide, size))
-    faults = list(reading.overlaps())
+    faults = [*reading.overlaps(), *_faults_of_speech(reading, slide.scene)]
     said = "".join("".join(words.split()) for words in reading.words)
     is_whole = not any(re.search(r"‹|›|and \d+ more|另有", words) for words in reading.words)
     needed = [alarm_in(slide.scene), *_needed(slide.scene, is_whole)]

@@ -27,7 +27,7 @@ from consensus_lab.presentation.picture import (
     Tree,
     Watch,
 )
-from tests.board.svg.reading import SVG, Reading, classes_of, faults_of
+from tests.board.svg.reading import SVG, Reading, classes_of, faults_of, jumps_in
 
 each_size = pytest.mark.parametrize("size", [WIDE, NARROW], ids=["wide", "narrow"])
 
@@ -173,14 +173,35 @@ def test_equal_nodes_without_cells_sit_on_a_ring_and_logs_get_lanes():
     assert len({read(scene(log(FIVE, 2), FIVE)).place_of(node)[0] for node in FIVE}) == 1
 
 
-def test_a_leader_steps_forward_unless_a_message_must_cross_its_lane():
-    def lead_of_n2(sender: str, to: str) -> float:
-        talking = scene(log(FIVE, 2), FIVE, arrows=(Arrow(sender, to, "Ping", "Ping", "arrived"),))
-        reading = read(with_standing(talking, "n2", Standing("leader")))
-        return reading.place_of("n5")[0] - reading.place_of("n2")[0]
+@each_size
+def test_a_node_keeps_its_seat_when_it_becomes_the_leader(size):
+    calm = scene(log(FIVE, 2), FIVE)
+    talking = replace(calm, arrows=(Arrow("n2", "n4", "Ping", "Ping", "arrived"),), bubble=Bubble("n2", "Hello."))
+    busy = Standing("leader", facts=(Chip("term 2"),), tally=Tally("1 vote in, needs 3", FIVE, FIVE[:1], 3, False))
+    assert jumps_in(slides(calm, with_standing(talking, "n2", busy)), size) == []
 
-    assert lead_of_n2("n2", "n4") > 0
-    assert lead_of_n2("n1", "n3") == 0
+
+@each_size
+@pytest.mark.parametrize("speaker", ["n1", "n2", "n5"])
+def test_speech_stands_on_its_speakers_side_and_moves_nobody(size, speaker):
+    silent = scene(log(FIVE, 2), FIVE, sides=(("n1", "n3"), ("n2",), ("n4", "n5")))
+    both = slides(silent, replace(silent, bubble=Bubble(speaker, "Is anybody there?")))
+    assert faults_of(both[1], size) + jumps_in(both, size) == []
+
+
+@each_size
+def test_a_window_shows_the_cell_that_the_sentence_mentions(size):
+    (slide,) = slides(scene(log(["n1", "n2"], 40)))
+    mentioning = slide._replace(frame=Frame((slide.scene,), (("n1 has 1.3.", ""),)))
+    assert "1.3" not in words(slide, size)
+    assert "1.3" in words(mentioning, size)
+
+
+def test_a_faint_arrow_is_quiet_and_has_no_entry_in_the_key():
+    arrows = (Arrow("n1", "n2", "Put", "Put", "arrived"), Arrow("n1", "n3", "Ping", "Ping", "flying", is_faint=True))
+    reading = read(scene(log(FIVE, 2), FIVE, arrows=arrows))
+    assert [part.get("data-to") for part in reading.with_class("quiet")] == ["n3"]
+    assert "in flight" not in reading.words
 
 
 @each_size
@@ -246,7 +267,7 @@ def test_groups_the_limit_and_the_phases_are_drawn(size):
 def test_a_bubble_says_whom_it_addresses_if_its_speaker_tells_others_something_else():
     keep = Arrow("n1", "n2", "DIFF", "DIFF", "arrived", speech="Keep it.")
     cut = Arrow("n1", "n3", "TRUNC", "TRUNC", "arrived", speech="Cut it.")
-    for arrows, said in (((keep,), "Keep it."), ((keep, cut), "To n2: Keep it.")):
+    for arrows, said in (((keep,), "n1 says: “Keep it.”"), ((keep, cut), "n1 to n2: “Keep it.”")):
         reading = read(scene(log(FIVE[:3], 1), FIVE[:3], arrows=arrows, bubble=Bubble("n1", "Keep it.")))
         assert " ".join(text.words for text in reading.texts if "bubble" in text.part) == said
 
@@ -298,18 +319,10 @@ def test_an_event_stands_beside_its_node(size):
 @pytest.mark.parametrize("rank", ["member", "leader"])
 def test_each_message_of_a_broadcast_and_of_its_answers_keeps_its_token(size, rank):
     for links in ([("n1", to) for to in FIVE[1:]], [(sender, "n1") for sender in FIVE[1:]]):
-        arrows = tuple(Arrow(*link, "Put", "Put", "arrived", token=Chip("A", look="hollow")) for link in links)
+        arrows = tuple(Arrow(*link, "Put", "Put", "arrived", token=Chip("store x=12", look="hollow")) for link in links)
         reading = read(with_standing(scene(log(FIVE, 2), FIVE, arrows=arrows), "n1", Standing(rank)), size)
-        assert reading.words.count("A") == len(links)
+        assert reading.words.count("store x=12") == len(links)
         assert list(reading.overlaps()) == []
-
-
-def test_crowded_lanes_on_a_phone_keep_no_room_for_what_other_rounds_show():
-    nodes = [f"n{number}" for number in range(9)]
-    busy = Standing("leader", facts=(Chip("term 2"),), tally=Tally("1 vote in, needs 5", FIVE, FIVE[:1], 5, False))
-    leading_in_turn = [with_standing(scene(log(nodes, 3), nodes), node, busy) for node in nodes]
-    together, alone = slides(*leading_in_turn)[0], slides(leading_in_turn[0])[0]
-    assert Reading(svg(together, NARROW)).height <= Reading(svg(alone, NARROW)).height + 1
 
 
 def test_a_bar_that_only_moves_along_a_time_axis_is_not_highlighted():

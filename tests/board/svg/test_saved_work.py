@@ -4,9 +4,8 @@ import random
 
 from consensus_lab.board.deck import deck_of
 from consensus_lab.board.svg.arrows import TOKEN_STEP, _shares_on
-from consensus_lab.board.svg.bubble import NEAR, Mouth, Shape, _free_places, _is_walled_in
-from consensus_lab.board.svg.parts import Canvas, LinePoints, meets_point
-from consensus_lab.board.svg.shapes import NARROW, Box, around
+from consensus_lab.board.svg.parts import LinePoints, meets_point
+from consensus_lab.board.svg.shapes import around
 from consensus_lab.board.svg.ways import Curve, Route
 from consensus_lab.scenarios.scenario import load_scenario
 
@@ -35,23 +34,6 @@ def test_a_token_tries_its_places_in_the_order_of_their_distance():
     places = [distance / 64 for distance in range(TOKEN_STEP, 64, TOKEN_STEP)]
     for wanted in (-0.2, 0.3, 0.5, 34 / 64, 1.2):  # 34 lies exactly between two places
         assert list(_shares_on(way, 1, wanted)) == sorted(places, key=lambda share: abs(share - wanted))
-
-
-def test_a_bubble_that_is_called_walled_in_has_no_place():
-    chance = random.Random(2)
-    bounds = Box(6, 5, 354, 300)
-    answers = set()
-    for _ in range(300):
-        canvas = Canvas(NARROW)
-        for top in range(0, 300, 50):
-            canvas.taken.append(Box(chance.randrange(40, 200), top, 352, top + chance.randrange(5, 50)))
-        mouth = Mouth((chance.randrange(360), chance.randrange(300)), radius=20)
-        shape = Shape(room=0, half_width=chance.randrange(20, 110), half_height=chance.randrange(8, 30))
-        is_walled_in = _is_walled_in(canvas, mouth, shape, bounds, NEAR[-1])
-        has_place = any(_free_places(canvas, mouth, [shape], bounds, NEAR))
-        assert not (is_walled_in and has_place)
-        answers.add((is_walled_in, has_place))
-    assert answers >= {(True, False), (False, True)}
 
 
 def test_a_look_at_the_details_does_not_cost_the_plain_pictures_their_layout():

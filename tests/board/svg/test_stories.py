@@ -10,7 +10,8 @@ import pytest
 
 from consensus_lab.board.branches import leave_story, next_round
 from consensus_lab.board.deck import Deck, deck_of
-from consensus_lab.board.svg import NARROW, WIDE, picture, svg
+from consensus_lab.board.slide import Frame
+from consensus_lab.board.svg import NARROW, WIDE, picture
 from consensus_lab.board.svg.export import export_deck, slides_of
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.scenarios.catalogue import scenario_files
@@ -19,7 +20,7 @@ from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim import Impossible, World
 from consensus_lab.sim.faults import Drop
 from consensus_lab.sim.reading import BadChoice, read_choice
-from tests.board.svg.reading import Reading, faults_of
+from tests.board.svg.reading import Reading, faults_of, jumps_in
 
 pytestmark = pytest.mark.long
 
@@ -28,9 +29,10 @@ LONGEST_BEGINNING = 60
 """A branch leaves its story within so many steps, because a storm's hundreds of steps would only cost time."""
 
 
-def faults_in(deck: Deck, first: int = 0, *, details: bool = False) -> list[str]:
-    slides = slides_of(deck, first, details=details)
-    return [fault for size in (WIDE, NARROW) for slide in slides for fault in faults_of(slide, size)]
+def faults_in(deck: Deck, first: int = 0, *, details: bool = False, story: Frame | None = None) -> list[str]:
+    slides = slides_of(deck, first, details=details, story=story)
+    faults = [fault for size in (WIDE, NARROW) for slide in slides for fault in faults_of(slide, size)]
+    return faults + jumps_in(slides, WIDE) + jumps_in(slides, NARROW)
 
 
 @pytest.mark.sample(every=24)
@@ -57,8 +59,8 @@ def random_fault(world: World, dice: random.Random) -> str:
     return dice.choice(faults)
 
 
-def random_branch(seed: int) -> tuple[Deck, int]:
-    """Leave a story or a free board somewhere, and cause a few faults. Returns the deck, and where it leaves."""
+def random_branch(seed: int) -> tuple[Deck, int, Deck]:
+    """Leave a story or a free board somewhere, with a few faults. Returns the branch, its start, and the story."""
     dice = random.Random(seed)
     is_free = dice.random() < 0.3
     scenario = (
@@ -78,24 +80,21 @@ def random_branch(seed: int) -> tuple[Deck, int]:
             deck.extend([world.step(read_choice(random_fault(world, dice), world, scenario.words))])
     for _ in range(3):
         deck.extend(next_round(deck))
-    return deck, first
+    return deck, first, story
 
 
 @pytest.mark.sample(every=25)
 @pytest.mark.parametrize("seed", range(BRANCHES))
 def test_no_text_covers_anything_in_a_random_branch(seed):
     with speaking("zh" if seed % 4 == 3 else "en"):
-        deck, first = random_branch(seed)
-        assert faults_in(deck, first, details=seed % 3 == 2) == []
+        deck, first, story = random_branch(seed)
+        details = seed % 3 == 2
+        assert faults_in(deck, first, details=details, story=slides_of(story, details=details)[0].frame) == []
 
 
-def test_lines_keep_clear_of_the_nodes_on_a_tight_ring():
-    assert faults_in(*random_branch(72)) == []
-
-
-def test_a_node_keeps_its_height_in_the_picture_while_the_network_is_whole():
-    slides = slides_of(deck_of(load_scenario("raft/normal").perform()))
-    assert len({Reading(svg(slide)).place_of("s1")[1] for slide in slides}) == 1
+def test_lines_keep_clear_of_the_nodes_on_a_ring():
+    deck, first, _ = random_branch(72)
+    assert faults_in(deck, first) == []
 
 
 def test_an_export_leads_from_steps_to_rounds_and_back():
