@@ -26,11 +26,20 @@ from consensus_lab.presentation.picture import (
     Grid,
     Standing,
     Tally,
+    Thought,
     remembered,
     tone_number,
 )
 from consensus_lab.protocols.election.elector import Elector
-from consensus_lab.protocols.election.messages import NOBODY, UNTRUSTED, State, Vote
+from consensus_lab.protocols.election.messages import (
+    NOBODY,
+    UNTRUSTED,
+    Closed,
+    Follow,
+    State,
+    Vote,
+    Welcome,
+)
 from consensus_lab.protocols.election.peer import Peer
 from consensus_lab.protocols.election.teaching.standings import (
     rank_of,
@@ -54,6 +63,8 @@ WORDING = Wording(of_results=captions.results)
 # The keys of the columns, from left to right.
 GROUP, WEIGHT, ACCEPTED, EPOCH, ZXID, ID = range(6)
 TOPICS = {EPOCH: "epoch", ZXID: "zxid", ID: "id"}
+OWN_VOTE = "own-vote"
+"""The topic of a tally that has counted nothing but its server's own vote."""
 
 Row = dict[int, Chip]
 """The cells of one server, by the key of their column."""
@@ -93,8 +104,22 @@ def board(view: View) -> Board:
         standings={
             me: _standing(me, peer, with_rounds) for me, peer in electors.items()
         },
-        thought=thought_of(electors),
+        thought=thought_of(electors) or _thought_of_a_winner(view),
+        details=frozenset({OWN_VOTE}),
     )
+
+
+def _thought_of_a_winner(view: View) -> Thought | None:
+    """What a server concludes when it is elected, since no message tells it so."""
+    peers = running(view, Peer)
+    if any(peer.state is State.LEADING and peer.established for peer in peers.values()):
+        return None
+    for me, peer in reversed(peers.items()):
+        if peer.state is State.LEADING and peer.learners <= {me}:
+            tally = vote_tally(me, peer)
+            if tally and tally.reached:
+                return Thought(me, tr("I have enough votes, so I am elected."))
+    return None
 
 
 def _title(votes: Collection[Vote]) -> str:
@@ -143,7 +168,7 @@ def _standing(me: Address, peer: Elector, with_rounds: bool) -> Standing:
     """A running server's vote or leader, its round, and what it has counted."""
     facts = list(vote_facts(me, peer))
     if peer.finalizing:  # it has counted a quorum, and waits for a better vote
-        facts.append(Chip(tr("deciding"), "amber"))
+        facts.append(Chip(tr("waits for better votes"), "amber"))
     if peer.state is State.LEADING:
         if isinstance(peer, Peer) and not peer.established:
             facts.append(Chip(tr("awaits followers"), "amber"))
@@ -155,7 +180,9 @@ def _standing(me: Address, peer: Elector, with_rounds: bool) -> Standing:
         )
     tally = _tally(me, peer)
     if tally is not None:
-        tally = tally._replace(topic="tally")
+        # While a server has only its own vote, "votes for n1" says it all.
+        has_only_itself = set(tally.counted) <= {me}
+        tally = tally._replace(topic=OWN_VOTE if has_only_itself else "tally")
     return Standing(rank_of(me, peer), facts=tuple(facts), tally=tally)
 
 
@@ -171,9 +198,8 @@ def _tally(me: Address, peer: Elector) -> Tally | None:
     connected = peer.learners & peer.quorum.members if isinstance(peer, Peer) else {me}
     if connected == {me}:
         return vote_tally(me, peer)
-    return tally_of(
-        peer.quorum, connected, tr("{count} have joined", count=len(connected))
-    )
+    arrived = tr("{count} joined", count=len(connected))
+    return tally_of(peer.quorum, connected, arrived, about=[Follow, Welcome, Closed])
 
 
 # -- the cells of a row ----------------------------------------------------------------
@@ -238,7 +264,12 @@ def _comparison(
     # has changed the epochs or logs from which the votes were made.
     has_voted_for_winner = vote == peer.proposal
     disks_are_unchanged = vote in all_initial_votes and rival in all_initial_votes
-    if is_looking or (has_voted_for_winner and disks_are_unchanged):
+    # If all logs are equal, the ids need no comment in the rounds that follow.
+    histories = {(other.peer_epoch, other.zxid) for other in all_initial_votes}
+    explains_result = (
+        has_voted_for_winner and disks_are_unchanged and len(histories) > 1
+    )
+    if is_looking or explains_result:
         return _deciding_field(initial_vote, rival)
     return {}
 

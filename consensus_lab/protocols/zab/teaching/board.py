@@ -1,15 +1,14 @@
 """The boards of ZAB. The usual one shows the logs side by side, with a color for each
 epoch, under a strip with the phases.
 
-``epochs`` lines up the accepted and the current epochs, ``clients`` adds each server's
-data and its last answer to a client, and ``replies`` does so without the tallies.
-``long`` leaves out the tallies to make room for the logs, and ``votes`` is the board of
-the election. What stands beside a server is in `standings`, and the sentences under a
-board are in `words`.
+``epochs`` lines up the accepted and the current epochs, and ``data`` adds each server's
+data. ``clients`` also adds its last answer to a client, and ``replies`` does so without
+the tallies. ``long`` leaves out the tallies to make room for the logs, and ``votes`` is
+the board of the election. The boxes of the logs are in `logs`, what stands beside a
+server is in `standings`, and the sentences under a board are in `words`.
 
-A transaction is dashed while it is only in memory, hollow once it is on disk, and solid
-once the server also knows that it is committed. A story can introduce the topics
-``epoch``, ``accepted``, ``phases``, ``window`` and ``rivals``.
+A story can introduce the topics ``epoch``, ``accepted``, ``phases``, ``window`` and
+``rivals``.
 """
 
 from __future__ import annotations
@@ -33,7 +32,6 @@ from consensus_lab.presentation.picture import (
     Look,
     Thought,
     remembered,
-    tone_number,
     unwritten,
 )
 from consensus_lab.protocols.election.teaching import board as election
@@ -51,15 +49,18 @@ from consensus_lab.protocols.zab.application import (
 )
 from consensus_lab.protocols.zab.messages import ZabState, Zxid
 from consensus_lab.protocols.zab.peer import Peer
-from consensus_lab.protocols.zab.teaching.disk_state import is_writing, last_on_disk
+from consensus_lab.protocols.zab.teaching.logs import Row, lacking_writes, rows_of
+from consensus_lab.protocols.zab.teaching.positions import EpochStarts, Positions
 from consensus_lab.protocols.zab.teaching.standings import (
     RIVALS,
     epoch_chip,
+    has_only_elected,
     phases_of,
     standing_of,
 )
 from consensus_lab.protocols.zab.teaching.words import captions
 from consensus_lab.protocols.zab.teaching.words.captions import RECENT
+from consensus_lab.protocols.zab.teaching.words.messages import promise_token
 from consensus_lab.protocols.zab.variants import ReconfigPeer
 
 if TYPE_CHECKING:
@@ -74,21 +75,31 @@ Peers = Mapping[Address, Peer]
 ColumnKey = tuple[float, int]
 Cells = dict[tuple[Address, ColumnKey], Chip]
 
-# Columns are sorted by their keys, and the key of a transaction's column is its zxid.
-# So the first two of these columns stand left of the logs, and the others right.
+# Columns are sorted by their keys, and those of the logs come from `column_at`.
+# The first two of these columns stand left of the logs, and the others right.
 ACCEPTED: ColumnKey = (-1, 0)
 EPOCH: ColumnKey = (-1, 1)
 STATE: ColumnKey = (inf, 0)
 ANSWER: ColumnKey = (inf, 1)
 
-MOST_LABELED = 3
+MOST_LABELED = 2
 """With more transactions than this, there is no room for words such as "stored"."""
 
 
-def board(view: View) -> Board:
-    """The logs, with the current epoch of each server."""
+def column_at(position: int) -> ColumnKey:
+    """The key of the column for this position in the logs."""
+    return (0, position)
+
+
+def board(view: View, earlier_starts: EpochStarts | None = None) -> Board:
+    """The logs, with the current epoch of each server.
+
+    `earlier_starts` is for a run that forgets old writes; see `Positions`.
+    """
     peers = remembered(view)  # A server that is down is rebuilt from its disk.
-    return _logs(view, peers, headings={}, extra_cells={})
+    return _logs(
+        view, peers, headings={}, extra_cells={}, earlier_starts=earlier_starts
+    )
 
 
 def epochs(view: View) -> Board:
@@ -101,13 +112,29 @@ def epochs(view: View) -> Board:
     return _logs(view, peers, {ACCEPTED: tr("accepted"), EPOCH: tr("current")}, cells)
 
 
+def data(view: View) -> Board:
+    """The logs, with each server's data."""
+    peers = remembered(view)
+    return _logs(view, peers, {STATE: _data_heading(peers)}, _data_cells(view))
+
+
+def _data_heading(peers: Peers) -> str:
+    application = next(iter(peers.values())).history.application
+    return tr("total") if isinstance(application, Counter) else tr("data")
+
+
+def _data_cells(view: View) -> Cells:
+    """The data is in memory, so a server that is down has none."""
+    return {
+        (me, STATE): Chip(_state_text(peer.history.application))
+        for me, peer in running(view, Peer).items()
+    }
+
+
 def clients(view: View) -> Board:
     """The logs, with each server's data and its last answer to a client."""
     peers = remembered(view)
-    cells: Cells = {}
-    # The data is in memory, so a server that is down has none.
-    for me, peer in running(view, Peer).items():
-        cells[me, STATE] = Chip(_state_text(peer.history.application))
+    cells = _data_cells(view)
 
     # Only a simulated world remembers the answers to clients.
     answers = getattr(view, "answers", ())
@@ -118,7 +145,7 @@ def clients(view: View) -> Board:
     for me, peer in peers.items():
         if peer.unanswered or peer.waiting:  # it still owes a client an answer
             cells[me, ANSWER] = Chip(tr("not yet"), "amber")
-    headings = {STATE: tr("data"), ANSWER: tr("last answer")}
+    headings = {STATE: _data_heading(peers), ANSWER: tr("last answer")}
     return _logs(view, peers, headings, cells)
 
 
@@ -143,6 +170,7 @@ BOARDS = {
     "logs": board,
     "epochs": epochs,
     "clients": clients,
+    "data": data,
     "replies": replies,
     "long": long,
     "votes": election.board,
@@ -153,27 +181,35 @@ BOARDS = {
 
 
 def _logs(
-    view: View, peers: Peers, headings: Mapping[ColumnKey, str], extra_cells: Cells
+    view: View,
+    peers: Peers,
+    headings: Mapping[ColumnKey, str],
+    extra_cells: Cells,
+    earlier_starts: EpochStarts | None = None,
 ) -> Board:
-    """Draw the end of each server's log, with a column for each transaction.
+    """Draw the end of each server's log, with a column for each position.
 
     `headings` names further columns, such as the epoch, and `extra_cells` fills them.
     """
-    zxids, cells = _log_cells(view, peers)
+    rows = rows_of(view, peers, Positions(view, earlier_starts))
+    cells = _log_cells(rows, may_label=EPOCH not in headings)
+    zxids = sorted({box.zxid for row in rows.values() for box in row.values()})
+    log_keys = sorted({key for _, key in cells})
     columns = {key: Column(Chip(heading)) for key, heading in headings.items()}
-    for zxid in zxids:
-        columns[zxid] = Column()
+    columns |= dict.fromkeys(log_keys, Column())
     title = _title(zxids)
     if headings:  # The title stands at the left of all columns, so it can't name these.
         title = _example(zxids)
-        for zxid in zxids[:1]:
-            columns[zxid] = Column(Chip(tr("log")))
+        for key in log_keys[:1]:
+            columns[key] = Column(Chip(tr("log")))
 
     leaders = [peer for peer in peers.values() if peer.leads]
     leader = max(leaders, key=lambda peer: peer.epoch, default=None)
     # The window marks what the leader can send as a DIFF. A board with extra columns
     # is about something else, so it leaves the window out.
-    window = _window(view, leader, zxids) if leader and not headings else None
+    window = None
+    if leader and not headings:
+        window = _window(view, leader, rows[m.address_of(leader.sid)])
     grid = Grid(tuple(peers), columns, cells | extra_cells, window, title=title)
     standings = {
         me: standing_of(view, me, peer, with_epochs=EPOCH not in headings)
@@ -193,14 +229,35 @@ def _logs(
         phases=phases_of(view),
         thought=_thought_of_a_voter(running(view, Peer)),
         details=frozenset({"window", RIVALS, *simulated_names}),
+        reworded=_harmless_promises(view, leader) if leader else {},
     )
     truncation = _truncation(view)
-    return _with_truncation(logs, grid, *truncation) if truncation else logs
+    return _with_truncation(logs, grid, rows, *truncation) if truncation else logs
+
+
+def _harmless_promises(
+    view: View, leader: Peer
+) -> dict[tuple[Address, str], tuple[Chip, str]]:
+    """If a server has promised with a write that its leader lacks, silence the other
+    promises, so that this server gets the bubble.
+    """
+    lacking = lacking_writes(view, leader)
+    is_reported = any(
+        peer.accepted_epoch == leader.epoch and peer.history.last_logged in lacking
+        for peer in running(view, Peer).values()
+    )
+    if not is_reported:
+        return {}
+    return {
+        (learner, m.ACKEPOCH.__name__): (promise_token(handler.summary), "")
+        for learner, handler in leader.handlers.items()
+        if handler.summary and handler.summary.zxid not in lacking
+    }
 
 
 def _thought_of_a_voter(peers: Peers) -> Thought | None:
-    """What a looking server concludes, unless its election has been overtaken."""
-    thought = thought_of(peers)
+    """What a voter concludes, unless its election has been overtaken."""
+    thought = thought_of(peers, explains_result=has_only_elected(peers))
     if thought is None:
         return None
     voter = peers[thought.node]
@@ -216,24 +273,17 @@ def _look_words() -> dict[Look, str]:
     return {"dashed": tr("in memory"), "hollow": tr("stored"), "solid": tr("committed")}
 
 
-def _log_cells(view: View, peers: Peers) -> tuple[list[Zxid], Cells]:
-    """The latest zxids of all logs in order, and the boxes that stand under them."""
-    rows = {me: _log_row(view, me, peers) for me in peers}
-    zxids = sorted({zxid for row in rows.values() for zxid in row})[-RECENT:]
-    words = _look_words()
+def _log_cells(rows: Mapping[Address, Row], may_label: bool) -> Cells:
+    """The last entry of a short log says in a word what its look means."""
+    are_short = all(len(row) <= MOST_LABELED for row in rows.values())
     cells: Cells = {}
     for me, row in rows.items():
-        for zxid, chip in row.items():
-            if zxid < zxids[0]:  # older transactions have no column
-                continue
-            # The last box of a short log says in a word what its look means.
-            has_label = (
-                len(zxids) <= MOST_LABELED and zxid == max(row) and not chip.joins
-            )
-            cells[me, zxid] = (
-                chip._replace(label=words[chip.look]) if has_label else chip
-            )
-    return zxids, cells
+        for position, box in row.items():
+            chip = box.chip
+            if may_label and are_short and box.is_entry and position == max(row):
+                chip = chip._replace(label=_look_words()[chip.look])
+            cells[me, column_at(position)] = chip
+    return cells
 
 
 def _title(zxids: Sequence[Zxid]) -> str:
@@ -266,11 +316,15 @@ def _truncation(view: View) -> tuple[Address, Zxid] | None:
     return None
 
 
-def _with_truncation(logs: Board, grid: Grid, learner: Address, end: Zxid) -> Board:
+def _with_truncation(
+    logs: Board, grid: Grid, rows: Mapping[Address, Row], learner: Address, end: Zxid
+) -> Board:
     """Draw a line through all logs where a learner has truncated its own."""
     limit = None
-    if end in grid.columns:
-        limit = Limit(end, tr("{node} truncated here", node=learner))
+    for position, box in rows[learner].items():
+        if box.zxid == end:
+            label = tr("{node} truncated here", node=learner)
+            limit = Limit(column_at(position), label)
     if end.counter == 0:  # the start of an epoch, which no box of a log shows
         return logs
     text = tr("My leader tells me to delete all writes after {zxid}.", zxid=brief(end))
@@ -287,95 +341,20 @@ def _arrow_labels(peers: Peers) -> dict[str, str]:
     return {"WriteRequest": tr("write"), "REQUEST": "REQUEST", "Response": tr("answer")}
 
 
-def _log_row(view: View, me: Address, peers: Peers) -> dict[Zxid, Chip]:
-    """One server's row: a `Chip`, or small box, for each transaction that it has.
-
-    The row shows, in this order, a snapshot that is `received` but not installed, the
-    installed snapshot, the proposals in memory, and the log. Where two of these cover
-    one zxid, the later one is shown.
-    """
-    peer = peers[me]
-    # Until a new snapshot is written, nothing of the new history is on the disk.
-    last_zxid_on_disk = (
-        m.ZERO if is_writing(view, me, m.Snapshot) else last_on_disk(view, me)
-    )
-    row = {}
-    for snapshot in (peer.received, peer.history.base):
-        zxids = _zxids_in_snapshot(snapshot.zxid, peers) if snapshot else []
-        if not zxids:
-            continue
-        last = zxids[-1]
-        # A snapshot that the server has only `received` is still in its memory.
-        is_installed = snapshot is not peer.received
-        look: Look = _look(peer, last, last_zxid_on_disk) if is_installed else "dashed"
-        text = tr("snapshot {zxid}", zxid=brief(last))
-        for zxid in zxids:  # equal neighbors are joined into one bar
-            row[zxid] = Chip(text, tone_number(last.epoch), look, joins=True)
-    for txn in peer.not_logged[-RECENT:]:
-        row[txn.zxid] = _txn_chip(txn.zxid, "dashed")
-    for txn in peer.history.log[-RECENT:]:
-        row[txn.zxid] = _txn_chip(txn.zxid, _look(peer, txn.zxid, last_zxid_on_disk))
-    return row
-
-
-def _txn_chip(zxid: Zxid, look: Look) -> Chip:
-    return Chip(brief(zxid), tone_number(zxid.epoch), look)
-
-
-def _look(peer: Peer, zxid: Zxid, last_zxid_on_disk: Zxid) -> Look:
-    """Dashed if a transaction is not on disk, solid if committed, and else hollow."""
-    if zxid > last_zxid_on_disk:
-        return "dashed"
-    # No leader proposes before its history is committed. So a transaction of a later
-    # epoch in the log proves that all earlier epochs are committed.
-    is_of_earlier_epoch = zxid.epoch < peer.history.last_logged.epoch
-    if zxid <= peer.last_committed or is_of_earlier_epoch:
-        return "solid"
-    return "hollow"
-
-
-def _zxids_in_snapshot(end: Zxid, peers: Peers) -> list[Zxid]:
-    """The transactions in a snapshot with the zxid `end`, as far as they are known.
-
-    A snapshot does not list its transactions, so they are read from the log of some
-    server that has the same history.
-    """
-    ends_with_txn = end.counter != 0  # otherwise `end` is the beginning of an epoch
-    for peer in peers.values():
-        log = peer.history.log[-2 * RECENT :]
-        zxids = [txn.zxid for txn in log if txn.zxid <= end]
-        if not zxids:
-            continue
-        # A log that has the snapshot's last transaction also has the same earlier ones.
-        # If the snapshot ends where an epoch begins, the server must have reached that
-        # epoch.
-        if ends_with_txn:
-            has_same_history = zxids[-1] == end
-        else:
-            has_same_history = peer.current_epoch >= end.epoch
-        if has_same_history:
-            # That log may itself begin after an earlier snapshot.
-            base = peer.history.base.zxid
-            if m.ZERO < base < zxids[0]:
-                zxids += _zxids_in_snapshot(base, peers)
-            return sorted(set(zxids))
-    return [end] if ends_with_txn else []
-
-
-def _window(view: View, leader: Peer, drawn_zxids: Sequence[Zxid]) -> Brace | None:
+def _window(view: View, leader: Peer, row: Row) -> Brace | None:
     """A brace over the leader's window, the latest transactions that DIFF can send.
 
     A follower that lacks older ones gets a snapshot instead. The brace is drawn only
     while some server may still have to be brought up to date.
     """
     length = min(RECENT, leader.settings.commit_log_count)
-    window = leader.history.committed_log(length)
-    zxids = [txn.zxid for txn in window if txn.zxid in drawn_zxids]
+    window = {txn.zxid for txn in leader.history.committed_log(length)}
+    keys = [column_at(position) for position, box in row.items() if box.zxid in window]
     phases = {peer.zab_state for peer in running(view, Peer).values()}
-    if not zxids or phases <= {ZabState.BROADCAST}:
+    if not keys or phases <= {ZabState.BROADCAST}:
         return None
     text = tr("window: {node}'s latest writes", node=m.address_of(leader.sid))
-    return Brace(zxids[0], zxids[-1], text, topic="window")
+    return Brace(keys[0], keys[-1], text, topic="window")
 
 
 # -- what stands beside the logs -------------------------------------------------------
@@ -409,7 +388,7 @@ def _answer_text(
 ) -> str:
     """What a client was told, in a word or two."""
     if isinstance(answer, m.ConnectionLoss):
-        return tr("connection lost")
+        return tr("unknown")
     if isinstance(application, Actions):
         return tr("answered")
     if answer.cxid == 0:  # the answer to a ConnectRequest

@@ -35,6 +35,12 @@ PHASES = tuple(ZabState)
 RIVALS = "rivals"
 """The topic of a story in which two servers believe that they lead."""
 
+# The messages that each of a leader's tallies is about.
+REPORTS = (m.FOLLOWERINFO,)
+PROMISES = (m.LEADERINFO, m.ACKEPOCH)
+CONFIRMATIONS = (m.NEWLEADER, m.ACK)
+ACKS = (m.PROPOSAL, m.ACK)
+
 
 def standing_of(view: View, me: Address, peer: Peer, with_epochs: bool) -> Standing:
     """A server's rank, color, facts and tally. One that is down has only its epochs."""
@@ -95,27 +101,21 @@ def _leader_tally(view: View, me: Address, leader: Peer) -> Tally | None:
     """
     if leader.zab_state is ZabState.BROADCAST:
         return _broadcast_tally(view, me, leader)
-    if leader.entered:
+    if leader.entered - {me}:
         return _confirmations(leader)
     if leader.epoch_chosen:
-        count = len(leader.electing)
-        arrived = tr(
-            "1 promise in" if count == 1 else "{count} promises in", count=count
-        )
-        return tally_of(leader.quorum, leader.electing, arrived)
+        arrived = tr("{count} promised", count=len(leader.electing))
+        return tally_of(leader.quorum, leader.electing, arrived, about=PROMISES)
     if leader.connecting - {me}:
-        arrived = tr("{count} reports in", count=len(leader.connecting))
-        return tally_of(leader.quorum, leader.connecting, arrived)
+        arrived = tr("{count} reported", count=len(leader.connecting))
+        return tally_of(leader.quorum, leader.connecting, arrived, about=REPORTS)
     return vote_tally(me, leader)
 
 
 def _confirmations(leader: Peer) -> Tally:
     """The servers that have confirmed that the leader's history is on their disks."""
-    count = len(leader.entered)
-    arrived = tr(
-        "1 log confirmed" if count == 1 else "{count} logs confirmed", count=count
-    )
-    return tally_of(leader.quorum, leader.entered, arrived)
+    arrived = tr("{count} in sync", count=len(leader.entered))
+    return tally_of(leader.quorum, leader.entered, arrived, about=CONFIRMATIONS)
 
 
 def _broadcast_tally(view: View, me: Address, leader: Peer) -> Tally | None:
@@ -145,8 +145,13 @@ def _broadcast_tally(view: View, me: Address, leader: Peer) -> Tally | None:
 
 
 def _acks(leader: Peer, zxid: Zxid, voters: Collection[Address]) -> Tally:
-    arrived = tr("{zxid}: {count} confirmed", zxid=str(zxid), count=len(voters))
-    return tally_of(leader.quorum, voters, arrived)
+    """The tally names its write only if that is not the last in the leader's log."""
+    if zxid == leader.last_proposed:
+        arrived = tr("{count} confirmed", count=len(voters))
+    else:
+        arrived = tr("{count} for {zxid}", count=len(voters), zxid=str(zxid))
+    tally = tally_of(leader.quorum, voters, arrived, about=ACKS)
+    return tally._replace(slot=zxid.counter)
 
 
 def _confirmed_by(view: View, me: Address, leader: Peer, zxid: Zxid) -> set[Address]:
@@ -175,7 +180,7 @@ def phases_of(view: View) -> Phases | None:
     servers = running(view, Peer)
     if not servers:
         return None
-    if _has_only_elected(servers):
+    if has_only_elected(servers):
         return _strip(ZabState.ELECTION, elsewhere={})
     current = _main_phase(view, servers)
     elsewhere = {
@@ -186,7 +191,7 @@ def phases_of(view: View) -> Phases | None:
     return _strip(current, elsewhere)
 
 
-def _has_only_elected(servers: Mapping[Address, Peer]) -> bool:
+def has_only_elected(servers: Mapping[Address, Peer]) -> bool:
     """Whether nothing has happened since the votes: no leader has heard a report.
 
     Such a picture shows the votes and their tally, so it belongs to the election.

@@ -25,10 +25,11 @@ def with_rejected_boxes(logs: Board, view: View, error_of: ErrorOf) -> Board:
     assert isinstance(logs.body, Grid)
     cells = dict(logs.body.cells)
     for node, peer in remembered(view).items():
+        keys = {box.text: key for (row, key), box in cells.items() if row == node}  # A box is named by its zxid.
         for txn in (*peer.history.log, *peer.not_logged):
-            box = cells.get((node, txn.zxid))
-            if box is not None and not box.joins and error_of(txn.body.what):  # The boxes of a snapshot are joined.
-                cells[node, txn.zxid] = box._replace(text=f"{box.text}✗", tone="grey")
+            key = keys.pop(str(txn.zxid), None)
+            if key is not None and error_of(txn.body.what):
+                cells[node, key] = cells[node, key]._replace(text=f"{txn.zxid}✗", tone="grey")
     if cells == logs.body.cells:
         return logs
     legend = (*logs.legend, Chip(f"✗ {tr('rejected')}", "grey"))
@@ -42,10 +43,10 @@ def with_rejecting_answers(board: Board, view: View, error_of: ErrorOf) -> Board
     for answer in islice(reversed(answers), MOST_ANSWERS):
         if isinstance(answer.message, Response):
             last_errors.setdefault(answer.sender, error_of(answer.message.result))
-    reworded = {}
+    reworded = dict(board.reworded)
     for node, error in last_errors.items():
         if error:
-            reworded[node, Response.__name__] = (Chip("✗", "red"), _speech(error))
+            reworded[node, Response.__name__] = (Chip(tr("rejected"), "red"), _speech(error))
     return board._replace(reworded=reworded)
 
 

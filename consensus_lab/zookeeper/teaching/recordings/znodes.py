@@ -7,7 +7,7 @@ what each write changes, and the tree is made of the changes of those transactio
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from itertools import islice
 from typing import Any, NamedTuple
@@ -20,6 +20,7 @@ from consensus_lab.old_versions.rejected_writes import error_in_sentence
 from consensus_lab.presentation.picture import Board, Chip, Grid, Item, Path, Tone, Tree, remembered
 from consensus_lab.protocols.zab.messages import ZERO, Txn, Zxid
 from consensus_lab.protocols.zab.teaching import board as zab
+from consensus_lab.protocols.zab.teaching.positions import EpochStarts, Positions
 from consensus_lab.protocols.zab.teaching.words.captions import RECENT
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.teaching.explained import action_of, error_name, without_secrets
@@ -162,6 +163,7 @@ class EarlierWrites:
     zxid: Zxid
     tree: KnownTree
     later_changes: dict[str, tuple[Change, ...]]  # of the later writes, by their sentences; it grows with the run
+    epoch_starts: EpochStarts = field(default_factory=dict)  # They keep each later write in its column.
 
     def __repr__(self) -> str:
         return tr("the writes up to {zxid}", zxid=brief(self.zxid))
@@ -179,7 +181,8 @@ def earlier_writes(view: View, tree: KnownTree, changes: Changes) -> EarlierWrit
         for txn in peer.history.log:  # A committed rejection is still drawn, and a follower may have yet to answer it.
             if _error_in(changes.get(txn.body.what, ())):
                 later_changes[txn.body.what] = changes[txn.body.what]
-    return EarlierWrites(last_zxid, tree, later_changes)
+    positions = Positions(view, earlier.epoch_starts if earlier else None)
+    return EarlierWrites(last_zxid, tree, later_changes, positions.starts)
 
 
 def recorded_error(changes: Changes, view: View, action: str) -> str:
@@ -230,9 +233,10 @@ def _votes_board(changes: Changes, view: View) -> Board:
 def logs_board(changes: Changes, view: View) -> Board:
     """ZAB's board. No client asks for the end of a session that has expired, or for that of a container."""
     error_of = partial(recorded_error, changes, view)
-    board = with_rejected_boxes(zab.board(view), view, error_of)
-    board = with_rejecting_answers(board, view, error_of)
     earlier = _earlier_writes_in(view)
+    board = zab.board(view, earlier.epoch_starts if earlier else None)
+    board = with_rejected_boxes(board, view, error_of)
+    board = with_rejecting_answers(board, view, error_of)
     if earlier is not None:
         changes = earlier.later_changes
     histories = [peer.history for peer in remembered(view).values()]

@@ -330,6 +330,12 @@ def _vote_arrival(delivery: Delivery, receiver: Elector | None) -> Fact:
                 "{senders} {senders:names|name} a candidate to {who}, but no leader.",
                 **names,
             )
+        is_outdated = delivery.message.election_epoch < receiver.logical_clock
+        if receiver.state is State.LOOKING and is_outdated:
+            return fact(
+                "{who} {who:ignores|ignore} what {senders} sent in an earlier round.",
+                **names,
+            )
         if receiver.state is State.LOOKING:
             return fact(
                 "{who} {who:hears|hear} from {senders}, but "

@@ -165,6 +165,7 @@ def results(
     for me, old, new in changes:
         if new.leads:
             yield from _leader_results(me, old, new, deliveries)
+    yield from _discarded_writes(before, after)
     for me, old, new in changes:
         if new.leads:
             continue
@@ -180,7 +181,6 @@ def results(
                 who=me,
                 epoch=new.accepted_epoch,
             )
-    yield from _discarded_writes(before, after)
 
 
 def _discarded_writes(before: View, after: View) -> Iterator[Fact]:

@@ -83,7 +83,8 @@ shown(
 )
 
 
-def _ackepoch_token(ack: m.ACKEPOCH) -> Chip:
+def promise_token(ack: m.ACKEPOCH) -> Chip:
+    """A promise, which says where its sender's log ends if that has any write."""
     if ack.current_epoch == -1:
         return Chip(tr("no promise"), "amber")
     if ack.zxid.counter == 0:
@@ -101,7 +102,7 @@ def _ackepoch_speech(ack: m.ACKEPOCH) -> str:
     return tr("I accept your epoch. My last write is {zxid}.", zxid=str(ack.zxid))
 
 
-shown(m.ACKEPOCH, token=_ackepoch_token, speech=_ackepoch_speech)
+shown(m.ACKEPOCH, token=promise_token, speech=_ackepoch_speech)
 
 
 # -- phase 2, synchronization ----------------------------------------------------------
@@ -150,21 +151,25 @@ def _write_token(zxid: m.Zxid, look: Look) -> Chip:
     return Chip(str(zxid), tone_number(zxid.epoch), look)
 
 
+def _proposal_token(proposal: m.PROPOSAL) -> Chip:
+    return _write_token(proposal.txn.zxid, "hollow")._replace(label=tr("store"))
+
+
 def _proposal_speech(proposal: m.PROPOSAL) -> str:
     return tr("Store write {zxid}.", zxid=str(proposal.txn.zxid))
 
 
 shown(
     m.PROPOSAL,
-    token=lambda proposal: _write_token(proposal.txn.zxid, "hollow"),
+    token=_proposal_token,
     speech=_proposal_speech,
 )
 
 
 def _ack_token(ack: m.ACK) -> Chip:
     if ack.zxid.counter == 0:
-        return Chip(tr("log stored"), "green")
-    return Chip(tr("stored {zxid}", zxid=str(ack.zxid)), "green")
+        return Chip(tr("in sync"), "green")
+    return Chip(str(ack.zxid), "green", label=tr("stored"))
 
 
 def _ack_speech(ack: m.ACK) -> str:
