@@ -11,11 +11,13 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from itertools import islice
+from math import inf
 from typing import NamedTuple
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Chip, Look, tone_number
+from consensus_lab.protocols.reading import running
 from consensus_lab.protocols.zab import messages as m
 from consensus_lab.protocols.zab.invariants import initial_peers
 from consensus_lab.protocols.zab.messages import Zxid
@@ -166,11 +168,19 @@ def lacking_writes(view: View, peer: Peer) -> list[Zxid]:
     """
     if not peer.leads:
         return []
+    epoch = peer.epoch if peer.epoch_chosen else inf
+    # What only its own followers have applied is their mistake, and not the leader's.
+    servers = running(view, Peer)
+    in_its_epoch = {name for name in servers if servers[name].current_epoch == epoch}
+    committed = set()
     # Each server announces a write as a decision when it applies it.
-    latest = [decision.value for decision in islice(reversed(view.decisions), RECENT)]
-    committed = {txn.zxid for txn in latest if isinstance(txn, m.Txn)}
-    if peer.epoch_chosen:
-        committed = {zxid for zxid in committed if zxid.epoch < peer.epoch}
+    for server, txn in islice(reversed(view.decisions), RECENT):
+        if (
+            isinstance(txn, m.Txn)
+            and txn.zxid.epoch < epoch
+            and server not in in_its_epoch
+        ):
+            committed.add(txn.zxid)
     return sorted(zxid for zxid in committed if zxid > peer.history.last_logged)
 
 
