@@ -104,15 +104,17 @@ def _chips_of_node(board: Board, node: str, world: World) -> tuple[Chip, ...]:
         for key, column in board.body.columns.items():
             cell = board.body.cells.get((node, key))
             if cell and cell.text and column.topic not in board.details:
-                chips.append(_chip_of_cell(cell, column.head.text, board))
+                chips.append(_chip_of_cell(cell, column.head, board))
     shown = [chip for chip in chips if chip.text and chip.topic not in board.details]
     return tuple(Chip(chip.text, chip.tone, chip.look, label=chip.label) for chip in shown)
 
 
-def _chip_of_cell(cell: Chip, head: str, board: Board) -> Chip:
+def _chip_of_cell(cell: Chip, head: Chip, board: Board) -> Chip:
     """A cell that can be understood outside its grid. A box in a log gets its index as its label."""
     remark = "" if cell.label_topic in board.details else cell.label
     if cell.look == "plain":  # A word without a box means nothing without the head of its column.
-        return cell._replace(text=f"{remark or head} {cell.text}".strip(), label="")
+        return cell._replace(text=f"{remark or head.text} {cell.text}".strip(), label="")
+    if head.label and not head.text.isdecimal():  # as in "voted red (ballot 1.p1)"
+        return cell._replace(text=f"{remark} {cell.text} ({head.label} {head.text})".strip(), label="")
     text = f"{cell.text} ({remark})" if remark else cell.text
-    return cell._replace(text=text, label=head if head.isdecimal() else "")
+    return cell._replace(text=text, label=head.text if head.text.isdecimal() else "")

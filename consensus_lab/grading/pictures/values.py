@@ -48,17 +48,23 @@ def usual_fields(judged: object) -> tuple[str, ...]:
 
 @singledispatch
 def own_rows(judged: object) -> dict[str, object]:
-    """Values that every picture of this object shows, by their labels, because its real fields are private."""
+    """Values that every picture of this object shows, by their labels, in place of private or hidden fields."""
     return {}
+
+
+@singledispatch
+def hidden_fields(judged: object) -> tuple[str, ...]:
+    """The fields that a picture leaves out unless they are demanded, because `own_rows` say the same better."""
+    return ()
 
 
 @singledispatch
 def chips_of(item: object, index: int) -> Chip | None:
     """A subject's own chip for the item of a list at this index, or for a single value with the index 0.
 
-    None asks for the general chip.
+    None asks for the general chip. A chip in one of the `own_rows` stands for itself.
     """
-    return None
+    return item if isinstance(item, Chip) else None
 
 
 @singledispatch
@@ -146,7 +152,7 @@ class Reader:
     def state(self, judged: object, demanded: Collection[str]) -> State:
         """All fields of the judged object that a picture may show. The `demanded` ones are shown in any case."""
         own_names = [*usual_fields(judged), *self.used, *getattr(judged, "__dict__", ())]
-        names = [name for name in own_names if name in self.taught]
+        names = [name for name in own_names if name in self.taught and name not in hidden_fields(judged)]
         state: State = {label: self.chips(value) for label, value in own_rows(judged).items()}
         for name in dict.fromkeys([*names, *demanded]):
             with suppress(Exception):  # The object may lack this name, and a property may raise.

@@ -1,18 +1,18 @@
-"""The table of Paxos: what each acceptor has promised and voted for in each ballot.
+"""The table of Paxos: each acceptor's promise, and its votes by their ballots.
 
-The table is history, read from the disks. An acceptor itself keeps only its last
-promise and its last vote. That a value is chosen stands under the table, because at
-first only the viewer knows it.
+An acceptor itself keeps only its promise and its last vote. Its older votes are read
+from its disk, because they still count toward a chosen value. That a value is chosen
+stands under the table, because at first only the viewer knows it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.display import brief
 from consensus_lab.kernel.quorum import Majority, Quorum
-from consensus_lab.language.sentences import counted, tr
+from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import Names
 from consensus_lab.presentation.picture import (
     Chip,
@@ -42,38 +42,75 @@ from consensus_lab.protocols.reading import (
     running,
 )
 
-MOST_BALLOTS = 24
-"""The table shows so many of the latest ballots, and the first that chose a value."""
+PROMISED = BOTTOM
+"""The key of the column of promises, which stands before those of all ballots."""
+MOST_BALLOTS = 4
+"""So many ballots fit into a small terminal."""
 
 
 def table(view: View) -> Grid:
-    """Draw a row for each acceptor and a column for each ballot."""
-    processes = remembered(view)  # A node that is down is shown as its disk has it.
-    acceptors = addresses(view, Acceptor)
-    all_ballots = _all_ballots(view)
-    first_chosen = [vote.ballot for vote in invariants.chosen(view)[:1]]
-    groups = _two_quorums(view)
-    framed_ballots = {group.column for group in groups}
-    # A frame needs its column, however old that ballot is.
-    ballots = sorted({*all_ballots[-MOST_BALLOTS:], *first_chosen, *framed_ballots})
-
+    """Draw each acceptor's promise, and a column for each ballot that has a vote."""
+    acceptors = _acceptors(view)
+    columns = {PROMISED: Column(Chip(tr("promised"), label=tr("ballot")))}
     cells: dict[tuple[str, Ballot], Chip] = {}
-    for address in acceptors:
-        for ballot in ballots:
-            chip = _cell(view, address, processes[address], ballot)
+    for address, acceptor in acceptors.items():
+        cells[address, PROMISED] = _promise_cell(view, address, acceptor)
+
+    keys = column_keys(view)
+    chosen = invariants.chosen(view)
+    # A vote that makes room for a later ballot is not deleted, and must not look so.
+    is_full = len(keys) >= MOST_BALLOTS
+    for ballot, key in keys.items():
+        head = Chip(brief(ballot), label=tr("ballot"))
+        columns[key] = Column(head, _foot(view, ballot, chosen))
+        for address, acceptor in acceptors.items():
+            chip = _vote_cell(view, address, acceptor, ballot, chosen)
             if chip is not None:
-                cells[address, ballot] = chip
-
-    columns = {}
-    for ballot in ballots:
-        # A frame already shows who is counted, so its column needs no tally.
-        tally = None if ballot in framed_ballots else _tally_of_votes(view, ballot)
-        columns[ballot] = Column(_head(ballot, all_ballots), _foot(view, ballot), tally)
-    title = tr("ballot") if ballots else ""
-    return Grid(acceptors, columns, cells, title=title, groups=groups)
+                cells[address, key] = chip._replace(fleeting=is_full)
+    return Grid(tuple(acceptors), columns, cells, groups=_frames(view, keys))
 
 
-def _all_ballots(view: View) -> list[Ballot]:
+def _acceptors(view: View) -> dict[Address, Acceptor]:
+    """All acceptors. One that is down is as its disk would restore it."""
+    processes = remembered(view)
+    return {address: processes[address] for address in addresses(view, Acceptor)}
+
+
+def column_keys(view: View) -> dict[Ballot, Ballot]:
+    """The ballots that get a column, each with the key of that column.
+
+    The key is the ballot itself until the table is full. Then the last votes and the
+    chosen values stay, and take over the columns of the lowest ballots. So the table
+    stops growing, and does not have to scroll.
+    """
+    last_votes = [acceptor.accepted for acceptor in _acceptors(view).values()]
+    needed = _ballots_of([*last_votes, *first_choices(view)])
+    on_disk = _ballots_of(vote for _, vote in invariants.votes(view))
+    reported: set[Ballot] = set()
+    for proposer in running(view, Proposer).values():
+        reported |= _ballots_of(proposer.promises.values())
+
+    others = sorted(
+        on_disk - needed, key=lambda ballot: (ballot in reported, ballot), reverse=True
+    )
+    room = max(MOST_BALLOTS - len(needed), 0)
+    shown = sorted([*needed, *others[:room]])
+    return dict(zip(shown, sorted(needed | on_disk), strict=False))
+
+
+def _ballots_of(votes: Iterable[object]) -> set[Ballot]:
+    # A student's rule may put anything in the place of a vote.
+    return {vote.ballot for vote in votes if isinstance(vote, Accept)} - {BOTTOM}
+
+
+def first_choices(view: View) -> list[Accept]:
+    """The lowest chosen proposal, and the lowest with another value if there is one."""
+    chosen = invariants.chosen(view)
+    rivals = [vote for vote in chosen if vote.value != chosen[0].value]
+    return [*chosen[:1], *rivals[:1]]
+
+
+def all_ballots(view: View) -> list[Ballot]:
     """The ballots that any node has in its memory or on its disk, the lowest first."""
     ballots: set[Ballot] = set()
     for address, process in remembered(view).items():
@@ -88,54 +125,51 @@ def _all_ballots(view: View) -> list[Ballot]:
     return sorted(ballots - {BOTTOM})
 
 
-def _head(ballot: Ballot, all_ballots: list[Ballot]) -> Chip:
-    """Name a ballot, and say what it is: one attempt of one proposer."""
-    who = ballot.proposer
-    # A proposer may skip numbers, so the number of a ballot does not count its tries.
-    own_ballots = [other for other in all_ballots if other.proposer == who]
-    count = own_ballots.index(ballot) + 1
-    first_tries = {
-        1: tr("{who}'s 1st try", who=who),
-        2: tr("{who}'s 2nd try", who=who),
-        3: tr("{who}'s 3rd try", who=who),
-    }
-    label = first_tries.get(count, tr("{who}'s try {count}", who=who, count=count))
-    return Chip(brief(ballot), label=label)
-
-
 # -- the cells -------------------------------------------------------------------------
 
 
-def _cell(
-    view: View, address: Address, acceptor: Acceptor, ballot: Ballot
+def _promise_cell(view: View, address: Address, acceptor: Acceptor) -> Chip:
+    """The ballot below which an acceptor rejects everything."""
+    promised = acceptor.promised
+    promises = [promise.ballot for promise in records(view, address, Prepare)]
+    chip = promise_chip(promised)
+    if promises and promised < max(promises):  # Only a wrong rule goes back.
+        label = tr("was {ballot}", ballot=brief(max(promises)))
+        return chip._replace(tone="red", label=label)
+    # A vote is also a promise.
+    on_disk = {BOTTOM, *promises, *_ballots_of(view.journal(address))}
+    return chip if promised in on_disk else not_on_disk(chip)
+
+
+def _vote_cell(
+    view: View,
+    address: Address,
+    acceptor: Acceptor,
+    ballot: Ballot,
+    chosen: Sequence[Accept],
 ) -> Chip | None:
-    """What an acceptor has done in a ballot. None if it can still do anything."""
+    """An acceptor's vote in a ballot. An older one fades, unless it is `chosen`."""
     votes = [vote for vote in records(view, address, Accept) if vote.ballot == ballot]
     values = list(dict.fromkeys(brief(vote.value) for vote in votes))
     if len(values) > 1:  # Only a wrong rule uses one ballot for two values.
         return Chip(" + ".join(values), "amber", "hollow", label=tr("voted"))
-    if votes:
-        return vote_chip(votes[0].value)
-    if acceptor.accepted and acceptor.accepted.ballot == ballot:
-        in_memory = not_on_disk(vote_chip(acceptor.accepted.value))
-        return in_memory._replace(label=tr("voted"))
-
-    is_promised_on_disk = Prepare(ballot) in view.journal(address)
-    if ballot == acceptor.promised:
-        return promise_chip() if is_promised_on_disk else not_on_disk(promise_chip())
-    if ballot < acceptor.promised:  # That is the effect of a promise on a lower ballot.
-        return Chip(tr("reject"), "grey", label=tr("must"))
-    if is_promised_on_disk:  # Only a wrong rule goes back to a lower ballot.
-        return Chip(tr("not kept"), "amber", "dashed", label=tr("promise"))
-    return None
+    last = acceptor.accepted
+    if last and last.ballot == ballot:
+        if votes:
+            return vote_chip(votes[0].value)
+        return not_on_disk(vote_chip(last.value))._replace(label=tr("voted"))
+    if not votes:
+        return None
+    older = vote_chip(votes[0].value)._replace(label=tr("older"))
+    return older if votes[0] in chosen else older._replace(tone="grey")
 
 
 def vote_chip(value: object) -> Chip:
     return Chip(brief(value), tone_of(value, "violet"), "hollow", label=tr("voted"))
 
 
-def promise_chip() -> Chip:
-    return Chip(tr("promised"), look="dashed")
+def promise_chip(ballot: Ballot = BOTTOM) -> Chip:
+    return Chip(tr("none"), "grey") if ballot == BOTTOM else Chip(brief(ballot))
 
 
 # -- what stands under the table -------------------------------------------------------
@@ -154,25 +188,23 @@ def voters_by_proposal(view: View, ballot: Ballot) -> dict[Accept, set[Address]]
     return voters
 
 
-def _foot(view: View, ballot: Ballot) -> Chip:
-    """Say so if a ballot has chosen its value. Only a wrong rule chooses several."""
-    values = [vote.value for vote in invariants.chosen(view) if vote.ballot == ballot]
-    if not values:
-        return Chip()
-    if len(values) == 1:
+def _foot(view: View, ballot: Ballot, chosen: Sequence[Accept]) -> Chip:
+    """Say whether a ballot has chosen its value. Only a wrong rule chooses several."""
+    values = [vote.value for vote in chosen if vote.ballot == ballot]
+    if len(values) > 1:
+        return Chip(
+            tr("✓ {values} are chosen", values=Names(map(brief, values))), "amber"
+        )
+    if values:
         return Chip(tr("✓ chosen"), tone_of(values[0], "violet"))
-    names = Names(brief(value) for value in values)
-    return Chip(tr("✓ {values} are chosen", values=names), "amber")
-
-
-def _tally_of_votes(view: View, ballot: Ballot) -> Tally | None:
-    """Count the votes that the disks hold for a ballot."""
-    voters = voters_by_proposal(view, ballot)
+    voters = list(voters_by_proposal(view, ballot).values())
     if len(voters) != 1:
-        return None  # Votes for different values do not add up.
-    (voters_for_value,) = voters.values()
-    amount = counted(len(voters_for_value), "vote")
-    return tally(amount, accept_quorum_of(view), voters_for_value)
+        return Chip()  # Votes for different values do not add up.
+    return Chip(_share(voters[0], accept_quorum_of(view)), "grey")
+
+
+def _share(some: Collection[Address], quorum: Quorum) -> str:
+    return tr("{count} of {members}", count=len(some), members=len(quorum.members))
 
 
 def tally(amount: str, quorum: Quorum, answered: Collection[Address]) -> Tally:
@@ -200,49 +232,30 @@ def is_majority(quorum: Quorum) -> bool:
 # -- where two quorums meet ------------------------------------------------------------
 
 
-def _two_quorums(view: View) -> tuple[Group, ...]:
-    """Frame the votes that first chose a value, and the quorum of a later ballot."""
-    chosen = invariants.chosen(view)
-    if not chosen:
-        return ()
-    first = chosen[0]
-    # A second value is the harm, so its quorum stays in view.
-    rivals = [vote for vote in chosen if vote.value != first.value]
-    last = rivals[0] if rivals else chosen[-1]
-    proposer = latest_with_promises(view)
-    if proposer is not None and proposer.ballot > last.ballot and not rivals:
-        if voters_by_proposal(view, proposer.ballot):
-            return ()  # Its column holds votes by now, and their tally takes over.
-        return _frame_of_voters(view, first), group_of_promises(proposer)
-    if last.ballot == first.ballot:
-        return ()
-    return _frame_of_voters(view, first), _frame_of_voters(view, last)
-
-
-def _frame_of_voters(view: View, proposal: Accept) -> Group:
-    voters = voters_by_proposal(view, proposal.ballot)[proposal]
-    return group_of_votes(proposal, voters, accept_quorum_of(view))
+def _frames(view: View, keys: Mapping[Ballot, Ballot]) -> tuple[Group, ...]:
+    """Frame the votes that first chose a value, and those that chose a second one."""
+    choices = [vote for vote in first_choices(view) if vote.ballot in keys]
+    frames: dict[Ballot, Group] = {}
+    for proposal in choices:
+        voters = voters_by_proposal(view, proposal.ballot)[proposal]
+        frame = group_of_votes(proposal, voters, accept_quorum_of(view))
+        if len(choices) > 1:
+            frame = frame._replace(caption=Chip(tr("conflict"), "red"))
+        frames[proposal.ballot] = frame._replace(column=keys[proposal.ballot])
+    return tuple(frames.values())
 
 
 def group_of_votes(
     proposal: Accept, voters: Collection[Address], quorum: Quorum
 ) -> Group:
-    value = brief(proposal.value)
-    if is_majority(quorum):
-        text = tr("a majority for {value}", value=value)
-    else:
-        text = tr("a quorum for {value}", value=value)
-    caption = Chip(text, tone_of(proposal.value, "violet"))
+    caption = Chip(_share(voters, quorum), tone_of(proposal.value, "violet"))
     return Group(proposal.ballot, tuple(sorted(voters)), caption)
 
 
 def group_of_promises(proposer: Proposer) -> Group:
     """Frame the promises that have arrived at a proposer, which are a quorum."""
-    if is_majority(proposer.promise_quorum):
-        text = tr("a majority of promises")
-    else:
-        text = tr("a quorum of promises")
-    return Group(proposer.ballot, tuple(sorted(proposer.promises)), Chip(text, "teal"))
+    caption = Chip(_share(proposer.promises, proposer.promise_quorum), "teal")
+    return Group(PROMISED, tuple(sorted(proposer.promises)), caption)
 
 
 def latest_with_promises(view: View) -> Proposer | None:

@@ -1,4 +1,4 @@
-"""The board of Paxos, and the sentences of each round.
+"""The board of Paxos.
 
 `ballots` draws the table of acceptors by ballots, `standings` what stands beside each
 node, and `choice` the moment at which a proposer chooses its value.
@@ -23,9 +23,12 @@ from consensus_lab.protocols.paxos.messages import (
 )
 from consensus_lab.protocols.paxos.proposer import Proposer
 from consensus_lab.protocols.paxos.teaching import ballots, choice
-from consensus_lab.protocols.paxos.teaching.standings import STORED, standing_of
+from consensus_lab.protocols.paxos.teaching.standings import standing_of, value_badge
 from consensus_lab.protocols.paxos.teaching.words import captions
 from consensus_lab.protocols.reading import running
+
+MOST_NAMED = 3
+"""The note below the table names so many of the highest ballots."""
 
 
 def board(view: View) -> Board:
@@ -38,17 +41,20 @@ def board(view: View) -> Board:
         table = choice.as_the_proposer_sees_it(view, table, latest_choice)
 
     roles = {node: process.role for node, process in view.cast.processes.items()}
-    badges = {node: Chip(translated(role)) for node, role in roles.items()}
-    standings = {node: standing_of(process) for node, process in view.processes.items()}
-    chosen_ballots = {vote.ballot for vote in invariants.chosen(view)}
-    note = _note_on_missing_role(view) or _note_on_quorums(view, chosen_ballots)
+    badges = {node: Chip(translated(role), "grey") for node, role in roles.items()}
+    standings = {}
+    for node, process in view.processes.items():
+        badges[node] = value_badge(process) or badges[node]
+        standings[node] = standing_of(process)
+    note = _note_on_missing_role(view)
+    if note is None and latest_choice is not None:
+        note = _note_on_quorums(view, latest_choice.proposer)
     return Board(
         badges,
         table,
-        note,
+        note or _note_on_ballots(view),
         standings=standings,
         thought=thought,
-        details=frozenset({STORED}),
         lingering=_lingering(view),
     )
 
@@ -85,6 +91,22 @@ def _voters(view: View, ballot: Ballot) -> set[Address]:
 # -- the note below the table ----------------------------------------------------------
 
 
+def _note_on_ballots(view: View) -> Chip:
+    """Say how to read a ballot such as 1.p1, and which ballot is higher."""
+    begun = ballots.all_ballots(view)
+    if not begun:
+        return Chip()
+    names = [
+        tr("{ballot} by {who}", ballot=brief(ballot), who=ballot.proposer)
+        for ballot in begun[-MOST_NAMED:]
+    ]
+    if len(begun) > MOST_NAMED:
+        names.insert(0, "…")
+    return Chip(
+        tr("ballots (numbered attempts): {order}", order=" < ".join(names)), "grey"
+    )
+
+
 def _note_on_missing_role(view: View) -> Chip | None:
     """Say so if the run is stuck because all learners or all proposers are down.
 
@@ -104,18 +126,16 @@ def _note_on_missing_role(view: View) -> Chip | None:
     return None
 
 
-def _note_on_quorums(view: View, chosen_ballots: set[Ballot]) -> Chip:
+def _note_on_quorums(view: View, latest: Proposer) -> Chip | None:
     """Say where the latest quorum of promises meets the voters of an earlier ballot.
 
     The acceptors in both sets are how the new proposer hears of the earlier value.
     """
-    latest = ballots.latest_with_promises(view)
-    if latest is None:
-        return Chip()
+    chosen_ballots = {vote.ballot for vote in invariants.chosen(view)}
     voted_ballots = {vote.ballot for _, vote in invariants.votes(view)}
     earlier_ballots = {ballot for ballot in voted_ballots if ballot < latest.ballot}
     if not earlier_ballots:
-        return Chip()
+        return None
     # A ballot that has chosen a value matters more than a higher one that has not.
     earlier_chosen = earlier_ballots & chosen_ballots
     old_ballot = max(earlier_chosen or earlier_ballots)
@@ -123,7 +143,7 @@ def _note_on_quorums(view: View, chosen_ballots: set[Ballot]) -> Chip:
     if not voters.isdisjoint(latest.promises):
         return Chip(_describe_overlap(view, latest, old_ballot, voters), "amber")
     if not earlier_chosen:
-        return Chip()  # It does no harm to miss a value that is not chosen.
+        return None  # It does no harm to miss a value that is not chosen.
     text = tr(
         "{new} counted no promise from a voter in {old}: the quorums don't overlap.",
         new=brief(latest.ballot),

@@ -13,7 +13,14 @@ from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.display import brief
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import Names
-from consensus_lab.presentation.picture import Chip, Grid, Group, Thought, tone_of
+from consensus_lab.presentation.picture import (
+    Chip,
+    Column,
+    Grid,
+    Group,
+    Thought,
+    tone_of,
+)
 from consensus_lab.protocols.paxos import invariants
 from consensus_lab.protocols.paxos.learner import Learner
 from consensus_lab.protocols.paxos.messages import Accept, Ballot, State
@@ -42,9 +49,10 @@ def choice_in(view: View, table: Grid) -> Choice | None:
     if proposer is None or proposer.state is not State.PROPOSING:
         return None
     proposal = proposer.proposal
-    if not isinstance(proposal, Accept) or len(table.columns) < 2:
+    begun = ballots.all_ballots(view)
+    if not isinstance(proposal, Accept) or len(begun) < 2:
         return None
-    if proposer.ballot != max(table.columns) or _has_votes(table, proposer.ballot):
+    if proposer.ballot != begun[-1] or proposer.ballot in ballots.column_keys(view):
         return None
 
     promises = proposer.promises
@@ -63,12 +71,6 @@ def choice_in(view: View, table: Grid) -> Choice | None:
         is_certain=quorum.reached(reporters),
         is_possible=quorum.reached(reporters + unheard),
     )
-
-
-def _has_votes(table: Grid, ballot: Ballot) -> bool:
-    """Whether a column shows a vote, be it on disk or only in memory."""
-    column = [chip for (_, key), chip in table.cells.items() if key == ballot]
-    return any(chip.label == tr("voted") for chip in column)
 
 
 def thought_of(choice: Choice) -> Thought:
@@ -98,8 +100,7 @@ def _reason(choice: Choice) -> str:
             value=reported,
         )
     return tr(
-        "If {who} also voted for {value}, {value} is chosen. "
-        "So I must propose {value}.",
+        "If {who} also voted for {value}, it is chosen. So I propose {value}.",
         who=Names(choice.unheard),
         value=reported,
     )
@@ -112,21 +113,17 @@ def as_the_proposer_sees_it(view: View, table: Grid, choice: Choice) -> Grid:
     # A server that plays all roles knows more than its promises have told it.
     if highest is None or isinstance(proposer, Learner):
         return table
-    if highest.ballot not in table.columns:
+    keys = {ballots.PROMISED: ballots.PROMISED, **ballots.column_keys(view)}
+    if highest.ballot not in keys:
         return table
 
     cells: dict[tuple[str, Ballot], Chip] = {}
     for acceptor in table.rows:
-        for ballot in table.columns:
-            cells[acceptor, ballot] = _known_cell(choice, acceptor, ballot)
-    columns = {}
-    for ballot, column in table.columns.items():
-        # The viewer still sees what is chosen, but no longer whose votes chose it.
-        foot = column.foot
-        if foot.text:
-            foot = foot._replace(label=tr("in fact"))
-        columns[ballot] = column._replace(foot=foot, tally=None)
-    groups = (*_feared_quorum(view, choice), ballots.group_of_promises(proposer))
+        for ballot, key in keys.items():
+            cells[acceptor, key] = _known_cell(choice, acceptor, ballot)
+    columns = {key: Column(column.head) for key, column in table.columns.items()}
+    frames = (*_feared_quorum(view, choice), ballots.group_of_promises(proposer))
+    groups = tuple(frame._replace(column=keys[frame.column]) for frame in frames)
     title = tr("what {who} knows", who=proposer.ballot.proposer)
     return table._replace(
         columns=columns, cells=cells, groups=groups, title=title, in_fact=table
@@ -135,16 +132,16 @@ def as_the_proposer_sees_it(view: View, table: Grid, choice: Choice) -> Grid:
 
 def _known_cell(choice: Choice, acceptor: Address, ballot: Ballot) -> Chip:
     """What the proposer can tell about one acceptor in one ballot."""
-    unknown = Chip("?", "grey")
+    unknown = Chip(tr("unknown"), "grey")
     if acceptor in choice.unheard:
         feared = choice.highest
         is_open = choice.is_possible and not choice.is_certain
         if feared and feared.ballot == ballot and is_open:
             tone = tone_of(feared.value, "violet")
-            return Chip(f"{brief(feared.value)}?", tone, "dashed", label=tr("perhaps"))
+            return Chip(f"{brief(feared.value)}?", tone, "dashed", label=tr("maybe"))
         return unknown
-    if ballot == choice.proposer.ballot:
-        return ballots.promise_chip()
+    if ballot == ballots.PROMISED:
+        return ballots.promise_chip(choice.proposer.ballot)
     # A promise reports only the latest vote, so it says nothing about earlier ballots.
     vote = choice.proposer.promises[acceptor]
     if not isinstance(vote, Accept) or ballot > vote.ballot:
@@ -161,6 +158,5 @@ def _feared_quorum(view: View, choice: Choice) -> tuple[Group, ...]:
         return (ballots.group_of_votes(choice.highest, choice.reporters, quorum),)
     possible_voters = choice.reporters + choice.unheard
     group = ballots.group_of_votes(choice.highest, possible_voters, quorum)
-    question = tr("{claim}?", claim=group.caption.text)
-    caption = group.caption._replace(text=question, look="dashed")
+    caption = group.caption._replace(text=tr("chosen?"), look="dashed")
     return (group._replace(caption=caption),)

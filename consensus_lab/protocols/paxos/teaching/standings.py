@@ -2,86 +2,81 @@
 
 from __future__ import annotations
 
-from consensus_lab.kernel import Process
+from collections.abc import Collection
+
+from consensus_lab.kernel import Address, Process
 from consensus_lab.kernel.display import brief
+from consensus_lab.kernel.quorum import Quorum
 from consensus_lab.language.sentences import counted, tr
 from consensus_lab.presentation.picture import (
     Chip,
-    Look,
-    Rank,
     Standing,
     Tally,
     tone_of,
 )
-from consensus_lab.protocols.paxos.acceptor import Acceptor
 from consensus_lab.protocols.paxos.learner import Learner
-from consensus_lab.protocols.paxos.messages import BOTTOM, State
+from consensus_lab.protocols.paxos.messages import State
 from consensus_lab.protocols.paxos.proposer import Proposer
 from consensus_lab.protocols.paxos.teaching.ballots import tally
 
-STORED = "stored"
-"""The topic of the two things that an acceptor keeps, out of its whole row."""
+
+def value_badge(process: Process) -> Chip | None:
+    """The value that a node has learned, proposes or wants. None if it has none."""
+    if isinstance(process, Proposer | Learner) and process.chosen is not None:
+        value = process.chosen
+        text = tr("learned {value}", value=brief(value))
+    elif not isinstance(process, Proposer):
+        return None
+    elif process.proposal and process.state is State.PROPOSING:
+        value = process.proposal.value
+        text = tr("proposes {value}", value=brief(value))
+    elif process.value is not None:
+        value = process.value
+        text = tr("wants {value}", value=brief(value))
+    else:
+        return Chip(tr("only finds out"), "grey") if process.leads else None
+    return Chip(text, tone_of(value, "violet"))
 
 
 def standing_of(process: Process) -> Standing:
     """Describe a node in each of its roles. A server plays all three."""
-    rank: Rank = "member"
-    facts: list[Chip] = []
-    count = None
-    if isinstance(process, Proposer | Learner) and process.chosen is not None:
-        facts.append(_value_chip(tr("learned"), process.chosen, "solid"))
-    elif isinstance(process, Proposer):
-        facts += _intentions(process)
+    standing = Standing()
+    if isinstance(process, Proposer) and process.chosen is None:
         if process.leads:
-            rank = "contender"
-            count = _tally_of_promises(process)
-    elif isinstance(process, Learner):
-        facts.append(Chip(tr("no result yet"), "grey"))
-    # A server has a lane, in which an old count would take the room of the table.
-    is_server = isinstance(process, Acceptor)
-    if isinstance(process, Learner) and not (is_server and process.chosen is not None):
-        count = _tally_of_votes(process) or count
-    if isinstance(process, Acceptor):
-        facts += _stored(process)
-    is_contender = rank == "contender"
-    return Standing(rank, "violet" if is_contender else "ink", tuple(facts), count)
+            facts = (_fact_of_attempt(process),)
+            standing = Standing(
+                "contender", "violet", facts, _tally_of_promises(process)
+            )
+        elif process.state is State.DEFERRING:
+            standing = Standing(facts=(Chip(tr("passed it on"), "grey"),))
+    if isinstance(process, Learner):
+        standing = standing._replace(tally=_tally_of_votes(process) or standing.tally)
+    return standing
 
 
-def _value_chip(label: str, value: object, look: Look) -> Chip:
-    return Chip(brief(value), tone_of(value, "violet"), look, label=label)
-
-
-def _intentions(proposer: Proposer) -> list[Chip]:
-    """What a proposer wants or proposes, and what it has heard of higher ballots."""
+def _fact_of_attempt(proposer: Proposer) -> Chip:
+    """A proposer's ballot, unless it knows of a higher one or has dropped its value."""
+    if proposer.seen > proposer.ballot:
+        return Chip(brief(proposer.seen), "amber", label=tr("outbid by"))
     wanted = proposer.value
-    proposal = proposer.proposal
-    facts = []
-    if proposal and proposer.state is State.PROPOSING:
-        facts.append(_value_chip(tr("proposes"), proposal.value, "hollow"))
-        if wanted is not None and wanted != proposal.value:
-            facts.append(_value_chip(tr("gives up"), wanted, "gone"))
-    elif wanted is not None:
-        facts.append(_value_chip(tr("wants"), wanted, "hollow"))
-    elif proposer.leads:
-        facts.append(Chip(tr("only finds out"), "grey"))
-
-    if proposer.state is State.DEFERRING:
-        facts.append(Chip(tr("passed it on"), "grey"))
-    if proposer.leads and proposer.seen > proposer.ballot:
-        facts.append(Chip(brief(proposer.seen), "amber", label=tr("outbid by")))
-    return facts
+    if proposer.proposal and wanted is not None and wanted != proposer.proposal.value:
+        return Chip(tr("gave up {value}", value=brief(wanted)), "grey")
+    return Chip(tr("ballot {ballot}", ballot=brief(proposer.ballot)), "grey")
 
 
-def _tally_of_promises(proposer: Proposer) -> Tally:
+def _tally_of_promises(proposer: Proposer) -> Tally | None:
+    """Count the promises that have arrived. The table may show more than these."""
+    if not proposer.promises:
+        return None
     amount = counted(len(proposer.promises), "promise")
-    if not proposer.promise_quorum.reached(proposer.promises):
-        # The table may show more promises than have arrived.
-        amount = tr("got {answers}", answers=amount)
-    count = tally(amount, proposer.promise_quorum, proposer.promises)
-    if count.counted or not count.needed or proposer.state is not State.PREPARING:
-        return count
-    awaited = counted(count.needed, "promise")
-    return count._replace(text=tr("waiting for {answers}", answers=awaited))
+    count = _brief_tally(amount, proposer.promise_quorum, proposer.promises)
+    return count._replace(about=frozenset({"Prepare", "Promise", "Nack"}))
+
+
+def _brief_tally(amount: str, quorum: Quorum, answered: Collection[Address]) -> Tally:
+    """A tally whose words are few enough to stand beside a node."""
+    count = tally(amount, quorum, answered)
+    return count._replace(text=f"{amount} ✓") if count.reached else count
 
 
 def _tally_of_votes(learner: Learner) -> Tally | None:
@@ -105,18 +100,5 @@ def _tally_of_votes(learner: Learner) -> Tally | None:
     if is_outdated and learner.chosen is None:
         return None  # This server has begun a ballot since, and counts promises.
     voters = learner.votes[proposal]
-    amount = tr(
-        "got {count} for {value}", count=len(voters), value=brief(proposal.value)
-    )
-    return tally(amount, quorum, voters)
-
-
-def _stored(acceptor: Acceptor) -> list[Chip]:
-    facts = []
-    if acceptor.promised != BOTTOM:
-        promised = brief(acceptor.promised)
-        facts.append(Chip(promised, "grey", label=tr("last promise"), topic=STORED))
-    if acceptor.accepted:
-        value = brief(acceptor.accepted.value)
-        facts.append(Chip(value, "grey", label=tr("last vote"), topic=STORED))
-    return facts
+    amount = tr("{count} for {value}", count=len(voters), value=brief(proposal.value))
+    return _brief_tally(amount, quorum, voters)._replace(about=frozenset({"Accepted"}))

@@ -4,13 +4,18 @@ from __future__ import annotations
 
 from functools import cache
 
+from consensus_lab.kernel.display import brief
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import Names
-from consensus_lab.presentation.picture import Board, Chip, tone_of
+from consensus_lab.presentation.picture import Board, Chip, Column, tone_of
 from consensus_lab.protocols import paxos
 from consensus_lab.protocols.paxos import invariants
 from consensus_lab.protocols.paxos.proposer import Proposer
-from consensus_lab.protocols.paxos.teaching.ballots import table
+from consensus_lab.protocols.paxos.teaching.ballots import (
+    PROMISED,
+    group_of_promises,
+    table,
+)
 from consensus_lab.sim import World
 from consensus_lab.site.widgets import Panel, Shown, widget
 from consensus_lab.site.widgets.runs import go_on, unjudged
@@ -71,8 +76,7 @@ def _votes_and_reports(world: World, p3: Proposer) -> Board:
     """The table with only its votes, and what each promise has reported to p3."""
     grid = table(world)
     assert p3.proposal is not None
-    # Votes are hollow, and promises are dashed.
-    cells = {key: chip for key, chip in grid.cells.items() if chip.look == "hollow"}
+    cells = {key: chip for key, chip in grid.cells.items() if key[1] != PROMISED}
     for acceptor, vote in p3.promises.items():
         if vote:
             report = Chip(str(vote.value), tone_of(vote.value), "dashed")
@@ -83,8 +87,12 @@ def _votes_and_reports(world: World, p3: Proposer) -> Board:
     # Write the proposal below the column of p3's ballot.
     foot = Chip(tr("proposes {value}", value=proposed), tone_of(proposed))
     columns = dict(grid.columns)
-    columns[p3.ballot] = columns[p3.ballot]._replace(foot=foot)
-    return Board(badges={}, body=grid._replace(columns=columns, cells=cells))
+    del columns[PROMISED]
+    columns[p3.ballot] = Column(Chip(brief(p3.ballot), label=tr("ballot")), foot)
+    groups = (*grid.groups, group_of_promises(p3)._replace(column=p3.ballot))
+    return Board(
+        badges={}, body=grid._replace(columns=columns, cells=cells, groups=groups)
+    )
 
 
 def _explain_proposal(world: World, p3: Proposer) -> str:

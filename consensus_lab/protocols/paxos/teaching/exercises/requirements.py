@@ -14,7 +14,6 @@ from collections import defaultdict
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from consensus_lab.grading.pictures.values import chips_of, facts_of_case
 from consensus_lab.grading.promises import due, pools
 from consensus_lab.grading.promises.single_node import (
     Short,
@@ -27,10 +26,9 @@ from consensus_lab.grading.promises.single_node import (
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import CLIENT, Address
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Chip
 from consensus_lab.protocols.paxos import cast
 from consensus_lab.protocols.paxos import messages as m
-from consensus_lab.protocols.paxos.acceptor import Acceptor
+from consensus_lab.protocols.paxos.teaching.words import reports  # noqa: F401
 
 PROPOSERS = ("p1", "p2", "p3")
 NUMBERS = (1, 2, 3, 9, 10, 11, 257)
@@ -56,29 +54,6 @@ def ballots(
         position = pick(trial, range(len(unused)))
         drawn.append(unused.pop(position))
     return sorted(drawn)
-
-
-@facts_of_case.register
-def _facts_of_message(
-    acceptor: Acceptor, message: object, sender: Address
-) -> list[str]:
-    """Compare the ballot of a request with the acceptor's promise."""
-    if not isinstance(message, m.Prepare | m.Accept):
-        return []
-    if acceptor.promised == m.BOTTOM:
-        return [tr("nothing has been promised yet")]
-    values = {"ballot": Short(message.ballot), "promised": Short(acceptor.promised)}
-    if message.ballot < acceptor.promised:
-        return [tr("ballot {ballot} is lower than the promised {promised}", **values)]
-    if message.ballot > acceptor.promised:
-        return [tr("ballot {ballot} is higher than the promised {promised}", **values)]
-    return [tr("ballot {ballot} is the ballot that was already promised", **values)]
-
-
-@chips_of.register
-def _chip_of_ballot(ballot: m.Ballot, index: int) -> Chip | None:
-    """In a failure's picture, the ballot below all others is written in words."""
-    return Chip(tr("none yet"), "grey") if ballot == m.BOTTOM else None
 
 
 def _acceptors(node: SingleNode) -> list[Address]:

@@ -116,17 +116,40 @@ def _promise_facts(step: Arrival) -> Iterator[Fact]:
 def _end_of_phase_1_facts(step: Arrival) -> Iterator[Fact]:
     """Describe what a proposer does if the promise in this step completes a quorum."""
     for proposal in step.sends(m.Accept):
-        yield step.fact(
-            "Now {who} {who:proposes|propose} {value}.",
-            RESULT,
-            value=brief(proposal.message.value),
-        )
+        yield _choice_fact(step, proposal.message.value)
     if step.old.state is State.PREPARING and step.new.state is State.IDLE:
         yield step.fact(
             "The first quorum reports no vote, "
             "so {who} {who:has|have} nothing to propose.",
             RESULT,
         )
+
+
+def _choice_fact(step: Arrival, value: object) -> Fact:
+    """Name a proposal and the report behind it together, so a headline keeps both."""
+    promises = step.new.promises
+    votes = [vote for vote in promises.values() if isinstance(vote, Accept)]
+    highest = invariants.highest(votes)
+    if highest is None:
+        return step.fact(
+            "Now {who} {who:proposes|propose} {value}.", RESULT, value=brief(value)
+        )
+    voters = Names(node for node in sorted(promises) if promises[node] == highest)
+    if highest.value != value:  # Its rule is wrong.
+        return step.fact(
+            "{who} proposes {value}, although {voters} reported a vote for {other}.",
+            RESULT,
+            value=brief(value),
+            voters=voters,
+            other=brief(highest.value),
+        )
+    if any(vote.value != value for vote in votes):
+        text = (
+            "{who} proposes {value}, which {voters} reported with the highest ballot."
+        )
+    else:
+        text = "{who} proposes {value}, because {voters} reported a vote for it."
+    return step.fact(text, RESULT, value=brief(value), voters=voters)
 
 
 def is_outdated(step: Arrival) -> bool:
