@@ -41,14 +41,14 @@ from consensus_lab.protocols.multi_paxos.read_index import ReadIndexServer
 from consensus_lab.protocols.multi_paxos.server import Server
 from consensus_lab.protocols.multi_paxos.teaching.words import captions
 from consensus_lab.protocols.multi_paxos.teaching.words.messages import command_chip
-from consensus_lab.protocols.reading import addresses
+from consensus_lab.protocols.reading import addresses, running
 from consensus_lab.sim import World
 
 MOST_SLOTS = 12
 """The table shows so many of the latest slots."""
 RECENT = 200
 """Only so many of the latest decisions are read, to draw a long run quickly."""
-DETAILS = frozenset({"vote-ballots", "client-table"})
+DETAILS = frozenset({"vote-ballots", "client-table", "old-promise", "empty-tally"})
 """The topics that a free board shows only on request.
 
 The other topics are ballot, chosen, store and lease.
@@ -101,10 +101,10 @@ def board(view: View) -> Board:
 
 
 def _lingering(servers: Iterable[Server]) -> frozenset[str]:
-    """The messages of an election only crowd the picture once nobody waits for them."""
+    """Slow replies only crowd the picture, as do the messages of a past election."""
     if any(server.state is State.PREPARING for server in servers):
-        return frozenset()
-    return frozenset({"Prepare", "Promise"})
+        return frozenset({"Reply"})
+    return frozenset({"Reply", "Prepare", "Promise"})
 
 
 def phase(message: object) -> str | None:
@@ -244,17 +244,28 @@ def _standing(view: View, address: Address, server: Server, voters: Voters) -> S
         facts.append(Chip(tr("bound by a lease"), "amber", topic="lease"))
     ballot = server.promised if rank == "member" else server.ballot
     tone = tone_number(ballot.number)
+    topic = "ballot" if _do_ballots_compete(view) else "old-promise"
     if rank != "member":
         text = tr("ballot {ballot}", ballot=brief(ballot))
         facts.append(Chip(text, tone, topic="ballot"))
-    elif ballot != BOTTOM:
+    elif ballot != BOTTOM and address in view.processes:
         text = tr("promised {ballot}", ballot=brief(ballot))
-        facts.append(Chip(text, tone, topic="ballot"))
+        facts.append(Chip(text, tone, topic=topic))
     for client, reply in server.client_table.items():
         number = reply.number
         text = tr("{client}'s request {number} done", client=client, number=number)
         facts.append(Chip(text, "grey", topic="client-table"))
     return Standing(rank, tone, tuple(facts), tally)
+
+
+def _do_ballots_compete(view: View) -> bool:
+    """Whether a server is a candidate, or leads although a higher ballot has begun."""
+    servers = running(view, Server).values()
+    highest = max((server.promised for server in servers), default=BOTTOM)
+    has_candidate = any(server.state is State.PREPARING for server in servers)
+    return has_candidate or any(
+        server.leads and server.ballot < highest for server in servers
+    )
 
 
 def _applied_facts(server: Server) -> list[Chip]:
@@ -266,7 +277,7 @@ def _applied_facts(server: Server) -> list[Chip]:
         facts.append(Chip(text, tone_of(text), topic="store"))
     first_open = server.applied + 1
     if not server.leads and any(slot > first_open for slot in server.decisions):
-        facts.append(Chip(tr("needs slot {slot}", slot=first_open), "amber"))
+        facts.append(Chip(tr("lacks slot {slot}", slot=first_open), "red", "dashed"))
     return facts
 
 
@@ -309,10 +320,13 @@ def _client_badge(view: View, address: Address, client: Client) -> Chip:
         return Chip()
     request = in_short(last_event.request)
     result = captions.result_of(last_event.request, last_event.reply)
-    if not result:
-        return Chip(tr("done: {request}", request=request), tone_of(request, "green"))
-    text = tr("{request} gave {result}", request=request, result=result)
-    return Chip(text, tone_of(result, "green"))
+    if result:
+        text = tr("{request} gave {result}", request=request, result=result)
+    else:
+        text = tr("done: {request}", request=request)
+    # An old answer must not outshine the request that another client is making now.
+    is_old = any(other.request for other in running(view, Client).values())
+    return Chip(text, "grey" if is_old else tone_of(result or request, "green"))
 
 
 def _thought_on_taking_over(address: Address, leader: Server) -> Thought | None:
@@ -353,25 +367,21 @@ def _tally(address: Address, server: Server, senders: Iterable[Address]) -> Tall
     return Tally("", members, counted, needed, quorum.reached(counted))
 
 
-def _with_text(tally: Tally, what: str) -> Tally:
-    """Add the words, which begin with `what` has arrived, such as "2 promises"."""
-    if not tally.needed:  # No number says what a quorum is.
-        if tally.reached:
-            text = tr("{what} in: a quorum", what=what)
-        else:
-            text = tr("{what} in: no quorum yet", what=what)
-    elif tally.reached:
-        text = tr("{what} in, a majority", what=what)
-    else:
-        text = tr("{what} in, needs {needed}", what=what, needed=tally.needed)
-    return tally._replace(text=text)
+def _with_text(tally: Tally, what: str, *about: str) -> Tally:
+    """Add `what` has arrived, as in "2 promises", and the messages that bring it."""
+    text = f"{what} ✓" if tally.reached else what
+    return tally._replace(text=text, about=frozenset(about))
 
 
 def _promise_tally(address: Address, server: Server) -> Tally:
     tally = _tally(address, server, server.promises)
     count = len(tally.counted)
     what = tr("1 promise") if count == 1 else tr("{count} promises", count=count)
-    return _with_text(tally, what)
+    if not count:
+        tally = tally._replace(topic="empty-tally")
+    if tally.needed and not tally.reached:
+        what = tr("{amount}, needs {needed}", amount=what, needed=tally.needed)
+    return _with_text(tally, what, "Prepare", "Promise", "Nack")
 
 
 def _vote_tally(
@@ -380,7 +390,8 @@ def _vote_tally(
     tally = _tally(address, leader, senders)._replace(slot=slot)
     count = len(tally.counted)
     votes = tr("1 vote") if count == 1 else tr("{count} votes", count=count)
-    return _with_text(tally, tr("slot {slot}: {votes}", slot=slot, votes=votes))
+    text = tr("slot {slot}: {votes}", slot=slot, votes=votes)
+    return _with_text(tally, text, "Accept", "Accepted")
 
 
 def _tally_of_leader(
@@ -410,7 +421,8 @@ def _read_tally(address: Address, leader: ReadIndexServer) -> Tally:
     awaited = min((read.round for read in leader.reads.values()), default=leader.round)
     rounds = leader.heard  # the latest round that each server has confirmed
     tally = _tally(address, leader, [who for who in rounds if rounds[who] >= awaited])
-    return _with_text(tally, tr("read: {count} yes", count=len(tally.counted)))
+    text = tr("confirmed by {count}", count=len(tally.counted))
+    return _with_text(tally, text, "Request", "Confirm", "Confirmed")
 
 
 def _is_reading(view: View, address: Address, leader: ReadIndexServer) -> bool:

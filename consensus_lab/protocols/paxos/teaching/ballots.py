@@ -51,7 +51,7 @@ MOST_BALLOTS = 4
 def table(view: View) -> Grid:
     """Draw each acceptor's promise, and a column for each ballot that has a vote."""
     acceptors = _acceptors(view)
-    columns = {PROMISED: Column(Chip(tr("promised"), label=tr("ballot")))}
+    columns = {PROMISED: Column(Chip(tr("promised")))}
     cells: dict[tuple[str, Ballot], Chip] = {}
     for address, acceptor in acceptors.items():
         cells[address, PROMISED] = _promise_cell(view, address, acceptor)
@@ -67,7 +67,18 @@ def table(view: View) -> Grid:
             chip = _vote_cell(view, address, acceptor, ballot, chosen)
             if chip is not None:
                 cells[address, key] = chip._replace(fleeting=is_full)
-    return Grid(tuple(acceptors), columns, cells, groups=_frames(view, keys))
+    return Grid(
+        tuple(acceptors), columns, cells, title=_title(view), groups=_frames(view, keys)
+    )
+
+
+def _title(view: View) -> str:
+    """Say how to read a ballot, with the highest one as the example."""
+    begun = all_ballots(view)
+    if not begun:
+        return ""
+    number, who = begun[-1]
+    return tr("{number}.{who} = ballot {number} of {who}", number=number, who=who)
 
 
 def _acceptors(view: View) -> dict[Address, Acceptor]:
@@ -134,8 +145,7 @@ def _promise_cell(view: View, address: Address, acceptor: Acceptor) -> Chip:
     promises = [promise.ballot for promise in records(view, address, Prepare)]
     chip = promise_chip(promised)
     if promises and promised < max(promises):  # Only a wrong rule goes back.
-        label = tr("was {ballot}", ballot=brief(max(promises)))
-        return chip._replace(tone="red", label=label)
+        return Chip(brief(max(promises)), "red", "dashed", label=tr("broke"))
     # A vote is also a promise.
     on_disk = {BOTTOM, *promises, *_ballots_of(view.journal(address))}
     return chip if promised in on_disk else not_on_disk(chip)
@@ -152,20 +162,20 @@ def _vote_cell(
     votes = [vote for vote in records(view, address, Accept) if vote.ballot == ballot]
     values = list(dict.fromkeys(brief(vote.value) for vote in votes))
     if len(values) > 1:  # Only a wrong rule uses one ballot for two values.
-        return Chip(" + ".join(values), "amber", "hollow", label=tr("voted"))
+        return Chip(" + ".join(values), "amber", "hollow", label=tr("vote"))
     last = acceptor.accepted
     if last and last.ballot == ballot:
         if votes:
             return vote_chip(votes[0].value)
-        return not_on_disk(vote_chip(last.value))._replace(label=tr("voted"))
+        return not_on_disk(vote_chip(last.value))._replace(label=tr("vote"))
     if not votes:
         return None
-    older = vote_chip(votes[0].value)._replace(label=tr("older"))
+    older = vote_chip(votes[0].value)._replace(label=tr("old"))
     return older if votes[0] in chosen else older._replace(tone="grey")
 
 
 def vote_chip(value: object) -> Chip:
-    return Chip(brief(value), tone_of(value, "violet"), "hollow", label=tr("voted"))
+    return Chip(brief(value), tone_of(value, "violet"), "hollow", label=tr("vote"))
 
 
 def promise_chip(ballot: Ballot = BOTTOM) -> Chip:

@@ -27,6 +27,8 @@ from consensus_lab.protocols.paxos.teaching.standings import standing_of, value_
 from consensus_lab.protocols.paxos.teaching.words import captions
 from consensus_lab.protocols.reading import running
 
+ROLES = "roles"
+"""The topic of the word beside each acceptor. The table needs that room."""
 MOST_NAMED = 3
 """The note below the table names so many of the highest ballots."""
 
@@ -42,26 +44,27 @@ def board(view: View) -> Board:
 
     roles = {node: process.role for node, process in view.cast.processes.items()}
     badges = {node: Chip(translated(role), "grey") for node, role in roles.items()}
+    for node in table.rows:
+        badges[node] = badges[node]._replace(topic=ROLES)
     standings = {}
     for node, process in view.processes.items():
         badges[node] = value_badge(process) or badges[node]
         standings[node] = standing_of(process)
-    note = _note_on_missing_role(view)
-    if note is None and latest_choice is not None:
-        note = _note_on_quorums(view, latest_choice.proposer)
+    note = _note_on_missing_role(view) or _note_on_quorums(view)
     return Board(
         badges,
         table,
         note or _note_on_ballots(view),
         standings=standings,
         thought=thought,
+        details=frozenset({ROLES}),
         lingering=_lingering(view),
     )
 
 
 def _lingering(view: View) -> frozenset[str]:
     """The messages that would only crowd the picture while they stay in flight."""
-    names = {"Accepted"}  # Every vote goes to every learner.
+    names = {"Accepted", "Decided"}  # These only spread the news.
     proposers = running(view, Proposer).values()
     if not any(proposer.state is State.PREPARING for proposer in proposers):
         names.add("Prepare")  # Nobody waits for the answers any more.
@@ -126,11 +129,14 @@ def _note_on_missing_role(view: View) -> Chip | None:
     return None
 
 
-def _note_on_quorums(view: View, latest: Proposer) -> Chip | None:
+def _note_on_quorums(view: View) -> Chip | None:
     """Say where the latest quorum of promises meets the voters of an earlier ballot.
 
     The acceptors in both sets are how the new proposer hears of the earlier value.
     """
+    latest = ballots.latest_with_promises(view)
+    if latest is None:
+        return None
     chosen_ballots = {vote.ballot for vote in invariants.chosen(view)}
     voted_ballots = {vote.ballot for _, vote in invariants.votes(view)}
     earlier_ballots = {ballot for ballot in voted_ballots if ballot < latest.ballot}

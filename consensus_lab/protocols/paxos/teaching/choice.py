@@ -122,7 +122,10 @@ def as_the_proposer_sees_it(view: View, table: Grid, choice: Choice) -> Grid:
         for ballot, key in keys.items():
             cells[acceptor, key] = _known_cell(choice, acceptor, ballot)
     columns = {key: Column(column.head) for key, column in table.columns.items()}
-    frames = (*_feared_quorum(view, choice), ballots.group_of_promises(proposer))
+    frames = _feared_quorum(view, choice)
+    if keys.keys() == {ballots.PROMISED, highest.ballot}:
+        # Among several ballots, the point is which is highest, and not the overlap.
+        frames += (ballots.group_of_promises(proposer),)
     groups = tuple(frame._replace(column=keys[frame.column]) for frame in frames)
     title = tr("what {who} knows", who=proposer.ballot.proposer)
     return table._replace(
@@ -132,7 +135,7 @@ def as_the_proposer_sees_it(view: View, table: Grid, choice: Choice) -> Grid:
 
 def _known_cell(choice: Choice, acceptor: Address, ballot: Ballot) -> Chip:
     """What the proposer can tell about one acceptor in one ballot."""
-    unknown = Chip(tr("unknown"), "grey")
+    unknown = Chip("?", "grey")
     if acceptor in choice.unheard:
         feared = choice.highest
         is_open = choice.is_possible and not choice.is_certain
@@ -145,7 +148,7 @@ def _known_cell(choice: Choice, acceptor: Address, ballot: Ballot) -> Chip:
     # A promise reports only the latest vote, so it says nothing about earlier ballots.
     vote = choice.proposer.promises[acceptor]
     if not isinstance(vote, Accept) or ballot > vote.ballot:
-        return Chip(tr("no vote"), "grey")
+        return Chip(tr("none"), "grey")
     return ballots.vote_chip(vote.value) if ballot == vote.ballot else unknown
 
 

@@ -1,7 +1,7 @@
 """The board of a vote.
 
-The board has a lane for each acceptor, and a column for each proposer's ballot. Beside
-a proposer stands what it knows, and below a column what only the viewer can count.
+The board has a lane for each acceptor, and a column for each ballot with a vote.
+Beside a proposer stands what it knows, and below a column what only the viewer knows.
 """
 
 from __future__ import annotations
@@ -32,6 +32,9 @@ from consensus_lab.protocols.voting.proposer import Proposer
 from consensus_lab.protocols.voting.teaching.words import captions
 from consensus_lab.protocols.voting.variants import AsksFirst
 
+EMPTY_TALLY = "empty-tally"
+"""The topic of a tally before the first answer has arrived."""
+
 
 def board(view: View) -> Board:
     """Draw each vote as a `Chip`, a small box with its value.
@@ -46,10 +49,13 @@ def board(view: View) -> Board:
     }
     # A column's head names its ballot only if the acceptors look at ballots.
     ballots_matter = isinstance(processes[acceptors[0]], AcceptsHigher)
+    cells = _votes(view, acceptors)
+    voted_ballots = {ballot for _, ballot in cells}
     columns = {}
     for node, proposer in proposers.items():
         head = f"{proposer.ballot}.{node}" if ballots_matter else node
-        columns[proposer.ballot] = Column(Chip(head))
+        if proposer.ballot in voted_ballots:
+            columns[proposer.ballot] = Column(Chip(head), _foot(view, proposer.ballot))
 
     groups = _majorities(view, acceptors)
     thought = None
@@ -59,17 +65,25 @@ def board(view: View) -> Board:
         thought = _reason_for_value(newest, asker)
         if not groups:
             groups = _feared_majority(asker)
+    title = tr("ballot") if ballots_matter else tr("proposal of")
     grid = Grid(
         acceptors,
         columns,
-        _votes(view, acceptors),
-        title=tr("ballot") if ballots_matter else tr("proposal of"),
-        groups=groups,
+        cells,
+        title=title if columns else "",
+        groups=tuple(group for group in groups if group.column in columns),
     )
     badges = {node: _badge(proposer) for node, proposer in proposers.items()}
     badges |= {node: Chip(tr("acceptor"), "grey") for node in acceptors}
     standings = {node: _standing(proposer) for node, proposer in proposers.items()}
-    return Board(badges, grid, standings=standings, thought=thought)
+    return Board(
+        badges,
+        grid,
+        standings=standings,
+        thought=thought,
+        details=frozenset({EMPTY_TALLY}),
+        lingering=frozenset({"Ask", "Accepted", "Refused"}),
+    )
 
 
 def _votes(view: View, acceptors: tuple[Address, ...]) -> dict[tuple[str, int], Chip]:
@@ -89,6 +103,15 @@ def _votes(view: View, acceptors: tuple[Address, ...]) -> dict[tuple[str, int], 
         for vote in unwritten(view, acceptor):
             cells[acceptor, vote.ballot] = not_on_disk(Chip(vote.value, look="hollow"))
     return cells
+
+
+def _foot(view: View, ballot: int) -> Chip:
+    """Mark the ballots that have chosen a value, if they disagree."""
+    proposals = chosen(view)
+    has_conflict = len({proposal.value for proposal in proposals}) > 1
+    if has_conflict and any(proposal.ballot == ballot for proposal in proposals):
+        return Chip(tr("conflict"), "red", topic="chosen")
+    return Chip()
 
 
 def _majorities(view: View, acceptors: tuple[Address, ...]) -> tuple[Group, ...]:
@@ -134,7 +157,10 @@ def _standing(proposer: Proposer) -> Standing:
 def _report_tally(proposer: AsksFirst) -> Tally:
     count = len(proposer.reports)
     what = tr("1 report") if count == 1 else tr("{count} reports", count=count)
-    return _tally(proposer, tuple(proposer.reports), what)
+    tally = _tally(proposer, tuple(proposer.reports), what)
+    return tally._replace(
+        about=frozenset({"Ask", "Report"}), topic="" if count else EMPTY_TALLY
+    )
 
 
 def _vote_tally(proposer: Proposer) -> Tally:
@@ -145,14 +171,15 @@ def _vote_tally(proposer: Proposer) -> Tally:
     if not count and not refusers:
         # The table may already show votes of which it has not heard.
         text = tr("yes votes needed: {needed}", needed=tally.needed)
-        tally = tally._replace(text=text)
-    return tally._replace(against=tuple(sorted(refusers)))
+        tally = tally._replace(text=text, topic=EMPTY_TALLY)
+    about = frozenset({"Accept", "Accepted", "Refused"})
+    return tally._replace(against=tuple(sorted(refusers)), about=about)
 
 
 def _tally(proposer: Proposer, counted: tuple[Address, ...], what: str) -> Tally:
     needed = len(proposer.acceptors) // 2 + 1
     reached = len(counted) >= needed
-    text = "{what} in: a majority" if reached else "{what} in, needs {needed}"
+    text = "{what}: majority" if reached else "{what}, needs {needed}"
     members = tuple(sorted(proposer.acceptors))
     return Tally(tr(text, what=what, needed=needed), members, counted, needed, reached)
 

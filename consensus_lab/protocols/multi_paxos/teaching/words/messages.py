@@ -104,7 +104,7 @@ shown(
 
 
 def _prepare_speech(prepare: Prepare) -> str:
-    text = "Let me lead. Promise to reject all ballots below {ballot}."
+    text = "Let me lead. Promise to reject ballots below mine, {ballot}."
     return tr(text, ballot=brief(prepare.ballot))
 
 

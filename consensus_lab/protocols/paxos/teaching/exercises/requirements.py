@@ -14,6 +14,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 from typing import NamedTuple
 
+import consensus_lab.protocols.paxos.teaching.words.reports  # noqa: F401
 from consensus_lab.grading.promises import due, pools
 from consensus_lab.grading.promises.single_node import (
     Short,
@@ -28,7 +29,6 @@ from consensus_lab.kernel import CLIENT, Address
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.paxos import cast
 from consensus_lab.protocols.paxos import messages as m
-from consensus_lab.protocols.paxos.teaching.words import reports  # noqa: F401
 
 PROPOSERS = ("p1", "p2", "p3")
 NUMBERS = (1, 2, 3, 9, 10, 11, 257)

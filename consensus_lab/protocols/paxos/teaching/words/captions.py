@@ -17,6 +17,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import (
     DETAIL,
     RESULT,
+    USUAL,
     Arrival,
     Fact,
     Names,
@@ -189,7 +190,8 @@ def _acceptor_facts(step: Arrival) -> Iterator[Fact]:
             yield step.fact(
                 "{senders} asks {who} to promise ballot {ballot}.", ballot=brief(ballot)
             )
-            yield from refusal(step)
+            for reason in refusal(step):
+                yield reason._replace(weight=RESULT)
         case m.Accept() as proposal:
             yield _proposal_fact(step, proposal)
 
@@ -202,9 +204,12 @@ def _proposal_fact(step: Arrival, proposal: Accept) -> Fact:
     """
     texts = {"ballot": brief(proposal.ballot), "value": brief(proposal.value)}
     if step.refusal:
+        # A rejection is the news of its round, unless the others choose the value.
+        weight = USUAL if proposal in invariants.chosen(step.after) else RESULT
         return step.fact(
             "{who} {who:has|have} promised {promised}, and {who:rejects|reject} "
             "{value} in ballot {ballot}.",
+            weight,
             promised=brief(step.old.promised),
             **texts,
         )

@@ -102,7 +102,7 @@ def _promise_token(promise: Promise) -> Chip:
 def _promise_speech(promise: Promise) -> str:
     vote = promise.accepted
     if not isinstance(vote, Accept):
-        text = "I will reject ballots below {ballot}. I have not voted."
+        text = "I promise to reject ballots below {ballot}. I have not voted."
         return tr(text, ballot=brief(promise.ballot))
     if isinstance(vote.value, frozenset):
         return tr("I will reject lower ballots. Here are the votes that I hold.")
