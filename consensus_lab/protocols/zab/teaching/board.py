@@ -84,6 +84,8 @@ ANSWER: ColumnKey = (inf, 1)
 
 MOST_LABELED = 2
 """With more transactions than this, there is no room for words such as "stored"."""
+MOST_LABELED_ROWS = 3
+"""With more servers than this, such words would crowd the picture."""
 
 
 def column_at(position: int) -> ColumnKey:
@@ -192,7 +194,8 @@ def _logs(
     `headings` names further columns, such as the epoch, and `extra_cells` fills them.
     """
     rows = rows_of(view, peers, Positions(view, earlier_starts))
-    cells = _log_cells(rows, may_label=EPOCH not in headings)
+    has_room = EPOCH not in headings and len(peers) <= MOST_LABELED_ROWS
+    cells = _log_cells(rows, may_label=has_room)
     zxids = sorted({box.zxid for row in rows.values() for box in row.values()})
     log_keys = sorted({key for _, key in cells})
     columns = {key: Column(Chip(heading)) for key, heading in headings.items()}
@@ -223,7 +226,7 @@ def _logs(
         badges={me: _badge(peer, peers) for me, peer in peers.items()},
         body=grid,
         note=note or _caution(view),
-        legend=tuple(Chip(word, look=look) for look, word in _look_words().items()),
+        legend=_legend(cells),
         on_arrows=labels,
         standings=standings,
         phases=phases_of(view),
@@ -273,6 +276,14 @@ def _look_words() -> dict[Look, str]:
     return {"dashed": tr("in memory"), "hollow": tr("stored"), "solid": tr("committed")}
 
 
+def _legend(cells: Cells) -> tuple[Chip, ...]:
+    """The red box of a write that a leader lacks must not be taken for "in memory"."""
+    words = _look_words()
+    if any(chip.tone == "red" for chip in cells.values()):
+        del words["dashed"]
+    return tuple(Chip(word, look=look) for look, word in words.items())
+
+
 def _log_cells(rows: Mapping[Address, Row], may_label: bool) -> Cells:
     """The last entry of a short log says in a word what its look means."""
     are_short = all(len(row) <= MOST_LABELED for row in rows.values())
@@ -282,6 +293,8 @@ def _log_cells(rows: Mapping[Address, Row], may_label: bool) -> Cells:
             chip = box.chip
             if may_label and are_short and box.is_entry and position == max(row):
                 chip = chip._replace(label=_look_words()[chip.look])
+            if may_label and are_short and chip.look == "gone":
+                chip = chip._replace(label=tr("deleted"))
             cells[me, column_at(position)] = chip
     return cells
 
@@ -353,7 +366,11 @@ def _window(view: View, leader: Peer, row: Row) -> Brace | None:
     phases = {peer.zab_state for peer in running(view, Peer).values()}
     if not keys or phases <= {ZabState.BROADCAST}:
         return None
-    text = tr("window: {node}'s latest writes", node=m.address_of(leader.sid))
+    # Another log may have other writes in these columns, so we name the first one.
+    node = m.address_of(leader.sid)
+    text = tr(
+        "window: {node}'s writes from {zxid} on", node=node, zxid=str(min(window))
+    )
     return Brace(keys[0], keys[-1], text, topic="window")
 
 

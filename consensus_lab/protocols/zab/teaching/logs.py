@@ -155,9 +155,7 @@ def _at_stake(view: View, me: Address, peer: Peer, positions: Positions) -> list
         for zxid in _log_before_snapshot(view, me):
             if positions.lacks(peer.history.base.zxid, zxid):
                 tone = tone_number(zxid.epoch)
-                boxes.append(
-                    Box(zxid, Chip(str(zxid), tone, "gone", label=tr("deleted")))
-                )
+                boxes.append(Box(zxid, Chip(str(zxid), tone, "gone")))
     return boxes
 
 

@@ -213,7 +213,10 @@ def _strip(current: ZabState, elsewhere: Mapping[Address, int]) -> Phases:
         tr("serve writes"),
     )
     index = PHASES.index(current)
-    return Phases(names, index, meanings[index], elsewhere, topic="phases")
+    strip = Phases(names, index, meanings[index], elsewhere, topic="phases")
+    if current is ZabState.DISCOVERY:
+        return strip._replace(answers=frozenset({m.ACKEPOCH.__name__}))
+    return strip
 
 
 def _main_phase(view: View, servers: Mapping[Address, Peer]) -> ZabState:

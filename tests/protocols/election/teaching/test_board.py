@@ -45,18 +45,34 @@ def test_a_server_becomes_a_contender_when_another_vote_for_it_has_arrived():
 
 def test_the_tally_is_in_servers_weights_or_groups():
     minority = decisive("minority-never-elects").standings["n2"].tally
-    assert (minority.text, minority.counted, minority.needed) == ("2 votes in, needs 3", ("n1", "n2"), 3)
+    assert (minority.text, minority.counted, minority.needed) == ("2 votes, needs 3", ("n1", "n2"), 3)
     weighted = decisive("weights").standings["n4"].tally
-    assert (weighted.text, weighted.needed) == ("weight 0 of 4 in: no quorum", 0)
+    assert (weighted.text, weighted.needed) == ("weight 0/4: too few", 0)
     told = deck("groups")
     standings = [standing for at in range(told.last + 1) for standing in board(told.world(at)).standings.values()]
     texts = [standing.tally.text for standing in standings if standing.tally]
-    assert any(text.startswith("1 of 3 groups in") and text.endswith("no quorum") for text in texts)
+    assert any(text.startswith("1/3 groups") and text.endswith("too few") for text in texts)
 
 
 def test_a_server_says_which_field_has_changed_its_vote():
-    assert decisive("longer-log-wins").thought.text == "n2's write 1.9 is newer than my 1.4. I vote for n2."
-    assert decisive("epoch-before-length").thought.text.startswith("n2's epoch 3 is later than my 2.")
+    assert decisive("longer-log-wins").thought.text == "n2's log is newer than mine, so I vote for n2."
+    assert decisive("epoch-before-length").thought.text.startswith("n2's epoch is later than mine")
+
+
+def test_a_server_says_why_it_keeps_its_vote():
+    assert deck("epoch-before-length").scene(1).bubble.text == "My epoch is later than n3's, so I keep my vote."
+    assert deck("weights").scene(1).bubble.text == "n4 has weight 0, so I keep my vote."
+    assert deck("vote-of-an-earlier-round").sentence(5) == "n1 ignores what n3 sent in an earlier round."
+
+
+def test_the_winner_says_that_it_is_elected():
+    assert deck("three-servers-start").scene(5).bubble[:2] == ("n3", "I have enough votes, so I am elected.")
+
+
+def test_a_tally_of_nothing_but_a_servers_own_vote_is_a_detail():
+    told = deck("three-servers-start")
+    assert not any(card.standing.tally for card in told.scene(0).cards)
+    assert all(card.standing.tally for card in told.slide(0, details=True).scene.cards)
 
 
 def test_hearsay_of_a_dead_leader_is_noted():

@@ -7,7 +7,8 @@ import pytest
 from consensus_lab.board.deck import deck_of
 from consensus_lab.board.style import well_formed
 from consensus_lab.protocols.zab.messages import PACKETS, RECONFIG_PACKETS
-from consensus_lab.protocols.zab.teaching.board import ACCEPTED, ANSWER, BOARDS, EPOCH, board
+from consensus_lab.protocols.zab.teaching.board import ACCEPTED, ANSWER, BOARDS, EPOCH, board, column_at
+from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import from_text, load_scenario
 
 WRITE = "submit n3 WriteRequest(session=3, cxid=1, operation=Increment(1))"
@@ -39,16 +40,80 @@ def sentences(told):
     return " ".join(told.sentence(at) for at in range(told.last + 1))
 
 
+def bright_messages(scene):
+    return {arrow.technical_name for arrow in scene.arrows if not arrow.is_faint}
+
+
+def log_of(grid, node):
+    """The boxes of a server's log, by their positions."""
+    return {key[1]: chip for (row, key), chip in sorted(grid.cells.items()) if row == node and key == column_at(key[1])}
+
+
+def texts(grid, node):
+    return [chip.text for chip in log_of(grid, node).values()]
+
+
+@pytest.mark.parametrize("story", [name.removeprefix("zab/") for name in scenario_files() if name.startswith("zab/")])
+def test_no_log_has_a_gap_and_a_stored_write_keeps_its_column(story):
+    position_of = {}
+    for at in range(deck(story).last + 1):
+        grid = deck(story).scene(at).board.body
+        for node in grid.rows:
+            log = log_of(grid, node)
+            assert list(log) == list(range(1, len(log) + 1))
+            for position, chip in log.items():
+                if chip.look in ("hollow", "solid") and not chip.joins:
+                    assert position_of.setdefault(chip.text, position) == position
+
+
+def test_diverging_writes_share_a_column_and_differ_in_color():
+    grid = deck("proposal-discarded").scene(7).board.body
+    new, old = log_of(grid, "n2")[1], log_of(grid, "n3")[1]
+    assert (new.text, old.text) == ("2.1", "1.1")
+    assert new.tone != old.tone
+    assert grid.brace.text == "window: n2's writes from 2.1 on"
+
+
+def test_only_the_writes_that_a_snapshot_lacks_are_struck_out_behind_it():
+    told = deck("too-much-and-too-little")
+    grid = told.scene(told.last).board.body
+    assert texts(grid, "n3") == [*["snapshot 4.1"] * 3, "2.3", "2.4"]
+    assert [chip.look for chip in log_of(grid, "n3").values()][3:] == ["gone", "gone"]
+
+
+def test_a_long_log_of_an_old_leader_does_not_hide_the_new_writes():
+    told = branch("cast: ticking=no, logs=1.1/2.1+1.1/2.1+1.60\n\ncrash n3\n")
+    grid = board(told.world(told.last)).body
+    assert (texts(grid, "n2"), texts(grid, "n3")[-1]) == (["1.1", "2.1"], "1.60")
+
+
+@pytest.mark.parametrize("story", ["trusts-the-election", "compares-the-logs"])
+def test_a_new_leader_is_seen_to_lack_a_write_from_its_commit_on(story):
+    boards = [deck(story).scene(at).board for at in range(6, 11)]
+    assert [texts(shown.body, "n4")[1:] for shown in boards] == [[], *[["lacks 2.1"]] * 4]
+    assert "in memory" not in [chip.text for chip in boards[-1].legend]
+
+
+@pytest.mark.parametrize("story", ["proposal-discarded", "isolated-leader", "keeps-what-it-should-truncate", "storm"])
+def test_no_leader_lacks_an_uncommitted_write_or_that_of_a_successor(story):
+    for at in range(deck(story).last + 1):
+        assert not any(chip.tone == "red" for chip in deck(story).scene(at).board.body.cells.values())
+
+
+def test_the_round_of_an_election_says_why_the_winner_has_won():
+    assert deck("new-leader").scene(3).bubble.text == "n2's log is newer than mine, so I vote for n2."
+
+
 def test_the_four_ways_are_in_one_picture():
     shown = decisive("four-ways")
     cells = shown.body.cells
     at = deck("four-ways").decisive
-    assert tokens("four-ways", at) == {"n1": "keep", "n2": "keep", "n3": "snapshot", "n4": "truncate"}
-    assert shown.body.brace[:2] == ((1, 4), (2, 3))
+    assert tokens("four-ways", at) == {"n1": "keep log", "n2": "keep log", "n3": "snapshot", "n4": "truncate"}
+    assert shown.body.brace[:2] == (column_at(4), column_at(7))
     later = deck("four-ways").scene(at + 1).board.body.cells
-    assert [key for (me, key), chip in later.items() if me == "n2" and chip.new] == [(2, 2), (2, 3)]
+    assert [chip.text for (me, _), chip in later.items() if me == "n2" and chip.new] == ["2.2", "2.3"]
     assert [chip.text for (me, _), chip in cells.items() if me == "n3"] == ["1.1", "1.2", *["snapshot 2.3"] * 5]
-    assert [place for place, chip in cells.items() if chip.look == "gone"] == [("n4", (2, 4)), ("n4", (2, 5))]
+    assert [(me, chip.text) for (me, _), chip in cells.items() if chip.look == "gone"] == [("n4", "2.4"), ("n4", "2.5")]
 
 
 def test_newleader_and_its_ack_each_have_a_round():
@@ -58,7 +123,7 @@ def test_newleader_and_its_ack_each_have_a_round():
 
 
 def test_a_line_shows_where_a_log_is_truncated_until_the_follower_is_up_to_date():
-    assert decisive("trunc").body.limit[:2] == ((2, 1), "n3 truncated here")
+    assert decisive("trunc").body.limit[:2] == (column_at(1), "n3 truncated here")
     assert board(deck("trunc").world(deck("trunc").last)).body.limit is None
 
 
@@ -79,14 +144,14 @@ def test_the_strip_follows_a_latecomer_while_the_others_broadcast():
 @pytest.mark.parametrize("story", ["normal", "trunc", "four-ways", "new-leader"])
 def test_votes_are_drawn_only_while_the_strip_says_election(story):
     scenes = [deck(story).scene(at) for at in range(deck(story).last + 1)]
-    with_votes = [scene for scene in scenes if scene.bubble and scene.bubble.name == "Notification"]
+    with_votes = [scene for scene in scenes if "Notification" in bright_messages(scene)]
     assert {scene.board.phases.current for scene in with_votes} == {0}
 
 
 def test_a_tally_counts_the_acks_that_have_arrived_and_stays_after_the_commit():
     counted = [tally("one-write", at, "n3").counted for at in range(3, 7)]
     assert counted == [(), ("n3",), ("n2", "n3"), ("n1", "n2", "n3")]
-    assert tally("one-write", 5, "n3").text == "1.1: 2 confirmed: a quorum"
+    assert tally("one-write", 5, "n3").text == "2 confirmed: enough"
 
 
 def test_an_ack_that_is_under_way_is_not_counted_after_the_commit():
@@ -127,13 +192,13 @@ def test_every_packet_has_a_token_and_speech(kind):
 
 def test_a_write_in_memory_on_disk_and_committed_look_different():
     told = deck("normal")
-    chips = (board(told.world(at)).body.cells.get(("n3", (1, 1))) for at in range(told.last + 1))
+    chips = (board(told.world(at)).body.cells.get(("n3", column_at(1))) for at in range(told.last + 1))
     assert list(dict.fromkeys(chip.look for chip in chips if chip)) == ["dashed", "solid"]
-    assert decisive("normal").body.cells["n2", (1, 1)].look == "hollow"
+    assert decisive("normal").body.cells["n2", column_at(1)].look == "hollow"
 
 
 def test_a_snapshot_is_not_called_committed_before_it_is():
-    assert decisive("snapshot-that-cannot-be-cut").body.cells["n1", (2, 4)].look == "hollow"
+    assert decisive("snapshot-that-cannot-be-cut").body.cells["n1", column_at(4)].look == "hollow"
 
 
 def test_the_accepted_epoch_stands_beside_the_current_one():
@@ -155,15 +220,15 @@ def test_every_board_draws_servers_that_are_down_or_observe(name):
 
 @pytest.mark.parametrize("story", ["trusts-the-election", "compares-the-logs"])
 def test_beside_two_leaders_the_board_says_who_follows_whom_and_who_does_not_serve(story):
-    scene = deck(story).scene(3)
+    scene = deck(story).scene(4)
     first_facts = [card.standing.facts[0].text for card in scene.cards]
     assert first_facts == ["led by n5", "led by n4", "led by n5", "not serving", "epoch 2"]
     assert scene.bubble is None  # n2's first vote, for itself, would contradict the caption
 
 
 def test_the_bubbles_stay_with_the_leader_that_truncates_a_committed_write():
-    bubbles = [deck("trusts-the-election").scene(at).bubble for at in (8, 9)]
-    assert "I accept your epoch" in bubbles[0].text
+    bubbles = [deck("trusts-the-election").scene(at).bubble for at in (10, 11)]
+    assert bubbles[0][:2] == ("n1", "I accept your epoch. My last write is 2.1.")
     assert bubbles[1].text == "Delete every write after 1.1."
 
 

@@ -12,6 +12,7 @@ from unittest.mock import Mock
 import pytest
 
 from consensus_lab.board.deck import Deck
+from consensus_lab.protocols.zab.teaching.board import column_at
 from consensus_lab.zookeeper.core.txns import Part
 from consensus_lab.zookeeper.serve.faults.control import Control
 from consensus_lab.zookeeper.teaching.recordings import following
@@ -134,7 +135,7 @@ class Witness:
                 for senders, acknowledged in re.findall(rf"({NODES}) (?:acknowledges?|has) ({ZXIDS})", sentence):
                     assert zxid not in zxids_in(acknowledged) or set(nodes_in(senders)) <= quorum, sentence
                 tally = self.deck.scene(at).board.standings[leader].tally
-                if tally and zxids_in(tally.text) == [zxid]:
+                if tally and tally.slot == zxid[1]:
                     assert set(tally.counted) == quorum, sentence
         return count
 
@@ -288,19 +289,19 @@ def test_only_a_rejected_write_is_answered_with_no(asked: str, forgets: bool, tm
         shown = deck.showing(board)
         arrows = [arrow for at in range(deck.last + 1) for arrow in shown.scene(at).arrows]
         answers = [(arrow.token.text, arrow.speech) for arrow in arrows if arrow.to == "client"]
-        assert answers == [("✗", "No: the znode has a different version."), ("✓", "Done.")]
+        assert answers == [("rejected", "No: the znode has a different version."), ("done", "Done.")]
     cells = deck.scene(deck.last).board.body.cells
-    assert [cells["n3", (1, counter)].text for counter in (1, 2)] == ["1.1✗", "1.2"]
+    assert [cells["n3", column_at(counter)].text for counter in (1, 2)] == ["1.1✗", "1.2"]
 
 
 @pytest.mark.long
 @pytest.mark.parametrize(
     ("action", "token"),
     [
-        ("asks for a write that is rejected: NONODE", "✗"),
-        ("asks for a multi that is refused and changes nothing: NONODE in part 1 of 2", "✗"),
-        ("请求写入，但被拒绝：NONODE", "✗"),
-        ("writes 'asks for a write that is rejected: NONODE' to /a", "✓"),
+        ("asks for a write that is rejected: NONODE", "rejected"),
+        ("asks for a multi that is refused and changes nothing: NONODE in part 1 of 2", "rejected"),
+        ("请求写入，但被拒绝：NONODE", "rejected"),
+        ("writes 'asks for a write that is rejected: NONODE' to /a", "done"),
     ],
 )
 def test_an_earlier_release_has_recorded_the_error_in_the_sentence(action: str, token: str, tmp_path: Path) -> None:
