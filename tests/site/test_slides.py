@@ -60,10 +60,12 @@ def test_a_chapter_leads_to_slides_that_ask_before_they_answer_and_survive_a_rel
     shown(browser)
     press(browser, "]]]", Keys.PAGE_DOWN * 3)
     question = shown(browser, ".slide-question")
+    assert shown(browser, ".slide-context") != question, "a question comes with its premise"
     assert not browser.find_elements(By.CSS_SELECTOR, ".slide-right")
     press(browser, Keys.PAGE_DOWN)
     browser.refresh()
     assert "both are possible" in shown(browser, ".slide-right")
+    assert shown(browser, ".slide-context") == question
     press(browser, Keys.PAGE_UP)
     assert shown(browser, ".slide-question") == question
     assert browser.execute_script(UNREADABLE) == []

@@ -94,8 +94,13 @@ def _pictures(frame: Frame, size: Size) -> dict[int, Picture]:
     keys = []
     height = 0
     for scene, canvas, strip in zip(scenes, canvases, strips, strict=True):
-        canvas.put("phases", strip, size.margin, LINE_GAP)
-        bottom = _draw(canvas, scene, plans[type(scene.board.body)])
+        plan = plans[type(scene.board.body)]
+        bottom = _draw(canvas, scene, plan)
+        if strip.height and strip.height + LINE_GAP > plan.top:  # the story of this branch has kept no room for it
+            canvas.put("phases", strip, size.margin, bottom + LINE_GAP)
+            bottom += strip.height + 2 * LINE_GAP
+        else:
+            canvas.put("phases", strip, size.margin, LINE_GAP)
         key = key_of(scene, size, has_marks=not size.is_narrow and any(map(MARKED.search, canvas.parts())))
         keys.append(key)
         height = max(height, ceil(bottom + (key.height + LINE_GAP if key.height else 0)))
@@ -148,13 +153,15 @@ def _plans_of_branch(frames: dict[type, Frame], size: Size, strips: list[Piece],
     """Plans that keep the seats of the story.
 
     A branch may need room that its story did not, for example for another client. The story remembers that, because a
-    branch is drawn a few rounds at a time, and a node that has made way must not jump back in the next few.
+    branch is drawn a few rounds at a time, and a node that has made way must not jump back in the next few. Seats
+    are kept only once there have been messages, because a picture without any has no room for them.
     """
     key = ("plans of branches", size, language())
     if key not in story.layouts:
         story_scenes, story_frames = _staged(story)
         story.layouts[key] = _plans(story_frames, size, _strips(story_scenes, size), {})
-    plans = _plans(frames, size, strips, story.layouts[key])
+    earlier = {kind: plan for kind, plan in story.layouts[key].items() if plan.company.has_traffic}
+    plans = _plans(frames, size, strips, earlier)
     story.layouts[key].update(plans)
     return plans
 

@@ -207,15 +207,17 @@ class Traffic:
         reach = share if arrow.fate == "flying" else line.reach
         svg = shaft(line.way, reach, arrow.fate, tone_of_arrow(arrow, self.scene), has_end=not line.is_at_cut)
         svg += _resting_token(moved(piece.svg, -piece.width / 2, -piece.height / 2), line.way.at(share))
-        self._add_message(f"message {arrow.sender} {arrow.to} {number}", svg, arrow)
+        layer = Layer.LINES if placed and not arrow.is_faint else Layer.LOWER_LINES  # a token may lie across the others
+        self._add_message(f"message {arrow.sender} {arrow.to} {number}", svg, arrow, layer)
 
-    def _add_message(self, key: str, svg: str, arrow: Arrow) -> None:
+    def _add_message(self, key: str, svg: str, arrow: Arrow, layer: Layer = Layer.LINES) -> None:
         data = [("from", arrow.sender), ("to", arrow.to), ("name", arrow.name), ("fate", arrow.fate)]
         classes = "arrow earlier" if arrow.is_earlier else "arrow"
         if arrow.is_faint or arrow.is_earlier:
             classes += " quiet"
-        is_below = arrow.is_faint or 'class="token"' not in svg  # a token may lie across such a line
-        self.canvas.add(key, svg, layer=Layer.LOWER_LINES if is_below else Layer.LINES, classes=classes, data=data)
+        if arrow in self._arrows:  # an animation needs the order in which the messages happened
+            data.append(("order", str(self._arrows.index(arrow))))
+        self.canvas.add(key, svg, layer=layer, classes=classes, data=data)
 
     def _wanted_place(self, line: Line, piece: Piece) -> float:
         """A token rests near its receiver, or near its sender if it is one of several answers.

@@ -97,11 +97,7 @@ class Lanes:
 
         self._bands: dict[Split, dict[int | None, Band]] = dict(earlier._bands) if earlier else {}
         self.bottom = top
-        # The whole network comes last, so that it can spread over the height that the partitions need.
-        for split in sorted(dict.fromkeys(map(_split_of, frame.scenes)), key=len, reverse=True):
-            scenes = [scene for scene in frame.scenes if _split_of(scene) == split]
-            self._bands[split] = self._sides(scenes) if split else {None: self._whole()}
-            self.bottom = max(self.bottom, *(band.bottom for band in self._bands[split].values()))
+        self._seat_everybody(frame)
         # Most lanes look as they did in an earlier round. The keys are the arguments of `_lane`.
         self._drawn_lanes: dict[Hashable, tuple[Canvas, Seat | None]] = {}
 
@@ -148,6 +144,13 @@ class Lanes:
         return self._holder_depth if name == self.holder else self._heights[name] / 2
 
     # -- who stands where --
+
+    def _seat_everybody(self, frame: Frame) -> None:
+        """The whole network comes last, so that it can spread over the height that the partitions need."""
+        for split in sorted(dict.fromkeys(map(_split_of, frame.scenes)), key=len, reverse=True):
+            scenes = [scene for scene in frame.scenes if _split_of(scene) == split]
+            self._bands[split] = self._sides(scenes) if split else {None: self._whole()}
+            self.bottom = max(self.bottom, *(band.bottom for band in self._bands[split].values()))
 
     def _whole(self) -> Band:
         """The places while the network is whole. Speech stands above all nodes."""

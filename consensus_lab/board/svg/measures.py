@@ -58,10 +58,7 @@ class Measures:
         self._words_widths: dict[int, float] = {}  # by their room. Each room is tried with several styles of cells.
         self._row_names = [name for name in lanes if name in frame.rows and name not in company.cards]
         columns = Columns(frame, size)
-        self.has_traffic: bool = any(scene.arrows or scene.cuts for scene in frame.scenes)
-        if earlier and self.has_traffic and not earlier.has_traffic:
-            earlier = None  # it has kept no room for lines
-        self.has_traffic |= bool(earlier and earlier.has_traffic)
+        self.has_traffic = company.has_traffic
 
         wing_cards = [card for name in wings for card in company.cards.get(name, ())]
         self.wings: Wings = earlier.wings if earlier and earlier.wings.edge else self._wings_for(wing_cards, columns)
@@ -116,7 +113,7 @@ class Measures:
             return width, width
         if not self.has_traffic:
             return self.size.margin, self.size.margin + 150
-        least, most = (70, 120) if self.size.is_narrow else (NARROWEST_CHANNEL, 230)
+        least, most = (70, 120) if self.size.is_narrow else (NARROWEST_CHANNEL, 230 if self.wings.edge else 200)
         return max(least, least_channel(frame.scenes, self.size)), most
 
     def _choose(self, columns: Columns, room: float, earlier: _Choice | None) -> _Choice:

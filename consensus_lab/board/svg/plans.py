@@ -22,12 +22,12 @@ Plan = Ring | Lanes
 def plan_for(frame: Frame, size: Size, top: float, earlier: Plan | None = None) -> Plan:
     """A plan that begins at the height `top`. All scenes of the frame must have the same kind of body.
 
-    It keeps the size and the seats of an `earlier` plan. Without one, it is drawn tighter if it would be too high.
+    It keeps the top, the size and the seats of an `earlier` plan. Without one, it is drawn tighter if it would be too high.
     """
-    guests = tuple(earlier.company.guests) if earlier else ()
-    if ("company", guests) not in frame.layouts:  # it is the same in all sizes
-        frame.layouts["company", guests] = Company(frame, guests)
-    company: Company = frame.layouts["company", guests]
+    if "company" not in frame.layouts:  # it is the same in all sizes
+        frame.layouts["company"] = Company(frame, earlier.company if earlier else None)
+    company: Company = frame.layouts["company"]
+    top = earlier.top if earlier else top
     if isinstance(earlier, Lanes):
         return Lanes(frame, company, earlier.size, top, earlier)
     if ring := _ring_for(frame, company, size, top, earlier):

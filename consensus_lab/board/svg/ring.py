@@ -10,13 +10,14 @@ from math import cos, pi, sin
 
 from consensus_lab.board.slide import Card, Scene
 from consensus_lab.board.svg.nodes import draw_node, fading, words_of
-from consensus_lab.board.svg.parts import Canvas, Piece, clamp, grown, meets_box, meets_point
+from consensus_lab.board.svg.parts import Canvas, Piece, clamp, column, grown, meets_box, meets_point
 from consensus_lab.board.svg.seats import Company, Seat, Stage
 from consensus_lab.board.svg.shapes import Box, Point, Size, around
+from consensus_lab.board.svg.symbols import tally_of
 
 LINE_ROOM = 12
 """Words keep this far from the straight line between two nodes, because crossing messages bend away from it."""
-WORDS_HEIGHT = 66
+WORDS_HEIGHT = 70
 """The least room for the words of a node, so that those of a branch fit as well."""
 
 
@@ -29,8 +30,9 @@ class Ring:
         """`speech` is the height of the row for speech, which lies above the ring."""
         self.company = company
         self.size = size
-        self.top = top + speech
-        self.speech_y = top + speech / 2
+        self.top = top
+        speech = max(speech, earlier.speech if earlier else 0)
+        self.speech: float = speech
         self.radius = (22 if size.is_narrow else 34 if len(names) <= 3 else 29) + size.rim
         self.room = 150 if size.is_narrow else 168
         self.centers = dict(zip(names, self._centers(len(names)), strict=True))
@@ -41,7 +43,7 @@ class Ring:
         shapes = [around(x, y, 0, 2 * self.radius) for x, y in self.centers.values()]
         everything = [*shapes, *self.boxes.values()]
         highest = min(box.top for box in everything)
-        self.shift: float = max(earlier.shift, self.top - highest) if earlier else self.top + size.margin - highest
+        self.shift: float = max(earlier.shift, top + speech - highest) if earlier else top + speech - highest
         self.bottom = self.shift + max(box.bottom for box in everything) + size.margin
 
     def _centers(self, count: int) -> list[Point]:
@@ -63,7 +65,11 @@ class Ring:
         return 1 if self.centers[name][0] < self.size.width / 2 - 1 else 0
 
     def _words(self, card: Card) -> Piece:
-        return words_of(card, self.size, self.room, self._align(card.name))
+        """A ring has room for large dots below the words of a tally."""
+        align = self._align(card.name)
+        words = words_of(card._replace(standing=card.standing._replace(tally=None)), self.size, self.room, align)
+        tally = tally_of(card.standing.tally, self.size, self.room, align) if card.standing.tally else Piece()
+        return column([words, tally], align, gap=2)
 
     def _box_for_words(self, name: str) -> Box:
         """Room for the most words that a node ever has, away from every line that it could have."""
@@ -107,7 +113,7 @@ class Ring:
             left = box.left + (box.width - words.width) * self._align(name)
             top = clamp(y - words.height / 2, box.top, box.bottom - words.height)  # as near to the node as can be
             canvas.put(f"words {name}", words, left, top + self.shift, name, fading(card))
-        return Stage(seats, Box(0, self.top, self.size.width, self.bottom), self.speech_y)
+        return Stage(seats, Box(0, self.top, self.size.width, self.bottom), self.top + self.speech / 2)
 
 
 def _points_between(start: Point, end: Point) -> list[Point]:

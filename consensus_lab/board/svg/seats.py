@@ -176,7 +176,10 @@ def _with_sliding_axis(scene: Scene) -> Scene:
 class Company:
     """The nodes and the guests of a frame."""
 
-    def __init__(self, frame: Frame, earlier_guests: Sequence[str] = ()) -> None:
+    def __init__(self, frame: Frame, earlier: Company | None = None) -> None:
+        """The guests of an `earlier` frame of the same run stay."""
+        earlier_guests = earlier.guests if earlier else []
+        self.has_traffic = earlier is not None or any(scene.arrows or scene.cuts for scene in frame.scenes)
         self.nodes = frame.nodes
         ends: Counter[str] = Counter()
         for scene in frame.scenes:
@@ -189,7 +192,7 @@ class Company:
                 if not any(name in self.nodes or name in ends for name in side if not is_outside(name)):
                     ends.update(side[:1])
         names = dict.fromkeys([*earlier_guests, *(name for name, _ in ends.most_common())])  # the busiest comes first
-        self.guests = [name for name in names if name not in self.nodes]
+        self.guests: list[str] = [name for name in names if name not in self.nodes]
         self.cards: dict[str, set[Card]] = {name: set() for name in (*self.guests, *self.nodes)}
         """All cards that each of them ever has."""
         self._present = {id(scene): self._cards_in(scene) for scene in frame.scenes}

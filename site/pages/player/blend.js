@@ -64,6 +64,7 @@
    */
   function scheduleOf(oldParts, newParts) {
     const arrows = [...newParts.values()].filter((part) => part.matches(".arrow:not(.earlier)"));
+    arrows.sort((one, other) => Number(one.dataset.order ?? 0) - Number(other.dataset.order ?? 0));
     const delivered = arrows.filter(({ dataset }) => dataset.fate === "arrived" || dataset.fate === "refused");
     const timePasses = !delivered.length && [...newParts].some(([key, part]) => drains(oldParts.get(key), part));
     const start = timePasses ? WAITING : 0;
@@ -171,6 +172,7 @@
     const ghost = /** @type {Part} */ (old.cloneNode(true));
     for (const name of ghost.getAttributeNames()) if (name !== "transform") ghost.removeAttribute(name);
     ghost.setAttribute("class", old.matches(".bystander") ? "tp-ghost bystander" : "tp-ghost");
+    ghost.classList.toggle("quiet", old.matches(".quiet"));
     ghost.setAttribute("aria-hidden", "true");
     for (const hit of ghost.querySelectorAll(".lab-hit")) hit.remove();
     return ghost;

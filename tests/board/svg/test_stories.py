@@ -4,14 +4,16 @@ No text covers an arrow, a node or other text, all that a scene says is in sight
 """
 
 import random
+from collections import Counter
 from contextlib import suppress
+from itertools import groupby
 
 import pytest
 
 from consensus_lab.board.branches import leave_story, next_round
 from consensus_lab.board.deck import Deck, deck_of
-from consensus_lab.board.slide import Frame
-from consensus_lab.board.svg import NARROW, WIDE, picture
+from consensus_lab.board.slide import Frame, Slide
+from consensus_lab.board.svg import NARROW, WIDE, Size, picture, svg
 from consensus_lab.board.svg.export import export_deck, slides_of
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.scenarios.catalogue import scenario_files
@@ -20,7 +22,8 @@ from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim import Impossible, World
 from consensus_lab.sim.faults import Drop
 from consensus_lab.sim.reading import BadChoice, read_choice
-from tests.board.svg.reading import Reading, faults_of, jumps_in
+from consensus_lab.site.browser.live_story import LiveStory
+from tests.board.svg.reading import SEAT, Reading, faults_of, jumps_in
 
 pytestmark = pytest.mark.long
 
@@ -90,6 +93,43 @@ def test_no_text_covers_anything_in_a_random_branch(seed):
         deck, first, story = random_branch(seed)
         details = seed % 3 == 2
         assert faults_in(deck, first, details=details, story=slides_of(story, details=details)[0].frame) == []
+
+
+def room_taken(slides: list[Slide], size: Size) -> Counter[str]:
+    """Which nodes and lanes these pictures have, and the greatest height of each kind of text in them."""
+    most: Counter[str] = Counter()
+    for slide in slides:
+        reading = Reading(svg(slide, size))
+        most |= Counter(key for key in reading.parts if key.startswith(("node ", "lane ")))
+        for key, texts in groupby(reading.texts, key=lambda text: text.part):
+            boxes = [text.box for text in texts]
+            if key.startswith(("words ", "cell ", "header", "bubble", "verdict ")):
+                kind = "cell" if key.startswith("cell ") else key
+                height = max(box.bottom for box in boxes) - min(box.top for box in boxes)
+                most[kind] = max(most[kind], round(height))
+    return most
+
+
+@pytest.mark.sample(every=25)
+@pytest.mark.parametrize("seed", range(BRANCHES))
+def test_a_random_branch_keeps_the_seats_of_its_story_unless_it_needs_more_room(seed):
+    deck, first, story = random_branch(seed)
+    told = slides_of(story)
+    branch = slides_of(deck, first, story=told[0].frame)
+    for size in (WIDE, NARROW):
+        if jumps := jumps_in(told + branch, size):
+            assert room_taken(branch, size) - room_taken(told, size), jumps
+
+
+@pytest.mark.parametrize("story", ["raft/normal", "zab/new-leader", "paxos/value-adopted", "two-phase-commit/commits"])
+def test_the_page_gets_the_seats_of_the_story_with_any_few_rounds_of_a_live_run(story):
+    live = LiveStory(story)
+    live.follow({}, lambda *_: None)
+    run = live.runs[0]
+    for at, told in enumerate(slides_of(deck_of(live.story))):
+        (alone,) = live._part_for_page(run, {"round": at}, rounds_around=0)["deck"]["rounds"]
+        for name, size in (("wide", WIDE), ("narrow", NARROW)):
+            assert set(SEAT.findall(alone[name])) <= set(SEAT.findall(svg(told, size)))
 
 
 def test_lines_keep_clear_of_the_nodes_on_a_ring():
