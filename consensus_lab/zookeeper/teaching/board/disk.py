@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 
 from consensus_lab.kernel import View
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Board, Brace, Chip, Column, Grid, Look, tone_number
+from consensus_lab.presentation.picture import Board, Brace, Chip, Column, Grid, tone_number
 from consensus_lab.zookeeper.core.txn_log_format import zxid_of
 from consensus_lab.zookeeper.core.txns import decode_txn
 from consensus_lab.zookeeper.teaching.board.reading import ZooKeeperWorld, configured_server, operation_name, quoted
@@ -41,8 +41,9 @@ class _Transaction(NamedTuple):
 
 def files_board(view: View) -> Board:
     """Draw a column for each transaction. The cast's initial nodes and sessions are in no file, and are left out."""
+    world = ZooKeeperWorld(view)
     journal = view.journal(SERVER)
-    transactions = _transactions(journal, ZooKeeperWorld(view).unwritten_records())[-LATEST_TXNS:]
+    transactions = _transactions(journal, world.unwritten_records())[-LATEST_TXNS:]
     snapshot_zxid = max((record.zxid for record in journal if isinstance(record, Saved)), default=0)
 
     rows = [tr("transaction"), tr("log file")]
@@ -52,16 +53,21 @@ def files_board(view: View) -> Board:
 
     # A restart loads the newest snapshot, and replays the transactions on disk that come after it.
     to_replay = [txn.zxid for txn in transactions if txn.is_on_disk and txn.zxid > snapshot_zxid]
-    brace = Brace(to_replay[0], to_replay[-1], tr("a restart replays this")) if to_replay else None
-    legend = (
-        Chip(tr("not on disk yet"), "ink", "dashed"),
-        Chip(tr("on disk"), "ink", "hollow"),
-        Chip(tr("a file"), "ink", "solid"),
-    )
     title = tr("zk's disk") if SERVER in view.processes else tr("zk is down")
+    replay = tr("a restart replays this")
+    if _has_just_restarted(world):
+        title = tr("zk restarts")
+        replay = tr("replayed just now")
+    brace = Brace(to_replay[0], to_replay[-1], replay) if to_replay else None
     grid = Grid(tuple(rows), columns, _cells(transactions, snapshot_zxid), brace, title=title)
     # A client's attempts to connect have nothing to do with the disk.
-    return Board({}, grid, _note(view, journal, snapshot_zxid), legend, on_arrows={"Connect": ""})
+    return Board({}, grid, _note(view, journal, snapshot_zxid), on_arrows={"Connect": ""})
+
+
+def _has_just_restarted(world: ZooKeeperWorld) -> bool:
+    """Whether the server is up again, and no client has reconnected yet."""
+    has_served = any(entry.after.connected for entry in world.server_history(most=None))
+    return SERVER in world.up and world.has_server_restarted() and not has_served
 
 
 def _transactions(journal: Sequence[Logged | Saved], unwritten_records: Sequence[Logged | Saved]) -> list[_Transaction]:
@@ -90,8 +96,8 @@ def _cells(transactions: Sequence[_Transaction], snapshot_zxid: int) -> dict[tup
     """
     cells = {}
     for txn in transactions:
-        look: Look = "hollow" if txn.is_on_disk else "dashed"
-        cells[tr("transaction"), txn.zxid] = Chip(_label(txn.record), "ink", look, fleeting=True)
+        # A transaction that a crash takes away is struck out.
+        cells[tr("transaction"), txn.zxid] = Chip(_label(txn.record), "ink", "hollow", fleeting=txn.is_on_disk)
         if not txn.is_on_disk:
             cells[tr("log file"), txn.zxid] = Chip(tr("not yet"), "amber", "dashed")
         else:

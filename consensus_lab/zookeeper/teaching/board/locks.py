@@ -19,10 +19,13 @@ from consensus_lab.zookeeper.teaching.board.reading import Client
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import STORE
 from consensus_lab.zookeeper.teaching.simulation.events import SessionExpired
+from consensus_lab.zookeeper.teaching.simulation.live_server import ServerView, Znode
 from consensus_lab.zookeeper.wire.paths import parent_of
 
 CONTENDER = re.compile(r"__r?lock__\d+$")
 """The end of the name of a node that stands in line for a lock, as in ``/lock/c1__lock__0000000003``."""
+READER = "__rlock__"
+"""The part of such a name that marks a client who only wants to read."""
 SINGLE_NODE_LOCKS = ("/lock", "/master", "/leader")
 """An ephemeral node with such a name is a lock by itself."""
 ELECTION_NAME = re.compile("elect|leader|master")
@@ -77,6 +80,29 @@ def has_left_election(client: Client) -> bool:
         return False
     last_path = deleted_paths[-1]
     return CONTENDER.search(last_path) is not None and is_election([parent_of(last_path)])
+
+
+def has_released_lock(client: Client) -> bool:
+    """Whether the last node that a client has deleted was its node in the line for a lock that it has held."""
+    deleted_paths = client.deleted_paths(most=None)
+    if not deleted_paths or not CONTENDER.search(deleted_paths[-1]) or has_left_election(client):
+        return False
+    return any(entry.after.holds for entry in client.history(most=None))
+
+
+def line_of(lock: str, server: ServerView) -> list[Znode]:
+    """The nodes that stand in line for the lock with this path, beginning with the first."""
+    nodes = [node for node in server.nodes if parent_of(node.path) == lock and CONTENDER.search(node.path)]
+    return sorted(nodes, key=lambda node: node.path[-DIGITS:])
+
+
+def is_turn_of(path: str, server: ServerView) -> bool:
+    """Whether this node gives its owner a lock: it is first in line, or it is a reader with only readers ahead."""
+    line = [node.path for node in line_of(parent_of(path), server)]
+    if path not in line:
+        return False
+    ahead = line[: line.index(path)]
+    return all(READER in path and READER in other for other in ahead)
 
 
 # -- sections that a recipe declares -----------------------------------------------------------------------------------

@@ -13,9 +13,12 @@ from math import ceil
 from consensus_lab.kernel import View
 from consensus_lab.language.sentences import counted, tr
 from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Standing, not_on_disk, tone_number
-from consensus_lab.zookeeper.teaching.board.reading import ZooKeeperWorld, connection_chip, saved_by_server
+from consensus_lab.zookeeper.client.states import KeeperState
+from consensus_lab.zookeeper.teaching.board.reading import Client, ZooKeeperWorld, connection_chip, saved_by_server
+from consensus_lab.zookeeper.teaching.board.stakes import stake
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
+from consensus_lab.zookeeper.teaching.simulation.events import Cause, StateChanged
 from consensus_lab.zookeeper.teaching.simulation.live_server import NOBODY
 from consensus_lab.zookeeper.teaching.simulation.server_process import TICK_SECONDS
 
@@ -42,6 +45,10 @@ def sessions_board(view: View) -> Board:
         # A session that the client has left behind in a restart lives on until it expires.
         if any(session in deadlines for session in sessions[:-1]):
             standings[client.name] = Standing(facts=(Chip(tr("old session is alive"), "amber"),))
+        elif _is_unaware_of_expiry(client):
+            standings[client.name] = Standing(facts=(stake(tr("unaware of the end")),))
+        else:
+            standings[client.name] = Standing(facts=tuple(silence_noticed_by(client)))
 
     headings = {
         SESSION: tr("session"),
@@ -73,6 +80,23 @@ def deadlines_of(world: ZooKeeperWorld) -> Deadlines:
             # A paused server ends no session, so one that is overdue lasts at least until now.
             deadlines[session] = max(due_at, world.now)
     return deadlines
+
+
+def silence_noticed_by(client: Client) -> list[Chip]:
+    """The reason why a client has given up its connection, if that was the server's silence."""
+    if client.state is not KeeperState.CONNECTING:
+        return []
+    for entry in reversed(client.history(most=None)):
+        for event in entry.outcome.events:
+            if isinstance(event, StateChanged):
+                return [Chip(tr("hears nothing from zk"), "amber")] if event.cause is Cause.SILENCE else []
+    return []
+
+
+def _is_unaware_of_expiry(client: Client) -> bool:
+    world = client.world
+    has_expired = world.server.has_ended(client.session) and client.session not in world.closed_sessions()
+    return has_expired and client.state in (KeeperState.CONNECTED, KeeperState.CONNECTING)
 
 
 # -- the rows ----------------------------------------------------------------------------------------------------------

@@ -12,6 +12,7 @@ from consensus_lab.presentation.picture import Board, Chip, Item, Path, Standing
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS
 from consensus_lab.zookeeper.teaching.board import locks
+from consensus_lab.zookeeper.teaching.board.answers import answered_calls, current_copy
 from consensus_lab.zookeeper.teaching.board.reading import (
     Client,
     ZooKeeperWorld,
@@ -20,13 +21,14 @@ from consensus_lab.zookeeper.teaching.board.reading import (
     reason,
     saved_by_server,
 )
-from consensus_lab.zookeeper.teaching.board.sessions import deadlines_of
+from consensus_lab.zookeeper.teaching.board.sessions import deadlines_of, silence_noticed_by
+from consensus_lab.zookeeper.teaching.board.stakes import STALE, WAKE_UPS, stake, stakes_of
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER, STORE
 from consensus_lab.zookeeper.teaching.simulation.events import CallsLost, WatchFired
 from consensus_lab.zookeeper.teaching.simulation.live_server import ServerView, Znode
 from consensus_lab.zookeeper.teaching.simulation.store_process import Store
-from consensus_lab.zookeeper.teaching.words.messages import is_list, is_receipt
+from consensus_lab.zookeeper.teaching.words.messages import is_list, is_receipt, unnumbered_write
 from consensus_lab.zookeeper.wire.paths import SPECIAL, parent_of
 
 MOST_NODES = 48
@@ -52,7 +54,11 @@ def tree_board(view: View) -> Board:
     # The arrow of a write to the store usually shows its fencing token: "Write no. 3". If the store ignores tokens, we
     # replace the label of the message Write by its bare name.
     arrow_labels = {} if world.shows_fencing_tokens else {"Write": "Write"}
+    reworded = {(client.name, name): unnumbered_write() for client in world.clients for name in arrow_labels}
     standings = {client.name: _standing(client) for client in world.clients}
+    store = world.up.get(STORE)
+    if isinstance(store, Store):
+        standings[STORE] = Standing(facts=_store_facts(world, store))
     return Board(
         _badges(world),
         tree,
@@ -60,7 +66,8 @@ def tree_board(view: View) -> Board:
         _legend(world, items),
         on_arrows=arrow_labels,
         standings=standings,
-        details=frozenset({"session"}),
+        details=frozenset({"session", STALE, WAKE_UPS}),
+        reworded=reworded,
     )
 
 
@@ -73,12 +80,14 @@ def _notification_counts(world: ZooKeeperWorld) -> Counter[Address]:
 
 
 def _legend(world: ZooKeeperWorld, items: Mapping[Path, Item]) -> tuple[Chip, ...]:
-    """The legend of the tree. It explains the lock holder's node and a missing node only if the picture has one."""
+    """The legend of the tree. It explains a holder's node, an orphan and a missing node only if the picture has one."""
     legend = [Chip(tr("persistent"), "ink", "hollow"), Chip(tr("ephemeral"), "teal", "hollow")]
     shows_a_holder = any(item.chip.look == "solid" for item in items.values())
     if shows_a_holder:
         has_master = any(locks.is_election(locks.held_by(client)) for client in world.clients)
         legend.append(Chip(tr("of the master") if has_master else tr("of the holder"), "green", "solid"))
+    if any(item.chip.tone == "red" for item in items.values()):
+        legend.append(Chip(tr("its owner has crashed"), "red", "hollow"))
     shows_a_missing_node = any(item.chip.tone == "grey" for item in items.values())
     if shows_a_missing_node:
         legend.append(Chip(tr("not there"), "grey", "dashed"))
@@ -115,6 +124,8 @@ def _item(world: ZooKeeperWorld, node: Znode) -> Item:
     owner = world.server.client_of(node.owner)  # empty for a persistent node
     if owner and _is_node_of_holder(Client(world, owner), node):
         chip = Chip(_name(node.path), "green", "solid")
+    elif _is_orphaned(world, node):
+        chip = Chip(_name(node.path), "red", "hollow")
     else:
         chip = Chip(_name(node.path), "teal" if owner else "ink", "hollow")
 
@@ -153,6 +164,12 @@ def _has_recent_set_data(world: ZooKeeperWorld, path: str) -> bool:
     """Whether the server has recently received a request to write the data of this node."""
     requests = [entry.received.message for entry in world.server_history()]
     return any(isinstance(request, m.SetData) and request.path == path for request in requests)
+
+
+def _is_orphaned(world: ZooKeeperWorld, node: Znode) -> bool:
+    """Whether this is an ephemeral node whose owner has crashed, so that it lingers until the session expires."""
+    owner = world.server.client_of(node.owner)
+    return bool(owner) and (owner not in world.up or _belongs_to_old_session(world, node))
 
 
 def _belongs_to_old_session(world: ZooKeeperWorld, node: Znode) -> bool:
@@ -214,27 +231,35 @@ def _badges(world: ZooKeeperWorld) -> dict[Address, Chip]:
 
 
 def _standing(client: Client) -> Standing:
-    """How a client is drawn. One that believes that it holds a lock steps forward."""
+    """How a client is drawn. One that believes that it holds a lock is filled, like a leader."""
     if client.name == client.world.graders_client():
         return Standing()
     if not client.is_up:
         return Standing(facts=tuple(_fate_of_silent_session(client)))
-    facts = []
     is_stale = locks.is_stale_holder(client)
+    facts = [Chip(tr("session is over"), "red")] if is_stale else stakes_of(client) or _wait_for_own_orphan(client)
     place = _place_in_line(client)
     held_sections = locks.held_by(client)
-    if is_stale:
-        facts.append(Chip(tr("session is over"), "red"))
-    elif place and not held_sections:
-        facts.append(Chip(tr("number {place} in line", place=place)))
     if not is_stale:
-        facts += _fate_of_silent_session(client)
+        facts += silence_noticed_by(client) + _fate_of_silent_session(client)
+    if place and not held_sections:
+        facts.append(Chip(tr("first in line") if place == 1 else tr("number {place} in line", place=place)))
     facts += _reason_of_refusal(client)
     if client.session and client.state is KeeperState.CONNECTED and not is_stale:
         facts.append(Chip(tr("session {session}", session=client.session), topic="session"))
     if held_sections and locks.is_lock(held_sections[0]):
         return Standing("leader", "red" if is_stale else "green", tuple(facts))
     return Standing(facts=tuple(facts))
+
+
+def _wait_for_own_orphan(client: Client) -> list[Chip]:
+    """A restarted client stands in a lock's line behind the node that it had before its crash."""
+    server = client.world.server
+    old_sessions = set(client.world.sessions_of(client.name)) - {client.session}
+    for path in client.ephemeral_paths():
+        if any(node.owner in old_sessions for node in locks.line_of(parent_of(path), server)):
+            return [stake(tr("behind its old node"))]
+    return []
 
 
 def _fate_of_silent_session(client: Client) -> list[Chip]:
@@ -245,7 +270,7 @@ def _fate_of_silent_session(client: Client) -> list[Chip]:
     if is_heard or not sessions:
         return []
     if world.server.has_ended(sessions[-1]):
-        return [Chip(tr("session is over"), "red")]
+        return [stake(tr("session is over"))]
     deadline = deadlines_of(world).get(sessions[-1])
     if deadline is None:
         return []
@@ -256,8 +281,17 @@ def _reason_of_refusal(client: Client) -> list[Chip]:
     """Why the last request of a client was refused, as long as its badge says that it was."""
     if _client_badge(client).text != tr("rejected"):
         return []
-    refusal = client.recently_read(m.Refused)[-1]
-    return [Chip(reason(refusal.error), "red")] if isinstance(refusal, m.Refused) else []
+    error = answered_calls(client)[-1].error
+    brief_reasons = {
+        "NODEEXISTS": tr("node already exists"),
+        "BADVERSION": tr("wrong version"),
+        "NOAUTH": tr("no permission"),
+        "NOCHILDRENFOREPHEMERALS": tr("parent is ephemeral"),
+        "SESSIONEXPIRED": tr("session is over"),
+        "BADARGUMENTS": tr("invalid request"),
+        "INVALIDACL": tr("invalid request"),
+    }
+    return [Chip(brief_reasons.get(error, reason(error)), "red")]
 
 
 def _place_in_line(client: Client) -> int:
@@ -266,12 +300,8 @@ def _place_in_line(client: Client) -> int:
     if len(own_paths) != 1:
         return 0
     own_path = own_paths[0]
-    line = [
-        node.path
-        for node in client.world.server.nodes
-        if parent_of(node.path) == parent_of(own_path) and locks.CONTENDER.search(node.path)
-    ]
-    return sorted(line, key=_key).index(own_path) + 1
+    line = [node.path for node in locks.line_of(parent_of(own_path), client.world.server)]
+    return line.index(own_path) + 1
 
 
 def _client_badge(client: Client) -> Chip:
@@ -285,26 +315,51 @@ def _client_badge(client: Client) -> Chip:
         return Chip(tr("writes"))
     if client.ended and client.state is not KeeperState.EXPIRED_SESSION:
         return _ended_badge(client)
+    if _has_stepped_down(client):
+        return Chip(tr("no longer master"), "amber")
     if client.state is not KeeperState.CONNECTED:
         return connection_chip(client.state)
     if not client.has_recipe and _has_just_lost_a_call(client):
         return Chip(tr("no answer"), "amber")
-    messages = client.recently_read(m.Event, m.Reply, m.Refused)
-    if messages and isinstance(messages[-1], m.Event):  # the last thing it has heard is a watch's notification
+    if _is_just_woken(client):
         return Chip(tr("woken"), "amber")
-    return _waiting_badge(client) if client.has_recipe else _last_answer_badge(messages)
+    return _waiting_badge(client) if client.has_recipe else _last_answer_badge(client)
+
+
+def _is_just_woken(client: Client) -> bool:
+    """Whether the last thing that a client has heard is a notification. A recipe that was busy has not been woken."""
+    for entry in reversed(client.history_without_pings()):
+        if entry.before.state is KeeperState.CONNECTED and isinstance(entry.received, m.Event | m.Reply | m.Refused):
+            was_busy = client.has_recipe and bool(entry.before.pending)
+            return isinstance(entry.received, m.Event) and not was_busy
+    return False
+
+
+def _has_stepped_down(client: Client) -> bool:
+    """Whether a client was the master until it lost its connection, and is still without one."""
+    if client.state is not KeeperState.CONNECTING:
+        return False
+    for entry in reversed(client.history(most=None)):
+        if entry.before.state is KeeperState.CONNECTED:
+            return locks.is_election(entry.before.holds)
+    return False
 
 
 def _holder_badge(client: Client, held: tuple[str, ...]) -> Chip:
     """The status label of a client that believes it is in the critical sections `held`.
 
-    It is an old holder if its session has ended, so that it has really lost its lock.
+    If its session has ended, it has really lost its lock. Once it can know that, it is an old holder.
     """
     is_master = locks.is_election(held)
     if locks.is_stale_holder(client):
+        has_closed_session = client.state is KeeperState.CLOSED or client.session in client.world.closed_sessions()
+        if client.state is not KeeperState.EXPIRED_SESSION and not has_closed_session:
+            return Chip(tr("thinks it is master") if is_master else tr("thinks it is holder"), "red")
         return Chip(tr("old master") if is_master else tr("old holder"), "red")
     if not locks.is_lock(held[0]):
         return Chip(tr("at work"), "green")
+    if not client.world.is_running(client.name):
+        return Chip(tr("master, but paused") if is_master else tr("holder, but paused"), "green")
     return Chip(tr("master") if is_master else tr("holds the lock"), "green")
 
 
@@ -312,6 +367,8 @@ def _ended_badge(client: Client) -> Chip:
     """The status label of a client whose recipe has returned or has raised an error."""
     if client.ended.startswith("raised"):
         return Chip(tr("failed"), "red")
+    if locks.has_released_lock(client):
+        return Chip(tr("released the lock"), "grey")
     return Chip(tr("has left") if locks.has_left_election(client) else tr("finished"), "grey")
 
 
@@ -351,30 +408,25 @@ def _waiting_badge(client: Client) -> Chip:
     return Chip()
 
 
-def _last_answer_badge(messages: Sequence[object]) -> Chip:
-    """The status label of a client that obeys commands, given the answers and notifications that it has received.
-
-    If the last one is an error, the label says so. Otherwise it shows the data that the client has read most recently.
-    """
-    if not messages:
+def _last_answer_badge(client: Client) -> Chip:
+    """The status label of a client that obeys commands: what it has learned from its last answer."""
+    calls = answered_calls(client)
+    if not calls:
         return Chip()
-    latest = messages[-1]
-    if isinstance(latest, m.Refused):
-        return Chip(tr("not found"), "grey") if latest.error == "NONODE" else Chip(tr("rejected"), "red")
-    if isinstance(latest, m.Reply) and is_list(latest):
-        return _list_badge(latest.value)
-
-    for message in reversed(messages):
-        match message:
-            case m.Reply((bytes() as data, _)):  # the answer to a GetData, which has the data and a Stat
-                if data:
-                    return Chip(tr("has read {data}", data=quoted(data)))
-                # The data was empty. If the client has since listed children or created a node, a reader would take
-                # "has read: empty" for the result of that later call. So we show nothing then.
-                latest_is_list_or_path = isinstance(latest, m.Reply) and isinstance(latest.value, tuple | str)
-                if message is not latest and latest_is_list_or_path:
-                    return Chip()
-                return Chip(tr("has read: empty"))
+    request, answer = calls[-1]
+    if isinstance(answer, m.Refused) and answer.error == "NONODE":
+        return Chip(tr("not found"), "grey")
+    if calls[-1].error:
+        return Chip(tr("rejected"), "red")
+    if isinstance(answer, m.Reply) and is_list(answer):
+        return _list_badge(answer.value)
+    copy = current_copy(client)
+    if copy and copy.is_written:
+        return Chip(tr("wrote {data}", data=quoted(copy.data)))
+    if copy:
+        return Chip(tr("has read {data}", data=quoted(copy.data)) if copy.data else tr("has read: empty"))
+    if isinstance(request, m.Exists):
+        return _waiting_badge(client) if request.watch else Chip(tr("found the node"))
     return Chip()
 
 
@@ -393,12 +445,23 @@ def _store_badge(world: ZooKeeperWorld) -> Chip:
     store = world.up.get(STORE)
     if not isinstance(store, Store) or store.newest < 0:  # `newest` is the highest fencing token so far, or -1
         return Chip()
-    if any(flying.message == m.Written(accepted=False) for flying in world.in_flight):
+    if _is_store_rejecting(world):
         return Chip(tr("⊘ has seen no. {token}", token=store.newest), "red")
     data = quoted(store.text.encode())
     if store.fenced:
         return Chip(tr("has {data}, no. {token}", data=data, token=store.newest))
     return Chip(tr("has {data}", data=data))
+
+
+def _is_store_rejecting(world: ZooKeeperWorld) -> bool:
+    return any(flying.message == m.Written(accepted=False) for flying in world.in_flight)
+
+
+def _store_facts(world: ZooKeeperWorld, store: Store) -> tuple[Chip, ...]:
+    """What has become of an old holder's write."""
+    if store.overwritten:
+        return (stake(tr("newer data is lost")),)
+    return (Chip(tr("rejects the write"), "red"),) if _is_store_rejecting(world) else ()
 
 
 # -- the note below the tree -------------------------------------------------------------------------------------------

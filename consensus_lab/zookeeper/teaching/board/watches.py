@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Board, Chip, Item, Path, Tree
+from consensus_lab.presentation.picture import Board, Chip, Item, Path, Standing, Tree
 from consensus_lab.zookeeper.client.states import EVENT_TYPES, KeeperState
 from consensus_lab.zookeeper.teaching.board.reading import Client, ZooKeeperWorld, connection_chip, quoted
 from consensus_lab.zookeeper.teaching.board.received_calls import calls_in
+from consensus_lab.zookeeper.teaching.board.stakes import missed_nodes
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from consensus_lab.zookeeper.teaching.simulation.events import WatchFired
@@ -45,7 +46,8 @@ def watches_board(view: View) -> Board:
         items[(heading_key,)] = Item(Chip(heading), "" if lines else tr("empty"))
         for line_key, item in lines:
             items[heading_key, line_key] = item
-    return Board(_badges(world, client), Tree(items))
+    standings = {client.name: Standing(facts=tuple(missed_nodes(client)))}
+    return Board(_badges(world, client), Tree(items), standings=standings)
 
 
 def _latest_watcher(world: ZooKeeperWorld) -> Client:
@@ -120,7 +122,7 @@ def _writes(world: ZooKeeperWorld) -> Lines:
             # A `fleeting` chip is not struck out when it later leaves the list.
             item = Item(Chip(label, "amber", "solid", fleeting=True), tr("fires a watch"))
         else:
-            item = Item(Chip(label, "grey", "dashed"), tr("no event"))
+            item = Item(Chip(label, "grey", "dashed"), tr("nobody is told"))
         lines.append((f"{number:03}", item))  # keys are sorted as text, so the number is padded with zeros
     return lines
 

@@ -22,6 +22,8 @@ MOST_STEPS = 3
 """A bubble counts the steps of a longer Multi instead of reading them out."""
 LONGEST_NAME = 12
 """A longer name of a node is shortened if it ends with a sequence number."""
+LONGEST_DATA = 8
+"""A token has room for data of this many bytes."""
 
 
 def short_path(path: str) -> str:
@@ -52,14 +54,14 @@ def _connect_speech(request: m.Connect) -> str:
 
 
 def _create_speech(request: m.Create) -> str:
-    path = request.path
+    path = short_path(request.path)
     match request.mode:
         case CreateMode.EPHEMERAL:
             return tr("Create {path}, for as long as my session lasts.", path=path)
         case CreateMode.PERSISTENT_SEQUENTIAL:
             return tr("Create a node under {parent}, with the next number.", parent=_parent(path))
         case CreateMode.EPHEMERAL_SEQUENTIAL:
-            return tr("Create a numbered node under {parent}, for as long as my session lasts.", parent=_parent(path))
+            return tr("Add a numbered node to {parent}, for as long as my session lasts.", parent=_parent(path))
     return tr("Create {path}.", path=path)
 
 
@@ -74,12 +76,28 @@ def _delete_speech(request: m.Delete) -> str:
     return tr("Delete {path}, if it has version {version}.", path=path, version=request.version)
 
 
+def _set_data_token(request: m.SetData) -> Chip:
+    if len(request.data) > LONGEST_DATA:
+        return Chip(tr("write"), look="hollow")
+    return Chip(tr("write {data}", data=quoted(request.data)), look="hollow")
+
+
 def _set_data_speech(request: m.SetData) -> str:
     path = short_path(request.path)
     data = quoted(request.data)
     if request.version == m.ANY_VERSION:
         return tr("Write {data} to {path}.", data=data, path=path)
     return tr("Write {data} to {path}, if it has version {version}.", data=data, path=path, version=request.version)
+
+
+def _read_token(request: m.Read) -> Chip:
+    if isinstance(request, m.Exists):
+        word = tr("watch") if request.watch else tr("exists?")
+    elif isinstance(request, m.GetChildren):
+        word = tr("list+watch") if request.watch else tr("list?")
+    else:
+        word = tr("read+watch") if request.watch else tr("read")
+    return Chip(word, "amber" if request.watch else "ink")
 
 
 def _read_speech(request: m.Read) -> str:
@@ -132,21 +150,25 @@ def _add_watch_speech(request: m.AddWatch) -> str:
 shown(m.Connect, token=_connect_token, speech=_connect_speech)
 shown(m.Create, token=lambda _: Chip(tr("create"), look="hollow"), speech=_create_speech)
 shown(m.Delete, token=lambda _: Chip(tr("delete"), look="hollow"), speech=_delete_speech)
-shown(m.SetData, token=lambda request: Chip(quoted(request.data), look="hollow"), speech=_set_data_speech)
-shown(m.Read, speech=_read_speech)
-shown(m.Read, token=lambda request: Chip(tr("? + watch"), "amber") if request.watch else Chip("?"))
+shown(m.SetData, token=_set_data_token, speech=_set_data_speech)
+shown(m.Read, token=_read_token, speech=_read_speech)
 shown(m.Sync, token=lambda _: Chip("sync"), speech=lambda _: tr("Please catch up with your leader."))
 shown(m.Multi, token=_multi_token, speech=_multi_speech)
-shown(m.GetAcl, token=lambda _: Chip("?"), speech=lambda sent: tr("Who may use {path}?", path=sent.path))
-shown(m.SetAcl, token=lambda _: Chip(tr("rights"), look="hollow"))
-shown(m.SetAcl, speech=lambda sent: tr("Change who may use {path}.", path=sent.path))
-shown(m.AddWatch, m.SetWatches, token=lambda _: Chip(tr("watch"), "amber"))
-shown(m.AddWatch, speech=_add_watch_speech)
-shown(m.SetWatches, speech=lambda _: tr("Set my watches again, and tell me what I have missed."))
+shown(m.GetAcl, token=lambda _: Chip(tr("rights?")), speech=lambda sent: tr("Who may use {path}?", path=sent.path))
+shown(
+    m.SetAcl,
+    token=lambda _: Chip(tr("rights"), look="hollow"),
+    speech=lambda sent: tr("Change who may use {path}.", path=sent.path),
+)
+shown(m.AddWatch, token=lambda _: Chip(tr("watch"), "amber"), speech=_add_watch_speech)
+shown(
+    m.SetWatches,
+    token=lambda _: Chip(tr("watch"), "amber"),
+    speech=lambda _: tr("Set my watches again, and tell me what I have missed."),
+)
 shown(m.Auth, token=lambda _: Chip(tr("login")), speech=lambda _: tr("Here is proof of who I am."))
 shown(m.CloseSession, token=lambda _: Chip(tr("bye")), speech=lambda _: tr("Please end my session."))
-shown(m.Ping, m.Pong, token=lambda _: Chip("♥"))
-shown(m.Ping, speech=lambda _: tr("I am still here."))
+shown(m.Ping, token=lambda _: Chip(tr("alive")), speech=lambda _: tr("I am still here, so keep my session."))
 shown(Requests, token=lambda _: Chip(tr("request"), look="hollow"), speech=lambda _: tr("My client asks for this."))
 
 
@@ -175,6 +197,8 @@ def _failure_in(reply: m.Reply) -> str:
 
 def _reply_token(reply: m.Reply) -> Chip:
     match reply.value:
+        case (bytes() as data, m.Stat()) if len(data) > LONGEST_DATA:
+            return Chip(tr("the data"), "green")
         case (bytes() as data, m.Stat()):
             return Chip(quoted(data) if data else tr("empty"), "green")
         # A client that queues for a lock has its place in line beside it, which a second number would contradict.
@@ -182,7 +206,7 @@ def _reply_token(reply: m.Reply) -> Chip:
             return Chip(tr("node {number}", number=int(path[-DIGITS:])), "green")
     if _failure_in(reply):
         return Chip(tr("rejected"), "red")
-    return Chip(tr("the list") if is_list(reply) else "✓", "green")
+    return Chip(tr("the list") if is_list(reply) else tr("ok"), "green")
 
 
 def is_list(reply: m.Reply) -> bool:
@@ -194,7 +218,11 @@ def is_list(reply: m.Reply) -> bool:
 
 def _tells_something(reply: m.Reply) -> bool:
     """Whether a reply says more than "done", so that a picture without it would be incomplete."""
-    return _reply_token(reply).text != "✓" or isinstance(reply.value, m.Stat)
+    return _reply_token(reply).text != tr("ok") or isinstance(reply.value, m.Stat)
+
+
+def _refusal_speech(refusal: m.Refused) -> str:
+    return tr("No: {reason}.", reason=reason(refusal.error))
 
 
 def _refusal_token(refusal: m.Refused) -> Chip:
@@ -208,6 +236,8 @@ def _reply_speech(reply: m.Reply) -> str:
     match reply.value:
         case m.Stat(version):
             return tr("The node is there, with version {version}.", version=version)
+        case (b"", m.Stat()):
+            return tr("The node is empty.")
         case (bytes() as data, m.Stat(version)):
             return tr("The node holds {data}, version {version}.", data=quoted(data), version=version)
         case str() as path if path.startswith("/"):
@@ -228,21 +258,35 @@ def _event_speech(event: m.Event) -> str:
 
 shown(m.Connected, token=_connected_token, speech=_connected_speech, is_always_drawn=True)
 shown(m.Reply, token=_reply_token, speech=_reply_speech, is_always_drawn=property(_tells_something))
-shown(m.Refused, token=_refusal_token, is_always_drawn=True)
-shown(m.Refused, speech=lambda sent: tr("No: {reason}.", reason=reason(sent.error)))
-shown(m.Event, token=lambda _: Chip(tr("changed"), "amber"), speech=_event_speech, is_always_drawn=True)
-shown(m.Pong, speech=lambda _: tr("I hear you."))
+shown(m.Refused, token=_refusal_token, speech=_refusal_speech, is_always_drawn=True)
+shown(m.Event, token=lambda _: Chip(tr("wake up"), "amber"), speech=_event_speech, is_always_drawn=True)
+shown(m.Pong, token=lambda _: Chip(tr("ok")), speech=lambda _: tr("I hear you."))
 shown(m.HungUp, token=lambda _: Chip(tr("bye")), speech=lambda _: tr("I am closing our connection."))
 
 
 # -- the store outside ZooKeeper ---------------------------------------------------------------------------------------
 
 
+def _write_token(write: m.Write) -> Chip:
+    return Chip(tr("write no. {token}", token=write.token), look="hollow")
+
+
+def _write_speech(write: m.Write) -> str:
+    return tr("Store {data}. My lock has the number {token}.", data=quoted(write.text.encode()), token=write.token)
+
+
+def unnumbered_write() -> tuple[Chip, str]:
+    """The token and the speech of a Write to a store that ignores its number."""
+    return Chip(tr("write"), look="hollow"), tr("Replace your data with mine.")
+
+
+def _written_token(answer: m.Written) -> Chip:
+    return Chip(tr("ok"), "green") if answer.accepted else Chip(tr("rejected"), "red")
+
+
 def _written_speech(answer: m.Written) -> str:
     return tr("Done.") if answer.accepted else tr("No: a later holder of the lock has written.")
 
 
-# A Write has a field called `token`, the fencing token, so it keeps the token that a board draws by default.
-shown(m.Write, speech=lambda write: tr("Store {data}.", data=quoted(write.text.encode())))
-shown(m.Written, token=lambda answer: Chip("✓", "green") if answer.accepted else Chip("✗", "red"))
-shown(m.Written, speech=_written_speech)
+shown(m.Write, token_on_line=_write_token, speech=_write_speech)
+shown(m.Written, token=_written_token, speech=_written_speech)
