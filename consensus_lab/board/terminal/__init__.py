@@ -48,9 +48,14 @@ class Foot(NamedTuple):
     replaces_words: bool = False
 
 
-def draw_picture(slide: Slide, width: int, height: int, *, progress: float = 1) -> Drawing:
-    """The picture alone. `progress` goes from 0, where its motion begins, to 1, which is the still."""
-    canvas = draw_scene(slide, Size(max(width, NARROWEST), height), progress=progress)
+def draw_picture(
+    slide: Slide, width: int, height: int, *, progress: float = 1, reserve: int = 1, lent_rows: int = 0
+) -> Drawing:
+    """The picture alone. `progress` goes from 0, where its motion begins, to 1, which is the still.
+
+    In this round, the picture is lower by `lent_rows`. If these are no more than the `reserve`, no node moves for them.
+    """
+    canvas = draw_scene(slide, Size(max(width, NARROWEST), height, reserve), lent_rows, progress)
     return Drawing(canvas.lines(), list(canvas.spots), len(canvas.rows), canvas.overflow)
 
 

@@ -18,7 +18,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.tui.board.lecture_pages import pages_of
 from consensus_lab.tui.board.lecture_turn import picture_of, turn_sheet
 from consensus_lab.tui.board.menus import Pressed
-from consensus_lab.tui.board.sheet import MARGIN, Canvas, Sheet, SheetScreen
+from consensus_lab.tui.board.sheet import MARGIN, STAGE, Canvas, Sheet, SheetScreen, stage_in
 from consensus_lab.tui.comparison import Comparison, TwoBoards
 from consensus_lab.tui.keys import LECTURE_GROUPS, every_key
 from consensus_lab.tui.opening import free_session, of_performance
@@ -31,6 +31,8 @@ from consensus_lab.turns.slides import TurnSlide, turns_in
 if TYPE_CHECKING:
     from consensus_lab.tui.app import SteppingApp
 
+STAGE_FOR_TWO = (170, 48)
+"""Two boards stand side by side, or below each other."""
 CARD = 74
 """The width of a card."""
 
@@ -63,7 +65,8 @@ class Talk:
             return len(self.turns[self.place].clicks) - 1
         if self.place in self.requests:
             return len(self.requests[self.place].steps) - 1
-        pages = pages_of(self.lecture.parts[self.place], self.app.size.width, self.app.size.height - 1)
+        width, height = stage_in(*self.app.size)
+        pages = pages_of(self.lecture.parts[self.place], width, height - 1)
         if pages:
             return len(pages) - 1
         runs = self.runs[self.place]
@@ -172,6 +175,9 @@ class Talk:
         votes = self.votes.get(self.place)
         keys = votes.hint if votes and not self.clicks else tr("← → go on   [ ] slides   ? help   q leave")
         foot = Sheet()
+        if self.place == 0 and self.app.size.width > width and self.app.size.height > height:
+            advice = tr("For a projector, enlarge the font until this slide fills the window (Ctrl + or ⌘ +).")
+            foot.say(advice, width, "amber")
         if self.place == 0 and self.app.current_theme.dark:
             foot.say(tr("A projector washes out dark backgrounds. T chooses another theme."), width, "grey")
         foot.say(f"{self.status}   {keys}", width, "grey")
@@ -245,6 +251,10 @@ class SlideScreen(SheetScreen):
 
     def sheet(self, width: int, height: int) -> Sheet:
         return self.talk.sheet(width, height, self.motion.progress)
+
+    def largest_stage(self) -> tuple[int, int] | None:
+        has_two_boards = len(self.talk.runs[self.talk.place]) == 2
+        return STAGE_FOR_TWO if has_two_boards else STAGE
 
     def draw(self) -> None:
         self.motion.follow(self.talk.turns.get(self.talk.place), self.talk.clicks, self._seconds_of_motion)

@@ -17,7 +17,7 @@ from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Choice, HealAll
 from consensus_lab.tui.board.menus import Menu, Offer, Pressed, of_arrow, of_node
 from consensus_lab.tui.board.page import page
-from consensus_lab.tui.board.sheet import Canvas, Sheet, SheetScreen, tone_style
+from consensus_lab.tui.board.sheet import STAGE, Canvas, Sheet, SheetScreen, tone_style
 from consensus_lab.tui.board.what_if import MENUS, Line
 from consensus_lab.tui.keys import BOARD_GROUPS, Groups, board_bindings
 from consensus_lab.tui.opening import free_session
@@ -60,6 +60,10 @@ class BoardScreen(SheetScreen):
             status = tr("esc: back to the steps")
         speed = self.speed if self.to_run else 0
         return page(self.model, self.menu, width, height, speed, status, progress=self.motion.progress)
+
+    def largest_stage(self) -> tuple[int, int] | None:
+        """The details get the whole window, so that a larger one shows more of them."""
+        return None if self.model.details else STAGE
 
     def draw(self) -> None:
         """Another story does not run by itself, and a menu closes when another world has come into sight."""

@@ -27,6 +27,8 @@ from consensus_lab.tui.textual_fixes import KeysInOrder
 
 MARGIN = 1
 GAP = 3
+STAGE = (110, 32)
+"""The most columns and rows for a slide. A larger window has it in its middle."""
 Line = list[Span]
 
 
@@ -114,6 +116,22 @@ class Sheet:
         return Sheet([*self.lines[first : first + room], sign, *self.lines[foot_top:]], [*above, *below])
 
 
+def stage_in(width: int, height: int, largest: tuple[int, int] = STAGE) -> tuple[int, int]:
+    """The size of the stage in a window of this size."""
+    widest, tallest = largest
+    return min(width, widest), min(height, tallest)
+
+
+def staged(make: Callable[[int, int], Sheet], width: int, height: int, largest: tuple[int, int] = STAGE) -> Sheet:
+    """Make a sheet for the stage, and move it to the middle of the window. One that is too tall takes more rows."""
+    stage_width, stage_height = stage_in(width, height, largest)
+    sheet = make(stage_width, stage_height)
+    top = max(min((height - stage_height) // 2, height - len(sheet.lines)), 0)
+    moved = Sheet().to(top).add(sheet.indented((width - stage_width) // 2) if width > stage_width else sheet)
+    moved.pinned = sheet.pinned
+    return moved
+
+
 # -- on the screen -----------------------------------------------------------------------------------------------------
 
 
@@ -188,7 +206,7 @@ class SheetScreen(Overlay, inherit_bindings=False):
 
     def __init__(self) -> None:
         super().__init__()
-        self.canvas = Canvas(self.sheet)
+        self.canvas = Canvas(self._sheet_in_window)
         self.motion = Motion(self, redraw=self.canvas.draw)  # a screen whose picture moves calls `motion.follow`
 
     def compose(self) -> ComposeResult:
@@ -196,6 +214,13 @@ class SheetScreen(Overlay, inherit_bindings=False):
 
     def sheet(self, width: int, height: int) -> Sheet:
         raise NotImplementedError
+
+    def largest_stage(self) -> tuple[int, int] | None:
+        """The most columns and rows for the sheet. None if it fills any window."""
+        return None
+
+    def _sheet_in_window(self, width: int, height: int) -> Sheet:
+        return staged(self.sheet, width, height, self.largest_stage() or (width, height))
 
     def draw(self) -> None:
         self.canvas.draw()

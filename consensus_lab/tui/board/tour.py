@@ -10,7 +10,7 @@ from consensus_lab.board.terminal import Span, Spot, draw_picture, motion_second
 from consensus_lab.board.tour import Action, Stop, tour_paths, tour_stops
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.tui.board.sheet import MARGIN, Canvas, Sheet, SheetScreen
+from consensus_lab.tui.board.sheet import MARGIN, STAGE, Canvas, Sheet, SheetScreen
 from consensus_lab.tui.keys import TOUR_GROUPS, every_key
 from consensus_lab.tui.screens.reports import help_dialog
 from consensus_lab.tui.steps import CONTINUE
@@ -48,6 +48,9 @@ class TourScreen(SheetScreen):
     def awaited(self) -> Action | None:
         """What the visitor must do before the tour goes on."""
         return None if self.is_over else self.stops[self.at].action
+
+    def largest_stage(self) -> tuple[int, int] | None:
+        return STAGE
 
     def draw(self) -> None:
         self.motion.follow(self, self.at, self._seconds_of_motion)

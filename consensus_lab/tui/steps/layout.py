@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from typing import NamedTuple
 
 from consensus_lab.board.slide import Slide
 from consensus_lab.board.terminal import Span, draw_picture
@@ -19,6 +20,13 @@ LOWEST_PICTURE = 8
 """If the words leave less room than this, the page scrolls."""
 Offer = tuple[str, str]
 """The words for a key, such as "← back", and its action."""
+
+
+class WordRoom(NamedTuple):
+    """The rows that the words below the pictures of a run need."""
+
+    usual: int
+    for_question: int
 
 
 def heading(title: str, status: str, width: int, tone: str = "ink") -> Sheet:
@@ -46,13 +54,29 @@ def most_rows(slides: Sequence[Slide], width: int) -> int:
     return max(len(words_of(slide, width).lines) for slide in slides)
 
 
+def _within_bounds(rows: int) -> int:
+    return max(min(rows, TALLEST_PICTURE), LOWEST_PICTURE)
+
+
 def picture_page(
-    head: Sheet, slide: Slide, words: Sheet, keys: Sheet, width: int, height: int, *, progress: float = 1
+    head: Sheet,
+    slide: Slide,
+    words: Sheet,
+    keys: Sheet,
+    width: int,
+    height: int,
+    *,
+    progress: float = 1,
+    room: WordRoom | None = None,
 ) -> Sheet:
     """A picture between a head and some words. It gets the rows that are left, and the keys stay in the last ones."""
-    free_rows = height - len(head.lines) - len(words.lines) - len(keys.lines)
-    rows = max(min(free_rows, TALLEST_PICTURE), LOWEST_PICTURE)
-    picture = Sheet(list(draw_picture(slide, width, rows, progress=progress).lines))
+    usual_rows, question_rows = room or WordRoom(len(words.lines), 0)
+    free_rows = height - len(head.lines) - len(keys.lines)
+    usual_height = _within_bounds(free_rows - usual_rows)
+    lent_rows = usual_height - _within_bounds(free_rows - len(words.lines))
+    reserve = max(question_rows - usual_rows, 1)
+    drawing = draw_picture(slide, width, usual_height, progress=progress, reserve=reserve, lent_rows=lent_rows)
+    picture = Sheet(list(drawing.lines))
     page = Sheet().add(head).add(picture)
     if len(page.lines) + words.written() + len(keys.lines) > height and len(words.lines) <= height // 2:
         # The picture scrolls, so that the words can be read without scrolling.

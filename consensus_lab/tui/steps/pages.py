@@ -13,6 +13,7 @@ from consensus_lab.tui.steps.layout import (
     LOWEST_PICTURE,
     TALLEST_PICTURE,
     Offer,
+    WordRoom,
     heading,
     key_row,
     most_rows,
@@ -111,7 +112,11 @@ def _run_page(walk: Walk, page: Page, width: int, height: int, progress: float) 
     words = _words(walk, page, width)
     usual_rows = most_rows([each.slide for each in walk.pages], width)
     words = words.to(max(len(words.lines), usual_rows))
-    return picture_page(head, page.slide, words, _run_keys(walk, page, width), width, height, progress=progress)
+    polls = [each.slide.question for each in walk.pages if each.slide.question]
+    question_rows = max((len(choices_sheet(poll.question, poll.answers, width).lines) for poll in polls), default=0)
+    room = WordRoom(usual_rows, question_rows)
+    keys = _run_keys(walk, page, width)
+    return picture_page(head, page.slide, words, keys, width, height, progress=progress, room=room)
 
 
 def _words(walk: Walk, page: Page, width: int) -> Sheet:

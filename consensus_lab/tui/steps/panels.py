@@ -107,9 +107,11 @@ class Projector:
         words = words_of(slide, width)
         if self.at == len(slides) - 1:
             words.say(self.film.ending, width, slide.frame.failure, bold=True)
-        free_rows = height - len(head.lines) - max(len(words.lines), most_rows(slides, width))
+        free_rows = height - len(head.lines) - most_rows(slides, width)
         rows = max(min(free_rows, TALLEST_PICTURE), LOWEST_PICTURE)
-        return head.add(Sheet(list(draw_picture(slide, width, rows, progress=progress).lines))).add(words)
+        rows_left = max(height - len(head.lines) - len(words.lines), LOWEST_PICTURE)
+        picture = draw_picture(slide, width, rows, progress=progress, lent_rows=max(rows - rows_left, 0))
+        return head.add(Sheet(list(picture.lines))).add(words)
 
 
 def scrolled_part(sheet: Sheet, first: int, rows: int, advice: str) -> Sheet:

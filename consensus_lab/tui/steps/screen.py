@@ -19,7 +19,7 @@ from consensus_lab.steps.onward import lessons_after
 from consensus_lab.steps.own_rules import board_for, own_board
 from consensus_lab.steps.story_board import board_of_story, written_step
 from consensus_lab.tui.board.menus import Pressed
-from consensus_lab.tui.board.sheet import Canvas, Sheet, SheetScreen
+from consensus_lab.tui.board.sheet import STAGE, Canvas, Sheet, SheetScreen
 from consensus_lab.tui.opening import free_session
 from consensus_lab.tui.screens import again
 from consensus_lab.tui.screens.reports import help_dialog
@@ -94,6 +94,9 @@ class StepsScreen(SheetScreen):
     def _seconds_of_motion(self) -> float:
         page = self.walk.page
         return motion_seconds(page.slide) if self.app.has_motion and page and page.words == "round" else 0
+
+    def largest_stage(self) -> tuple[int, int] | None:
+        return STAGE
 
     def sheet(self, width: int, height: int) -> Sheet:
         return centered(self._page(min(width, WIDEST), min(height, TALLEST_PAGE)), width)

@@ -1,0 +1,150 @@
+"""No node jumps, no words stand on the wrong side or run together, and nothing is hidden that the sentence mentions."""
+
+from dataclasses import replace
+
+import pytest
+
+from consensus_lab.board.slide import Bubble, Card, Frame, Scene, Slide
+from consensus_lab.board.terminal.canvas import Area
+from consensus_lab.presentation.picture import Board, Chip, Column, Grid
+from consensus_lab.scenarios.catalogue import scenario_files
+from consensus_lab.scenarios.scenario import load_scenario
+from consensus_lab.tui.board.model import BoardModel
+from consensus_lab.tui.opening import of_performance
+from tests.board.calm_picture import Seen, seen_on, stubs, unrest
+from tests.board.what_if.mixes import Mixes
+
+SIZES = [(80, 24), (100, 30), (160, 45)]
+STORIES = list(scenario_files())
+SHORT_STORIES = [story for story in STORIES if "storm" not in story]
+
+
+class Viewer:
+    """Looks at one picture after another in each size of window, and notes what is wrong."""
+
+    def __init__(self):
+        self.last_seen = {}
+        self.complaints = []
+
+    def look(self, model):
+        for size in SIZES:
+            seen = seen_on(model, *size)
+            faults = unrest(self.last_seen.get(size, seen), seen)
+            if model.in_the_story:
+                faults += stubs(seen)
+                # A question or its answer may take the row of speech.
+                if seen.scene.bubble and seen.speech_row() is None and not model.asking:
+                    faults.append("hidden: the speech")
+            if faults:
+                self.complaints.append(f"round {model.at} at {size}: {'; '.join(faults)}\n{seen}")
+            self.last_seen[size] = seen
+
+
+def complaints_about_story(story):
+    """Click through a story, with its questions and their answers."""
+    model = BoardModel(of_performance(load_scenario(story).perform()))
+    viewer = Viewer()
+    viewer.look(model)
+    while model.at < model.deck.last:
+        model.forward()
+        viewer.look(model)
+    return viewer.complaints
+
+
+class Branch(Mixes):
+    """Leaves a story in a random round, with the random actions of the mixes."""
+
+    def of_mix(self):
+        session = of_performance(self.performance)
+        session.polls.clear()
+        self.model = model = BoardModel(session)
+        self.is_right = False  # no claim about the protocol is checked here
+        model.go(self.dice.randint(0, model.deck.last))
+        viewer = Viewer()
+        viewer.look(model)
+        seated = {*model.slide.frame.nodes, *model.slide.frame.rows}
+        for _ in range(2):
+            list(self.act())
+            for _ in range(self.dice.randint(2, 4)):
+                if not seated.issuperset([*model.slide.frame.nodes, *model.slide.frame.rows]):
+                    viewer.last_seen.clear()  # The others may have to make room for a node that the story lacks.
+                viewer.look(model)
+                model.forward()
+        yield from (f"{complaint}\nafter {self.done}" for complaint in viewer.complaints)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("story", STORIES)
+def test_every_round_of_a_story_is_calm(story):
+    complaints = complaints_about_story(story)
+    assert not complaints, "\n\n".join(complaints)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("seed", range(40))
+def test_every_round_of_a_random_branch_is_calm(seed):
+    branch = Branch(SHORT_STORIES[seed * 53 % len(SHORT_STORIES)])
+    branch.play(seed)
+    assert not branch.failures, "\n\n".join(branch.failures)
+
+
+# -- each check can fail -----------------------------------------------------------------------------------------------
+
+CALM = """\
+                  1.p1  1.p2  7
+   [ a1 ] voter   [red]
+    a1: "Yes."
+╲╱╲╱╲╱╲╱╲╱╲╱╲╱╲╱╲╱╲╱╲╱╲╱╲╱╲╱╲╱╲╱
+   [ a2 ] waits
+
+"""
+COLUMNS = {key: Column(Chip(head)) for key, head in enumerate(["1.p1", "1.p2", "7"])}
+SCENE = Scene(
+    Board({}, Grid(("a1", "a2"), COLUMNS, {("a1", 0): Chip("red")})),
+    (Card("a1", "", Chip("voter")), Card("a2", "", Chip("waits"))),
+    sides=(("a1",), ("a2",)),
+    bubble=Bubble("a1", "Yes."),
+)
+
+
+def seen_in(text, scene=SCENE):
+    rows = text.splitlines()
+    boxes = {}
+    for y, row in enumerate(rows):
+        boxes |= {node: Area(row.index(f"[ {node}"), y, 6, 1) for node in ("a1", "a2") if f"[ {node}" in row}
+    slide = Slide("", scene, Frame((scene,)), "a1 votes for red in ballot 1.p1 of slot 7.", "", 0, 0, ())
+    return Seen(slide, rows, boxes, width=32)
+
+
+def test_a_calm_picture_passes():
+    assert not unrest(seen_in(CALM), seen_in(CALM))
+
+
+@pytest.mark.parametrize(
+    ("text", "fault"),
+    [
+        (CALM.replace("[ a2", " [ a2"), "jump: a2"),
+        (CALM.replace("   [ a2", "\n   [ a2"), "jump: a2"),
+        (CALM.replace('a1: "Yes."', "") + ' a1: "Yes."', "wrong side: the speech"),
+        (CALM.replace("1.p1  1.p2", "1.p1 1.p2"), "run together: '1.p1' and '1.p2'"),
+        (CALM.replace("waits", "waitsvoter"), "run together: 'waitsvoter'"),
+        (CALM + "waits", "touches the edge"),
+        (CALM + "waits".rjust(32), "touches the edge"),
+        (CALM.replace("[ a2 ]", ""), "hidden: a2"),
+        (CALM.replace("1.p1", ""), "hidden: the column 1.p1"),
+        (CALM.replace("7", ""), "hidden: the column 7"),
+        (CALM.replace("[red]", ""), "hidden: red at a1"),
+    ],
+)
+def test_each_fault_is_noticed(text, fault):
+    (found,) = unrest(seen_in(CALM), seen_in(text))
+    assert fault in found
+
+
+def test_a_node_on_the_wrong_side_is_noticed():
+    seen = seen_in(CALM, replace(SCENE, sides=(("a1", "a2"), ("a3",))))
+    assert unrest(seen, seen) == ["wrong side: the tear does not separate the sides"]
+
+
+def test_a_stub_is_noticed():
+    assert list(stubs(seen_in(CALM + " a1 ╌[red]╌▷"))) == ["stub: a1"]
