@@ -351,6 +351,10 @@ class LiveBoard(BoardScreen):
 
     # -- what is drawn -------------------------------------------------------------------------------------------------
 
+    def largest_stage(self) -> tuple[int, int] | None:
+        """The shell's output needs the whole window."""
+        return None if self.is_live else super().largest_stage()
+
     def sheet(self, width: int, height: int) -> Sheet:
         if not self.is_live:
             return super().sheet(width, height)

@@ -98,8 +98,11 @@ def hidden(seen):
         for item in body.items.values():
             if _has(sentence, item.chip.text) and not any(item.chip.text in row for row in _body_rows(seen)):
                 yield f"hidden: {item.chip.text}"
-    if not isinstance(body, Grid):
-        return
+    elif isinstance(body, Grid):
+        yield from _hidden_in_grid(seen, sentence, body)
+
+
+def _hidden_in_grid(seen, sentence, body):
     names = set(NAME.findall(sentence))
     positions = set(re.findall(r"\d+", " ".join(POSITIONS.findall(sentence))))
     lanes = {row: seen.boxes[row] for row in body.rows if row in seen.boxes}

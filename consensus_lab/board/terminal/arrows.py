@@ -109,7 +109,10 @@ def in_words(arrows: Sequence[Arrow]) -> str:
 
 
 def _routed(canvas: Canvas, stage: Stage, scene: Scene, arrows: list[Arrow]) -> tuple[Router, list[Arrow]]:
-    """Use trunks if all of them have room, and else stubs. Returns the arrows that have found no way, too."""
+    """Find ways for these arrows, and return those that have found none, too.
+
+    If not all trunks have room, the picture keeps those that do. Only the details show all messages, as stubs.
+    """
     seats = stage.seats
     inner = [arrow for arrow in arrows if arrow.sender in seats and arrow.to in seats and arrow.sender != arrow.to]
     outer = [arrow for arrow in arrows if arrow not in inner]
@@ -117,7 +120,7 @@ def _routed(canvas: Canvas, stage: Stage, scene: Scene, arrows: list[Arrow]) -> 
     whole = [arrow for arrow in inner if not any(arrow in fan.arrows for fan in torn)]
     fans, stragglers = _fans_with_earlier(whole, stage)
     fans += torn
-    outer += stragglers
+    outer += stragglers if scene.details else []
 
     attempts = []
     for order in (fans, fans[::-1]) if len(fans) <= MOST_FANS + len(torn) else ():
@@ -126,10 +129,30 @@ def _routed(canvas: Canvas, stage: Stage, scene: Scene, arrows: list[Arrow]) -> 
             attempts.append((router, _route_stubs(router, outer, at_sender=False)))
             if all(arrow.is_earlier for arrow in attempts[-1][1]):
                 return attempts[-1]
+    if not scene.details:
+        router = Router(canvas, stage)
+        unplaced = _route_some(router, scene, fans)
+        return router, unplaced + _route_stubs(router, outer, at_sender=False)
     for at_sender in (False, True):
         router = Router(canvas, stage)
         attempts.append((router, _route_stubs(router, arrows, at_sender)))
     return min(attempts, key=lambda attempt: (len(attempt[1]), len(attempt[0].nets)))
+
+
+def _route_some(router: Router, scene: Scene, fans: list[Fan]) -> list[Arrow]:
+    """Lay as many fans as have room, beginning with those of the speaker. Returns the arrows of the others."""
+    unplaced: list[Arrow] = []
+    for fan in sorted(fans, key=lambda fan: not any(_is_spoken_of(arrow, scene) for arrow in fan.arrows)):
+        if len(router.nets) >= MOST_FANS or not router.route_fan(fan, is_alone=False):
+            unplaced += fan.arrows
+    return unplaced
+
+
+def _is_spoken_of(arrow: Arrow, scene: Scene) -> bool:
+    bubble = scene.bubble
+    if bubble is None:
+        return False
+    return arrow.to == bubble.speaker if bubble.is_thought else (arrow.sender, arrow.to) == (bubble.speaker, bubble.to)
 
 
 def _route_faint(router: Router, scene: Scene, arrows: list[Arrow]) -> None:

@@ -198,7 +198,7 @@ def _measured(frame: Frame, planned: Sequence[tuple[Scene, Rows]], fit: Fit, wid
     """The columns in one fit, without any that are spare."""
     box = box_width([node for node in frame.nodes if node in frame.rows])
     cards = [
-        (as_written(card, scene), rows.spacing.text_rows)
+        (as_written(card, scene), rows.spacing.rows_for_words(card, scene))
         for scene, rows in planned
         for card in scene.cards
         if card.name in rows.lanes

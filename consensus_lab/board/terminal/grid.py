@@ -154,7 +154,8 @@ def _draw_lanes(canvas: Canvas, scene: Scene, rows: Rows, columns: Columns, heig
         card = cards[lane]
         box = Area(columns.line, middle - size // 2, columns.widths.box, size)
         draw_node(canvas, card, box, is_in_two_groups(card, scene), is_speaker(card, scene))
-        room = Area(box.right + 1, box.top, columns.widths.words - 2, rows.spacing.text_rows)
+        count = rows.spacing.rows_for_words(card, scene)
+        room = Area(box.right + 1, middle - (count - 1) // 2, columns.widths.words - 2, count)
         draw_words(canvas, as_written(card, scene), box, _above(room, height))
         seats[lane] = Seat(box)
     return seats

@@ -94,7 +94,7 @@ def _phrases_of_tally(tally: Tally, width: int) -> list[Phrase]:
     has_names = width_of(tally.text) + 1 + length_of(dots(tally, has_names=True)) <= width
     words = tally_words(tally, tally.text)
     phrases = [Phrase([words])] if 0 < width_of(tally.text) <= width else _word_by_word(words)
-    return [*phrases, Phrase(dots(tally, has_names), " ")]
+    return [*phrases, Phrase(dots(tally, has_names), " ")] if tally.members else phrases
 
 
 def _flowed(phrases: list[Phrase], width: int) -> list[Line]:
@@ -147,16 +147,15 @@ def _briefer(card: Card) -> Iterator[Card]:
     """A card with fewer and fewer words. Old facts go first, and its event and what is at stake go last."""
     yield card
     facts = list(card.standing.facts)
-    for fact in sorted(facts[::-1], key=lambda fact: fact.new):
+    for fact in sorted(facts, key=lambda fact: (fact.new, -facts.index(fact))):
         if not is_at_stake(fact):
             facts.remove(fact)
             card = _with_facts(card, facts)
             yield card
     tally = card.standing.tally
     if tally is not None:
-        if card.status == "up":  # The box shows the rank, but nothing else explains the dots.
-            yield card._replace(badge=Chip())
-        for shorter in (tally._replace(text=""), None):
+        without_dots = tally._replace(members=(), counted=(), against=())
+        for shorter in (without_dots, tally._replace(text=""), None):
             card = card._replace(standing=card.standing._replace(tally=shorter))
             yield card
     if card.status != "down" and (card.event or facts):

@@ -233,6 +233,8 @@ def _draw_body(layout: Layout, index: int, width: int, height: int, moment: Mome
         traffic = draw_messages(canvas, stage, scene, moment.travel)
         tokens = traffic.tokens
         unplaced = in_words(traffic.unplaced)
+        if unplaced and not scene.details:
+            unplaced = tr("(messages not drawn: {count})", count=len(traffic.unplaced))
     for label in stage.labels:
         draw_label(canvas, label)
     was_split = bool(index) and layout.frame.scenes[index - 1].sides == scene.sides
@@ -253,7 +255,7 @@ def _still(layout: Layout, index: int, width: int, height: int) -> Still:
     body_height = room
     body = _draw_body(layout, index, width, room, Moment(scene))
     tear = _tear_below_speaker(scene, body.stage)
-    texts = paragraph(abridged(body.unplaced, width - 2, MOST_TEXT_LINES), width, "ink")
+    texts = paragraph(abridged(body.unplaced, width - 2, MOST_TEXT_LINES), width, "grey")
     needed = len(texts) + (0 if tear else len(speech_lines(scene, width)))
     if needed and len(body.canvas.rows) + needed > room:
         lower = _draw_body(layout, index, width, max(room - needed, 1), Moment(scene))

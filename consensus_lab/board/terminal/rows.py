@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from itertools import product
 from typing import NamedTuple
 
-from consensus_lab.board.slide import Frame, Scene
+from consensus_lab.board.slide import Card, Frame, Scene
 from consensus_lab.board.terminal.feet import feet_height
 from consensus_lab.board.terminal.speech import MOST_ROWS, speech_lines
 from consensus_lab.board.text import width_of
@@ -32,6 +32,11 @@ class Spacing(NamedTuple):
     def text_rows(self) -> int:
         """The rows for the words beside a box."""
         return self.size if self.size > 1 else min(self.pitch, 2)
+
+    def rows_for_words(self, card: Card, scene: Scene) -> int:
+        """Between boxes that touch, one row stays empty, unless a tally or the details need it."""
+        keeps_gap = self.size == self.pitch == 3 and not scene.details and card.standing.tally is None
+        return self.text_rows - int(keeps_gap)
 
     def height_of(self, count: int) -> int:
         return self.pitch * (count - 1) + self.text_rows if count else 0

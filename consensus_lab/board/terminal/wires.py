@@ -4,7 +4,7 @@ A terminal has no slanted lines. So the messages that one node sends share a ver
 each receiver, and so do the answers that one node collects. Two such *fans* may cross, but never run along each other:
 a line with several senders and several receivers would show messages that nobody has sent.
 
-If there is no room for trunks, each node gets short lines of its own, *stubs*, which name their other ends.
+A message from outside the picture gets a short line, a *stub*, which names its other end.
 """
 
 from __future__ import annotations

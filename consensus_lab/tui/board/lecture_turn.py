@@ -8,7 +8,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.sheet import MARGIN, Sheet
 from consensus_lab.tui.quiz import Votes
-from consensus_lab.tui.steps.layout import WIDEST, centered, heading, key_row, most_rows, picture_page, words_of
+from consensus_lab.tui.steps.layout import heading, key_row, most_rows, picture_page, words_of
 from consensus_lab.tui.steps.turn import SIGNS, verdict_sheet
 from consensus_lab.turns.slides import Click, TurnSlide
 
@@ -28,8 +28,7 @@ def turn_sheet(
     turn: TurnSlide, click: Click, votes: Votes, status: str, window: tuple[int, int], progress: float = 1
 ) -> Sheet:
     """One click of a turn, in a window of this width and height."""
-    window_width, height = window
-    width = min(window_width, WIDEST)
+    width, height = window
     if click.move is None or click.stage == "pointing":
         words = _moves(turn, click, votes, width)
     else:
@@ -37,8 +36,7 @@ def turn_sheet(
     picture = picture_of(turn, click)
     head = heading(turn.title(click), picture.scene.variant, width)
     keys = _keys(turn, click, votes, status, width)
-    page = picture_page(head, picture, words, keys, width, height, progress=progress)
-    return centered(page, window_width)
+    return picture_page(head, picture, words, keys, width, height, progress=progress)
 
 
 def _moves(turn: TurnSlide, click: Click, votes: Votes, width: int) -> Sheet:

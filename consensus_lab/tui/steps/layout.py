@@ -12,8 +12,6 @@ from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.sheet import GAP, MARGIN, Sheet
 from consensus_lab.tui.steps.prose import paragraph
 
-WIDEST = 110
-"""Longer lines are hard to read."""
 TALLEST_PICTURE = 26
 """Below a taller picture, the words would be far from what they describe."""
 LOWEST_PICTURE = 8
@@ -82,8 +80,3 @@ def picture_page(
         # The picture scrolls, so that the words can be read without scrolling.
         return page.above(words.to(words.written()).add(keys), height)
     return page.add(words).above(keys, height)
-
-
-def centered(sheet: Sheet, width: int) -> Sheet:
-    """Move a sheet that was made for at most WIDEST columns to the middle of a window."""
-    return sheet.indented(max(width - WIDEST, 0) // 2)

@@ -25,7 +25,6 @@ from consensus_lab.tui.screens import again
 from consensus_lab.tui.screens.reports import help_dialog
 from consensus_lab.tui.steps.folders import for_learner
 from consensus_lab.tui.steps.keys import bindings_of, step_keys
-from consensus_lab.tui.steps.layout import WIDEST, centered
 from consensus_lab.tui.steps.pages import Choice, broken_page, contents_page, ending_page, step_page
 from consensus_lab.tui.steps.progress import Status
 from consensus_lab.tui.steps.walk import Part, Walk
@@ -33,8 +32,6 @@ from consensus_lab.tui.steps.walk import Part, Walk
 if TYPE_CHECKING:
     from consensus_lab.tui.app import SteppingApp
 
-TALLEST_PAGE = 35
-"""In a taller window, the keys would be far from the words that they continue."""
 LOADING_SECONDS = 5
 """The processor time that the learner's file may take to load."""
 FAILURES = (BadInput, TimeLimit)
@@ -99,7 +96,7 @@ class StepsScreen(SheetScreen):
         return STAGE
 
     def sheet(self, width: int, height: int) -> Sheet:
-        return centered(self._page(min(width, WIDEST), min(height, TALLEST_PAGE)), width)
+        return self._page(width, height)
 
     def _page(self, width: int, height: int) -> Sheet:
         walk = self.walk
