@@ -18,5 +18,6 @@ def focused(scene: Scene, texts: Sequence[str]) -> Scene:
     if scene.details:
         scene = with_surplus_explained(scene)
     else:
-        scene = with_few_words(with_one_event(scene), " ".join(texts))
+        scene = with_one_event(scene)
+        scene = with_few_words(scene, " ".join(texts))
     return with_bystanders(scene, texts)
