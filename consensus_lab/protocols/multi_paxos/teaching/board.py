@@ -14,6 +14,7 @@ from consensus_lab.kernel.display import brief
 from consensus_lab.kernel.quorum import Majority
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import (
+    PENCIL,
     QUIET,
     Board,
     Chip,
@@ -201,10 +202,12 @@ def _cell(
         return command_chip(decision, "solid")  # It has learned this from the leader.
     if vote is None:
         is_hole = slot < _last_slot(server)
-        return Chip(tr("hole"), "amber", "dashed") if is_hole else Chip()
+        return Chip(tr("hole"), "red", "dashed") if is_hole else Chip()
 
     chip = command_chip(vote.command, "solid" if decision else "hollow", vote.ballot)
     if decision is None and vote not in on_disk:
+        if not is_contested:  # In the border, the pencil doesn't widen the column.
+            return chip._replace(tone="amber", look="dashed", label=PENCIL)
         chip = not_on_disk(chip)
     topic = "ballot" if is_contested else "vote-ballots"
     return chip._replace(label=brief(vote.ballot), label_topic=topic)
@@ -369,8 +372,7 @@ def _tally(address: Address, server: Server, senders: Iterable[Address]) -> Tall
 
 def _with_text(tally: Tally, what: str, *about: str) -> Tally:
     """Add `what` has arrived, as in "2 promises", and the messages that bring it."""
-    text = f"{what} ✓" if tally.reached else what
-    return tally._replace(text=text, about=frozenset(about))
+    return tally._replace(text=what, about=frozenset(about))
 
 
 def _promise_tally(address: Address, server: Server) -> Tally:
@@ -379,8 +381,6 @@ def _promise_tally(address: Address, server: Server) -> Tally:
     what = tr("1 promise") if count == 1 else tr("{count} promises", count=count)
     if not count:
         tally = tally._replace(topic="empty-tally")
-    if tally.needed and not tally.reached:
-        what = tr("{amount}, needs {needed}", amount=what, needed=tally.needed)
     return _with_text(tally, what, "Prepare", "Promise", "Nack")
 
 

@@ -42,21 +42,21 @@ from consensus_lab.protocols.reading import (
     running,
 )
 
-PROMISED = BOTTOM
-"""The key of the column of promises, which stands before those of all ballots."""
 MOST_BALLOTS = 4
 """So many ballots fit into a small terminal."""
 
 
 def table(view: View) -> Grid:
-    """Draw each acceptor's promise, and a column for each ballot that has a vote."""
+    """Draw a row for each acceptor, and a column for each ballot that has a vote."""
     acceptors = _acceptors(view)
-    columns = {PROMISED: Column(Chip(tr("promised")))}
-    cells: dict[tuple[str, Ballot], Chip] = {}
-    for address, acceptor in acceptors.items():
-        cells[address, PROMISED] = _promise_cell(view, address, acceptor)
-
     keys = column_keys(view)
+    columns: dict[Ballot, Column] = {}
+    cells: dict[tuple[str, Ballot], Chip] = {}
+    begun = all_ballots(view)
+    if begun and not keys:  # This stands where the first vote will most likely appear.
+        columns[begun[0]] = Column(Chip(tr("vote"), label=tr("last")))
+        cells = {(node, begun[0]): Chip(tr("none"), "grey") for node in acceptors}
+
     chosen = invariants.chosen(view)
     # A vote that makes room for a later ballot is not deleted, and must not look so.
     is_full = len(keys) >= MOST_BALLOTS
@@ -68,13 +68,16 @@ def table(view: View) -> Grid:
             if chip is not None:
                 cells[address, key] = chip._replace(fleeting=is_full)
     return Grid(
-        tuple(acceptors), columns, cells, title=_title(view), groups=_frames(view, keys)
+        tuple(acceptors),
+        columns,
+        cells,
+        title=_title(begun),
+        groups=_frames(view, keys),
     )
 
 
-def _title(view: View) -> str:
+def _title(begun: Sequence[Ballot]) -> str:
     """Say how to read a ballot, with the highest one as the example."""
-    begun = all_ballots(view)
     if not begun:
         return ""
     number, who = begun[-1]
@@ -139,15 +142,21 @@ def all_ballots(view: View) -> list[Ballot]:
 # -- the cells -------------------------------------------------------------------------
 
 
-def _promise_cell(view: View, address: Address, acceptor: Acceptor) -> Chip:
-    """The ballot below which an acceptor rejects everything."""
+def promises(view: View) -> dict[Address, Chip]:
+    """Each acceptor's promise. It stands beside the node, and never scrolls away."""
+    acceptors = _acceptors(view)
+    return {node: _promise_of(view, node, acceptors[node]) for node in acceptors}
+
+
+def _promise_of(view: View, address: Address, acceptor: Acceptor) -> Chip:
     promised = acceptor.promised
-    promises = [promise.ballot for promise in records(view, address, Prepare)]
-    chip = promise_chip(promised)
-    if promises and promised < max(promises):  # Only a wrong rule goes back.
-        return Chip(brief(max(promises)), "red", "dashed", label=tr("broke"))
+    written = [promise.ballot for promise in records(view, address, Prepare)]
+    if written and promised < max(written):  # Only a wrong rule goes back.
+        text = tr("broke promise {ballot}", ballot=brief(max(written)))
+        return Chip(text, "red", "dashed")
     # A vote is also a promise.
-    on_disk = {BOTTOM, *promises, *_ballots_of(view.journal(address))}
+    on_disk = {BOTTOM, *written, *_ballots_of(view.journal(address))}
+    chip = promise_chip(promised)
     return chip if promised in on_disk else not_on_disk(chip)
 
 
@@ -179,7 +188,9 @@ def vote_chip(value: object) -> Chip:
 
 
 def promise_chip(ballot: Ballot = BOTTOM) -> Chip:
-    return Chip(tr("none"), "grey") if ballot == BOTTOM else Chip(brief(ballot))
+    if ballot == BOTTOM:
+        return Chip(tr("no promise"), "grey")
+    return Chip(tr("promised {ballot}", ballot=brief(ballot)))
 
 
 # -- what stands under the table -------------------------------------------------------
@@ -206,7 +217,7 @@ def _foot(view: View, ballot: Ballot, chosen: Sequence[Accept]) -> Chip:
             tr("✓ {values} are chosen", values=Names(map(brief, values))), "amber"
         )
     if values:
-        return Chip(tr("✓ chosen"), tone_of(values[0], "violet"))
+        return Chip(tr("chosen"), tone_of(values[0], "violet"))
     voters = list(voters_by_proposal(view, ballot).values())
     if len(voters) != 1:
         return Chip()  # Votes for different values do not add up.
@@ -265,7 +276,7 @@ def group_of_votes(
 def group_of_promises(proposer: Proposer) -> Group:
     """Frame the promises that have arrived at a proposer, which are a quorum."""
     caption = Chip(_share(proposer.promises, proposer.promise_quorum), "teal")
-    return Group(PROMISED, tuple(sorted(proposer.promises)), caption)
+    return Group(proposer.ballot, tuple(sorted(proposer.promises)), caption)
 
 
 def latest_with_promises(view: View) -> Proposer | None:

@@ -12,7 +12,7 @@ from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.facts import (
     Names,
 )
-from consensus_lab.presentation.picture import Board, Chip
+from consensus_lab.presentation.picture import Board, Chip, Standing
 from consensus_lab.protocols.paxos import invariants
 from consensus_lab.protocols.paxos import messages as m
 from consensus_lab.protocols.paxos.learner import Learner
@@ -50,6 +50,9 @@ def board(view: View) -> Board:
     for node, process in view.processes.items():
         badges[node] = value_badge(process) or badges[node]
         standings[node] = standing_of(process)
+    for node, promise in ballots.promises(view).items():
+        standing = standings.get(node, Standing())
+        standings[node] = standing._replace(facts=(promise, *standing.facts))
     note = _note_on_missing_role(view) or _note_on_quorums(view)
     return Board(
         badges,

@@ -113,7 +113,7 @@ def as_the_proposer_sees_it(view: View, table: Grid, choice: Choice) -> Grid:
     # A server that plays all roles knows more than its promises have told it.
     if highest is None or isinstance(proposer, Learner):
         return table
-    keys = {ballots.PROMISED: ballots.PROMISED, **ballots.column_keys(view)}
+    keys = ballots.column_keys(view)
     if highest.ballot not in keys:
         return table
 
@@ -123,9 +123,6 @@ def as_the_proposer_sees_it(view: View, table: Grid, choice: Choice) -> Grid:
             cells[acceptor, key] = _known_cell(choice, acceptor, ballot)
     columns = {key: Column(column.head) for key, column in table.columns.items()}
     frames = _feared_quorum(view, choice)
-    if keys.keys() == {ballots.PROMISED, highest.ballot}:
-        # Among several ballots, the point is which is highest, and not the overlap.
-        frames += (ballots.group_of_promises(proposer),)
     groups = tuple(frame._replace(column=keys[frame.column]) for frame in frames)
     title = tr("what {who} knows", who=proposer.ballot.proposer)
     return table._replace(
@@ -143,8 +140,6 @@ def _known_cell(choice: Choice, acceptor: Address, ballot: Ballot) -> Chip:
             tone = tone_of(feared.value, "violet")
             return Chip(f"{brief(feared.value)}?", tone, "dashed", label=tr("maybe"))
         return unknown
-    if ballot == ballots.PROMISED:
-        return ballots.promise_chip(choice.proposer.ballot)
     # A promise reports only the latest vote, so it says nothing about earlier ballots.
     vote = choice.proposer.promises[acceptor]
     if not isinstance(vote, Accept) or ballot > vote.ballot:

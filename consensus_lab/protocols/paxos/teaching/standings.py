@@ -69,11 +69,11 @@ def _tally_of_promises(proposer: Proposer) -> Tally | None:
     if not proposer.promises:
         return None
     amount = counted(len(proposer.promises), "promise")
-    count = brief_tally(amount, proposer.promise_quorum, proposer.promises)
+    count = _brief_tally(amount, proposer.promise_quorum, proposer.promises)
     return count._replace(about=frozenset({"Prepare", "Promise", "Nack"}))
 
 
-def brief_tally(amount: str, quorum: Quorum, answered: Collection[Address]) -> Tally:
+def _brief_tally(amount: str, quorum: Quorum, answered: Collection[Address]) -> Tally:
     """A tally whose words are few enough to stand beside a node."""
     count = tally(amount, quorum, answered)
     return count._replace(text=f"{amount} ✓") if count.reached else count
@@ -101,4 +101,4 @@ def _tally_of_votes(learner: Learner) -> Tally | None:
         return None  # This server has begun a ballot since, and counts promises.
     voters = learner.votes[proposal]
     amount = tr("{count} for {value}", count=len(voters), value=brief(proposal.value))
-    return brief_tally(amount, quorum, voters)._replace(about=frozenset({"Accepted"}))
+    return _brief_tally(amount, quorum, voters)._replace(about=frozenset({"Accepted"}))

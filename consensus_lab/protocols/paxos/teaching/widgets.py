@@ -12,7 +12,6 @@ from consensus_lab.protocols import paxos
 from consensus_lab.protocols.paxos import invariants
 from consensus_lab.protocols.paxos.proposer import Proposer
 from consensus_lab.protocols.paxos.teaching.ballots import (
-    PROMISED,
     group_of_promises,
     table,
 )
@@ -73,10 +72,10 @@ def two_quorums(panel: Panel) -> Shown:
 
 
 def _votes_and_reports(world: World, p3: Proposer) -> Board:
-    """The table with only its votes, and what each promise has reported to p3."""
+    """The table of votes, and what each promise has reported to p3."""
     grid = table(world)
     assert p3.proposal is not None
-    cells = {key: chip for key, chip in grid.cells.items() if key[1] != PROMISED}
+    cells = dict(grid.cells)
     for acceptor, vote in p3.promises.items():
         if vote:
             report = Chip(str(vote.value), tone_of(vote.value), "dashed")
@@ -87,9 +86,8 @@ def _votes_and_reports(world: World, p3: Proposer) -> Board:
     # Write the proposal below the column of p3's ballot.
     foot = Chip(tr("proposes {value}", value=proposed), tone_of(proposed))
     columns = dict(grid.columns)
-    del columns[PROMISED]
     columns[p3.ballot] = Column(Chip(brief(p3.ballot), label=tr("ballot")), foot)
-    groups = (*grid.groups, group_of_promises(p3)._replace(column=p3.ballot))
+    groups = (*grid.groups, group_of_promises(p3))
     return Board(
         badges={}, body=grid._replace(columns=columns, cells=cells, groups=groups)
     )
