@@ -109,6 +109,18 @@ def with_phase_of_arrows(scene: Scene, old: Board) -> Scene:
     return replace(scene, board=scene.board._replace(phases=old.phases))
 
 
+def without_lines_in_diagram(scene: Scene) -> Scene:
+    """A diagram shows what the messages change, and has no lines between nodes. It tells of cut links in words.
+
+    Without its line, the speech of a lost message would seem to have arrived, so that is left out, too.
+    """
+    if not isinstance(scene.board.body, Diagram):
+        return scene
+    unheard = {arrow.speech for arrow in scene.arrows if arrow.fate in ("lost", "held")}
+    bubble = None if scene.bubble and scene.bubble.text in unheard else scene.bubble
+    return replace(scene, arrows=(), bubble=bubble, sides=(), verdicts=())
+
+
 def _has_written(card: Card, before: World) -> bool:
     machine = before.machines.get(card.name)
     was_writing = machine is not None and bool(machine.unwritten)
@@ -209,7 +221,8 @@ def diagram_with_changes(old: Diagram, new: Diagram) -> Diagram:
                 for hop in pairwise(_route(occupant, old_places.get(occupant.key), place)):
                     movers.setdefault(hop, []).append(occupant.chip.text)
         for occupant in earlier:
-            if occupant.key and occupant.key not in new_places and _stays_struck_out(occupant.chip):
+            has_vanished = bool(occupant.key) and occupant.key not in new_places
+            if has_vanished and station.is_absent and _stays_struck_out(occupant.chip):  # it ends with its station
                 occupants.append(occupant._replace(chip=occupant.chip._replace(look="gone", new=True)))
         stations[place] = station._replace(occupants=tuple(occupants))
 
@@ -217,7 +230,7 @@ def diagram_with_changes(old: Diagram, new: Diagram) -> Diagram:
     if new.timeline:
         for (source, target), texts in movers.items():
             if source in stations:
-                pipes = [Pipe(source, target, tr("{names}: postponed", names=tr(", ").join(texts)), is_lit=True)]
+                pipes = [Pipe(source, target, tr("more time for {names}", names=tr(", ").join(texts)), is_lit=True)]
     return new._replace(stations=stations, pipes=tuple(pipes))
 
 

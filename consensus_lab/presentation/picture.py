@@ -217,7 +217,7 @@ class Pipe(NamedTuple):
 
     source: str
     target: str
-    label: str = ""  # left out where it has no room
+    label: str = ""  # shown while the pipe is lit, if there is room
     is_lit: bool = False
 
 
