@@ -458,7 +458,8 @@ class Deck:
         round_ = self.told(at)
         words = dict.fromkeys(self._savers(at), tr("saved to disk"))
         for node, peer in _broken_connections(self._steps_of(self.rounds[at])):
-            if self.world(at).machines[node].up:
+            are_clients = all(self.start.cast.processes[end].role == "client" for end in (node, peer))
+            if self.world(at).machines[node].up and not are_clients:  # Two clients have no connection to lose.
                 words[node] = tr("link to {node} broke", node=peer)
         for number in round_.shown if round_.opener != "fold" else ():  # a fold has too many events to tell
             choice = self.steps[number].choice

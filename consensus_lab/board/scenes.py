@@ -15,7 +15,7 @@ from consensus_lab.board.branch_rounds import TOGETHER, Phase
 from consensus_lab.board.groups import with_groups
 from consensus_lab.board.slide import Arrow, Card, Fate, Scene
 from consensus_lab.board.speech import answer_of, bubble_of, speech_of, token_of
-from consensus_lab.board.style import elected_leaders, role_of
+from consensus_lab.board.style import elected_leaders, role_of, style_of
 from consensus_lab.board.topics import ALL_TOPICS, Topics, limited_to
 from consensus_lab.board.verdicts import verdicts_of
 from consensus_lab.kernel import CLIENT, Address, Cast, Disconnected, Send, Violation
@@ -339,7 +339,8 @@ def alarm_of(world: World, past: Sequence[WorldStep], on_branch: bool, is_brief:
         return tr("✗ A disk was lost, which the protocol does not tolerate: {why}. [{names}]", why=why, names=names)
     alarm = joined([f"✗ {with_articles(first.in_words)}", *_also_violated(others, settings, disk_was_lost)])
     if is_brief:
-        words = tr("{happened}.", happened=first.headline)
+        witness = style_of(world.cast).plain_witness(world, first.invariant.name) or first.witness
+        words = tr("{happened}.", happened=first._replace(witness=witness).headline)
         alarm = f"✗ {with_articles(words)}"
 
     # If the viewer has caused a fault that the protocol never claimed to tolerate, we say so.
@@ -474,6 +475,12 @@ def arrows_of(shown: Sequence[WorldStep], steps: Sequence[WorldStep], after: Wor
     arrows = [_arrow_of_step(step) for step in heartbeats_last]
     if all(arrow is None or _is_inside_a_client(arrow, after) for arrow in arrows):
         arrows = [_arrow_in_flight(sender, send, after) for sender, send in sent]
+    elif all(arrow is None or arrow.fate == "lost" for arrow in arrows):
+        # If we drew only the lost part of a broadcast, nobody else would seem to have been sent anything.
+        broadcasts = {(arrow.sender, arrow.kind) for arrow in arrows if arrow is not None}
+        for sender, send in sent:
+            if (sender, type(send.message)) in broadcasts:
+                arrows.append(_arrow_in_flight(sender, send, after))
     arrows += [_arrow(sender, CLIENT, send.message, "arrived") for sender, send in sent if send.to == CLIENT]
 
     merger = _ArrowMerger()
@@ -666,7 +673,7 @@ def telling_arrivals(hidden: Sequence[WorldStep], board: Board, drawn: Sequence[
             continue
         tally = board.standings.get(arrow.to, Standing()).tally
         is_counted = tally is not None and arrow.sender in tally.newly_counted
-        if is_counted or _is_always_drawn(step):
+        if is_counted or arrow.is_always_drawn:
             arrows.append(arrow._replace(is_routine=True))  # so the bubble stays with what the round is about
             taken_links.add((arrow.sender, arrow.to))
     return tuple(reversed(arrows))
@@ -958,4 +965,5 @@ def _arrow_without_ends(message: Any) -> Arrow:
     slot = _slot_of(message)
     token = token_of(message, name, label)
     speech = speech_of(message, label)
-    return Arrow("", "", label, name, "flying", slot, type(message), token, speech, is_routine=is_heartbeat(message))
+    arrow = Arrow("", "", label, name, "flying", slot, type(message), token, speech, is_routine=is_heartbeat(message))
+    return arrow._replace(is_always_drawn=bool(getattr(message, "is_always_drawn", False)))

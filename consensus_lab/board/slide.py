@@ -39,6 +39,7 @@ class Arrow(NamedTuple):
     speech: str = ""  # what the message means in plain words
     is_earlier: bool = False  # it was sent in an earlier round, and is still in flight
     is_routine: bool = False  # it is a heartbeat, or is drawn only as an aside
+    is_always_drawn: bool = False  # it belongs to the round of the message that has caused it, as a reply does
     is_surplus: bool = False  # it is an answer that no tally counts, because the others were already enough
     is_faint: bool = False  # it is no part of the round's main event, so it may be left out if there is no room
 
@@ -104,6 +105,11 @@ class Scene:
     details: bool = False  # the reader has asked for details, so the note and the legend are drawn, too
     brief_alarm: str = ""  # `alarm` for a small picture: what has gone wrong, without the names of invariants
     event: str = ""  # says that the network was repaired in this round
+
+    def is_lost_in_crash(self, arrow: Arrow) -> bool:
+        """Whether a message is lost because its receiver has crashed in this round. The crash is then the event."""
+        crashed = [card.name for card in self.cards if card.status == "down" and card.event]
+        return arrow.fate == "lost" and arrow.to in crashed
 
     def is_cut_off(self, node: Address) -> bool:
         """Whether a partition separates this node from the largest side.

@@ -89,12 +89,14 @@ def _most_telling_arrow(scene: Scene) -> Arrow | None:
     if not drawn:
         in_sight = [arrow for arrow in scene.arrows if not arrow.is_routine]
     candidates = [arrow for arrow in in_sight if arrow.speech and not arrow.is_earlier]
+    candidates = [arrow for arrow in candidates if not scene.is_lost_in_crash(arrow)]
+    has_only_sent = all(arrow.is_routine or arrow.fate in ("flying", "held") for arrow in candidates)
     speech_counts = Counter(arrow.speech for arrow in candidates)
     tallied_slots = {card.standing.tally.slot for card in scene.cards if card.standing.tally} - {None}
 
     def importance(arrow: Arrow) -> tuple[bool, bool, bool, bool, bool, bool, int]:
         return (
-            not arrow.is_routine,
+            not arrow.is_routine or (has_only_sent and arrow.is_always_drawn),
             arrow.to == CLIENT,  # the answer to a request is what the whole run is for
             arrow.fate in ("arrived", "refused"),  # it has caused what the picture shows
             not arrow.is_surplus,

@@ -68,6 +68,8 @@ class Style(NamedTuple):
     phase: Callable[[Any], str | None] = lambda _: None
     says: Callable[[Event], str | None] | None = None
     wording: Wording = Wording()
+    # Says without the protocol's notation how a state violates the invariant of this name.
+    plain_witness: Callable[[View, str], str | None] = lambda view, name: None
 
     def board(self, name: str, view: View) -> Board:
         """Draw the board of this name. If its function fails, draw the default board with a note that says why."""
@@ -90,7 +92,8 @@ def style_of(cast: Cast) -> Style:
     say = _first_function(modules, "say")
     if say == wording.say:  # the module has only written ``say = WORDING.say``, and we use the wording anyway
         say = None
-    return Style(_first_boards(modules), phase, say, wording)
+    plain_witness = partial(text_of, _first_function(modules, "plain_witness"))
+    return Style(_first_boards(modules), phase, say, wording, plain_witness)
 
 
 def _style_with_stand_ins(cast: Cast) -> Style:

@@ -234,10 +234,10 @@ def joined(sentences: Iterable[str]) -> str:
 # A protocol's functions for sentences may raise an error on the processes that a student has written. We ignore it.
 
 
-def text_of(function: Callable[[Any], str | None] | None, argument: Any) -> str | None:
+def text_of(function: Callable[..., str | None] | None, *arguments: Any) -> str | None:
     """The text that a function of a protocol returns. None if there is no function, or it fails or returns no text."""
     try:
-        text = function(argument) if function else None
+        text = function(*arguments) if function else None
     except FAILURES:
         return None
     return text if isinstance(text, str) else None

@@ -36,17 +36,25 @@ def _main_arrow(scene: Scene) -> Arrow | None:
 
 
 def _belongs_to(main: Arrow | None, arrow: Arrow, scene: Scene) -> bool:
-    """Whether an arrow is part of the event: a message like the `main` one, or one that has caused it."""
-    if arrow.is_earlier or arrow.is_surplus:
+    """Whether an arrow is part of the event: a message like the `main` one, or its direct cause or effect."""
+    if arrow.is_earlier or arrow.is_surplus or scene.is_lost_in_crash(arrow):
         return False
     if main is None or arrow.kind is main.kind:
         return True
+    is_reaction = arrow.sender == main.to and (arrow.fate == "lost" or arrow.is_always_drawn)
+    if is_reaction:
+        return not _answers_something_else(main, arrow, scene)
     # A "yes" and a "no" may have classes of their own.
     is_other_answer = arrow.to == main.to and not arrow.is_routine
     is_request = main.to == CLIENT and (arrow.sender, arrow.to) == (CLIENT, main.sender)
-    is_lost_reaction = arrow.fate == "lost" and arrow.sender == main.to
     is_counted_by_speaker = arrow.to == main.sender and _is_newly_counted(arrow, scene)
-    return is_other_answer or is_request or is_lost_reaction or is_counted_by_speaker
+    return is_other_answer or is_request or is_counted_by_speaker
+
+
+def _answers_something_else(main: Arrow, reply: Arrow, scene: Scene) -> bool:
+    """Whether the receiver of a reply has made a request of its own in this round, which is only an aside."""
+    requests = [arrow for arrow in scene.arrows if (arrow.sender, arrow.to) == (reply.to, reply.sender)]
+    return any(request.is_routine and request.kind is not main.kind for request in requests)
 
 
 def _is_newly_counted(arrow: Arrow, scene: Scene) -> bool:

@@ -70,3 +70,8 @@ def test_the_details_keep_everything_and_explain_a_surplus_answer():
     assert scene.cards[0].standing == Standing(facts=LONG_FACTS, tally=VOTES)
     assert bright(scene) == [("a", "Store"), ("c", "Yes")]
     assert scene.arrows[1].token.label == "not needed:"
+
+
+def test_a_reply_that_has_no_round_of_its_own_is_as_bright_as_its_request():
+    reply = arrow("a", "b", "Done", is_routine=True, is_always_drawn=True)
+    assert bright(picture(arrow("b", "a", "Store"), reply)) == [("b", "Store"), ("a", "Done")]
