@@ -13,7 +13,7 @@ NAMES = r"n\d(?: n\d)*"
 class Picture:
     def __init__(self, drawing):
         # A token lies on its line, so the line goes on below it.
-        self.lines = drawing.plain().replace("(?)", "━━━").replace("(•)", "━━━").splitlines()
+        self.lines = drawing.plain().replace("(?)", "━━━").splitlines()
         self.boxes = [spot for spot in drawing.spots if isinstance(spot.what, str)]
 
     def sign_at(self, x, y):

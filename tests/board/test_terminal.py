@@ -131,8 +131,51 @@ def test_the_lines_show_exactly_the_messages_that_were_sent(height, leaders):
         for pairs in combinations(permutations(NODES, 2), count):
             arrows = tuple(message(sender, to) for sender, to in pairs)
             drawing = drawn(row_of("x"), height=height, arrows=arrows, cards=tuple(cards))
-            assert read_arrows(drawing) == set(pairs), drawing.plain()
+            left_out = re.search(r"messages not drawn: (\d)", drawing.plain())
+            assert read_arrows(drawing) <= set(pairs), drawing.plain()
+            assert len(read_arrows(drawing)) + (int(left_out[1]) if left_out else 0) == count, drawing.plain()
             assert not drawing.overflow
+            if left_out:
+                drawing = drawn(row_of("x"), height=height + 2, arrows=arrows, cards=tuple(cards), details=True)
+                assert read_arrows(drawing) == set(pairs), drawing.plain()
+
+
+def test_a_faint_message_has_a_thin_grey_line_and_may_share_the_trunk_of_a_bright_one():
+    drawing = drawn(row_of("x"), arrows=(message("n2", "n1"), message("n3", "n1")._replace(is_faint=True)))
+    assert re.search(r"┣━+\(\?\)━+│ n2", drawing.plain())
+    (line,) = [span for span in drawing.lines[row_with(drawing, "n3")] if "(?)" in span.text]
+    assert re.fullmatch(r"╰─+\(\?\)─+", line.text)
+    assert line == Span(line.text, "grey")
+
+
+def test_a_faint_message_without_a_clean_way_is_left_out():
+    bright, faint = message("n1", "n2"), message("n2", "n1")._replace(is_faint=True)
+    with_faint = drawn(row_of("x"), height=12, arrows=(bright, faint))
+    assert with_faint.lines == drawn(row_of("x"), height=12, arrows=(bright,)).lines
+
+
+def test_a_message_without_a_token_is_a_bare_line():
+    assert re.search("┗━+▶│ n2", drawn(row_of("x"), arrows=(message("n1", "n2", token=""),)).plain())
+
+
+def test_a_column_that_the_sentence_names_stays_in_sight_with_a_distant_one_that_has_changed():
+    grid = row_of(*(f"1.{number}" for number in range(30)))
+    grid.cells["n1", 29] = Chip("1.29", look="hollow", new=True)
+    scene = Scene(Board({}, grid), CARDS)
+    slide = slide_of(scene)._replace(frame=Frame((scene,), (("n1 has 1.2.", ""),)))
+    assert re.search(r"1\.2\b.*….*1\.29", draw(slide, 80, 24).plain())
+
+
+def test_a_run_without_an_end_keeps_its_seats_until_they_are_too_narrow():
+    story = Frame(())
+
+    def seat_with(token):
+        scene = Scene(Board({}, row_of("x")), CARDS, (message("n1", "n2", token=token),))
+        drawing = draw(slide_of(scene)._replace(frame=Frame((scene,), story=story)), 80, 24)
+        assert f"({token})" in drawing.plain()
+        return box_of(drawing, "n1")
+
+    assert seat_with("?") == seat_with("stored it") != seat_with("a very long question") == seat_with("?")
 
 
 def test_everyone_to_everyone_is_one_bar_unless_a_message_is_lost():
@@ -159,12 +202,12 @@ def test_the_canvas_refuses_to_cover_anything():
     assert canvas.overflow
 
 
-def test_a_leader_steps_forward_and_has_its_tally():
+def test_a_leader_keeps_its_seat_and_has_its_tally():
     tally = Tally("1 vote in, needs 2", NODES, ("n1",), needed=2, reached=False)
     drawing = drawn(row_of("x"), cards=(LEADER._replace(standing=Standing("leader", tally=tally)), *CARDS[1:]))
-    assert box_of(drawing, "n1").x < box_of(drawing, "n2").x == box_of(drawing, "n3").x
-    assert "▐ ★ n1 ▌ LEADER [n1 ○] ○" in drawing.plain()
-    assert tally.text in drawing.plain()
+    assert box_of(drawing, "n1").x == box_of(drawing, "n2").x == box_of(drawing, "n3").x
+    assert "▐★ n1▌ LEADER" in drawing.plain()
+    assert f"▝▀▀▀▀▘ {tally.text} [●○]○" in drawing.plain()
 
 
 @pytest.mark.parametrize("height", [24, 14])
@@ -188,10 +231,9 @@ def test_a_one_way_cut_has_a_tip_and_a_two_way_cut_has_none():
 
 
 @pytest.mark.parametrize(("width", "height"), [(80, 24), (40, 12), (120, 36)])
-def test_speech_is_always_in_sight_and_has_a_tail_or_a_name(width, height):
+def test_speech_is_always_in_sight_and_has_its_speakers_name(width, height):
     text = drawn(row_of("x"), width, height, bubble=Bubble("n2", "Who leads?", "Ping")).plain()
-    assert all(word in text for word in ("Who", "leads?", "Ping"))
-    assert "n2 says" in text or re.search("▸[│[] n2", text)
+    assert 'n2: "Who leads?" (Ping)' in text
 
 
 def test_groups_a_limit_and_phases_are_drawn():
@@ -201,15 +243,15 @@ def test_groups_a_limit_and_phases_are_drawn():
     drawing = draw(slide_of(Scene(board, CARDS)), 80, 30)
     text = drawing.plain()
     assert all(part in text for part in ("╔", "┏╍", "a majority", "cut here", "SERVE", "answer clients", "▴ n3"))
-    assert re.search("▐ n2 ▌ +in both", text)
+    assert re.search("┃ n2 ┃ +in both", text)
     assert not drawing.overflow
 
 
-def test_the_first_row_names_the_variant_and_row_22_has_the_one_sentence():
+def test_the_second_row_names_the_variant_and_row_22_has_the_one_sentence():
     scene = Scene(Board({}, row_of("x"), Chip("A note."), (Chip("stored", look="hollow"),)), CARDS, variant="broken")
     slide = slide_of(scene)._replace(headline="The headline.")
     text = draw(slide, 80, 24, keys="q").plain()
-    assert "Title (broken)" in text.splitlines()[0]
+    assert text.splitlines()[1] == " (broken)"
     assert text.splitlines()[21] == " The headline."
     details = ("A sentence.", "The narration.", "A note.", "[stored]", "(?) Ping 1")
     assert not any(words in text for words in details)
@@ -225,7 +267,7 @@ def test_an_alarm_fills_its_row_and_is_whole_with_details():
     assert "at most one" in drawn(row_of("x"), details=True, **alarms).plain()
 
 
-@pytest.mark.parametrize(("count", "size", "rows"), [(5, (80, 24), 3), (9, (80, 24), 1), (3, (120, 40), 5)])
+@pytest.mark.parametrize(("count", "size", "rows"), [(5, (80, 24), 3), (9, (80, 24), 1), (3, (120, 40), 3)])
 def test_lanes_are_as_high_as_the_window_allows(count, size, rows):
     nodes = tuple(f"n{number}" for number in range(count))
     drawing = drawn(Grid(nodes, {}, {}), *size, cards=tuple(Card(node, "server", Chip()) for node in nodes))
@@ -271,10 +313,7 @@ def test_a_watch_that_ends_with_its_session_does_not_fire():
 def test_no_node_and_no_sentence_jumps_between_rounds(story):
     deck = deck_of(load_scenario(story).perform())
     drawings = [draw(deck.slide(at), 80, 24) for at in range(deck.last + 1)]
-    # A node may step forward, but only along its own row.
-    spots = {
-        spot._replace(x=0, width=0) for drawing in drawings for spot in drawing.spots if isinstance(spot.what, str)
-    }
+    spots = {spot for drawing in drawings for spot in drawing.spots if isinstance(spot.what, str)}
     assert len(spots) == len({spot.what for spot in spots}) > 1
     assert len({drawing.words for drawing in drawings}) == 1
 
@@ -315,7 +354,7 @@ def test_any_board_is_drawn_in_any_window(amount):
 def test_a_text_on_a_line_or_on_a_token_is_noticed():
     drawing = draw(deck_of(load_scenario("raft/normal").perform()).slide(2), 80, 24)
     assert not list(covered_lines(drawing))
-    for covered in ("┃", "━", "(?)"):
+    for covered in ("┃", "━", "(vote?)"):
         text = drawing.plain().replace(covered, "x" * len(covered))
         spoiled = drawing._replace(lines=[[Span(line.ljust(80))] for line in text.splitlines()])
         assert list(covered_lines(spoiled))
@@ -329,6 +368,6 @@ def test_a_round_that_needs_a_wide_gutter_does_not_cost_the_others_their_columns
 def test_a_tree_says_what_the_round_has_done_to_an_item():
     deck = deck_of(load_scenario("zookeeper/a-small-tree").perform())
     created, written = (draw(deck.slide(at), 80, 24).plain() for at in (1, 2))
-    assert re.search(r"│ w2 │ +new", created)
+    assert re.search(r"┃ w2 ┃ +new", created)
     assert written.count("changed") == 1
     assert " new" not in written

@@ -43,7 +43,7 @@ def test_the_sender_changes_first_then_the_token_travels_and_only_then_the_recei
     assert "▶" in line_of(still, "n2")
 
 
-def test_a_timer_drains_before_its_node_slides_forward():
+def test_a_timer_drains_before_its_node_becomes_a_candidate():
     full = Chip("bar", gauge=1.0)
     before = scene_with({"n1": full._replace(gauge=0.9), "n2": full})
     after = scene_with({"n1": full, "n2": full._replace(gauge=0.5)}, cards=(CANDIDATE, MEMBERS[1]))
@@ -53,9 +53,8 @@ def test_a_timer_drains_before_its_node_slides_forward():
     assert bars == sorted(bars, reverse=True)
     assert bars[0] > 5
     assert bars[-1] == 0
-    lefts = [next(spot.x for spot in frame.spots if spot.what == "n1") for frame in drawings]
-    assert lefts == sorted(lefts, reverse=True)
-    assert len(set(lefts[: len(waiting)])) == 1 < len(set(lefts)) - 2
+    assert "CANDIDATE" in line_of(drawings[-1], "n1")
+    assert len({spot for frame in drawings for spot in frame.spots if spot.what == "n1"}) == 1
 
 
 def test_a_tear_runs_across_and_the_alarm_waits_for_the_still():

@@ -190,7 +190,9 @@ def _gutter_width(scene: Scene, wing: Wing, fit: Fit, overhang: int) -> int:
     for arrow in bright:
         outside = {arrow.sender, arrow.to} - drawn
         if len(outside) == 1:
-            needs.append(run_width([arrow], fit.token) + width_of(translated(outside.pop())))
+            need = run_width([arrow], fit.token) + width_of(translated(outside.pop()))
+            is_in_wing = arrow.sender in wing.tops or arrow.to in wing.tops
+            needs.append(need - overhang if is_in_wing else need)
     return max(needs)
 
 

@@ -28,7 +28,7 @@ AROUND_TOKEN = 5
 """The cells of a branch besides its token: the trunk, a tip, a mark, and a piece of line on each side."""
 MOST_FANS = 4
 """With more trunks than these, nobody can follow the lines."""
-LONGEST_STUB = 20
+LONGEST_STUB = 26
 
 
 class Seat(NamedTuple):
@@ -325,14 +325,15 @@ class Router:
             else:
                 name_left = end + 2 if seat.is_in_wing else end - 1 - width_of(name)
             name_at = (name_left, y + name_row)
-            if self._is_open(cells, crossing="│") and self._has_room_for(name, name_at):
+            if self._is_open(cells, crossing="│") and self._has_room_for(name, name_at, seat):
                 yield cells, name_at
 
-    def _has_room_for(self, name: str, at: Cell) -> bool:
+    def _has_room_for(self, name: str, at: Cell, seat: Seat) -> bool:
         """A name needs a space on each side, or it would seem to belong to another line."""
         left, y = at
         columns = range(max(left - 1, 0), left + width_of(name) + 1)
-        is_in_gutter = self.stage.gutter.start <= left and left + width_of(name) <= self.stage.gutter.stop
+        first = seat.port if seat.is_in_wing else self.stage.gutter.start
+        is_in_gutter = first <= left and left + width_of(name) <= self.stage.gutter.stop
         return not name or (is_in_gutter and self.is_free((x, y) for x in columns))
 
 

@@ -96,9 +96,6 @@ class StepsScreen(SheetScreen):
         return STAGE
 
     def sheet(self, width: int, height: int) -> Sheet:
-        return self._page(width, height)
-
-    def _page(self, width: int, height: int) -> Sheet:
         walk = self.walk
         if walk.part is Part.ENDING and self._choices:
             rules = [*self._rules, Span(self.trouble, "amber")]
