@@ -11,7 +11,7 @@ from typing import Any
 from consensus_lab.kernel.display import brief, message_text
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.labels import shown
-from consensus_lab.presentation.picture import Chip, Look, tone_number
+from consensus_lab.presentation.picture import Chip, tone_number
 from consensus_lab.protocols.zab import messages as m
 from consensus_lab.protocols.zab.application import (
     CloseSession,
@@ -146,13 +146,14 @@ shown(
 # -- phase 3, broadcast ----------------------------------------------------------------
 
 
-def _write_token(zxid: m.Zxid, look: Look) -> Chip:
-    """A transaction, drawn like its box in a log."""
-    return Chip(str(zxid), tone_number(zxid.epoch), look)
+def _write_token(zxid: m.Zxid) -> Chip:
+    """A committed write, drawn like its box in a log."""
+    return Chip(str(zxid), tone_number(zxid.epoch), "solid")
 
 
 def _proposal_token(proposal: m.PROPOSAL) -> Chip:
-    return _write_token(proposal.txn.zxid, "hollow")._replace(label=tr("store"))
+    zxid = proposal.txn.zxid
+    return Chip(tr("store {zxid}", zxid=str(zxid)), tone_number(zxid.epoch), "hollow")
 
 
 def _proposal_speech(proposal: m.PROPOSAL) -> str:
@@ -183,7 +184,7 @@ shown(m.ACK, token=_ack_token, speech=_ack_speech)
 
 def _commit_token(zxid: m.Zxid) -> Chip:
     """A bare zxid would look like a write for a server that has stored it already."""
-    return _write_token(zxid, "solid")._replace(label=tr("commit"))
+    return _write_token(zxid)._replace(label=tr("commit"))
 
 
 def _commit_speech(commit: m.COMMIT) -> str:
@@ -199,7 +200,7 @@ def _inform_speech(inform: m.INFORM) -> str:
 
 shown(
     m.INFORM,
-    token=lambda sent: _write_token(sent.txn.zxid, "solid"),
+    token=lambda sent: _write_token(sent.txn.zxid),
     speech=_inform_speech,
 )
 
@@ -250,7 +251,7 @@ def _read_speech(request: m.ReadRequest) -> str:
 shown(m.ReadRequest, token=lambda _: Chip(tr("read?")), speech=_read_speech)
 shown(
     m.SyncRequest,
-    token=lambda _: Chip(tr("catch up")),
+    token=lambda _: Chip(tr("catch up!")),
     speech=lambda _: tr("Please catch up with your leader."),
 )
 shown(
@@ -268,7 +269,7 @@ def _request_label(request: m.REQUEST) -> str:
 
 def _request_token(request: m.REQUEST) -> Chip:
     is_sync = request.type == m.SYNC_TYPE
-    return Chip(tr("catch up")) if is_sync else _operation_token(request.request)
+    return Chip(tr("catch up!")) if is_sync else _operation_token(request.request)
 
 
 def _request_speech(request: m.REQUEST) -> str:
@@ -384,6 +385,6 @@ shown(
 )
 shown(
     m.INFORMANDACTIVATE,
-    token=lambda sent: _write_token(sent.txn.zxid, "solid"),
+    token=lambda sent: _write_token(sent.txn.zxid),
     speech=_activation_speech,
 )
