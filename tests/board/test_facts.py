@@ -64,7 +64,10 @@ def test_only_a_bare_coordinator_gets_an_article():
 
 def test_only_the_acceptor_that_has_voted_reports_a_vote():
     deck = story("paxos/chosen-but-unknown")
-    assert deck.sentence(8) == "a2 and a3 promise ballot 1.p2. a2 reports red from ballot 1.p1. Now p2 proposes red."
+    assert deck.sentence(8) == (
+        "a2 and a3 promise ballot 1.p2. a2 reports red from ballot 1.p1. "
+        "p2 proposes red, because a2 reported a vote for it."
+    )
     [objection] = untruths(deck, 8, "a2 and a3 promise ballot 1.p2, and report red.")
     assert "'report red' is not true of a3" in objection
 

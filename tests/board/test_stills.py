@@ -245,7 +245,7 @@ def test_the_board_explains_the_boxes_of_a_table_unless_the_author_does():
 
 
 def test_a_table_of_ballots_shows_the_votes_and_no_refusal_that_never_happened():
-    assert "a2: 2.p1: voted red" in in_words(still_of(run_of("paxos/four-ballots")))
+    assert "a2: 2.p1: vote red" in in_words(still_of(run_of("paxos/four-ballots")))
 
 
 def test_no_mark_covers_the_short_arrow_of_a_message_that_is_left_out():

@@ -58,7 +58,7 @@ def test_the_middle_panel_has_what_the_rule_did_in_its_order(early_vote):
 
 
 def test_the_first_panel_has_the_state_before_the_message(early_vote):
-    assert row(early_vote.before, "accepted") == [("None", "plain")]
+    assert row(early_vote.before, "last vote") == [("no vote", "plain")]
     *_, message, fact = early_vote.before.actions
     assert message[:3] == ("receives", "Accept(1.p1, red)", "p1")
     assert fact.text == "nothing has been promised yet"
@@ -75,7 +75,14 @@ def test_the_lower_picture_keeps_every_mark_and_every_change(early_vote):
     lower = early_vote.only_changes()
     assert [action.kind for action in lower.yours.actions] == ["sends"]
     assert lower.required == early_vote.required
-    assert {"accepted", "on disk when Accepted leaves"} <= set(lower.labels)
+    assert {"last vote", "on disk when Accepted leaves"} <= set(lower.labels)
+
+
+def test_the_picture_of_a_proposer_has_the_promise_and_the_last_vote_of_each_acceptor(tmp_path):
+    drawn = picture("03", "the first instead of max(told", tmp_path)
+    assert row(drawn.yours, "a1") == [("promised 2.p1", "plain"), ("voted blue in 1.p1", "hollow")]
+    assert row(drawn.yours, "a2") == [("promised 2.p1", "plain"), ("voted red in 1.p2", "hollow")]
+    assert "promises" not in drawn.labels
 
 
 def test_a_truncated_log_is_drawn_with_its_lost_entries(tmp_path):

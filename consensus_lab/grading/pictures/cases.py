@@ -16,6 +16,7 @@ from consensus_lab.grading.pictures.values import (
     Reader,
     State,
     cut,
+    hidden_fields,
     is_collection,
     names_in_code,
     own_rows,
@@ -156,7 +157,9 @@ class _CasePicture:
         marked = [name for name in required if required[name] != after.get(name)] + blamed
         if moment.node:
             marked += self._add_disk_and_timers(moment.node, before, after)
-        return compared_rows(before | after | required, before, after, required, marked)
+        # Rows that stand for hidden fields form a table, which a reader compares from top to bottom.
+        table = own_rows(moment.judged) if hidden_fields(moment.judged) else {}
+        return compared_rows(before | after | required, before, after, required, marked, in_full=table)
 
     def _arguments(self) -> list[Row]:
         """The rows with the arguments of a call. Those that would be hard to read are left to the words of the case."""

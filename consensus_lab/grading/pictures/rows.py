@@ -26,9 +26,17 @@ State = Mapping[str, Chips]
 
 
 def compared_rows(
-    labels: Iterable[str], before: State, after: State, required: State, marked: Collection[str]
+    labels: Iterable[str],
+    before: State,
+    after: State,
+    required: State,
+    marked: Collection[str],
+    in_full: Collection[str] = (),
 ) -> tuple[list[Row], list[Row], list[Row]]:
-    """Return the rows with these labels for each of the three panels. A panel lacks the rows that its state lacks."""
+    """Return the rows with these labels for each of the three panels. A panel lacks the rows that its state lacks.
+
+    A long row that has not changed is not repeated, unless it is `marked` or wanted `in_full`.
+    """
     rows_before: list[Row] = []
     rows_after: list[Row] = []
     rows_required: list[Row] = []
@@ -39,7 +47,7 @@ def compared_rows(
         start = _start_of_window(new, due or old)
         if old:
             rows_before.append(Row(label, _window(old, start)))
-        if _is_long_and_unchanged(old, new) and label not in marked:
+        if _is_long_and_unchanged(old, new) and label not in marked and label not in in_full:
             rows_after.append(Row(label, unless_unchanged(old, new)))
         elif new:
             chips = _with_vanished(_window(old, start), _window(new, start), still_there=new)

@@ -76,7 +76,7 @@ def _tally_of_promises(proposer: Proposer) -> Tally | None:
 def _brief_tally(amount: str, quorum: Quorum, answered: Collection[Address]) -> Tally:
     """A tally whose words are few enough to stand beside a node."""
     count = tally(amount, quorum, answered)
-    return count._replace(text=f"{amount} ✓") if count.reached else count
+    return count._replace(text=amount) if count.reached else count
 
 
 def _tally_of_votes(learner: Learner) -> Tally | None:

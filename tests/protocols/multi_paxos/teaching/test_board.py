@@ -24,10 +24,10 @@ def tally(deck, at, node):
 def test_the_tallies_stay_when_the_promises_elect_and_when_the_votes_choose():
     deck = story("normal")
     assert [tally(deck, at, "s1").text for at in (1, 2, 5, 6)] == [
-        "1 promise in, needs 2",
-        "2 promises in, a majority",
-        "slot 1: 1 vote in, needs 2",
-        "slot 1: 2 votes in, a majority",
+        "1 promise",
+        "2 promises",
+        "slot 1: 1 vote",
+        "slot 1: 2 votes",
     ]
 
 
@@ -56,6 +56,11 @@ def test_a_hole_is_drawn_and_the_new_leader_says_why_it_gets_a_no_op():
     deck = story("hole")
     assert deck.scene(7).board.body.cells["s2", 2].text == "hole"
     assert deck.scene(8).bubble.text == "No vote was reported in slot 2. A no-op fills that gap."
+
+
+def test_an_old_answer_fades_while_another_client_asks():
+    deck = story("lease")
+    assert [deck.scene(at).board.badges["c1"].tone for at in (1, 2)] == ["red", "grey"]
 
 
 def test_votes_show_their_ballots_only_where_these_differ():

@@ -1,10 +1,14 @@
 """The picture of Paxos says only what is true, and shows what a proposer knows when it chooses its value."""
 
+import pytest
+
 from consensus_lab.board.deck import deck_of
+from consensus_lab.board.terminal import draw
 from consensus_lab.protocols.paxos.messages import Ballot
 from consensus_lab.site.figures import performed
+from tests.board.what_if.test_branches import branch
 
-FIRST, SECOND, THIRD = Ballot(1, "p1"), Ballot(1, "p2"), Ballot(2, "p1")
+FIRST, SECOND = Ballot(1, "p1"), Ballot(1, "p2")
 
 
 def boards(story):
@@ -24,28 +28,26 @@ def frames(board):
 def test_a_majority_that_the_proposer_cannot_rule_out_is_a_question():
     board = moment_of_choice("value-adopted")
     assert board.body.title == "what p2 knows"
-    assert frames(board) == [(("a1", "a3"), "a majority for red?"), (("a1", "a2"), "a majority of promises")]
+    assert frames(board) == [(("a1", "a3"), "chosen?")]
     assert board.body.cells["a3", FIRST].text == "red?"
-    assert not board.body.columns[FIRST].foot.text  # In fact, that ballot has chosen nothing.
-    assert [(fact.label, fact.text) for fact in board.standings["p2"].facts] == [
-        ("proposes", "red"),
-        ("gives up", "blue"),
-    ]
+    assert not board.body.columns[FIRST].foot.text
+    assert board.badges["p2"].text == "proposes red"
+    assert [fact.text for fact in board.standings["p2"].facts] == ["gave up blue"]
 
 
 def test_a_promise_says_nothing_of_the_ballots_below_the_vote_that_it_reports():
     table = moment_of_choice("highest-wins").body
-    assert [table.cells["a2", ballot].text for ballot in (FIRST, SECOND, THIRD)] == ["?", "blue", "promised"]
-    assert table.columns[SECOND].foot.text == "✓ chosen"
+    assert [table.cells["a2", ballot].text for ballot in table.columns] == ["?", "blue"]
+    assert table.in_fact.columns[SECOND].foot.text == "chosen"
 
 
 def test_a_tally_counts_the_promises_that_have_arrived_and_not_those_that_were_made():
-    counts = [
-        board.standings["p2"].tally.counted
+    tallies = [
+        board.standings["p2"].tally
         for board in boards("value-adopted")
-        if ("a2", SECOND) in board.body.cells and board.standings["p2"].tally
+        if board.standings["a2"].facts[0].text == "promised 1.p2"
     ]
-    assert counts[:3] == [(), ("a1",), ("a1", "a2")]
+    assert [tally and tally.counted for tally in tallies[:3]] == [None, ("a1",), ("a1", "a2")]
 
 
 def test_a_proposer_with_a_wrong_rule_does_not_claim_that_it_must_propose_its_value():
@@ -53,14 +55,41 @@ def test_a_proposer_with_a_wrong_rule_does_not_claim_that_it_must_propose_its_va
     assert thought.text == "The highest ballot reported has red, but I propose blue."
 
 
-def test_quorums_that_do_not_meet_are_framed_and_are_not_called_majorities():
+def test_two_chosen_values_are_framed_as_a_conflict():
     last = boards("quorums-that-do-not-meet")[-1]
-    assert frames(last) == [(("a1", "a2"), "a quorum for red"), (("a3", "a4"), "a quorum for blue")]
+    assert frames(last) == [(("a1", "a2"), "conflict"), (("a3", "a4"), "conflict")]
 
 
-def test_the_head_of_a_ballot_counts_the_tries_of_its_proposer_and_not_its_number():
-    head = boards("nack")[-1].body.columns[Ballot(4, "p1")].head
-    assert (head.label, head.text) == ("p1's 2nd try", "4.p1")
+def test_a_duel_shows_promises_and_no_empty_ballots():
+    board = boards("duel")[7]
+    assert board.body.title == "1.p2 = ballot 1 of p2"
+    assert [chip.text for chip in board.body.cells.values()] == ["none"] * 3
+    assert [board.standings[node].facts[0].text for node in board.body.rows] == ["promised 1.p2"] * 3
+
+
+def test_the_last_vote_stands_out_from_the_older_ones():
+    cells = boards("four-ballots")[-1].body.cells
+    row = [(chip.label, chip.text, chip.tone) for (node, _), chip in cells.items() if node == "a1"]
+    assert row == [("old", "red", "grey"), ("vote", "blue", "blue")]
+
+
+def test_a_chosen_vote_stays_in_sight_while_ballot_after_ballot_fails():
+    deck = branch("paxos/chosen-but-unknown", 4, "crash a2", "crash a1", *["fire p1 Overdue"] * 7, rounds=0)
+    assert list(deck.scene(deck.last).board.body.columns) == [FIRST]
+    assert draw(deck.slide(deck.last), 80, 24).plain().count("║│") == 2
+
+
+@pytest.mark.parametrize(
+    ("story", "at", "headline"),
+    [
+        ("chosen-but-unknown", 8, "p2 proposes red, because a2 reported a vote for it."),
+        ("highest-wins", 12, "p1 proposes blue, which a2 reported with the highest ballot."),
+        ("without-p2b", 8, "p2 proposes blue, although a2 reported a vote for red."),
+        ("race-with-promises", 7, "a2 has promised 1.p2, and rejects red in ballot 1.p1."),
+    ],
+)
+def test_a_headline_keeps_the_reason(story, at, headline):
+    assert deck_of(performed(f"paxos/{story}")).slide(at).headline == headline
 
 
 def test_votes_that_linger_on_their_way_to_the_learners_are_drawn_only_with_details():

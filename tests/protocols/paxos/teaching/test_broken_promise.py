@@ -2,7 +2,6 @@
 
 from consensus_lab.protocols import paxos
 from consensus_lab.protocols.paxos.acceptor import Acceptor
-from consensus_lab.protocols.paxos.messages import Ballot
 from consensus_lab.protocols.paxos.teaching.board import board
 from consensus_lab.scenarios.catalogue import words_of
 from consensus_lab.sim import World
@@ -23,5 +22,5 @@ def test_a_lower_ballot_breaks_a_promise_and_does_not_outbid_it():
     world = World.of(paxos.cast(acceptor=Careless))
     for line in STEPS.split(";"):
         world = world.take(read_choice(line.strip(), world, words_of(world.cast)))
-    assert board(world).body.cells["a1", Ballot(1, "p2")].text == "not kept"
+    assert board(world).standings["a1"].facts[0].text == "broke promise 1.p2"
     assert world.violations()[0].witness == "a1 promised ballot 1.p2, but has gone back to ballot 1.p1"
