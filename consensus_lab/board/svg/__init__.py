@@ -170,7 +170,7 @@ def _draw(canvas: Canvas, scene: Scene, plan: Plan) -> float:
     """Draw all of a scene but its phases and its key, and return the height at which it ends."""
     size = canvas.size
     stage = plan.draw(canvas, scene)
-    draw_bubble(canvas, scene, stage.speech_y)
+    draw_bubble(canvas, scene, stage.speech)
     traffic = Traffic(canvas, stage, scene)
     traffic.draw()
     y = stage.channel.bottom

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from functools import lru_cache
 
-from consensus_lab.board.slide import Bubble, Frame, Scene
+from consensus_lab.board.slide import Bubble, Scene
 from consensus_lab.board.svg.nodes import tone_of_node
 from consensus_lab.board.svg.parts import NETWORK, Canvas, Piece, centered, flow, row, text
 from consensus_lab.board.svg.seats import guest_name
@@ -13,33 +14,34 @@ from consensus_lab.language.sentences import tr
 
 INSET = 10
 """Between the words of a bubble and its left or right edge, and between the speaker and the speech."""
-EDGES = 10
+EDGES = 8
 """How much higher a bubble is than its words."""
-CLEARANCE = 5
-"""Above and below a bubble."""
+CLEARANCE = 4
+"""How much higher its row is than a bubble on a phone. A wide picture is more generous."""
 
 
-def speech_height(frame: Frame, size: Size) -> float:
+def speech_height(scenes: Sequence[Scene], size: Size) -> float:
     """The height of the row for speech. Pictures in which nobody ever speaks have none."""
-    highest = max(_bubble_of(scene, size).height for scene in frame.scenes)
+    highest = max(_bubble_of(scene, size).height for scene in scenes)
     if not highest:
         return 0
-    return max(highest, _usual_height(size) + EDGES) + 2 * CLEARANCE
+    return max(highest, _usual_height(size) + EDGES) + (CLEARANCE if size.is_narrow else 3 * CLEARANCE)
 
 
-def draw_bubble(canvas: Canvas, scene: Scene, y: float) -> None:
-    """Draw the scene's bubble, if it has one, around the height `y`."""
+def draw_bubble(canvas: Canvas, scene: Scene, place: Box) -> None:
+    """Draw the scene's bubble, if it has one, in the middle of its place."""
     if scene.bubble is None:
         return
-    piece = _bubble_of(scene, canvas.size)
+    piece = _bubble_of(scene, canvas.size._replace(width=round(place.width)))
+    x, y = place.middle
     # In an animation, a node speaks before its message travels, but thinks after it has heard the others.
     owner = None if scene.bubble.is_thought else NETWORK
-    canvas.put("bubble", piece, (canvas.size.width - piece.width) / 2, y - piece.height / 2, owner, "speech")
+    canvas.put("bubble", piece, x - piece.width / 2, y - piece.height / 2, owner, "speech")
 
 
 def _usual_height(size: Size) -> int:
     """Speech has one line, or two on a phone."""
-    return 2 * line_height(size.font) + 2 if size.is_narrow else line_height(size.font + 2)
+    return 2 * line_height(size.small) + 2 if size.is_narrow else line_height(size.font + 2)
 
 
 def _bubble_of(scene: Scene, size: Size) -> Piece:

@@ -37,8 +37,8 @@ Split = tuple[frozenset[str], ...]
 class Band:
     """The places on one side of a partition, or those of the nodes that are on no side."""
 
+    speech: Box
     bottom: float = 0
-    speech_y: float = 0
     verdict_y: float = 0
     ys: dict[str, float] = field(default_factory=dict)  # of the node in each lane and wing
 
@@ -85,7 +85,7 @@ class Lanes:
         )
         self.panels = panels_of(frame, size, self.measures.right - GAP - self.measures.words_left)
         self.table = self.measures.table
-        self._speech: float = max(speech_height(frame, size), earlier._speech if earlier else 0)
+        self._speech: float = max(speech_height(frame.scenes, size), earlier._speech if earlier else 0)
         self._header = max((self.table.header(grid).height for grid in frame.grids), default=0)
         self._footer = max((self.table.footer(grid).height for grid in frame.grids), default=0)
         self._heights: dict[str, float] = self._heights_for(earlier._heights if earlier else {})
@@ -116,7 +116,8 @@ class Lanes:
             return {name: max(height, earlier.get(name, 0)) for name, height in heights.items()}
         # Rows look calmer if they are equally high, but one very high row should not stretch all the others.
         lowest = min((heights[name] for name in self.rows), default=0)
-        common = max((heights[name] for name in self.rows if heights[name] <= lowest + 24), default=0)
+        slack = 8 if self.size.is_narrow else 24
+        common = max((heights[name] for name in self.rows if heights[name] <= lowest + slack), default=0)
         return {name: max(height, common) if name in self.rows else height for name, height in heights.items()}
 
     def _lane_height(self, name: str) -> float:
@@ -154,7 +155,7 @@ class Lanes:
 
     def _whole(self) -> Band:
         """The places while the network is whole. Speech stands above all nodes."""
-        band = Band(speech_y=self.top + self._speech / 2)
+        band = Band(self._speech_row(self.top))
         top = self.top + self._speech + self.size.air
         least = 0 if self.size.is_narrow else self.size.height * 0.56
         earlier = self._bands.get((), {}).get(None)
@@ -167,10 +168,7 @@ class Lanes:
         """The places during one partition. A verdict stands next to the tear, and speech at the side's other end."""
         count = len(scenes[0].sides)
         earlier = self._bands.get(_split_of(scenes[0]), {})
-        names: dict[int | None, set[str]] = {side: set() for side in (*range(count), None)}
-        for scene in scenes:
-            for name in (*self.company.present(scene), *self.rows, *([] if self.holder is None else [self.holder])):
-                names[side_of(name, scene)].add(seat_name(name))
+        names = self._names_by_side(scenes)
         speaking = {side_of(scene.bubble.speaker, scene) for scene in scenes if scene.bubble}
         rows = [name for group in names.values() for name in self.lanes if name in group and name in self.rows]
 
@@ -179,10 +177,9 @@ class Lanes:
         for side, group in names.items():
             if side is None and not group:
                 continue
-            band = bands[side] = Band()
+            band = bands[side] = Band(self._speech_row(y))
             verdict = max(self._verdict(scene, side).height for scene in scenes)
             if side == 0:
-                band.speech_y = y + self._speech / 2
                 y += max(self._speech, GAP)
             else:
                 band.verdict_y = y + TEAR / 2 + 1
@@ -191,12 +188,31 @@ class Lanes:
             if side == 0:
                 band.verdict_y = y
                 y += verdict
-            elif side in speaking or side != count - 1:
-                band.speech_y = y + self._speech / 2
-                y += self._speech
+            elif side in speaking:
+                is_lowest = side is None or (side == count - 1 and not names[None])
+                band.speech = self._speech_row(y) if is_lowest else self._inner_speech_row(y, scenes)
+                y = band.speech.bottom
             y += self.size.air if side in (count - 1, None) else TEAR / 2 + 1
             band.bottom = y
         return bands
+
+    def _names_by_side(self, scenes: Sequence[Scene]) -> dict[int | None, set[str]]:
+        """Who needs a seat on each side in any of these scenes."""
+        names: dict[int | None, set[str]] = {side: set() for side in (*range(len(scenes[0].sides)), None)}
+        always = self.rows if self.holder is None else [self.holder]
+        for scene in scenes:
+            for name in (*self.company.present(scene), *always):
+                names[side_of(name, scene)].add(seat_name(name))
+        return names
+
+    def _speech_row(self, top: float) -> Box:
+        return Box(0, top, self.size.width, top + self._speech)
+
+    def _inner_speech_row(self, top: float, scenes: Sequence[Scene]) -> Box:
+        """A row between two bands leaves the channel to the lines that pass it."""
+        left = self.measures.lanes_left
+        height = speech_height(scenes, self.size._replace(width=self.size.width - left))
+        return Box(left, top, self.size.width, top + height)
 
     def _verdict(self, scene: Scene, side: int | None) -> Piece:
         return verdict_words(scene, side, self.size, self.measures.right - self.measures.lanes_left)
@@ -268,7 +284,7 @@ class Lanes:
         channel = Box(self.measures.wings.edge, self.top, left, max(band.bottom for band in bands.values()))
         speakers_side = side_of(scene.bubble.speaker, scene) if scene.bubble else None
         speakers_band = bands.get(speakers_side) or bands[0]
-        return Stage(seats, channel, speakers_band.speech_y, tuple(edges[1:-1]), is_narrow=self.size.is_narrow)
+        return Stage(seats, channel, speakers_band.speech, tuple(edges[1:-1]), is_narrow=self.size.is_narrow)
 
     def _draw_around_rows(self, canvas: Canvas, scene: Scene, rows: list[Box], cell_ys: dict[str, float]) -> None:
         """Draw the header and the footer of a grid, and the marks that run through its rows."""

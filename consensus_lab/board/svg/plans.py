@@ -22,7 +22,7 @@ Plan = Ring | Lanes
 def plan_for(frame: Frame, size: Size, top: float, earlier: Plan | None = None) -> Plan:
     """A plan that begins at the height `top`. All scenes of the frame must have the same kind of body.
 
-    It keeps the top, the size and the seats of an `earlier` plan. Without one, it is drawn tighter if it would be too high.
+    It keeps the top, the size and the seats of an `earlier` plan. Without one, it gets tighter if it is too high.
     """
     if "company" not in frame.layouts:  # it is the same in all sizes
         frame.layouts["company"] = Company(frame, earlier.company if earlier else None)
@@ -56,7 +56,7 @@ def _ring_for(frame: Frame, company: Company, size: Size, top: float, earlier: R
     are_equal = not others or not frame.rows
     most = MOST_ON_RING if are_equal and not size.is_narrow else MOST_ON_SMALL_RING
     if has_only_nodes and not is_split and not needs_bar and 2 <= len(names) <= most:
-        ring = Ring(company, names, size, top, speech_height(frame, size), earlier)
+        ring = Ring(company, names, size, top, speech_height(frame.scenes, size), earlier)
         if ring.has_room:
             return ring
     return None

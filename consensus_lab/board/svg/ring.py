@@ -113,7 +113,8 @@ class Ring:
             left = box.left + (box.width - words.width) * self._align(name)
             top = clamp(y - words.height / 2, box.top, box.bottom - words.height)  # as near to the node as can be
             canvas.put(f"words {name}", words, left, top + self.shift, name, fading(card))
-        return Stage(seats, Box(0, self.top, self.size.width, self.bottom), self.top + self.speech / 2)
+        whole = Box(0, self.top, self.size.width, self.bottom)
+        return Stage(seats, whole, whole._replace(bottom=self.top + self.speech))
 
 
 def _points_between(start: Point, end: Point) -> list[Point]:

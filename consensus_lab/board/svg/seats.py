@@ -37,7 +37,7 @@ class Stage(NamedTuple):
 
     seats: dict[str, Seat]
     channel: Box
-    speech_y: float  # the middle of the row for speech on the speaker's side
+    speech: Box  # the row for speech on the speaker's side
     tears: tuple[float, ...] = ()  # the height of the tear below each side but the last
     is_narrow: bool = False
 

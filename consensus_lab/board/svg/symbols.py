@@ -140,6 +140,8 @@ def tally_line(tally: Tally, size: Size, room: float, align: float = 0) -> Piece
     dots = _dots(tally, room, 20, SMALLEST_FONT)
     if size.is_narrow or words.width + PADDING + dots.width > room:
         dots = _dots(tally, room, 12, SMALLEST_FONT)
+    if size.is_narrow and words.width + PADDING + dots.width > room:
+        return words  # a phone has no line to spare
     return flow([words, dots], room, PADDING, align)
 
 
