@@ -51,6 +51,8 @@ def board(view: View) -> Board:
         badges[node] = value_badge(process) or badges[node]
         standings[node] = standing_of(process)
     for node, promise in ballots.promises(view).items():
+        if latest_choice and table.in_fact and node in latest_choice.unheard:
+            continue  # The picture shows only what the proposer knows.
         standing = standings.get(node, Standing())
         standings[node] = standing._replace(facts=(promise, *standing.facts))
     note = _note_on_missing_role(view) or _note_on_quorums(view)

@@ -145,12 +145,18 @@ def _choice_fact(step: Arrival, value: object) -> Fact:
             other=brief(highest.value),
         )
     if any(vote.value != value for vote in votes):
-        text = (
-            "{who} proposes {value}, which {voters} reported with the highest ballot."
+        return step.fact(
+            "{who} proposes {value}, which {voters} reported with the highest ballot.",
+            RESULT,
+            value=brief(value),
+            voters=voters,
         )
-    else:
-        text = "{who} proposes {value}, because {voters} reported a vote for it."
-    return step.fact(text, RESULT, value=brief(value), voters=voters)
+    return step.fact(
+        "{who} proposes {value}, because {voters} reported a vote for it.",
+        RESULT,
+        value=brief(value),
+        voters=voters,
+    )
 
 
 def is_outdated(step: Arrival) -> bool:
