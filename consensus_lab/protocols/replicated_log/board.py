@@ -207,6 +207,7 @@ def badges_of_clients(view: View) -> dict[Address, Chip]:
     """
     waiting: dict[Address, list[str]] = {client: [] for client in view.cast.clients}
     answered: dict[Address, str] = {}
+    overtaken: list[str] = []  # by the latest answer, which was for a later command
     for node, event in view.decisions:
         client = node if node in view.cast.clients else CLIENT
         if isinstance(event, Submitted):  # A new command replaces the client's last.
@@ -215,12 +216,17 @@ def badges_of_clients(view: View) -> dict[Address, Chip]:
         elif isinstance(event, Submit) and client == CLIENT:
             waiting.setdefault(CLIENT, []).append(name_of(event.command))
             answered.pop(CLIENT, None)
+            overtaken = []
         elif isinstance(event, Confirmation):
             saved = name_of(event.command)
             answered[client] = saved
             # A client node is content with the answer to any of its attempts.
             unanswered = waiting.get(CLIENT, []) if client == CLIENT else []
+            if saved in unanswered:
+                overtaken = unanswered[: unanswered.index(saved)]
             waiting[client] = [name for name in unanswered if name != saved]
+    if overtaken:  # Beside the answer "C is saved", an older wait would only confuse.
+        waiting[CLIENT] = [name for name in waiting[CLIENT] if name not in overtaken]
     return {
         client: _client_badge(commands, answered.get(client, ""))
         for client, commands in waiting.items()
@@ -233,7 +239,8 @@ def _client_badge(awaited: list[str], last_saved: str) -> Chip:
     if len(commands) > MOST_AWAITED:
         return Chip(tr("waits for {count} answers", count=len(commands)), "amber")
     if commands and last_saved:  # or the badge would seem to deny that answer
-        text = tr("still waits for {command}", command=tr(", ").join(commands))
+        names = tr(", ").join(commands)
+        text = tr("{saved} saved, waits for {command}", saved=last_saved, command=names)
         return Chip(text, "amber")
     if commands:
         text = tr("waits for {command}", command=tr(", ").join(commands))

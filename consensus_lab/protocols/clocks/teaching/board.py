@@ -24,8 +24,12 @@ from consensus_lab.protocols.clocks.messages import (
     Stamped,
     in_short,
 )
-from consensus_lab.protocols.clocks.replica import OrderedReplica
+from consensus_lab.protocols.clocks.replica import OrderedReplica, Replica
 from consensus_lab.protocols.clocks.teaching.words import captions
+from consensus_lab.protocols.reading import running
+
+LINGERING = frozenset({"Stamped", "Reached"})
+"""Every replica writes to all others, so older messages would crowd the picture."""
 
 
 def logs(view: View) -> Board:
@@ -42,25 +46,46 @@ def logs(view: View) -> Board:
         waiting.sort(key=lambda stamped: stamped.stamp)
         for position, stamped in enumerate((*replica.log, *waiting), 1):
             cells[me, position] = _entry(view, stamped, is_waiting=stamped in waiting)
-        balance = Chip(str(replica.balance), label=tr("balance"), topic="balance")
-        standings[me] = Standing(facts=(*_awaited(view, me), balance))
+        standings[me] = Standing(facts=tuple(_balance(view, me)))
 
     # The cast has two commands, whose columns are there from the start.
     positions = {1, 2, *(position for _, position in cells)}
-    columns = {position: Column(Chip(str(position), "grey")) for position in positions}
+    columns = {}
+    for position in positions:
+        long_logs = [
+            each.log for each in replicas.values() if len(each.log) >= position
+        ]
+        commands = {log[position - 1] for log in long_logs}
+        foot = Chip(tr("differ"), "red") if len(commands) > 1 else Chip()
+        columns[position] = Column(Chip(str(position), "grey"), foot)
     grid = Grid(tuple(replicas), columns, cells, title=tr("order"))
-    return Board(_roles(view), grid, standings=standings)
+    badges = {me: _badge(view, me) for me in replicas}
+    return Board(badges, grid, standings=standings, lingering=LINGERING)
 
 
-def _awaited(view: View, me: Address) -> Iterator[Chip]:
+def _balance(view: View, me: Address) -> Iterator[Chip]:
+    """A running replica's balance. It is red if the same commands gave another one."""
+    replicas = running(view, Replica)
+    if me not in replicas:
+        return
+    own = replicas[me]
+    chip = Chip(str(own.balance), label=tr("balance"), topic="balance")
+    level = [other for other in replicas.values() if set(other.log) == set(own.log)]
+    if any(other.balance != own.balance for other in level):
+        chip = chip._replace(tone="red", look="dashed")
+    yield chip
+
+
+def _badge(view: View, me: Address) -> Chip:
     """Name the replicas from which an earlier command could still come, if any."""
     replica = view.processes.get(me)  # None while it is down
     if not isinstance(replica, OrderedReplica) or not replica.waiting():
-        return
+        return Chip(tr("replica"))
     time = replica.waiting()[0].time
     behind = [other for other in replica.others if replica.heard.get(other, 0) < time]
     if behind:
-        yield Chip(tr("waits for {who}", who=" ".join(sorted(behind))), "amber")
+        return Chip(tr("waits for {who}", who=" ".join(sorted(behind))), "amber")
+    return Chip(tr("replica"))
 
 
 def _entry(view: View, stamped: Stamped, *, is_waiting: bool) -> Chip:
@@ -71,10 +96,6 @@ def _entry(view: View, stamped: Stamped, *, is_waiting: bool) -> Chip:
         chip = _chip(view, command, stamped, "solid")
     stamp = tr("time {time}, {origin}", time=stamped.time, origin=stamped.origin)
     return chip._replace(label=stamp, label_topic="stamp")
-
-
-def _roles(view: View) -> dict[Address, Chip]:
-    return dict.fromkeys(view.cast.addresses, Chip(tr("replica")))
 
 
 def times(view: View) -> Board:
@@ -92,12 +113,14 @@ def times(view: View) -> Board:
             look: Look = "solid" if is_own else "hollow"
             chip = _chip(view, in_short(stamped.command), stamped, look)
             cells[me, time] = chip._replace(label=tr("sent") if is_own else tr("got"))
-        standings[me] = Standing(facts=(Chip(str(replica.clock), label=tr("clock")),))
+        clock = Chip(str(replica.clock), label=tr("clock"))
+        standings[me] = Standing(facts=(clock, *_balance(view, me)))
 
     latest = max((time for _, time in cells), default=1)
     columns = {time: Column(Chip(str(time), "grey")) for time in range(1, latest + 1)}
     grid = Grid(tuple(replicas), columns, cells, title=tr("logical time"))
-    return Board(_roles(view), grid, standings=standings)
+    badges = {me: _badge(view, me) for me in replicas}
+    return Board(badges, grid, standings=standings, lingering=LINGERING)
 
 
 BOARDS = {"logs": logs, "times": times}

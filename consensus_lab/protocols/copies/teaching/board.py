@@ -5,6 +5,8 @@ The board shows the value that each copy holds, and what it last told a client.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import (
@@ -15,6 +17,7 @@ from consensus_lab.presentation.picture import (
     Look,
     Standing,
     Tally,
+    Thought,
     not_on_disk,
     remembered,
     tone_of,
@@ -26,6 +29,10 @@ from consensus_lab.protocols.copies.teaching.words import captions
 from consensus_lab.protocols.copies.teaching.words.captions import answer_chip, is_empty
 
 VALUE, VERSION, ANSWER = range(3)  # the keys of the columns
+
+# The messages that a copy's tally is about.
+WRITING = frozenset({"Write", "Put", "Kept"})
+READING = frozenset({"Read", "Get", "Have"})
 
 
 def board(view: View) -> Board:
@@ -44,25 +51,67 @@ def board(view: View) -> Board:
         else:
             chip = Chip(str(version.value), tone_of(version.value), look)
             cells[me, VALUE] = not_on_disk(chip) if unwritten(view, me) else chip
-            cells[me, VERSION] = Chip(f"{version.number}.{version.node}", "grey")
+            cells[me, VERSION] = _version_chip(version)
     for me, answer in view.decisions:
         cells[me, ANSWER] = answer_chip(answer)  # a later answer replaces this one
 
+    values = {copy.version.value for copy in copies.values()}
+    foot = Chip(tr("differ"), "amber") if len(values) > 1 else Chip()
     columns = {
-        VALUE: Column(Chip(tr("value"), "grey"), topic="value"),
+        VALUE: Column(Chip(tr("value"), "grey"), foot, topic="value"),
         VERSION: Column(Chip(tr("version"), "grey"), topic="version"),
         ANSWER: Column(Chip(tr("told its client"), "grey")),
     }
     badges = {me: _badge(copy) for me, copy in copies.items()}
     legend = (Chip(tr("on one copy"), look="hollow"), Chip(tr("on both"), look="solid"))
     last_answers = dict(view.decisions)
-    standings = {
-        me: _standing(copy, last_answers.get(me), tuple(copies))
-        for me, copy in copies.items()
-        if isinstance(copy, ConsistentCopy)  # An available copy waits for nobody.
-    }
+    standings = {}
+    for me, copy in copies.items():
+        if isinstance(copy, ConsistentCopy):
+            standings[me] = _standing(copy, last_answers.get(me), tuple(copies))
+        else:  # An available copy waits for nobody, and that has its price.
+            standings[me] = Standing(facts=tuple(_harms(view, copy)))
     grid = Grid(tuple(copies), columns, cells)
-    return Board(badges, grid, legend=legend, standings=standings)
+    thought = _reason_to_give_up(view)
+    return Board(badges, grid, legend=legend, standings=standings, thought=thought)
+
+
+def _version_chip(version: m.Version) -> Chip:
+    text = tr("no. {number}, {node}", number=version.number, node=version.node)
+    return Chip(text, "grey")
+
+
+def _harms(view: View, copy: Copy) -> Iterator[Chip]:
+    """Say that a copy's last answer was stale, or confirmed a write that is lost."""
+    last_answer = None
+    is_stale = False
+    confirmed: list[m.Version] = []
+    for node, answer in view.chronicle:
+        if isinstance(answer, m.Written):
+            confirmed.append(answer.version)
+        if node == copy.me and isinstance(answer, m.Written | m.Found):
+            last_answer = answer
+            is_stale = any(answer.version.order < saved.order for saved in confirmed)
+    match last_answer:
+        case m.Found(version) if is_stale and version == copy.version:
+            yield Chip(tr("gave a stale answer"), "red", "dashed")
+        # Two writes have the same number only if neither knew of the other.
+        case m.Written(version) if version.number == copy.version.number:
+            if version.value != copy.version.value:
+                yield Chip(tr("lost a saved write"), "red", "dashed")
+
+
+def _reason_to_give_up(view: View) -> Thought | None:
+    """Why the latest answer was "unavailable", unless the copy was merely busy."""
+    if not view.chronicle:
+        return None
+    node, answer = view.chronicle[-1]
+    copy = view.processes.get(node)
+    if not isinstance(answer, m.Unavailable) or not isinstance(copy, ConsistentCopy):
+        return None
+    if copy.writing or copy.reading:
+        return None
+    return Thought(node, tr("Without the other copy's reply, I can't serve my client."))
 
 
 def _standing(
@@ -70,11 +119,17 @@ def _standing(
 ) -> Standing:
     """Count the copies that have had their say in this copy's latest request."""
     if copy.writing or copy.reading:
-        tally = Tally(tr("1 copy in, needs both"), both, (copy.me,), 2, reached=False)
+        about = WRITING if copy.writing else READING
+        tally = Tally(
+            tr("needs both copies"), both, (copy.me,), 2, reached=False, about=about
+        )
         return Standing("contender", tally=tally)
     if isinstance(last_answer, m.Written | m.Found):
+        about = WRITING if isinstance(last_answer, m.Written) else READING
         counted = (copy.me, copy.other)
-        tally = Tally(tr("both copies in"), both, counted, 2, reached=True)
+        tally = Tally(
+            tr("has both copies"), both, counted, 2, reached=True, about=about
+        )
         return Standing(tally=tally)
     if isinstance(last_answer, m.Unavailable):
         reason = Chip(tr("no answer from {other}", other=copy.other), "amber")

@@ -33,11 +33,18 @@ from consensus_lab.protocols.raft.invariants import leaders
 from consensus_lab.protocols.raft.reads import ReadIndexServer
 from consensus_lab.protocols.raft.server import Server
 from consensus_lab.protocols.raft.surroundings import compacted, entries_of
+from consensus_lab.protocols.raft.teaching.stakes import (
+    committed_entries,
+    repair_facts,
+    with_stakes,
+)
 from consensus_lab.protocols.raft.teaching.words import captions
 from consensus_lab.protocols.raft.teaching.words.messages import (
     name_of_entry,
+    short_name,
     tone_of_term,
 )
+from consensus_lab.protocols.reading import running
 from consensus_lab.protocols.replicated_log import board as any_log
 from consensus_lab.protocols.replicated_log.invariants import Deliveries
 from consensus_lab.protocols.replicated_log.messages import name_of
@@ -51,18 +58,31 @@ NEXT = (1, 0)
 MATCH = (1, 1)
 TIMER = (1, 2)
 
-DETAILS = frozenset({"next", "match", "commit-index", "past-vote"})
+DETAILS = frozenset(
+    {"next", "match", "commit-index", "past-vote", "past-copies", "repairs"}
+)
 """The topics that a free board shows only on request.
 
 The others are timer, term, vote, log, copies, committed, entry-terms, old-entries,
 members and value.
 """
 
+# The messages that each kind of tally is about.
+VOTING = frozenset({"RequestVote", "RequestVoteReply", "PreVote", "PreVoteReply"})
+COMMANDS = frozenset({"Submit", "Confirmation", "AddServer", "RemoveServer"})
+COPYING = COMMANDS | {"AppendEntries", "AppendEntriesReply"}
+READING = frozenset({"Read", "ReadReply", "ConfirmLeader", "ConfirmLeaderReply"})
 
-def board(view: View, variables: tuple[ColumnKey, ...] = (NEXT, MATCH, TIMER)) -> Board:
+
+def board(
+    view: View,
+    variables: tuple[ColumnKey, ...] = (NEXT, MATCH, TIMER),
+    *,
+    is_narrow: bool = False,
+) -> Board:
     """Draw a lane for each server, with its log and with these variables.
 
-    A server that is down shows what is on its disk.
+    A server that is down shows what is on its disk. A narrow box says "t4" for term 4.
     """
     processes = remembered(view)  # a server that is down is restored from its disk
     servers: list[Server] = [processes[address] for address in view.cast.servers]
@@ -74,20 +94,32 @@ def board(view: View, variables: tuple[ColumnKey, ...] = (NEXT, MATCH, TIMER)) -
     badges |= any_log.badges_of_clients(view)
     badges |= _badge_of_reader(view)
     standings = {
-        server.me: _standing(view, server, on_disk[server.me], leader)
+        server.me: _standing(view, server, on_disk[server.me], leader, highest_won_term)
         for server in servers
     }
-    legend = (
-        Chip(tr("not on disk"), look="dashed"),
+    committed = committed_entries(view)
+    boxes = {}
+    has_unwritten_box = False
+    for server in servers:
+        log = dict(_log_cells(server, on_disk[server.me], is_narrow))
+        has_unwritten_box |= any(box.look == "dashed" for box in log.values())
+        boxes[server.me] = with_stakes(log, server, committed)
+    grid = _with_commits(_grid(boxes, leader, variables), committed)
+    if is_narrow:
+        grid = grid._replace(title=tr("(t4 = term 4) index"))
+
+    legend: tuple[Chip, ...] = (
         Chip(tr("stored"), look="hollow"),
         Chip(tr("known to be committed"), look="solid"),
     )
+    if has_unwritten_box:  # The box of a missing entry is dashed, too.
+        legend = (Chip(tr("not on disk"), look="dashed"), *legend)
     # While all entries are of one term, their terms tell nothing.
     terms = {entry.term for server in servers for entry in server.log}
     details = DETAILS if len(terms) > 1 else DETAILS | {"entry-terms"}
     return Board(
         badges,
-        _with_commits(_grid(servers, on_disk, leader, variables), view, servers),
+        grid,
         _note(servers, leader) if leader else Chip(),
         legend,
         standings=standings,
@@ -98,7 +130,7 @@ def board(view: View, variables: tuple[ColumnKey, ...] = (NEXT, MATCH, TIMER)) -
 
 def logs(view: View) -> Board:
     """Leave out the timers and the outside client, to make room for long logs."""
-    whole = board(view, (NEXT, MATCH))
+    whole = board(view, (NEXT, MATCH), is_narrow=True)
     badges = {node: badge for node, badge in whole.badges.items() if node != CLIENT}
     return whole._replace(badges=badges)
 
@@ -126,8 +158,7 @@ def _newest_leader(servers: list[Server]) -> Server | None:
 
 
 def _grid(
-    servers: list[Server],
-    on_disk: dict[Address, Server],
+    boxes: dict[Address, dict[int, Chip]],
     leader: Server | None,
     variables: tuple[ColumnKey, ...],
 ) -> Grid:
@@ -138,51 +169,39 @@ def _grid(
         TIMER: Column(Chip(tr("timer"), "grey"), topic="timer"),
     }
     columns = {key: headings[key] for key in variables}
-    last_index = max(server.last_log_index for server in servers)
+    last_index = max(max(log, default=0) for log in boxes.values())
     for index in range(1, max(last_index, 1) + 1):  # Empty logs have a column, too.
         columns[LOG, index] = Column(Chip(str(index), "grey"), topic="log")
 
     cells: dict[tuple[str, ColumnKey], Chip] = {}
-    for server in servers:
-        for index, chip in _log_cells(server, on_disk[server.me]):
-            cells[server.me, (LOG, index)] = chip
+    for server, log in boxes.items():
+        for index, chip in log.items():
+            cells[server, (LOG, index)] = chip
         # nextIndex and matchIndex belong to the leader, but stand in a follower's lane.
-        if leader and server.me in leader.peers and server.me in leader.next_index:
+        if leader and server in leader.peers and server in leader.next_index:
             tone = tone_of_term(leader.current_term)
-            cells[server.me, NEXT] = Chip(str(leader.next_index[server.me]), tone)
-            cells[server.me, MATCH] = Chip(str(leader.match_index[server.me]), tone)
+            cells[server, NEXT] = Chip(str(leader.next_index[server]), tone)
+            cells[server, MATCH] = Chip(str(leader.match_index[server]), tone)
     cells = {place: chip for place, chip in cells.items() if place[1] in columns}
     # The column TIMER shows how much is left of each server's election timeout.
     countdown = (TIMER, m.ElectionTimeout()) if TIMER in variables else None
-    rows = tuple(server.me for server in servers)
+    rows = tuple(boxes)
     grid = Grid(rows, columns, cells, countdown=countdown, title=tr("log index"))
     return grid._replace(asides=variables)
 
 
-def _with_commits(grid: Grid, view: View, servers: list[Server]) -> Grid:
+def _with_commits(grid: Grid, committed: Iterable[int]) -> Grid:
     """Mark how far any leader has committed. A server's box may still be hollow."""
-    events = [event for _, event in view.decisions]
-    commits = [event for event in events if isinstance(event, m.Committed)]
-    committed = {commit.index: commit.entry for commit in commits}
     in_some_log = [index for index in committed if (LOG, index) in grid.columns]
     if not in_some_log:
         return grid
     last = (LOG, max(in_some_log))
-    # The brace spans all lanes, so it must not seem to cover a conflicting entry.
-    differing = [server.me for server in servers if _conflicts(server, committed)]
-    text = tr("committed")
-    if differing:
-        text = tr("committed (other entries at {who})", who=Names(differing))
-    return grid._replace(brace=Brace((LOG, 1), last, text, topic="committed"))
+    return grid._replace(brace=Brace((LOG, 1), last, tr("committed"), "committed"))
 
 
-def _conflicts(server: Server, committed: dict[int, m.Entry]) -> bool:
-    """Whether a server has another entry at an index at which one is committed."""
-    entries = entries_of(server).items()
-    return any(committed.get(index, entry) != entry for index, entry in entries)
-
-
-def _log_cells(server: Server, on_disk: Server) -> Iterator[tuple[int, Chip]]:
+def _log_cells(
+    server: Server, on_disk: Server, is_narrow: bool
+) -> Iterator[tuple[int, Chip]]:
     """The boxes of a server's log, each with its index.
 
     `on_disk` is the same server as it would come back from a crash. An entry is dashed
@@ -203,7 +222,7 @@ def _log_cells(server: Server, on_disk: Server) -> Iterator[tuple[int, Chip]]:
         else:
             look = "hollow"
         name = _name_at(server, index)
-        term = f"t{entry.term}"
+        term = f"t{entry.term}" if is_narrow else tr("term {term}", term=entry.term)
         chip = Chip(name or term, tone_of_term(entry.term), look)
         if name:
             chip = chip._replace(label=term, label_topic="entry-terms")
@@ -211,14 +230,16 @@ def _log_cells(server: Server, on_disk: Server) -> Iterator[tuple[int, Chip]]:
 
 
 def _name_at(server: Server, index: int) -> str:
-    """The command of an entry. A change of members is named like ``+s5`` or ``-s1``."""
+    """The command of an entry. A change of members is named like "add s5"."""
     entry = entries_of(server)[index]
     if not entry.members:
         return name_of_entry(entry, index)
     old_members = server.members_at(index - 1)
-    added = [f"+{member}" for member in entry.members if member not in old_members]
-    removed = [f"-{member}" for member in old_members if member not in entry.members]
-    return " ".join(added + removed)
+    changes = []
+    for member in sorted(set(old_members) ^ set(entry.members)):
+        text = "add {server}" if member in entry.members else "remove {server}"
+        changes.append(tr(text, server=member))
+    return " ".join(changes)
 
 
 # -- what stands beside a node ---------------------------------------------------------
@@ -257,26 +278,39 @@ def _badge_of_reader(view: View) -> dict[Address, Chip]:
 
 
 def _standing(
-    view: View, server: Server, on_disk: Server, leader: Server | None
+    view: View,
+    server: Server,
+    on_disk: Server,
+    leader: Server | None,
+    highest_won_term: int,
 ) -> Standing:
     """A server's rank, its facts with the most important one first, and its tally."""
     rank: Rank = "member"
     tally = None
     if server.leads:
         rank = "leader"
-        tally = _read_tally(view, server) or _copy_tally(server) or _vote_tally(server)
+        tally = (
+            _read_tally(view, server)
+            or _current_copy_tally(view, server)
+            or _vote_tally(server)
+        )
     elif server.state is not m.State.FOLLOWER:
         rank = "contender"
         tally = _vote_tally(server)
 
-    facts = []
+    facts = [_term_fact(server, on_disk)]
     if server.hears(m.AddServer):  # It has a rule for that, so its members may change.
         members = _in_short(server.members, view.cast.servers)
         facts.append(Chip(tr("members {members}", members=members), topic="members"))
-    facts += _term_and_vote(server, on_disk, leader)
+    if leader:
+        facts += repair_facts(server, leader)
+    if server.voted_for:
+        is_news = _is_vote_news(server, leader, highest_won_term)
+        topic = "vote" if is_news else "past-vote"
+        facts.append(_vote_fact(server, on_disk)._replace(topic=topic))
     if server.me in view.processes:  # The rest does not survive a crash.
         if server.hears(m.Read):
-            facts += _register(view, server)
+            facts += _register(view, server, highest_won_term)
         text = tr("commit index {index}", index=server.commit_index)
         facts.append(Chip(text, "grey", topic="commit-index"))
     return Standing(rank, tone_of_term(server.current_term), tuple(facts), tally)
@@ -291,67 +325,102 @@ def _in_short(members: Sequence[Address], servers: Sequence[Address]) -> str:
     return " ".join(members)
 
 
-def _term_and_vote(
-    server: Server, on_disk: Server, leader: Server | None
-) -> list[Chip]:
-    """A server's term and its vote. A pencil marks what is not on disk yet."""
+def _term_fact(server: Server, on_disk: Server) -> Chip:
+    """A server's term, with a pencil if it is not on disk yet."""
     term = server.current_term
-    term_chip = Chip(tr("term {term}", term=term), tone_of_term(term))
-    is_term_stored = on_disk.current_term == term
-    if not is_term_stored:
-        term_chip = not_on_disk(term_chip)
-    term_chip = term_chip._replace(topic="term")
-    if not server.voted_for:
-        return [term_chip]
-
-    vote_chip = Chip(tr("voted for {candidate}", candidate=server.voted_for))
-    if not is_term_stored or on_disk.voted_for != server.voted_for:
-        vote_chip = not_on_disk(vote_chip)
-    # A vote is in the foreground until the winner has gone on to replicate its log. A
-    # candidate's own vote stands in its tally.
-    has_replicated = leader and leader.current_term >= term and _copy_tally(leader)
-    is_settled = has_replicated or server.last_log_term == term
-    is_in_own_tally = server.state is m.State.CANDIDATE or server.leads
-    if is_settled or is_in_own_tally:
-        return [term_chip, vote_chip._replace(topic="past-vote")]
-    return [term_chip, vote_chip._replace(topic="vote")]
+    chip = Chip(tr("term {term}", term=term), tone_of_term(term))
+    if on_disk.current_term != term:
+        chip = not_on_disk(chip)
+    return chip._replace(topic="term")
 
 
-def _register(view: View, server: Server) -> list[Chip]:
-    """The value in a server's state machine, which is its last new command."""
+def _vote_fact(server: Server, on_disk: Server) -> Chip:
+    """A server's vote, with a pencil if it is not on disk yet."""
+    chip = Chip(tr("voted for {candidate}", candidate=server.voted_for))
+    is_term_stored = on_disk.current_term == server.current_term
+    if is_term_stored and on_disk.voted_for == server.voted_for:
+        return chip
+    return not_on_disk(chip)
+
+
+def _is_vote_news(server: Server, leader: Server | None, highest_won_term: int) -> bool:
+    """A vote is in the foreground until the winner replicates its log, or is gone."""
+    term = server.current_term
+    if server.state is m.State.CANDIDATE or server.leads:
+        return False  # Its own vote stands in its tally.
+    if term > highest_won_term:
+        return True
+    if leader is None or leader.current_term != term:
+        return False
+    return server.last_log_term != term and _copy_tally(leader) is None
+
+
+def _register(view: View, server: Server, highest_won_term: int) -> list[Chip]:
+    """The value in a server's state machine. That of an old leader may be stale."""
     incarnation = Deliveries.of(view).latest.get(server.me)
-    commands = dict.fromkeys(incarnation.commands if incarnation else ())
-    values = [command for command in commands if command is not None]
-    if not values:
+    value = _value_after(incarnation.commands if incarnation else ())
+    if value is None:
         return []
-    return [Chip(tr("value {value}", value=name_of(values[-1])), topic="value")]
+    latest = _value_after(entry.command for entry in committed_entries(view).values())
+    if server.leads and server.current_term < highest_won_term and value != latest:
+        text = tr("stale value {value}", value=name_of(value))
+        return [Chip(text, "red", topic="value")]
+    return [Chip(tr("value {value}", value=name_of(value)), topic="value")]
+
+
+def _value_after(commands: Iterable[object]) -> object:
+    """The last command that repeats no earlier one. None if there is no command."""
+    values = [command for command in dict.fromkeys(commands) if command is not None]
+    return values[-1] if values else None
 
 
 # -- tallies: what has arrived at a server ---------------------------------------------
 
 
-def _count(server: Server, senders: Iterable[Address], topic: str) -> Tally:
+def _count(
+    server: Server, senders: Iterable[Address], topic: str, about: frozenset[str]
+) -> Tally:
     """A tally, still without its text, of those senders that are members."""
     arrived = set(senders)
     itself_first = sorted(server.members, key=lambda member: member != server.me)
     counted = tuple(member for member in itself_first if member in arrived)
     needed = len(server.members) // 2 + 1
     reached = len(counted) >= needed
-    return Tally("", tuple(server.members), counted, needed, reached, topic=topic)
+    if len(counted) > needed:
+        needed = 0  # A frame would claim to know which of them came first.
+    return Tally(
+        "", tuple(server.members), counted, needed, reached, topic=topic, about=about
+    )
 
 
 def _vote_tally(server: Server) -> Tally:
     """The votes that have reached a candidate. A leader still has those that won."""
-    tally = _count(server, server.votes_granted, "vote")
+    tally = _count(server, server.votes_granted, "vote", VOTING)
     count = len(tally.counted)
     if server.state is m.State.PRE_CANDIDATE:
         votes = tr("1 pre-vote") if count == 1 else tr("{count} pre-votes", count=count)
     else:
         votes = tr("1 vote") if count == 1 else tr("{count} votes", count=count)
     if tally.reached:
-        return tally._replace(text=tr("{votes} in: a majority", votes=votes))
-    text = tr("{votes} in, needs {needed}", votes=votes, needed=tally.needed)
+        return tally._replace(text=tr("{votes}: a majority", votes=votes))
+    text = tr("{votes}, needs {needed}", votes=votes, needed=tally.needed)
     return tally._replace(text=text)
+
+
+def _current_copy_tally(view: View, leader: Server) -> Tally | None:
+    """The tally of copies, which is a detail once a follower knows of the commit."""
+    tally = _copy_tally(leader)
+    index = leader.last_log_index
+    if tally is None or leader.commit_index < index:
+        return tally
+    for other in running(view, Server).values():
+        if (
+            other.me in tally.counted
+            and not other.leads
+            and other.commit_index >= index
+        ):
+            return tally._replace(topic="past-copies")
+    return tally
 
 
 def _copy_tally(leader: Server) -> Tally | None:
@@ -370,17 +439,20 @@ def _copy_tally(leader: Server) -> Tally | None:
     if not has_new_work and not any(leader.match_index.values()):
         return None
 
-    tally = _count(leader, leader.holders_of(index), "copies")
+    tally = _count(leader, leader.holders_of(index), "copies", COPYING)
     is_committed = index <= leader.commit_index
     if is_committed and not is_own and not tally.reached:
         return None  # An earlier leader has committed it, so no copy is missing.
-    name = _name_at(leader, index) if entry else ""
-    what = name or tr("entry {index}", index=index)
-    if is_own or is_committed:
-        return _with_confirmations(tally, what)
+    if not is_own and len(tally.counted) == len(tally.members):
+        return None  # All have this old entry, so there is nothing to copy.
+    tally = tally._replace(slot=index)
+    what = short_name(entry, index) if entry else ""
+    if is_committed:
+        return _with_confirmations(tally, what, tr("committed"))
+    if is_own:
+        return _with_confirmations(tally, what, tr("enough"))
     # No number of copies commits an entry of an earlier term: see Figure 8.
-    count = len(tally.counted)
-    text = tr("{what} (old term): {count} confirmed", what=what, count=count)
+    text = _confirmations_in_words(tally, what, tr("old term"))
     return tally._replace(text=text, reached=False)
 
 
@@ -398,25 +470,28 @@ def _read_tally(view: View, leader: Server) -> Tally | None:
             return None
     rounds = leader.confirmed  # the latest round that each follower has confirmed
     followers = [follower for follower in rounds if rounds[follower] >= leader.round]
-    tally = _count(leader, [leader.me, *followers], "copies")
-    return _with_confirmations(tally, tr("read"))
+    tally = _count(leader, [leader.me, *followers], "copies", READING)
+    return _with_confirmations(tally, tr("read"), tr("enough"))
 
 
-def _with_confirmations(tally: Tally, what: str) -> Tally:
+def _with_confirmations(tally: Tally, what: str, if_reached: str) -> Tally:
+    verdict = if_reached if tally.reached else tr("needs {needed}", needed=tally.needed)
+    return tally._replace(text=_confirmations_in_words(tally, what, verdict))
+
+
+def _confirmations_in_words(tally: Tally, what: str, verdict: str) -> str:
+    """A text such as "A: 2 OKs, needs 3". `what` may be empty."""
     count = len(tally.counted)
-    if tally.reached:
-        text = tr("{what}: {count} confirmed, a majority", what=what, count=count)
-    else:
-        text = "{what}: {count} confirmed, needs {needed}"
-        text = tr(text, what=what, count=count, needed=tally.needed)
-    return tally._replace(text=text)
+    text = "1 OK, {verdict}" if count == 1 else "{count} OKs, {verdict}"
+    words = tr(text, count=count, verdict=verdict)
+    return tr("{what}: {count}", what=what, count=words) if what else words
 
 
 def _doubt_about_old_entry(leader: Server) -> Thought | None:
     """Why a leader does not commit its last entry, although a majority has it."""
     index = leader.last_log_index
     is_old = leader.last_log_term < leader.current_term
-    on_a_majority = _count(leader, leader.holders_of(index), "copies").reached
+    on_a_majority = _count(leader, leader.holders_of(index), "copies", COPYING).reached
     if not (is_old and on_a_majority and leader.commit_index < index):
         return None
     text = "Entry {index} is not from my term, so its copies don't commit it."

@@ -7,8 +7,9 @@ rows above and below it show what each transaction has locked, written and read.
 from __future__ import annotations
 
 from collections.abc import Iterable
+from itertools import permutations
 
-from consensus_lab.kernel import Address, View
+from consensus_lab.kernel import Address, Process, View
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import (
     Board,
@@ -21,9 +22,16 @@ from consensus_lab.presentation.picture import (
     unwritten,
 )
 from consensus_lab.protocols.transactions import messages as m
-from consensus_lab.protocols.transactions.client import Client
+from consensus_lab.protocols.transactions.client import (
+    NEW_ACCOUNT,
+    TRANSFER,
+    Add,
+    Client,
+)
+from consensus_lab.protocols.transactions.invariants import on_disk
 from consensus_lab.protocols.transactions.store import EVERY_ACCOUNT, OPENING, Store
 from consensus_lab.protocols.transactions.teaching.words import captions
+from consensus_lab.protocols.transactions.teaching.words.messages import owner_of
 
 _ColumnKey = tuple[int, str]
 """Columns are sorted by their keys. An account has (0, name), so it precedes `SEEN`."""
@@ -31,6 +39,8 @@ _Cells = dict[tuple[Address, _ColumnKey], Chip]
 
 SEEN = (1, "")
 """The key of the last column, which shows what each transaction has read."""
+LINGERING = frozenset({"Read", "ReadAll", "Write", "Commit", "Found", "Done"})
+"""A message of one transaction would distract from the steps of the other."""
 
 
 def _column_of(account: str) -> _ColumnKey:
@@ -55,19 +65,25 @@ def board(view: View) -> Board:
     cells: _Cells = {("store", _column_of(name)): not_opened for name in accounts}
     cells |= _committed_cells(view, store) | _lock_cells(store, accounts)
     badges = {"store": Chip(tr("database"))}
+    # The store may still hold back a statement of a client that has given up.
+    waiting = dict(store.waiting)
+    blocked = [me for me in clients if me in waiting and clients[me].is_running]
     standings = {}
     for me, client in clients.items():
         if client.seen:
-            cells[me, SEEN] = _reads_chip(client)
+            cells[me, SEEN] = _reads_chip(view, client)
         cells |= _written_cells(me, client)
         badges[me] = Chip(tr("transaction"))
-        progress = _progress(client, is_blocked=me in dict(store.waiting))
-        standings[me] = Standing(facts=(progress,) if progress.text else ())
+        fact = _progress(me, client, blocked) or _purpose(view.cast.processes[me])
+        standings[me] = Standing(facts=(fact,) if fact else ())
+    cells |= _lost_update_cells(store, clients)
 
-    columns = {_column_of(account): Column(Chip(account)) for account in accounts}
+    columns = {
+        _column_of(account): Column(Chip(owner_of(account))) for account in accounts
+    }
     columns[SEEN] = Column(Chip(tr("has read"), "grey"), topic="reads")
     grid = Grid(tuple(processes), columns, cells, title=tr("accounts"))
-    return Board(badges, grid, standings=standings)
+    return Board(badges, grid, standings=standings, lingering=LINGERING)
 
 
 def _all_accounts(clients: Iterable[Client]) -> list[str]:
@@ -123,25 +139,85 @@ def _written_cells(me: Address, client: Client) -> _Cells:
     return cells
 
 
-def _reads_chip(client: Client) -> Chip:
-    """Show the answers to a client's reads. Earlier ones stand in the label."""
+def _reads_chip(view: View, client: Client) -> Chip:
+    """Show the answers to a client's reads. Earlier ones stand in the label.
+
+    An answer is red if it is not committed, or differs from an earlier one.
+    """
     answers = []
     for _, balances in client.seen:
         answers.append("+".join(str(balance) for _, balance in balances))
     *earlier, latest = answers
     label = tr("{answers}, then", answers=", ".join(earlier)) if earlier else ""
+    query, balances = client.seen[-1]
+    if not on_disk(view).issuperset(balances):
+        return Chip(latest, "red", "dashed", label=label or tr("not final"))
+    if any(asked == query and found != balances for asked, found in client.seen):
+        return Chip(latest, "red", "dashed", label=label)
     return Chip(latest, label=label)
 
 
-def _progress(client: Client, *, is_blocked: bool) -> Chip:
+def _lost_update_cells(store: Store, clients: dict[Address, Client]) -> _Cells:
+    """Mark a committed write that another transaction has replaced without seeing it."""
+    cells: _Cells = {}
+    for loser, winner in permutations(clients, 2):
+        final = _updates(clients[winner])
+        for (account, old), new in _updates(clients[loser]).items():
+            balance = store.committed.get(account)
+            if (account, old) in final and final[account, old] == balance != new:
+                text = tr("{amount} is lost", amount=f"{new - old:+}")
+                cells[loser, _column_of(account)] = Chip(text, "red", "dashed")
+    return cells
+
+
+def _updates(client: Client) -> dict[tuple[str, int], int]:
+    """What a committed transaction wrote, by the account and balance that it read."""
+    if client.outcome != "committed":
+        return {}
+    read: dict[str, int] = {}
+    for _, balances in client.seen:
+        read.update(balances)
+    return {
+        (write.account, read[write.account]): write.balance
+        for write in client.program
+        if isinstance(write, m.Write) and write.account in read
+    }
+
+
+def _progress(me: Address, client: Client, blocked: list[Address]) -> Chip | None:
     """Show that a transaction waits for a lock, or how it has ended."""
-    # The store may still hold back a statement of a client that has given up.
-    if is_blocked and client.is_running:
+    others = [other for other in blocked if other != me]
+    if me in blocked and others:  # There are only two, so each waits for the other.
+        return Chip(tr("deadlock with {other}", other=others[0]), "red", "dashed")
+    if me in blocked:
         return Chip(tr("waits for a lock"), "amber")
-    if client.outcome == "committed":
-        return Chip(tr("committed"), "green")
-    other_outcomes = {"failed": tr("failed"), "unknown": tr("unknown")}
-    return Chip(other_outcomes.get(client.outcome, ""), "grey")
+    outcomes = {
+        "committed": Chip(tr("committed"), "green"),
+        "failed": Chip(tr("failed"), "grey"),
+        "unknown": Chip(tr("unknown"), "grey"),
+    }
+    return outcomes.get(client.outcome)
+
+
+def _purpose(client: Process) -> Chip | None:
+    """What a client is for. It must not have begun, because its program changes."""
+    program = client.program if isinstance(client, Client) else ()
+    match program:
+        case (m.Read(), Add(account, amount), m.Commit()):
+            text = tr("job: give {who} {amount}", who=owner_of(account), amount=amount)
+        case (m.Read(account), m.Read(again), m.Commit()) if account == again:
+            text = tr("job: read {who} twice", who=owner_of(account))
+        case (m.ReadAll(), m.ReadAll(), m.Commit()):
+            text = tr("job: list all twice")
+        case (m.ReadAll(), m.Commit()):
+            text = tr("job: add up all")
+        case _ if program == TRANSFER:
+            text = tr("job: Ann pays Bob 30")
+        case _ if program == NEW_ACCOUNT:
+            text = tr("job: open an account")
+        case _:
+            return None
+    return Chip(text, "grey")
 
 
 def phase(message: object) -> str | None:

@@ -63,6 +63,8 @@ def _describe_step(step: Arrival) -> Iterator[Fact]:
             )
         case Done() | Refused():
             yield fact("A reply arrives when the caller is no longer waiting.")
+        case AnswerOverdue() if step.sends(Request):
+            yield fact("The caller times out, and sends its request again.")
         case AnswerOverdue(seat) if seat == step.old.waiting_for:
             yield step.fact("{who} {who:times|time} out.")
 

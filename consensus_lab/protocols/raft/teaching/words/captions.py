@@ -270,7 +270,8 @@ def _candidate_facts(step: Arrival) -> Iterator[Fact]:
             if step.new.leads and not still_leads:
                 yield step.fact("{who} {who:wins|win} term {term}.", RESULT, term=term)
                 if step.new.last_log_term == term:
-                    yield step.fact("{who} {who:appends|append} a no-op.", RESULT)
+                    text = "{who} {who:appends|append} an empty entry."
+                    yield step.fact(text, RESULT)
         case m.PreVoteReply():
             yield step.fact(
                 "{who} {who:counts|count} the {senders:pre-vote|pre-votes} from "
@@ -402,7 +403,9 @@ def _read_facts(step: Arrival) -> Iterator[Fact]:
             yield step.fact("{who} {who:asks|ask} nobody before answering.")
         # `hears` says whether the server's class has a rule for reads at all.
         case m.Read() if step.old.leads and step.old.hears(m.Read):
-            yield step.fact("{who} {who:delays|delay} the read.")
+            yield step.fact(
+                "{who} {who:delays|delay} the read until a majority confirms who leads."
+            )
         case m.ConfirmLeader():
             text = "{senders} asks {who} whether {leader} is still the leader."
             yield step.fact(text, leader=step.sender)
@@ -465,7 +468,9 @@ def _progress_facts(
         text = "Now {who} {who:is the leader|are the leaders} of term {term}."
         yield fact(text, RESULT, who=who, term=new.current_term)
         if mentions_no_op and new.commit_index < new.last_log_index:
-            text = "There is no no-op here, so older entries wait for a new command."
+            text = (
+                "No empty entry is appended, so older entries wait for a new command."
+            )
             yield fact(text, RESULT)
 
     if new.commit_index > old.commit_index:

@@ -13,6 +13,8 @@ from consensus_lab.protocols.replicated_log.messages import name_of
 
 TONES: tuple[Tone, ...] = ("green", "blue", "violet", "teal", "pink", "olive", "brown")
 """The colors of terms. With seven, no two terms at one index of Figure 7 look alike."""
+SHORT_NAME = 4
+"""A command with at most so many letters fits into a phrase, such as "lacks A"."""
 
 
 def tone_of_term(term: int) -> Tone:
@@ -22,15 +24,26 @@ def tone_of_term(term: int) -> Tone:
 def name_of_entry(entry: m.Entry, index: int) -> str:
     """What an entry holds, in a word.
 
-    That is empty for the entries with which a run begins. Their commands, such as
-    ``4.6``, only repeat the entry's term and index.
+    The entries with which a run begins have no name. Their commands, such as ``4.6``,
+    only repeat the entry's term and index.
     """
     if entry.members:
         return tr("members")
     if entry.command is None:
-        return tr("no-op")
+        return tr("empty")
     is_initial = entry.command == f"{entry.term}.{index}".encode()
     return "" if is_initial else name_of(entry.command)
+
+
+def short_name(entry: m.Entry, index: int) -> str:
+    """The name of an entry's command. It is "" if there is none, or if it is long."""
+    name = "" if entry.command is None else name_of_entry(entry, index)
+    return name if len(name) <= SHORT_NAME else ""
+
+
+def _confirmation(success: bool) -> Chip:
+    """A leader's tally counts these tokens by their name."""
+    return Chip(tr("OK"), "green") if success else Chip(tr("no"), "red")
 
 
 def _answer(is_yes: bool) -> Chip:
@@ -44,7 +57,7 @@ def _vote_request_speech(request: m.RequestVote) -> str:
     if not request.last_log_index:
         return tr("Will you vote for me?")
     return tr(
-        "Will you vote for me? My last entry is number {index}, from term {term}.",
+        "Will you vote for me? My last entry: index {index}, term {term}.",
         index=request.last_log_index,
         term=request.last_log_term,
     )
@@ -52,12 +65,14 @@ def _vote_request_speech(request: m.RequestVote) -> str:
 
 def _vote_speech(reply: m.RequestVoteReply) -> str:
     if reply.vote_granted:
-        return tr("You have my vote.")
+        return tr("You have my vote. I am in term {term}.", term=reply.term)
     return tr("You don't get my vote.")
 
 
 def _pre_vote_speech(reply: m.PreVoteReply) -> str:
-    return tr("Yes, I would.") if reply.vote_granted else tr("No, I would not.")
+    if reply.vote_granted:
+        return tr("I would vote for you.")
+    return tr("I would not vote for you.")
 
 
 # The labels of the requests say "term", because a bare number would look like an index.
@@ -104,13 +119,21 @@ def _entries_token(request: m.AppendEntries) -> Chip:
     """The entry that a request carries, or their number."""
     count = len(request.entries)
     if count == 0:
-        return Chip(tr("alive"), tone_of_term(request.term))
+        return _heartbeat_token(request)
     last = request.entries[-1]
+    index = request.prev_log_index + count
     if count > 1:
         text = tr("{count} entries", count=count)
     else:
-        text = name_of_entry(last, request.prev_log_index + 1) or f"t{last.term}"
+        text = name_of_entry(last, index) or tr("entry {index}", index=index)
     return Chip(text, tone_of_term(last.term), "hollow")
+
+
+def _heartbeat_token(request: m.AppendEntries) -> Chip:
+    index = request.prev_log_index
+    is_question = request.leader_commit < index
+    text = tr("have {index}?", index=index) if is_question else tr("alive")
+    return Chip(text, tone_of_term(request.term))
 
 
 def _entries_speech(request: m.AppendEntries) -> str:
@@ -123,6 +146,11 @@ def _entries_speech(request: m.AppendEntries) -> str:
     entry = request.entries[0]
     if entry.members:
         return tr("The members are now {members}.", members=" ".join(entry.members))
+    if entry.command is None and entry.term == request.term:
+        return tr(
+            "I start my term with an empty entry. Store it at index {index}.",
+            index=first,
+        )
     if entry.command is None:
         return tr("Store an empty entry at index {index}.", index=first)
     command = name_of_entry(entry, first)
@@ -145,16 +173,10 @@ def _reply_on_arrow(reply: m.AppendEntriesReply) -> str:
     return f"{tr('yes')} {reply.index}" if reply.success else tr("no")
 
 
-def _reply_token(reply: m.AppendEntriesReply) -> Chip:
-    if reply.success and reply.index:
-        return Chip(tr("stored"), "green")
-    return _answer(reply.success)
-
-
 def _reply_speech(reply: m.AppendEntriesReply) -> str:
     # A refusal doesn't say whether the term or the log was the reason.
     if not reply.success:
-        text = "No: my log doesn't match yours, or my term, {term}, is newer."
+        text = "No, that doesn't fit my log or my term. I am in term {term}."
         return tr(text, term=reply.term)
     if reply.index:
         return tr("I have your log up to index {index}.", index=reply.index)
@@ -170,7 +192,7 @@ shown(
 shown(
     m.AppendEntriesReply,
     name_on_arrow=_reply_on_arrow,
-    token=_reply_token,
+    token=lambda reply: _confirmation(reply.success),
     speech=_reply_speech,
 )
 shown(
@@ -216,7 +238,7 @@ shown(
 shown(
     m.ConfirmLeaderReply,
     name_on_arrow=lambda reply: _answer(reply.success).text,
-    token=lambda reply: _answer(reply.success),
+    token=lambda reply: _confirmation(reply.success),
     speech=_confirmation_speech,
 )
 shown(m.ReadReply, token=_value_token, speech=_value_speech)
@@ -225,12 +247,16 @@ shown(m.ReadReply, token=_value_token, speech=_value_speech)
 
 shown(
     m.AddServer,
-    token=lambda request: Chip(f"+{request.server}", look="hollow"),
+    token=lambda request: Chip(
+        tr("add {server}", server=request.server), look="hollow"
+    ),
     speech=lambda request: tr("Please make {server} a member.", server=request.server),
 )
 shown(
     m.RemoveServer,
-    token=lambda request: Chip(f"-{request.server}", look="hollow"),
+    token=lambda request: Chip(
+        tr("remove {server}", server=request.server), look="hollow"
+    ),
     speech=lambda request: tr("Please remove {server}.", server=request.server),
 )
 

@@ -20,6 +20,11 @@ from consensus_lab.presentation.picture import (
 )
 from consensus_lab.protocols.transactions import messages as m
 from consensus_lab.protocols.transactions.store import Store
+from consensus_lab.protocols.transactions.teaching.words.messages import (
+    change_of,
+    listed,
+    owner_of,
+)
 
 
 def _describe_step(step: Arrival) -> Iterator[Fact]:
@@ -58,7 +63,7 @@ def _describe_client_step(step: Arrival) -> Iterator[Fact]:
                 "The store answers, but {who} {who:is|are} no longer waiting."
             )
         case m.Found(balances):
-            yield step.fact("{who} {who:gets|get} {found}.", found=_listed(balances))
+            yield step.fact("{who} {who:gets|get} {found}.", found=listed(balances))
         case m.Done():
             yield step.fact("The store answers {who}.")
         case Disconnected() if "store" not in (step.sender, step.to):
@@ -81,19 +86,19 @@ def _describe_store_step(step: Arrival, *, sender_is_blocked: bool) -> Iterator[
         case m.Read(account):
             yield step.fact(
                 "{senders} {senders:asks|ask} for the balance of {account}.",
-                account=account,
+                account=owner_of(account),
             )
         case m.ReadAll():
             yield step.fact("{senders} {senders:asks|ask} for all accounts.")
-        case m.Write(account, balance) if sender_is_blocked:
+        case m.Write() as write if sender_is_blocked:
             yield step.fact(
                 "{senders} {senders:wants|want} to write {change}.",
-                change=f"{account} = {balance}",
+                change=change_of(write),
             )
-        case m.Write(account, balance):
+        case m.Write() as write:
             yield step.fact(
                 "{senders} {senders:writes|write} {change}.",
-                change=f"{account} = {balance}",
+                change=change_of(write),
             )
         case m.Commit() if unwritten(step.after, step.to):
             # The transaction has not committed until its record is on disk.
@@ -115,11 +120,6 @@ def _describe_store_step(step: Arrival, *, sender_is_blocked: bool) -> Iterator[
             )
 
 
-def _listed(balances: m.Balances) -> str:
-    """Write balances for a sentence: ``ann = 70, bob = 80``."""
-    return ", ".join(f"{account} = {balance}" for account, balance in balances)
-
-
 def _describe_results(before: View, after: View) -> Iterator[Fact]:
     """Say which transactions have ended during a round, and how."""
     for client, outcome in new_decisions(before, after):
@@ -132,7 +132,7 @@ def _describe_results(before: View, after: View) -> Iterator[Fact]:
 
 
 def _describe_record(changes: m.Changes) -> str:
-    return _listed(changes.balances)
+    return listed(changes.balances)
 
 
 WORDING = Wording(_describe_step, _describe_results, _describe_record)

@@ -11,6 +11,20 @@ from consensus_lab.presentation.picture import Chip, Tone, tone_of
 from consensus_lab.protocols.transactions import messages as m
 
 
+def owner_of(account: str) -> str:
+    """The name of an account as the chapter writes it: "Ann"."""
+    return str(account).capitalize()
+
+
+def listed(balances: m.Balances) -> str:
+    """Write balances for a sentence: ``Ann = 70, Bob = 80``."""
+    return ", ".join(f"{owner_of(account)} = {amount}" for account, amount in balances)
+
+
+def change_of(write: m.Write) -> str:
+    return f"{owner_of(write.account)} = {write.balance}"
+
+
 def _found_token(found: m.Found) -> Chip:
     amounts = "+".join(str(balance) for _, balance in found.balances)
     return Chip(amounts or tr("none"), "teal")
@@ -19,23 +33,28 @@ def _found_token(found: m.Found) -> Chip:
 def _found_speech(found: m.Found) -> str:
     if not found.balances:
         return tr("There is no such account.")
-    balances = ", ".join(f"{account} = {amount}" for account, amount in found.balances)
-    return tr("I found {balances}.", balances=balances)
+    return tr("I found {balances}.", balances=listed(found.balances))
 
 
 def _write_speech(write: m.Write) -> str:
-    return tr("Set {account} to {amount}.", account=write.account, amount=write.balance)
+    return tr(
+        "Set {account} to {amount}.",
+        account=owner_of(write.account),
+        amount=write.balance,
+    )
 
 
 shown(
     m.Transact,
-    token=lambda _: Chip(tr("go")),
+    token=lambda _: Chip(tr("start")),
     speech=lambda _: tr("Run your transaction."),
 )
 shown(
     m.Read,
-    token=lambda read: Chip(f"{read.account}?"),
-    speech=lambda read: tr("How much does {account} have?", account=read.account),
+    token=lambda read: Chip(f"{owner_of(read.account)}?"),
+    speech=lambda read: tr(
+        "How much does {account} have?", account=owner_of(read.account)
+    ),
 )
 shown(
     m.ReadAll,
@@ -44,7 +63,7 @@ shown(
 )
 shown(
     m.Write,
-    token=lambda write: Chip(str(write.balance), "violet", "hollow"),
+    token=lambda write: Chip(change_of(write), "violet", "hollow"),
     speech=_write_speech,
 )
 shown(

@@ -1,0 +1,64 @@
+"""What is at stake in the logs: entries that are missing, and entries that conflict."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from consensus_lab.kernel import View
+from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Chip
+from consensus_lab.protocols.raft import messages as m
+from consensus_lab.protocols.raft.server import Server
+from consensus_lab.protocols.raft.surroundings import entries_of
+from consensus_lab.protocols.raft.teaching.words.messages import short_name
+
+
+def committed_entries(view: View) -> dict[int, m.Entry]:
+    """The entry that was committed first at each index. A bug may commit another."""
+    committed: dict[int, m.Entry] = {}
+    for _, event in view.decisions:
+        if isinstance(event, m.Committed):
+            committed.setdefault(event.index, event.entry)
+    return committed
+
+
+def with_stakes(
+    boxes: dict[int, Chip], server: Server, committed: dict[int, m.Entry]
+) -> dict[int, Chip]:
+    """A server's boxes by index, with red ones where it lacks a committed entry.
+
+    A follower that merely lags gets no mark, because that does no harm.
+    """
+    entries = entries_of(server)
+    marked = dict(boxes)
+    for index, entry in committed.items():
+        name = short_name(entry, index)
+        if index in entries and entries[index] != entry:
+            own_name = short_name(entries[index], index)
+            marked[index] = _conflicting(boxes[index], own_name, name)
+        elif index not in boxes and server.state is not m.State.FOLLOWER:
+            text = tr("lacks {what}", what=name) if name else tr("missing")
+            marked[index] = Chip(text, "red", "dashed")
+    return marked
+
+
+def _conflicting(box: Chip, name: str, committed_name: str) -> Chip:
+    """Mark a box that stands in the place of a committed entry."""
+    if name and committed_name and name != committed_name:
+        text = tr("{own}, not {other}", own=name, other=committed_name)
+        return box._replace(text=text, tone="red")
+    return box._replace(tone="red", label=tr("conflict"), label_topic="")
+
+
+def repair_facts(server: Server, leader: Server) -> Iterator[Chip]:
+    """Say what the leader still has to repair in a server's log, if anything."""
+    own = entries_of(server)
+    for index, entry in entries_of(leader).items():
+        if own.get(index, entry) != entry:
+            text = tr("conflict at index {index}", index=index)
+            yield Chip(text, "red", "dashed", topic="repairs")
+            return
+    count = leader.last_log_index - server.last_log_index
+    if count > 0:
+        text = "lacks 1 entry" if count == 1 else "lacks {count} entries"
+        yield Chip(tr(text, count=count), "amber", topic="repairs")
