@@ -94,11 +94,11 @@ def _harms(view: View, copy: Copy) -> Iterator[Chip]:
             is_stale = any(answer.version.order < saved.order for saved in confirmed)
     match last_answer:
         case m.Found(version) if is_stale and version == copy.version:
-            yield Chip(tr("gave a stale answer"), "red", "dashed")
+            yield Chip(tr("stale read"), "red", "dashed")
         # Two writes have the same number only if neither knew of the other.
         case m.Written(version) if version.number == copy.version.number:
             if version.value != copy.version.value:
-                yield Chip(tr("lost a saved write"), "red", "dashed")
+                yield Chip(tr("lost write"), "red", "dashed")
 
 
 def _reason_to_give_up(view: View) -> Thought | None:

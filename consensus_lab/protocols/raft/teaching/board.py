@@ -105,11 +105,10 @@ def board(
         has_unwritten_box |= any(box.look == "dashed" for box in log.values())
         boxes[server.me] = with_stakes(log, server, committed)
     grid = _with_commits(_grid(boxes, leader, variables), committed)
-    if is_narrow:
-        grid = grid._replace(title=tr("(t4 = term 4) index"))
 
+    stored = tr("stored (t4 means term 4)") if is_narrow else tr("stored")
     legend: tuple[Chip, ...] = (
-        Chip(tr("stored"), look="hollow"),
+        Chip(stored, look="hollow"),
         Chip(tr("known to be committed"), look="solid"),
     )
     if has_unwritten_box:  # The box of a missing entry is dashed, too.
@@ -443,8 +442,6 @@ def _copy_tally(leader: Server) -> Tally | None:
     is_committed = index <= leader.commit_index
     if is_committed and not is_own and not tally.reached:
         return None  # An earlier leader has committed it, so no copy is missing.
-    if not is_own and len(tally.counted) == len(tally.members):
-        return None  # All have this old entry, so there is nothing to copy.
     tally = tally._replace(slot=index)
     what = short_name(entry, index) if entry else ""
     if is_committed:

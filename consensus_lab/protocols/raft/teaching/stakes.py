@@ -30,13 +30,15 @@ def with_stakes(
     A follower that merely lags gets no mark, because that does no harm.
     """
     entries = entries_of(server)
+    wants_to_lead = server.state is not m.State.FOLLOWER
     marked = dict(boxes)
     for index, entry in committed.items():
         name = short_name(entry, index)
+        is_empty = entry.command is None and not entry.members
         if index in entries and entries[index] != entry:
             own_name = short_name(entries[index], index)
             marked[index] = _conflicting(boxes[index], own_name, name)
-        elif index not in boxes and server.state is not m.State.FOLLOWER:
+        elif index not in boxes and wants_to_lead and not is_empty:
             text = tr("lacks {what}", what=name) if name else tr("missing")
             marked[index] = Chip(text, "red", "dashed")
     return marked
@@ -45,7 +47,7 @@ def with_stakes(
 def _conflicting(box: Chip, name: str, committed_name: str) -> Chip:
     """Mark a box that stands in the place of a committed entry."""
     if name and committed_name and name != committed_name:
-        text = tr("{own}, not {other}", own=name, other=committed_name)
+        text = tr("{own} not {other}", own=name, other=committed_name)
         return box._replace(text=text, tone="red")
     return box._replace(tone="red", label=tr("conflict"), label_topic="")
 
@@ -55,10 +57,8 @@ def repair_facts(server: Server, leader: Server) -> Iterator[Chip]:
     own = entries_of(server)
     for index, entry in entries_of(leader).items():
         if own.get(index, entry) != entry:
-            text = tr("conflict at index {index}", index=index)
-            yield Chip(text, "red", "dashed", topic="repairs")
+            yield Chip(tr("conflict"), "red", "dashed", topic="repairs")
             return
     count = leader.last_log_index - server.last_log_index
     if count > 0:
-        text = "lacks 1 entry" if count == 1 else "lacks {count} entries"
-        yield Chip(tr(text, count=count), "amber", topic="repairs")
+        yield Chip(tr("{count} behind", count=count), "amber", topic="repairs")

@@ -158,7 +158,7 @@ def _reads_chip(view: View, client: Client) -> Chip:
 
 
 def _lost_update_cells(store: Store, clients: dict[Address, Client]) -> _Cells:
-    """Mark a committed write that another transaction has replaced without seeing it."""
+    """Mark a committed write that another transaction has blindly replaced."""
     cells: _Cells = {}
     for loser, winner in permutations(clients, 2):
         final = _updates(clients[winner])
@@ -212,9 +212,9 @@ def _purpose(client: Process) -> Chip | None:
         case (m.ReadAll(), m.Commit()):
             text = tr("job: add up all")
         case _ if program == TRANSFER:
-            text = tr("job: Ann pays Bob 30")
+            text = tr("job: transfer 30")
         case _ if program == NEW_ACCOUNT:
-            text = tr("job: open an account")
+            text = tr("job: add Eve")
         case _:
             return None
     return Chip(text, "grey")

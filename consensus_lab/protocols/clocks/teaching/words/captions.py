@@ -35,7 +35,8 @@ def _describe_step(step: Arrival) -> Iterator[Fact]:
             yield step.fact("A client asks {who} to double the balance.")
         case Stamped(time, origin, command):
             yield step.fact(
-                "{who} {who:receives|receive} {command}, sent by {origin} at time {time}.",
+                "{who} {who:receives|receive} {command}, sent by {origin} "
+                "at time {time}.",
                 RESULT,
                 command=in_short(command),
                 origin=origin,
