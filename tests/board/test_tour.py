@@ -7,6 +7,7 @@ import re
 import pytest
 
 from consensus_lab.board.deck import deck_of
+from consensus_lab.board.focus.words import MOST_LINES, lines_of
 from consensus_lab.board.tour import tour_paths, tour_scenario, tour_stops
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.scenarios.catalogue import scenario_files
@@ -42,6 +43,20 @@ def test_the_server_that_the_visitor_crashes_is_the_leader():
 def test_all_logs_end_with_a_and_c():
     servers = tour_scenario().perform().end.processes.values()
     assert [[entry.command for entry in server.log] for server in servers] == [[b"A", b"C"]] * 5
+
+
+def test_each_stop_is_focused():
+    for slide, _ in tour_stops():
+        assert all(len(lines_of(card)) <= MOST_LINES for card in slide.scene.cards), slide.at
+        assert all(arrow.is_faint for arrow in slide.scene.arrows if arrow.is_earlier), slide.at
+
+
+def test_the_words_and_the_tally_agree_with_the_last_answer():
+    committed, repaired = (stop.slide.scene for stop in tour_stops()[-2:])
+    cards = {card.name: card for card in committed.cards}
+    assert (committed.bubble.text, cards["client"].badge.text) == ("C is saved.", "C is saved")
+    assert cards["s3"].standing.tally.counted == ("s3", "s4", "s5")
+    assert not any(card.standing.tally for card in repaired.cards)
 
 
 def test_it_speaks_chinese():

@@ -94,9 +94,9 @@ def test_the_client_waits_until_a_majority_of_copies_is_confirmed():
     deck = story("normal")
     texts = [(tally(deck, at, "s1").text, deck.scene(at).board.badges["client"].text) for at in (6, 7, 8)]
     assert texts == [
-        ("A: 1 confirmed, needs 3", "waits for A"),
-        ("A: 2 confirmed, needs 3", "waits for A"),
-        ("A: 3 confirmed, a majority", "A is saved"),
+        ("A: 1 OK, needs 3", "waits for A"),
+        ("A: 2 OKs, needs 3", "waits for A"),
+        ("A: 3 OKs, committed", "A is saved"),
     ]
 
 
@@ -111,20 +111,34 @@ def test_a_majority_for_an_entry_of_an_old_term_is_no_success():
     assert (len(tally(deck, 6, "s1").counted), tally(deck, 6, "s1").reached) == (3, False)
     assert "not from my term" in deck.scene(6).bubble.text
     entries = column(deck, 6, (LOG, 2))
-    assert [(entries[me].text, entries[me].label) for me in ("s1", "s5")] == [("A", "t2"), ("B", "t3")]
+    assert [(entries[me].text, entries[me].label) for me in ("s1", "s5")] == [("A", "term 2"), ("B", "term 3")]
     assert entries["s1"].tone != entries["s5"].tone
+
+
+def test_a_fold_that_draws_votes_counts_votes():
+    deck = story("figure-8")
+    assert {arrow.technical_name for arrow in deck.scene(1).arrows} == {"RequestVoteReply"}
+    assert tally(deck, 1, "s1").text == "3 votes: a majority"
+
+
+def test_a_tally_beyond_a_majority_is_a_detail_and_frames_nobody():
+    deck = story("normal")
+    assert tally(deck, deck.last, "s1") is None
+    in_detail = deck.scene(deck.last, details=True).board.standings["s1"].tally
+    assert (len(in_detail.counted), in_detail.needed) == (5, 0)
 
 
 def test_each_server_counts_among_its_own_members():
     deck = story("membership-bug")
-    assert [facts(deck, 6, me)[0] for me in ("s1", "s2")] == ["members s1–s5", "members s2–s4"]
-    assert [tally(deck, 6, me).needed for me in ("s1", "s2")] == [3, 2]
+    standings = deck.scene(deck.decisive, details=True).board.standings
+    assert [standings[me].facts[1].text for me in ("s1", "s2")] == ["members s1–s5", "members s2–s4"]
+    assert [standings[me].tally.needed for me in ("s1", "s2")] == [3, 2]
 
 
 def test_a_read_has_a_tally_of_its_own_which_stays_when_it_is_answered():
     deck = story("stale-leader")
-    assert tally(deck, 5, "s1").text == "read: 1 confirmed, needs 2"
-    assert tally(deck, deck.last, "s2").text == "read: 2 confirmed, a majority"
+    assert tally(deck, 5, "s1").text == "read: 1 OK, needs 2"
+    assert tally(deck, deck.last, "s2").text == "read: 2 OKs, enough"
 
 
 @pytest.mark.parametrize("variant", sorted(VARIANTS.keys() - {"correct"}))
@@ -228,19 +242,21 @@ def two_candidates():
 
 def test_a_win_is_told_although_the_winner_steps_down_in_the_same_round():
     deck = asked("sync s4", "sync s5", "fire s3 ElectionTimeout", "sync s3", deck=two_candidates())
-    assert {tally(deck, deck.last, node).text for node in ("s1", "s2", "s3")} == {"1 vote in, needs 3"}
+    assert {tally(deck, deck.last, node).text for node in ("s1", "s2", "s3")} == {"1 vote, needs 3"}
     asked("deliver s2 -> s3 RequestVote", deck=deck)
     world, steps = deck.world(deck.last), []
     for voter in ("s4", "s5", "s3"):
         steps.append(world.step(read_choice(f"deliver {voter} -> s2 RequestVoteReply", world)))
         world = steps[-1].world
     deck.extend(steps)
-    assert "s2 wins term 1, and appends a no-op. s2 learns of term 2, and steps down." in deck.sentence(deck.last)
+    assert "s2 wins term 1, and appends an empty entry. s2 learns of term 2, and steps down." in deck.sentence(
+        deck.last
+    )
 
 
 def test_each_voter_is_drawn_with_its_own_answer():
     arrows = story("election-restriction").scene(6).arrows
-    assert {arrow.sender: arrow.token.text for arrow in arrows} == {"s2": "✗", "s3": "✗", "s4": "✓"}
+    assert {arrow.sender: arrow.token.text for arrow in arrows} == {"s2": "no", "s3": "no", "s4": "yes"}
 
 
 def test_no_refusal_is_left_out_when_all_stand():
@@ -249,7 +265,7 @@ def test_no_refusal_is_left_out_when_all_stand():
 
 def test_a_run_without_the_no_op_says_so():
     deck = branch("raft/figure-8", 6, "crash s1", "recover s5", rounds=20)
-    assert "There is no no-op here, so older entries wait for a new command." in said(deck)
+    assert "No empty entry is appended, so older entries wait for a new command." in said(deck)
     deck = deck_of(load_scenario("raft/figure-7").perform())
     assert deck.scene(1).variant == "Simplified Raft: a new leader appends no empty entry"
 
