@@ -8,6 +8,7 @@ because the browser's Python draws with this package, too.
     seats, plans      who is in the pictures; the choice between the two forms
     ring              the form for equal nodes
     lanes, measures   the form for all other boards, and how it shares the width
+    diagram           the form for stations and what moves between them
     grid, tree        what stands in the lanes: cells, or a tree or bytes
     ground            the outline of a lane, the tear of a partition, and the strip of phases
     ways, tracks      the curves between nodes; the straight ways between lanes

@@ -6,9 +6,10 @@ from collections.abc import Iterator
 
 from consensus_lab.board.scenes import cuts_in_words
 from consensus_lab.board.slide import Arrow, Card, Scene, bars
+from consensus_lab.board.svg.diagram import diagram_facts
 from consensus_lab.board.svg.seats import guest_name
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Bytes, Chip, Grid, Tree
+from consensus_lab.presentation.picture import Bytes, Chip, Diagram, Grid, Tree
 
 SENTENCE_ENDS = (".", "?", "!", "。", "\N{FULLWIDTH QUESTION MARK}", "\N{FULLWIDTH EXCLAMATION MARK}")
 
@@ -66,6 +67,9 @@ def _body(scene: Scene) -> Iterator[str]:
             owner = tr("owned by {node}", node=item.owner) if item.owner else ""
             facts = [item.detail, owner, watchers and tr("watched by {nodes}", nodes=watchers)]
             yield _about(_chip(item.chip), facts) or _chip(item.chip)
+    elif isinstance(body, Diagram):
+        for subject, chips in diagram_facts(body):
+            yield _about(subject, [_chip(chip) for chip in chips])
     elif isinstance(body, Bytes):
         yield _about(body.title, [f"{field.name} {field.value}".strip() for field in body.fields])
 

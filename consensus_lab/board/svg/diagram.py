@@ -166,7 +166,9 @@ class DiagramPlan:
             y = self.top + row * self.node_height + size.node / 2
             draw_node(canvas, card, Seat("lane", left + size.node / 2, y, size.node / 2 + size.rim), is_guest=False)
             words = words_of(card, size, self.words_room)
-            canvas.put(f"words {card.name}", words, left + size.node + INSET, y - min(words.height, size.node) / 2, card.name)
+            canvas.put(
+                f"words {card.name}", words, left + size.node + INSET, y - min(words.height, size.node) / 2, card.name
+            )
 
     def _draw_bands(self, canvas: Canvas, diagram: Diagram) -> None:
         for row, title in diagram.bands.items():

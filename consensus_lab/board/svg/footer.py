@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import cache, lru_cache
 
-from consensus_lab.board.legend import fate_words, legend_of_cells
+from consensus_lab.board.legend import chips_of, fate_words, legend_of_cells
 from consensus_lab.board.scenes import cuts_in_words, timer_in_words
 from consensus_lab.board.slide import FAILURE, Scene
 from consensus_lab.board.svg.arrows import cut_line, shaft
@@ -37,7 +37,8 @@ def notes_of(scene: Scene, size: Size, *, has_bar: bool) -> Piece:
         if not chip.text:
             continue
         tone = FAILURE if chip.tone == "red" else chip.tone
-        line = text(chip.text, size.small, tone, size.inner, bold=chip.tone != "grey", align=0.5)
+        font = size.font + 2 if chip.new else size.small
+        line = text(chip.text, font, tone, size.inner, bold=chip.tone != "grey", align=0.5)
         lines.append(marked(line) if chip.new else line)
     return column(lines, align=0.5, gap=3)
 
@@ -60,6 +61,7 @@ def alarm_of(scene: Scene, size: Size) -> Piece:
 def key_of(scene: Scene, size: Size, *, has_marks: bool) -> Piece:
     """The last lines of a picture: what its marks mean, and how its protocol differs from the real one."""
     legend = scene.board.legend if scene.details else legend_of_cells(scene.board)
+    legend = [_in_tone_of_cells(entry, scene) for entry in legend]
     fates = {arrow.fate for arrow in scene.arrows if not arrow.is_faint}
     names = [fate for fate in FATES_IN_KEY if fate in fates]
     if any(chip.gauge is not None for card in scene.cards for chip in card.standing.facts):
@@ -81,6 +83,14 @@ def _key_in(
         entries.insert(0, marked(text(tr("new in this round"), size.least, "grey")))
     notice = text(variant and f"⚠ {variant}", size.least, "amber", size.inner, bold=True)
     return column([flow(entries, size.inner, gap=10 if size.is_narrow else 16), notice], gap=3)
+
+
+def _in_tone_of_cells(entry: Chip, scene: Scene) -> Chip:
+    """An entry of the legend that stands for boxes of any color takes theirs, if those in sight have only one."""
+    tones = {chip.tone for chip in chips_of(scene) if chip.look == entry.look}
+    if entry.tone != "ink" or len(tones) != 1 or "red" in tones:  # a red sample would look like a failure
+        return entry
+    return entry._replace(tone=tones.pop())
 
 
 def _box_sample(chip: Chip) -> Piece:

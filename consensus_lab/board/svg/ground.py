@@ -10,6 +10,7 @@ from math import sin
 from consensus_lab.board.slide import Scene
 from consensus_lab.board.svg.parts import NETWORK, Canvas, Layer, Piece, centered, column, flow, text
 from consensus_lab.board.svg.shapes import Box, Size, path, rectangle
+from consensus_lab.board.svg.symbols import marked
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Phases
 
@@ -20,13 +21,13 @@ TOOTH = 18
 
 
 @lru_cache(maxsize=1 << 8)
-def lane_outline(width: float, height: float, radius: float, tint: str, *, is_shared: bool) -> str:
-    """A lane from (0, 0), whose left end curves around its node. A lane in which two groups meet lights up."""
+def lane_outline(width: float, height: float, radius: float, tint: str, *, is_lit: bool) -> str:
+    """A lane from (0, 0), whose left end curves around its node."""
     left = round(min(radius, height / 2))
     right = round(min(10, height / 2))
     outline = f"M{left} 0H{width - right:.0f}q{right} 0 {right} {right}V{height - right:.0f}q0 {right} {-right} {right}"
     outline += f"H{left}a{left} {left} 0 0 1 {-left} {-left}V{left}a{left} {left} 0 0 1 {left} {-left}"
-    if is_shared:
+    if is_lit:
         return path(outline, "lane") + path(outline, "lit")
     return path(outline, "lane") + (path(outline, f"wash {tint}") if tint else "")
 
@@ -39,7 +40,7 @@ def verdict_words(scene: Scene, side: int | None, size: Size, room: float) -> Pi
     return text(verdict.text, size.small, "green" if verdict.has_quorum else "amber", room, bold=True, align=1)
 
 
-def draw_sides(canvas: Canvas, scene: Scene, edges: Sequence[float], lanes_left: float) -> None:
+def draw_sides(canvas: Canvas, scene: Scene, edges: Sequence[float], lanes_left: float, *, is_new: bool) -> None:
     """Tint each side, and tear the ground between them. Side i lies between ``edges[i]`` and ``edges[i + 1]``."""
     size = canvas.size
     for side, (top, bottom) in enumerate(pairwise(edges)):
@@ -51,6 +52,8 @@ def draw_sides(canvas: Canvas, scene: Scene, edges: Sequence[float], lanes_left:
         canvas.add(f"side {side}", ground, layer=Layer.GROUND, owner=NETWORK, classes="side", data=data)
     for number, y in enumerate(edges[1:-1]):
         label = text(tr("network split"), size.least, "ink", bold=True)
+        if is_new:
+            label = marked(text(tr("network split"), size.font, "ink", bold=True))
         x = max(lanes_left + 12 + label.width / 2, (lanes_left + size.width) / 2)
         svg = path(_tear(size.width), "tear") + centered(label, x, 0)
         canvas.add(f"tear {number}", svg, (0, y), layer=Layer.LANES, owner=NETWORK)

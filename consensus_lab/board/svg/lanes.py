@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Sequence
 from dataclasses import dataclass, field
+from itertools import pairwise
 
 from consensus_lab.board.slide import Card, Frame, Scene
 from consensus_lab.board.svg.bubble import speech_height
@@ -45,6 +46,11 @@ class Band:
 
 def _split_of(scene: Scene) -> Split:
     return tuple(frozenset(name for name in side if not is_outside(name)) for side in scene.sides)
+
+
+def _has_the_only_event(card: Card | None, scene: Scene) -> bool:
+    """Whether something has happened to this node, such as a crash, in a round in which nobody speaks."""
+    return bool(card and card.event) and scene.bubble is None
 
 
 def _servers(frame: Frame, company: Company) -> list[str]:
@@ -98,6 +104,7 @@ class Lanes:
         self._bands: dict[Split, dict[int | None, Band]] = dict(earlier._bands) if earlier else {}
         self.bottom = top
         self._seat_everybody(frame)
+        self._splitting = {id(now) for before, now in pairwise(frame.scenes) if _split_of(before) != _split_of(now)}
         # Most lanes look as they did in an earlier round. The keys are the arguments of `_lane`.
         self._drawn_lanes: dict[Hashable, tuple[Canvas, Seat | None]] = {}
 
@@ -271,7 +278,7 @@ class Lanes:
                 if name is None or not (name in cards or name == self.holder or is_row):
                     continue
                 if seat in self.wings:
-                    seats[name] = self._draw_wing(canvas, cards[name], box, side)
+                    seats[name] = self._draw_wing(canvas, scene, cards[name], box, side)
                 else:
                     self._draw_lane(canvas, scene, name, cards.get(name), box, seats)
                     cell_ys |= self._draw_content(canvas, scene, name, cards.get(name), box)
@@ -280,7 +287,7 @@ class Lanes:
 
         self._draw_around_rows(canvas, scene, row_boxes, cell_ys)
         edges = [self.top, *(band.bottom for side, band in bands.items() if side is not None)]
-        draw_sides(canvas, scene, edges, left)
+        draw_sides(canvas, scene, edges, left, is_new=id(scene) in self._splitting)
         channel = Box(self.measures.wings.edge, self.top, left, max(band.bottom for band in bands.values()))
         speakers_side = side_of(scene.bubble.speaker, scene) if scene.bubble else None
         speakers_band = bands.get(speakers_side) or bands[0]
@@ -302,8 +309,9 @@ class Lanes:
     ) -> None:
         """Draw the outline of a lane and its node, and add to `seats`."""
         body = scene.board.body
-        is_shared = isinstance(body, Grid) and name in shared_rows(body)
-        key = (name, card and only_looks_of(card), box, side_of(name, scene), is_shared)
+        is_lit = isinstance(body, Grid) and name in shared_rows(body)
+        is_lit = is_lit or _has_the_only_event(card, scene)
+        key = (name, card and only_looks_of(card), box, side_of(name, scene), is_lit)
         if key not in self._drawn_lanes:
             self._drawn_lanes[key] = self._lane(*key)
         drawn, seat = self._drawn_lanes[key]
@@ -312,13 +320,13 @@ class Lanes:
             seats[name] = seat
 
     def _lane(
-        self, name: str, card: Card | None, box: Box, side: int | None, is_shared: bool
+        self, name: str, card: Card | None, box: Box, side: int | None, is_lit: bool
     ) -> tuple[Canvas, Seat | None]:
         """The outline of a lane and its node on a canvas of their own, and the seat of that node."""
         canvas = Canvas(self.size)
         radius = self.measures.radius
         tint = tone_of_node(card) if card and is_prominent(card) else ""
-        outline = lane_outline(box.width, box.height, radius if card else 12, tint, is_shared=is_shared)
+        outline = lane_outline(box.width, box.height, radius if card else 12, tint, is_lit=is_lit)
         canvas.add(f"lane {name}", outline, (box.left, box.top), layer=Layer.LANES, owner=NETWORK)
         canvas.taken.append(box)
         if not card:
@@ -349,7 +357,7 @@ class Lanes:
         self.table.draw_cells(canvas, body, name, cells_y)
         return {name: cells_y}
 
-    def _draw_wing(self, canvas: Canvas, card: Card, level: Box, side: int | None) -> Seat:
+    def _draw_wing(self, canvas: Canvas, scene: Scene, card: Card, level: Box, side: int | None) -> Seat:
         """Draw a node and its words at the height of `level`. One outline holds both, to show whose words they are."""
         wings = self.measures.wings
         radius = self.measures.radius
@@ -362,7 +370,7 @@ class Lanes:
             y = box.middle[1]
             at = (wings.x - radius - 2 - words.width, y - words.height / 2)
         tint = tone_of_node(card) if is_prominent(card) else ""
-        outline = lane_outline(box.width, box.height, 10, tint, is_shared=False)
+        outline = lane_outline(box.width, box.height, 10, tint, is_lit=_has_the_only_event(card, scene))
         if card.badge.text or not is_outside(card.name):
             canvas.add(f"lane {card.name}", outline, (box.left, box.top), layer=Layer.LANES, owner=NETWORK)
         canvas.taken.append(box)

@@ -154,6 +154,8 @@ def _words_in(spoken: str, card: Card, size: Size, room: float, align: float, is
     lines = lines_of(card)
     if not card.badge.text and len(lines) < MOST_LINES:
         lines.insert(0, [card.badge])  # it becomes the node's role in the cast
+    elif len(lines) == 1 and not isinstance(lines[0], Tally) and shows_name(card, size):
+        lines = [lines[0][:1], lines[0][1:]]  # with a line to spare, the badge stands alone
     pieces = []
     for line in lines:
         if isinstance(line, Tally):

@@ -5,10 +5,12 @@ from __future__ import annotations
 from consensus_lab.board.slide import Frame
 from consensus_lab.board.svg.arrows import exchange_of
 from consensus_lab.board.svg.bubble import speech_height
+from consensus_lab.board.svg.diagram import DiagramPlan
 from consensus_lab.board.svg.lanes import Lanes
 from consensus_lab.board.svg.ring import Ring
 from consensus_lab.board.svg.seats import Company
 from consensus_lab.board.svg.shapes import Size
+from consensus_lab.presentation.picture import Diagram
 
 MOST_ON_RING = 7
 MOST_ON_SMALL_RING = 3
@@ -16,7 +18,7 @@ MOST_ON_SMALL_RING = 3
 TALL = 1.15
 """On a laptop, nodes that need more than this many times the usual height are drawn tighter. A phone has no slack."""
 
-Plan = Ring | Lanes
+Plan = Ring | Lanes | DiagramPlan
 
 
 def plan_for(frame: Frame, size: Size, top: float, earlier: Plan | None = None) -> Plan:
@@ -24,6 +26,9 @@ def plan_for(frame: Frame, size: Size, top: float, earlier: Plan | None = None) 
 
     It keeps the top, the size and the seats of an `earlier` plan. Without one, it gets tighter if it is too high.
     """
+    if isinstance(frame.scenes[0].board.body, Diagram):
+        return DiagramPlan(frame, size, top)
+    assert not isinstance(earlier, DiagramPlan)
     if "company" not in frame.layouts:  # it is the same in all sizes
         frame.layouts["company"] = Company(frame, earlier.company if earlier else None)
     company: Company = frame.layouts["company"]

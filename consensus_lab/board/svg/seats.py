@@ -47,10 +47,6 @@ def is_outside(name: str) -> bool:
     return name.partition("#")[0] == CLIENT
 
 
-def is_double(name: str) -> bool:
-    return is_outside(name) and name != CLIENT
-
-
 def seat_name(name: str) -> str:
     """The outside client and its doubles use the same seats."""
     return CLIENT if is_outside(name) else name
@@ -205,13 +201,13 @@ class Company:
         return self._present[id(scene)]
 
     def _cards_in(self, scene: Scene) -> dict[str, Card]:
-        """The outside client fades while it sends and receives nothing."""
+        """The seat of the outside client is empty while it has no card and no message."""
         cards = {card.name: card for card in scene.cards}
         ends = {end for arrow in scene.arrows for end in (arrow.sender, arrow.to)}
         for name in self.cards:
-            is_steady_guest = name in self.guests and not is_double(name)
+            is_steady_guest = name in self.guests and not is_outside(name)
             if name not in cards and (name in ends or is_steady_guest):
-                cards[name] = Card(name, "", Chip(), is_bystander=name == CLIENT and name not in ends)
+                cards[name] = Card(name, "", Chip())
         return cards
 
     def is_guest(self, name: str) -> bool:

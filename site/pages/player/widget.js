@@ -58,7 +58,11 @@
 
     show() {
       const { position } = this, board = this.querySelector(".widget-board");
+      const before = board.querySelector("svg");
       board.innerHTML = position[lab.sizeFor(this)];
+      // In a diagram, things glide from one station to the next.
+      if (position !== this.shown && board.querySelector('[data-key^="station "]')) lab.blend(before, board.querySelector("svg"));
+      this.shown = position;
       for (const [sentence, line] of this.lines) line.style.visibility = sentence === position.sentence ? "" : "hidden";
       for (const slider of this.querySelectorAll("[type=range]")) {
         const { words } = slider.list.options[slider.value].dataset;
