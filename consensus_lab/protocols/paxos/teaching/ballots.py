@@ -189,7 +189,7 @@ def vote_chip(value: object) -> Chip:
 
 def promise_chip(ballot: Ballot = BOTTOM) -> Chip:
     if ballot == BOTTOM:
-        return Chip(tr("no promise"), "grey")
+        return Chip(tr("no promise yet"), "grey")
     return Chip(tr("promised {ballot}", ballot=brief(ballot)))
 
 
