@@ -44,7 +44,7 @@ def test_a_subclass_inherits_the_words_that_it_does_not_replace():
         @message
         class Urgent(Request):
             def speech(self):
-                return "Hurry! " + super().speech()
+                return "Hurry! " + Request.speech(self)
 
         print(Urgent("A1").speech())
         print(Urgent("A1").token().text)

@@ -249,7 +249,7 @@ def test_a_win_is_told_although_the_winner_steps_down_in_the_same_round():
         steps.append(world.step(read_choice(f"deliver {voter} -> s2 RequestVoteReply", world)))
         world = steps[-1].world
     deck.extend(steps)
-    assert "s2 wins term 1, and appends an empty entry. s2 learns of term 2, and steps down." in deck.sentence(
+    assert "wins term 1. s2 appends an empty entry. s2 learns of term 2, and steps down." in deck.sentence(
         deck.last
     )
 
