@@ -55,11 +55,11 @@ def screen(slide):
         ("zookeeper/session-created", 1, ["✎ alive"], "▐"),
         ("zookeeper/storm", 1, ["✎ c1__lock__"], "★"),
         ("zookeeper/come-and-gone", 5, ["not connected"], "‖"),
-        ("zookeeper/one-node-as-a-lock", 1, ["holds the lock"], "old holder"),
+        ("zookeeper/one-node-as-a-lock", 1, ["holds the lock"], "thinks"),
         ("zookeeper/shared-lock", 2, ["holds the lock"], "works"),
-        ("zookeeper/holder-paused", 3, ["‖ holds the lock"], "old holder"),
-        ("zookeeper/holder-paused", 7, ["old holder", "holds the lock"], "This violates"),
-        ("zookeeper/holder-paused", 12, ["old holder", "Write"], "★ c2"),
+        ("zookeeper/holder-paused", 3, ["‖ holder, but paused"], "thinks"),
+        ("zookeeper/holder-paused", 7, ["thinks it is holder", "holds the lock"], "This violates"),
+        ("zookeeper/holder-paused", 12, ["thinks it is holder", "[write]", "newer data is lost"], "★ c2"),
         ("zookeeper/herd-effect", 3, ["notifies c1 c2 c3 c4"], "★"),
         ("zookeeper/no-herd", 3, ["notifies c3", "waits for c2"], "★"),
     ],
@@ -152,4 +152,4 @@ def test_the_overdue_buckets_of_a_paused_server_are_drawn():
 
 
 def test_pings_do_not_make_a_client_forget_its_last_answer():
-    assert branch("zookeeper/lost-update", 4, rounds=16)[-1].scene.cards[0].badge.text == "has read '11'"
+    assert branch("zookeeper/lost-update", 5, rounds=16)[-1].scene.cards[0].badge.text == "has read '11'"

@@ -46,7 +46,7 @@ def sessions_board(view: View) -> Board:
         if any(session in deadlines for session in sessions[:-1]):
             standings[client.name] = Standing(facts=(Chip(tr("old session is alive"), "amber"),))
         elif _is_unaware_of_expiry(client):
-            standings[client.name] = Standing(facts=(stake(tr("unaware of the end")),))
+            standings[client.name] = Standing(facts=(stake(tr("not told yet")),))
         else:
             standings[client.name] = Standing(facts=tuple(silence_noticed_by(client)))
 
@@ -89,7 +89,7 @@ def silence_noticed_by(client: Client) -> list[Chip]:
     for entry in reversed(client.history(most=None)):
         for event in entry.outcome.events:
             if isinstance(event, StateChanged):
-                return [Chip(tr("hears nothing from zk"), "amber")] if event.cause is Cause.SILENCE else []
+                return [Chip(tr("zk is silent"), "amber")] if event.cause is Cause.SILENCE else []
     return []
 
 

@@ -149,6 +149,8 @@ def _item(world: ZooKeeperWorld, node: Znode) -> Item:
         details.append(tr("{node}'s old session", node=owner))
     elif owner:
         drawn_owner = owner
+        if _is_orphaned(world, node):
+            details.append(tr("orphaned"))
     return Item(chip, tr(", ").join(details), drawn_owner)
 
 
@@ -475,7 +477,7 @@ def _note(world: ZooKeeperWorld) -> Chip:
         return Chip(tr("The server is down. This tree is what its disk holds."), "grey")
     for client in world.clients:
         if locks.is_stale_holder(client):
-            return Chip(_stale_holder_warning(client), "red")
+            return Chip(_stale_holder_warning(client), "grey")
     node_count = len(world.server.nodes)
     if node_count > MOST_NODES:
         return Chip(tr("The first {count} of {all} nodes.", count=MOST_NODES, all=node_count), "grey")

@@ -218,7 +218,7 @@ def is_list(reply: m.Reply) -> bool:
 
 def _tells_something(reply: m.Reply) -> bool:
     """Whether a reply says more than "done", so that a picture without it would be incomplete."""
-    return _reply_token(reply).text != tr("ok") or isinstance(reply.value, m.Stat)
+    return _reply_token(reply).text != tr("ok")
 
 
 def _refusal_speech(refusal: m.Refused) -> str:
@@ -244,6 +244,8 @@ def _reply_speech(reply: m.Reply) -> str:
             return tr("Done: {path}", path=short_path(path))
         case ():
             return tr("The list is empty.")
+        case (str() as name,) if CONTENDER.search(name) and "/" not in name:
+            return tr("The only node in line is {name}.", name=name)
         case tuple() as names if all(isinstance(name, str) and "/" not in name for name in names):
             if len(names) > MOST_NAMES:
                 return tr("The list has {count} names.", count=len(names))

@@ -37,7 +37,7 @@ def test_a_quick_restart_is_told_truly(story, at, node):
 
 def test_on_a_branch_of_the_checkers_cast_only_silent_sessions_expire():
     deck = free("zookeeper:lock", 18, bare="yes")
-    assert set(badges(deck).values()) == {"finished"}
+    assert set(badges(deck).values()) == {"released the lock"}
     assert "expire" not in all_said(deck)
     inject(deck, "pause c2")
     assert sessions_that_live(gone_on(deck, 3).world(deck.last)) & {1, 2, 3} == {1, 3}
