@@ -11,6 +11,7 @@ from consensus_lab.board.lectures.runs import runs_of
 from consensus_lab.scenarios.releases import archive_of
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.site.browser.questions import answer
+from consensus_lab.sim.reading import read_choice
 
 STORY = "zookeeper/lost-update"
 ROUND = 3
@@ -46,3 +47,18 @@ def test_a_link_opens_in_the_same_round_after_the_same_steps(version: int, relea
     opened = json.loads(answer(json.dumps({"ask": "open", "figure": "figure", **link}), lambda progress: None))
     assert (opened["edition"]["story_release"], opened["stopped"]) == (release, None)
     assert (opened["data"]["total"], opened["deck"]["last"]) == (len(steps), ROUND)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", archive_of("0.6.0")["stories"])
+def test_an_address_with_the_number_of_a_step_leads_to_the_same_step(name: str):
+    """An address such as ``paxos.html?step=23#story-duel`` names no release, so it counts in today's story."""
+    scenario = load_scenario(name)
+    performance = scenario.perform()
+    lines = archive_of("0.6.0")["stories"][name]["steps"]
+    assert len(performance.trace) >= len(lines)
+    world = performance.start
+    for line, step in zip(lines, performance.trace, strict=False):
+        # A message may have gained a field, so a line that differs can still mean the same step.
+        assert line == str(step.choice) or read_choice(line, world, scenario.words) == step.choice
+        world = step.world

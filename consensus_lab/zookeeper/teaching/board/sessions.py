@@ -46,7 +46,7 @@ def sessions_board(view: View) -> Board:
         if any(session in deadlines for session in sessions[:-1]):
             standings[client.name] = Standing(facts=(Chip(tr("old session is alive"), "amber"),))
         elif _is_unaware_of_expiry(client):
-            standings[client.name] = Standing(facts=(stake(tr("not told yet")),))
+            standings[client.name] = Standing(facts=(stake(tr("not told")),))
         else:
             standings[client.name] = Standing(facts=tuple(silence_noticed_by(client)))
 
@@ -57,7 +57,7 @@ def sessions_board(view: View) -> Board:
     }
     columns = {column: Column(Chip(headings[column])) for _, column in cells}
     badges = {client.name: connection_chip(client.state) for client in world.clients}
-    badges[SERVER] = Chip(tr("now: {seconds} s", seconds=f"{world.now:.1f}"))
+    badges[SERVER] = Chip(tr("at {seconds} s", seconds=f"{world.now:.1f}"))
     grid = Grid(tuple(client.name for client in world.clients), columns, cells)
     return Board(badges, grid, _note(world, deadlines), standings=standings)
 

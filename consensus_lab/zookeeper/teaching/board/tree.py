@@ -149,8 +149,6 @@ def _item(world: ZooKeeperWorld, node: Znode) -> Item:
         details.append(tr("{node}'s old session", node=owner))
     elif owner:
         drawn_owner = owner
-        if _is_orphaned(world, node):
-            details.append(tr("orphaned"))
     return Item(chip, tr(", ").join(details), drawn_owner)
 
 
@@ -276,7 +274,9 @@ def _fate_of_silent_session(client: Client) -> list[Chip]:
     deadline = deadlines_of(world).get(sessions[-1])
     if deadline is None:
         return []
-    return [Chip(tr("session ends in {seconds} s", seconds=ceil(deadline - world.now)), "amber", topic="expiry")]
+    countdown = tr("session ends in {seconds} s", seconds=ceil(deadline - world.now))
+    has_orphan = not client.is_up and any(node.owner == sessions[-1] for node in world.server.nodes)
+    return [stake(countdown, "expiry") if has_orphan else Chip(countdown, "amber", topic="expiry")]
 
 
 def _reason_of_refusal(client: Client) -> list[Chip]:

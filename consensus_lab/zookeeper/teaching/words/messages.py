@@ -245,7 +245,7 @@ def _reply_speech(reply: m.Reply) -> str:
         case ():
             return tr("The list is empty.")
         case (str() as name,) if CONTENDER.search(name) and "/" not in name:
-            return tr("The only node in line is {name}.", name=name)
+            return tr("When you asked, only {name} was in line.", name=name)
         case tuple() as names if all(isinstance(name, str) and "/" not in name for name in names):
             if len(names) > MOST_NAMES:
                 return tr("The list has {count} names.", count=len(names))
