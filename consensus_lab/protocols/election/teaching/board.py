@@ -175,9 +175,8 @@ def _standing(me: Address, peer: Elector, with_rounds: bool) -> Standing:
     elif peer.state is not State.LOOKING:
         facts.append(Chip(tr("led by {node}", node=peer.leader)))
     if with_rounds:
-        facts.append(
-            Chip(tr("round {number}", number=peer.logical_clock), topic="round")
-        )
+        text = tr("round {number}", number=peer.logical_clock)
+        facts.insert(0, Chip(text, topic="round"))
     tally = _tally(me, peer)
     if tally is not None:
         # While a server has only its own vote, "votes for n1" says it all.

@@ -221,13 +221,13 @@ def test_every_board_draws_servers_that_are_down_or_observe(name):
 @pytest.mark.parametrize("story", ["trusts-the-election", "compares-the-logs"])
 def test_beside_two_leaders_the_board_says_who_follows_whom_and_who_does_not_serve(story):
     scene = deck(story).scene(4)
-    first_facts = [card.standing.facts[0].text for card in scene.cards]
-    assert first_facts == ["led by n5", "led by n4", "led by n5", "not serving", "epoch 2"]
+    facts = [" ".join(fact.text for fact in card.standing.facts) for card in scene.cards]
+    assert facts == ["led by n5", "led by n4", "led by n5", "not serving", ""]
     assert scene.bubble is None  # n2's first vote, for itself, would contradict the caption
 
 
 def test_the_bubbles_stay_with_the_leader_that_truncates_a_committed_write():
-    bubbles = [deck("trusts-the-election").scene(at).bubble for at in (10, 11)]
+    bubbles = [deck("trusts-the-election").scene(at).bubble for at in (11, 12)]
     assert bubbles[0][:2] == ("n1", "I accept your epoch. My last write is 2.1.")
     assert bubbles[1].text == "Delete every write after 1.1."
 

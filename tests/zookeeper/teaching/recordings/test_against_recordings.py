@@ -13,14 +13,16 @@ import pytest
 
 from consensus_lab.board.deck import Deck
 from consensus_lab.protocols.zab.teaching.board import column_at
+from consensus_lab.scenarios.scenario import from_text
 from consensus_lab.zookeeper.core.txns import Part
 from consensus_lab.zookeeper.serve.faults.control import Control
 from consensus_lab.zookeeper.teaching.recordings import following
 from consensus_lab.zookeeper.teaching.recordings.feed import Feed
 from consensus_lab.zookeeper.teaching.recordings.following import RECORDINGS, Following
+from consensus_lab.zookeeper.teaching.recordings.forgetting import KEPT, forget
 from consensus_lab.zookeeper.teaching.recordings.merging import with_ends
 from consensus_lab.zookeeper.teaching.recordings.recording import read_recordings
-from consensus_lab.zookeeper.teaching.recordings.znodes import outcome_of
+from consensus_lab.zookeeper.teaching.recordings.znodes import KnownTree, earlier_writes, logs_board, outcome_of
 from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.errors import Code
 from consensus_lab.zookeeper.wire.opcodes import OpCode
@@ -213,6 +215,17 @@ def test_a_late_ack_at_the_end_of_the_recordings_has_a_true_sentence(order: tupl
     deck = deck_in(tmp_path)
     assert "commits 1.1" in deck.sentence(deck.last - 1)
     assert re.match(f"{order[-1]} (acknowledges|has) 1.1", deck.sentence(deck.last))
+
+
+@pytest.mark.long
+def test_a_write_keeps_its_column_when_the_board_forgets_the_earlier_epochs() -> None:
+    script = "title: T\nprotocol: zab\ncast: ticking=no, application=words, logs=1.3+1.3+1.3\n\nrun\n"
+    for cxid in range(1, KEPT + 3):
+        script += f"submit n3 WriteRequest(session=1, cxid={cxid}, operation=Ask(w{cxid}))\n"
+    world = from_text(f"{script}run\n", "writes").perform().trace[-1].world
+    shortened = forget(world, earlier_writes(world, KnownTree({}, total=0), {}))
+    assert shortened.processes["n1"].history.base.zxid == (2, 2)
+    assert logs_board({}, shortened).body.cells == logs_board({}, world).body.cells
 
 
 # -- partitions --------------------------------------------------------------------------------------------------------

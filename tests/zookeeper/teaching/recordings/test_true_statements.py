@@ -33,6 +33,9 @@ def feed(servers: BusyEnsemble) -> Feed:
 @pytest.mark.parametrize(("writes", "is_counted"), [(15, True), (60, False)])
 def test_hidden_entries_are_counted_only_if_the_board_has_them_all(servers, feed, writes, is_counted) -> None:
     servers.write(writes)
+    latest(feed)
+    servers.now += SECOND
+    servers.write(1)  # Its sentence names no early write, which would stay in sight.
     picture = page(latest(feed), None, 80, 24).plain()
     assert re.search(r"‹ \d+ more" if is_counted else "‹ more", picture)
 
