@@ -51,7 +51,6 @@ def marks() -> dict[str, Mark]:
     """The marks that all protocols share, by name."""
     return {
         "token": Mark("( )", "ink", tr("a message; square brackets mean that it carries something to be stored")),
-        "speaker": Mark("“”", "ink", tr("the node whose words or thoughts are written below")),
         "faint": Mark("─▶", "grey", tr("a message that is not part of this round's main event")),
         "arrived": Mark("━▶", "ink", tr("a message that arrived in this round")),
         "refused": Mark("━⊘", "amber", tr("a message that arrived and was rejected")),

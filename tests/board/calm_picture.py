@@ -127,6 +127,20 @@ def _has(text, name):
     return re.search(rf"(?<![\w.]){re.escape(name)}(?!\.?\w)", text) is not None
 
 
+def wordy(seen):
+    """The nodes with more than two lines of words at the right of their box, at its left, or below it."""
+    body = seen.scene.board.body
+    for node, box in seen.boxes.items() if isinstance(body, Grid | Tree) else ():
+        beside, below = seen.rows[box.top : box.top + 3], seen.rows[box.bottom : box.bottom + 3]
+        if node in getattr(body, "rows", ()):
+            places = [[row[box.right + 1 : box.right + 3] for row in beside if box.height > 1]]
+        else:
+            at_left = [row[max(box.left - 3, 0) : box.left - 1] for row in beside if box.height > 1]
+            places = [at_left, [row[box.left : box.left + 2] for row in below]]
+        if any(sum(bool(re.search(r"[\w●○✗]", text)) for text in texts) > 2 for texts in places):
+            yield f"three lines: {node}"
+
+
 def stubs(seen):
     """A short line that names a node a second time, instead of leading to its box."""
     for node in seen.boxes:

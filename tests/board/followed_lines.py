@@ -51,5 +51,6 @@ def read_arrows(drawing):
             if sign in TIPS:
                 forward = TIPS[sign]
                 receivers = picture.nodes_at(x + STEPS[forward][0], y + STEPS[forward][1], forward)
-                found |= {(sender, to) for sender in picture.ends(x, y, BACK[forward]) for to in receivers}
+                back = "l" if sign == "▼" else BACK[forward]  # Above a flat box, a level line ends in this tip.
+                found |= {(sender, to) for sender in picture.ends(x, y, back) for to in receivers}
     return found

@@ -11,7 +11,7 @@ from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.opening import of_performance
-from tests.board.calm_picture import Seen, seen_on, stubs, unrest
+from tests.board.calm_picture import Seen, seen_on, stubs, unrest, wordy
 from tests.board.what_if.mixes import Mixes
 
 SIZES = [(80, 24), (100, 30), (160, 45)]
@@ -32,7 +32,8 @@ class Viewer:
             faults = unrest(self.last_seen.get(size, seen), seen)
             if model.in_the_story:
                 faults += stubs(seen)
-                # A question or its answer may take the row of speech.
+                faults += wordy(seen)
+                # A question may take the row of speech.
                 if seen.scene.bubble and seen.speech_row() is None and not model.asking:
                     faults.append("hidden: the speech")
             if faults:
@@ -144,6 +145,12 @@ def test_each_fault_is_noticed(text, fault):
 def test_a_node_on_the_wrong_side_is_noticed():
     seen = seen_in(CALM, replace(SCENE, sides=(("a1", "a2"), ("a3",))))
     assert unrest(seen, seen) == ["wrong side: the tear does not separate the sides"]
+
+
+def test_a_third_line_of_words_is_noticed():
+    scene = replace(SCENE, board=Board({}, Grid((), {}, {})))
+    assert not list(wordy(seen_in(" [ a1 ]\n one\n two", scene)))
+    assert list(wordy(seen_in(" [ a1 ]\n one\n two\n three", scene))) == ["three lines: a1"]
 
 
 def test_a_stub_is_noticed():

@@ -12,6 +12,7 @@ from consensus_lab.board.deck import deck_of
 from consensus_lab.board.legend import chips_of, explained
 from consensus_lab.board.terminal import draw
 from consensus_lab.board.terminal.nodes import as_written, is_in_two_groups
+from consensus_lab.board.terminal.shapes import is_at_stake
 from consensus_lab.board.text import wrapped
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import tr
@@ -124,7 +125,7 @@ def unexplained(slide, picture):
     yield from (sign for sign in set(picture.translate(TO_THE_RIGHT)) if "←" <= sign < "⺀" and sign not in signs)
     looks = {chip.look for chip in slide.scene.board.legend}
     for chip in chips_of(slide.scene) if looks else ():
-        speaks_for_itself = chip.label or chip.text.startswith((PENCIL, tr("not a voter")))
+        speaks_for_itself = chip.label or is_at_stake(chip) or chip.text.startswith((PENCIL, tr("not a voter")))
         if chip.look not in {*looks, "gone"} and not speaks_for_itself:
             yield chip
 

@@ -150,8 +150,8 @@ def test_a_faint_message_has_a_thin_grey_line_and_may_share_the_trunk_of_a_brigh
 
 def test_a_faint_message_without_a_clean_way_is_left_out():
     bright, faint = message("n1", "n2"), message("n2", "n1")._replace(is_faint=True)
-    with_faint = drawn(row_of("x"), height=12, arrows=(bright, faint))
-    assert with_faint.lines == drawn(row_of("x"), height=12, arrows=(bright,)).lines
+    with_faint = drawn(row_of("x"), height=11, arrows=(bright, faint))
+    assert with_faint.lines == drawn(row_of("x"), height=11, arrows=(bright,)).lines
 
 
 def test_a_message_without_a_token_is_a_bare_line():

@@ -82,7 +82,7 @@ def draw_messages(canvas: Canvas, stage: Stage, scene: Scene, travel: float = 1)
         _draw_token(canvas, wire, _tone(wire.arrow, scene), travel)
     for net in router.nets:
         _draw_tips(canvas, stage, scene, net, travel)
-    _draw_lines(canvas, scene, router.nets, travel)
+    _draw_lines(canvas, stage, scene, router.nets, travel)
     for net in router.nets:
         _count_at_tear(canvas, stage, scene, net, travel)
     return Traffic(unplaced, tokens)
@@ -309,7 +309,7 @@ def _draw_tips(canvas: Canvas, stage: Stage, scene: Scene, net: list[Wire], trav
         tip = wire.path[-1]
         if tip not in tip_fates:
             tip_fates[tip] = arrow.fate
-            direction = _direction(*wire.path[-2:]) if len(wire.path) > 1 else "d"
+            direction = _direction(*wire.path[-2:]) if len(wire.path) > 1 and not stage.is_above_box(tip) else "d"
             sign = TIPS[arrow.fate]["rlud".index(direction)]
             canvas.write(*tip, Span(sign, tone, bold=True, filled=_ends_in_tear(wire, stage)))
         elif tip_fates[tip] != arrow.fate and arrow.fate in TIP_TONES and wire.token_at is not None:
@@ -320,18 +320,19 @@ def _draw_tips(canvas: Canvas, stage: Stage, scene: Scene, net: list[Wire], trav
                     break
 
 
-def _strokes(wire: Wire) -> Iterator[tuple[Cell, set[str]]]:
+def _strokes(wire: Wire, stage: Stage) -> Iterator[tuple[Cell, set[str]]]:
     """Each cell of a wire, with the directions in which the line leaves it."""
     path = wire.path
     for place, cell in enumerate(path):
         neighbors = [*path[max(place - 1, 0) : place], *path[place + 1 : place + 2]]
         directions = {_direction(cell, neighbor) for neighbor in neighbors} or {"d"}
-        if len(directions) == 1:  # an end of the line goes straight on to its box
-            directions.add(OPPOSITE[min(directions)])
+        if len(directions) == 1:  # an end of the line points to its box
+            turns_down = stage.is_above_box(cell) and directions != {"d"}
+            directions.add("d" if turns_down else OPPOSITE[min(directions)])
         yield cell, directions
 
 
-def _draw_lines(canvas: Canvas, scene: Scene, nets: list[list[Wire]], travel: float) -> None:
+def _draw_lines(canvas: Canvas, stage: Stage, scene: Scene, nets: list[list[Wire]], travel: float) -> None:
     """Draw the lines wherever no token or tip stands. At a crossing, the horizontal line passes behind."""
     characters: dict[Cell, Span] = {}
     for net in nets:
@@ -339,7 +340,7 @@ def _draw_lines(canvas: Canvas, scene: Scene, nets: list[list[Wire]], travel: fl
         owners: dict[Cell, Arrow] = {}
         # A cell that several messages pass has the style of one that has arrived.
         for wire in sorted(net, key=lambda wire: (wire.arrow.is_faint, wire.arrow.fate in DASHED)):
-            for cell, ways in list(_strokes(wire))[: _reached(wire, travel) + 1]:
+            for cell, ways in list(_strokes(wire, stage))[: _reached(wire, travel) + 1]:
                 directions.setdefault(cell, set()).update(ways)
                 owners.setdefault(cell, wire.arrow)
         for cell, ways in directions.items():

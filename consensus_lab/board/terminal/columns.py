@@ -49,28 +49,32 @@ class Fit(NamedTuple):
 
     token: int  # a wider token is shortened
     gauge: int  # the width of a timer's bar
+    has_short_lines: bool = False  # a token may touch its trunk and its tip
     word_rows: int = 0  # a node's lines are broken anew, to fill so many rows; 0 leaves them as they are
     widest_words: int = 44  # a node whose words need more than this loses some
-    has_inline_labels: bool = False  # the label of a cell stands before its text, and not in its border
+    has_inline_labels: bool = False  # the label of a flat cell stands before its text, and not below it
     has_head_labels: bool = True  # a column is wide enough for the label of its head
 
 
+TIGHT = Fit(token=12, gauge=5, has_short_lines=True, word_rows=3, widest_words=28, has_head_labels=False)
 FITS = (
     Fit(token=22, gauge=12, has_inline_labels=True),
     Fit(token=16, gauge=7),
-    Fit(token=14, gauge=6, word_rows=MOST_LINES),
-    Fit(token=14, gauge=5, word_rows=3),
-    Fit(token=12, gauge=5, word_rows=3, widest_words=28, has_head_labels=False),
-    Fit(token=12, gauge=5, word_rows=3, widest_words=19, has_head_labels=False),
-    Fit(token=11, gauge=5, word_rows=3, widest_words=13, has_head_labels=False),
-    Fit(token=7, gauge=5, word_rows=3, widest_words=10, has_head_labels=False),
-    Fit(token=3, gauge=5, word_rows=3, widest_words=6, has_head_labels=False),
+    Fit(token=14, gauge=5, has_short_lines=True),
+    Fit(token=14, gauge=5, has_short_lines=True, word_rows=MOST_LINES),
+    Fit(token=14, gauge=5, has_short_lines=True, word_rows=3),
+    TIGHT,
+    TIGHT._replace(widest_words=19),
+    TIGHT._replace(widest_words=13),
+    TIGHT._replace(widest_words=11),
+    TIGHT._replace(widest_words=10, token=7),
+    TIGHT._replace(widest_words=6, token=3),
 )
-CALM_FITS = 2
+CALM_FITS = 3
 """So many of the first fits break no line of a node's words."""
-FULL_FITS = 5
+FULL_FITS = 6
 """So many of the first fits leave no word out."""
-READABLE_FITS = 7
+READABLE_FITS = 9
 """The fits after these are only for a window in which nothing else can be shown."""
 
 
@@ -186,7 +190,7 @@ def _gutter_width(scene: Scene, wing: Wing, fit: Fit, overhang: int) -> int:
         has_tokens_in_wing = fan.leaf_of(fan.arrows[0]) in wing.tops or (fan.hub in wing.tops and len(fan.arrows) == 1)
         if has_tokens_in_wing and need - AROUND_TOKEN + 1 <= overhang:
             need = AROUND_TOKEN
-        needs.append(need + further_trunks)
+        needs.append(need + further_trunks - (2 if fit.has_short_lines else 0))
     for arrow in bright:
         outside = {arrow.sender, arrow.to} - drawn
         if len(outside) == 1:
@@ -212,8 +216,10 @@ def _measured(frame: Frame, planned: Sequence[tuple[Scene, Rows]], fit: Fit, wid
     _, first_rows = planned[0]
     overhang = wing - box_width(list(first_rows.wing.tops)) if first_rows.wing.has_words_below else 0
     gutter = max(_gutter_width(scene, rows.wing, fit, overhang) for scene, rows in planned)
-    has_single_rows = any(rows.spacing.pitch == 1 for _, rows in planned)
-    fit_of_cells = fit._replace(has_inline_labels=True) if has_single_rows else fit
+    spacings = [rows.spacing for _, rows in planned]
+    is_flat = all(spacing.size == 1 for spacing in spacings)
+    has_single_rows = any(spacing.pitch == 1 for spacing in spacings)
+    fit_of_cells = fit._replace(has_inline_labels=has_single_rows or (is_flat and fit.has_inline_labels))
     widths = Widths(wing, gutter, box, words)
     columns = Columns(EDGE, widths, widths, fit, frame.keys, _cell_widths(frame, fit_of_cells), _least_gap(frame))
     return _scrolled(frame, columns, width)
@@ -255,7 +261,7 @@ def with_cells_of(branch: Frame, story: Columns, width: int) -> Columns:
     """The columns of a story with the cells of its branch. These keep their widths, unless that hides some."""
     gap = max(story.gap, _least_gap(branch))
     width_of_key = dict(zip(story.keys, story.cell_widths, strict=True))
-    for key, need in zip(branch.keys, _cell_widths(branch, story.fit), strict=True):
+    for key, need in zip(branch.keys, _cell_widths(branch, story.fit._replace(has_inline_labels=False)), strict=True):
         width_of_key[key] = max(width_of_key.get(key, NARROW_CELL + gap), need + gap - _least_gap(branch))
     keys = in_order(width_of_key)
     alike = story._replace(keys=keys, cell_widths=[width_of_key[key] for key in keys], gap=gap)

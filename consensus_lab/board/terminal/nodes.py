@@ -19,8 +19,6 @@ from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.picture import PENCIL, Chip, Grid, Tally
 
 STAR = "★"
-QUOTES = "“”"
-"""The mark in the top border of the node that speaks or thinks."""
 WIDEST_STATE = 44
 
 
@@ -215,7 +213,7 @@ def draw_node(canvas: Canvas, card: Card, box: Area, is_lit: bool = False, is_sp
         content = [Span(name, "grey" if is_faded else "ink", bold=not is_faded)]
     if card.writing:
         content.append(Span(PENCIL, tone if look == "solid" else "amber", filled=look == "solid"))
-    draw_box(canvas, box, look, tone, content, label=QUOTES if is_speaking else "")
+    draw_box(canvas, box, look, tone, content)
     canvas.spots.append(Spot(*box, card.name))
 
 

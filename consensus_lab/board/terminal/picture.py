@@ -14,6 +14,7 @@ from consensus_lab.board.terminal.arrows import draw_messages, in_words
 from consensus_lab.board.terminal.bands import draw_tears
 from consensus_lab.board.terminal.canvas import Area, Canvas, Line, Span, length_of
 from consensus_lab.board.terminal.columns import Loss
+from consensus_lab.board.terminal.diagram import DiagramPlan
 from consensus_lab.board.terminal.fields import BytesPlan
 from consensus_lab.board.terminal.fitting import FEWEST_ITEMS, abridged, with_footnotes
 from consensus_lab.board.terminal.grid import GridPlan
@@ -27,10 +28,10 @@ from consensus_lab.board.terminal.tree import TreePlan, draw_outline
 from consensus_lab.board.terminal.wires import Stage
 from consensus_lab.board.text import wrapped
 from consensus_lab.language.sentences import language, tr
-from consensus_lab.presentation.picture import Bytes, Grid, Tree
+from consensus_lab.presentation.picture import Bytes, Diagram, Grid, Tree
 
-Plan = GridPlan | TreePlan | BytesPlan
-PLANS: dict[type, type[Plan]] = {Grid: GridPlan, Tree: TreePlan, Bytes: BytesPlan}
+Plan = GridPlan | TreePlan | BytesPlan | DiagramPlan
+PLANS: dict[type, type[Plan]] = {Grid: GridPlan, Tree: TreePlan, Bytes: BytesPlan, Diagram: DiagramPlan}
 FOOTNOTES_FROM = (32, 24, 16, 10, 4)
 """If a picture is too wide, texts from these widths on become footnotes, until it fits."""
 WORTH_A_FOOTNOTE = {Loss.SOME_COLUMNS: 16, Loss.A_CHANGE: 10, Loss.EVERYTHING: 0}
@@ -267,7 +268,7 @@ def _still(layout: Layout, index: int, width: int, height: int) -> Still:
         lines = speech_lines(scene, width, tear.speech_rows)
         speech = dict(enumerate(lines, tear.y - len(lines)))
     else:
-        speech = _speech_below(scene, body, room - len(texts))
+        speech = _speech_below(scene, body, room)
     _write_speech(canvas, speech)
     texts = texts[: max(room - len(canvas.rows), 0)]
     explain_signs(canvas, scene, body.lines, room - len(texts))

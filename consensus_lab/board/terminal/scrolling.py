@@ -42,9 +42,11 @@ def windows_of(frame: Frame, keys: Sequence[Any], widths: Sequence[int], room: i
             continue
         sentence, narration = frame.texts[number] if frame.texts else ("", "")
         news = [*_named(grid, sentence), *_changed(grid)]
+        news += [group.column for group in grid.groups if group.column in grid.columns]
+        news += _named(grid, narration)
         timers = [key for (_, key), chip in grid.cells.items() if chip.gauge is not None and key in grid.columns]
         news += timers[:1]
-        wanted = [*news, *_numbered(grid, sentence), *_named(grid, narration)]
+        wanted = [*news, *_numbered(grid, sentence)]
         wanted.sort(key=lambda key: key in grid.asides)
         shown = _chosen(present, [keys.index(key) for key in wanted], shown, widths, room)
         hides_news = any(keys.index(key) not in shown for key in news if key not in grid.asides)

@@ -38,7 +38,7 @@ BORDERS = {
     "dashed": Border("╭╌╮", "╎╎", "╰╌╯", "╎╎"),
     "gone": Border("╭╌╮", "╎╎", "╰╌╯", "╎╎"),
     "solid": Border("▗▄▖", "▐▌", "▝▀▘", "▐▌"),
-    "heavy": Border("┏━┓", "┃┃", "┗━┛", "┃┃"),
+    "heavy": Border("┏━┓", "┃┃", "┗━┛", "[]"),
     "group": Border("╔═╗", "║║", "╚═╝", "║║"),
     "supposed": Border("┏╍┓", "╏╏", "┗╍┛", "╏╏"),
 }
@@ -110,7 +110,8 @@ def draw_chip(canvas: Canvas, area: Area, chip: Chip) -> None:
     is_bold = chip.new or chip.settled or chip.look == "gone" or is_at_stake(chip)
     content = [Span(text_of(chip), FAILURE if chip.look == "gone" else tone, is_bold, is_solid)]
     label_above = chip.label
-    if chip.label and chip_width(chip, has_inline_label=True) <= area.width:
+    has_border = area.height > 1 and chip.look != "plain" and bool(chip.text)
+    if chip.label and not has_border and chip_width(chip, has_inline_label=True) <= area.width:
         separator = " " if chip.text else ""
         content.insert(0, Span(chip.label + separator, tone, filled=is_solid))
         label_above = ""

@@ -46,7 +46,13 @@ class Seat(NamedTuple):
     def port_rows(self) -> list[int]:
         """The rows in which lines may touch the box, the best first."""
         middle = self.box.middle
-        return [middle, middle + 1, middle - 1] if self.box.height > 1 else [middle]
+        return [middle, middle + 1, middle - 1] if self.box.height > 1 else [middle, middle - 1]
+
+    def port_in(self, row: int) -> int:
+        """The column in which a line in this row ends. A flat box takes its second line from above."""
+        if row >= self.box.top:
+            return self.port
+        return self.box.right - 2 if self.is_in_wing else self.box.left + 1
 
 
 class Stage(NamedTuple):
@@ -62,6 +68,10 @@ class Stage(NamedTuple):
     @property
     def wing(self) -> list[Address]:
         return [node for node, seat in self.seats.items() if seat.is_in_wing]
+
+    def is_above_box(self, cell: Cell) -> bool:
+        x, y = cell
+        return any(seat.box.top == y + 1 and seat.box.left <= x < seat.box.right for seat in self.seats.values())
 
 
 class Fan(NamedTuple):
@@ -151,6 +161,9 @@ class Router:
         """Whether a straight line can run here. Its ends are corners or tips, which cross nothing."""
         return self.is_free([cells[0], cells[-1]]) and self.is_free(cells, crossing)
 
+    def _port_rows(self, seat: Seat) -> list[int]:
+        return [y for y in seat.port_rows if all(y != tear.y for tear in self.stage.tears)]
+
     def add(self, wires: list[Wire]) -> None:
         self.nets.append(wires)
         shapes: dict[Cell, str] = {}
@@ -230,8 +243,8 @@ class Router:
         """The cells from a box to the trunk at x. Empty if all ways are blocked."""
         if (x <= seat.port) if seat.is_in_wing else (x >= seat.port):
             return []
-        for y in sorted(seat.port_rows, key=lambda row: row != preferred_row):
-            cells = [(column, y) for column in _between(seat.port, x)]
+        for y in sorted(self._port_rows(seat), key=lambda row: (row < seat.box.top, row != preferred_row)):
+            cells = [(column, y) for column in _between(seat.port_in(y), x)]
             if self._is_open(cells, crossing="│"):
                 return cells
         return []
@@ -267,10 +280,10 @@ class Router:
         """
         is_near_hub = is_alone and fan.is_inbound == (arrow.fate in ("arrived", "refused"))
         stretches = [branch[-2:0:-1] if is_near_hub else branch[1:-1]]
-        if fan.is_inbound:
+        if fan.is_inbound and not self.stage.is_above_box(branch[0]):
             stretches.append(branch[:-1])  # a long token may touch its sender
         if len(fan.arrows) == 1:
-            stretches.append(lead[1:-1] if fan.is_inbound else lead[:-1])
+            stretches.append(lead[1:-1] if fan.is_inbound or self.stage.is_above_box(lead[0]) else lead[:-1])
         for text, stretch in product(_token_texts(arrow), stretches):
             at = self._place_on(stretch, text)
             if at is not None:
@@ -317,8 +330,8 @@ class Router:
         outward = 1 if seat.is_in_wing else -1
         # A line from outside may have its name above or below its end. Between nodes, that would be confusing.
         name_rows = (0,) if other in self.stage.seats else (0, -1, 1)
-        for name_row, y, length in product(name_rows, seat.port_rows, lengths):
-            cells = [(seat.port + outward * step, y) for step in range(length)]
+        for name_row, y, length in product(name_rows, self._port_rows(seat), lengths):
+            cells = [(x, y) for x in _between(seat.port_in(y), seat.port + outward * (length - 1))]
             end = cells[-1][0]
             if name_row:
                 name_left = end + 1 - width_of(name) if seat.is_in_wing else end
