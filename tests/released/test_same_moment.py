@@ -10,8 +10,8 @@ from consensus_lab.board.lectures.reading import read_lecture
 from consensus_lab.board.lectures.runs import runs_of
 from consensus_lab.scenarios.releases import archive_of
 from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.site.browser.questions import answer
 from consensus_lab.sim.reading import read_choice
+from consensus_lab.site.browser.questions import answer
 
 STORY = "zookeeper/lost-update"
 ROUND = 3
