@@ -81,7 +81,7 @@ def _title(begun: Sequence[Ballot]) -> str:
     if not begun:
         return ""
     number, who = begun[-1]
-    return tr("{number}.{who} = ballot {number} of {who}", number=number, who=who)
+    return tr("({number}.{who} = ballot {number} of {who})", number=number, who=who)
 
 
 def _acceptors(view: View) -> dict[Address, Acceptor]:

@@ -74,9 +74,8 @@ def _tally_of_promises(proposer: Proposer) -> Tally | None:
 
 
 def _brief_tally(amount: str, quorum: Quorum, answered: Collection[Address]) -> Tally:
-    """A tally whose words are few enough to stand beside a node."""
-    count = tally(amount, quorum, answered)
-    return count._replace(text=amount) if count.reached else count
+    """A tally beside a node. Only the frame around its dots says how many it needs."""
+    return tally(amount, quorum, answered)._replace(text=amount)
 
 
 def _tally_of_votes(learner: Learner) -> Tally | None:
