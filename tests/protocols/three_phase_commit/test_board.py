@@ -39,6 +39,17 @@ def test_a_participant_explains_only_a_decision_that_nobody_has_told_it():
     }
 
 
+def test_a_coordinator_explains_a_decision_without_all_confirmations():
+    assert thoughts("preack-missing") == {("coordinator", "No reply from p2, but all voted yes. I commit.")}
+    assert thoughts("course-aborts") == {("coordinator", "No reply from p2, so I abort.")}
+
+
+@pytest.mark.parametrize(("story", "is_stuck"), [("quorum-blocks", True), ("quorum-partition", False)])
+def test_a_backup_says_so_if_its_reports_allow_neither_outcome(story, is_stuck):
+    facts = [fact.text for scene in scenes(story) for card in scene.cards for fact in card.standing.facts]
+    assert ("too few agree" in facts) == is_stuck
+
+
 def test_the_strip_goes_through_the_three_phases_in_order():
     phases = [scene.board.phases.current for scene in scenes("commits")]
     assert phases == sorted(phases)

@@ -38,6 +38,7 @@ from consensus_lab.protocols.replicated_commit.messages import (
 from consensus_lab.protocols.replicated_commit.replica import Replica
 from consensus_lab.protocols.replicated_commit.shard import Shard
 from consensus_lab.protocols.replicated_commit.teaching.reading import (
+    is_candidate,
     leaders_of,
     most_advanced,
     replicas_of,
@@ -46,6 +47,9 @@ from consensus_lab.protocols.replicated_commit.teaching.words.captions import WO
 from consensus_lab.protocols.two_phase_commit.messages import Abort, Commit, State
 
 __all__ = ["WORDING", "board", "phase"]
+
+FORGOTTEN = "forgotten"
+"""The topic of a committed transaction for which a shard has never locked."""
 
 
 def phase(message: Any) -> str | None:
@@ -63,14 +67,13 @@ def board(view: View) -> Board:
         for place, server in enumerate(servers):
             cells[group, place] = _server_chip(view, group, server)
     columns = {place: Column() for place in range(size)}
-    brace = Brace(0, size - 1, tr("each server has a copy")) if size > 1 else None
+    brace = Brace(0, size - 1, tr("copies; ★ is leader")) if size > 1 else None
     grid = Grid(tuple(groups), columns, cells, brace)
 
-    has_leader = bool(leaders_of(view, COORDINATOR))
-    badges = {COORDINATOR: Chip() if has_leader else Chip(tr("no leader"), "amber")}
+    badges = {COORDINATOR: _leadership_chip(view)}
     for account, group in SHARDS.items():
         badges[group] = _account_chip(view, account, group)
-    standings = {group: Standing() for group in groups}
+    standings = {group: Standing(facts=_facts_of(view, group)) for group in groups}
     for client in view.cast.clients:
         badges[client] = _client_chip(view, client)
     legend = (
@@ -84,9 +87,48 @@ def board(view: View) -> Board:
         grid,
         legend=legend,
         standings=standings,
-        details=frozenset({"names"}),  # The names of the messages in our code.
+        details=frozenset({"names", FORGOTTEN}),
         lingering=lingering,
     )
+
+
+def _leadership_chip(view: View) -> Chip:
+    """Say who tries to lead the coordinator. A leader has a star instead."""
+    if leaders_of(view, COORDINATOR):
+        return Chip()
+    for server, replica in replicas_of(view, COORDINATOR).items():
+        if is_candidate(replica):
+            return Chip(tr("{server} tries to lead", server=server), "amber")
+    return Chip(tr("no leader"), "amber")
+
+
+def _facts_of(view: View, group: str) -> tuple[Chip, ...]:
+    """Say what is wrong in a group: its servers disagree, or have lost a vote."""
+    servers = view.cast.groups[group]
+    verdicts = {
+        event
+        for node, event in view.decisions
+        if node in servers and isinstance(event, Commit | Abort)
+    }
+    decided = {verdict.tx for verdict in verdicts}
+    if len(decided) < len(verdicts):
+        return (Chip(tr("copies disagree"), "red", "dashed"),)
+
+    replica = most_advanced(view, group)
+    if replica is None or not isinstance(replica.machine, Shard):
+        return ()
+    committed = {event.tx for _, event in view.decisions if isinstance(event, Commit)}
+    unknown = committed - decided - replica.machine.participants.keys()
+    if unknown and leaders_of(view, group):
+        return (
+            Chip(
+                tr("no lock for {tx}", tx=min(unknown)),
+                "red",
+                "dashed",
+                topic=FORGOTTEN,
+            ),
+        )
+    return ()
 
 
 def _account_chip(view: View, account: str, group: str) -> Chip:
@@ -125,7 +167,8 @@ def _server_chip(view: View, group: str, server: Address) -> Chip:
         assert isinstance(replica.machine, Shard)
         chip = _shard_chip(replica, replica.machine)
     is_leader = server in leaders_of(view, group)
-    return chip._replace(label=f"★ {server}" if is_leader else server)
+    name = f"★ {server}" if is_leader else server
+    return chip._replace(label=f"{name} {chip.label}".rstrip())
 
 
 def _manager_chip(view: View, replica: Replica, manager: TransactionManager) -> Chip:
@@ -173,4 +216,4 @@ def _about(tx: str, chip: Chip) -> Chip:
     """Name the transaction, unless it is the first. Most stories have no other."""
     if number_of(tx) == 1:
         return chip
-    return chip._replace(text=f"{chip.text} {tx}")
+    return chip._replace(label=tx)

@@ -27,3 +27,9 @@ def leaders_of(view: View, group: str) -> list[Address]:
     """The servers that believe that they lead. A deposed one may not know it yet."""
     replicas = replicas_of(view, group)
     return [server for server, replica in replicas.items() if leads(replica)]
+
+
+def is_candidate(replica: Replica) -> bool:
+    """Whether a server is trying to become the leader, in Multi-Paxos or in Raft."""
+    state = getattr(replica.log, "state", None)  # A user's log may have none.
+    return getattr(state, "name", "") in ("PREPARING", "CANDIDATE")

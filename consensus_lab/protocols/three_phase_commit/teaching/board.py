@@ -10,7 +10,9 @@ from collections.abc import Set
 from itertools import chain
 
 from consensus_lab.kernel import Address, Decision, View
+from consensus_lab.kernel.quorum import Quorum
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.facts import Names, called
 from consensus_lab.presentation.picture import (
     Board,
     Chip,
@@ -24,7 +26,7 @@ from consensus_lab.presentation.picture import (
     unwritten,
 )
 from consensus_lab.protocols.paxos.teaching.ballots import tally
-from consensus_lab.protocols.reading import field_of, records
+from consensus_lab.protocols.reading import field_of, first_decision, records
 from consensus_lab.protocols.three_phase_commit import messages as m
 from consensus_lab.protocols.three_phase_commit.coordinator import Coordinator
 from consensus_lab.protocols.three_phase_commit.participant import SPENT, Participant
@@ -40,11 +42,18 @@ from consensus_lab.protocols.three_phase_commit.variants import LateLockParticip
 from consensus_lab.protocols.two_phase_commit.teaching import board as two_phase
 from consensus_lab.protocols.two_phase_commit.teaching.coordinators import tally_of_all
 from consensus_lab.protocols.two_phase_commit.teaching.lanes import DATA
+from consensus_lab.protocols.two_phase_commit.teaching.split import at_stake, split_in
 
-__all__ = ["ALONE", "WORDING", "board", "phase"]
+__all__ = ["ALONE", "WORDING", "board", "phase", "plain_witness"]
 
 ALONE = "alone"
 """The topic of what a participant would do if it heard nothing more."""
+
+# The names of the messages that each tally is about.
+_CONFIRMING = frozenset({"PreCommit", "PreAck", "PreAbort", "PreAbortAck"})
+_REPORTING = frozenset({"StateRequest", "StateReport"})
+# No story is about these messages while they are in flight.
+_LINGERING = frozenset({"PreAck", "Election", "StateRequest"})
 
 # A subclass may have other rules, so the board predicts and explains only these.
 _DECIDE_ALONE = (Participant, LateLockParticipant)
@@ -70,6 +79,8 @@ def board(view: View) -> Board:
     for node, participant in participants.items():
         if participant.value == SPENT:  # a client has withdrawn the money
             chip = Chip(tr("spent"), "amber", "solid")
+            if node in split_in(view).nodes:
+                chip = at_stake(chip)
             is_pending = m.Withdraw() in unwritten(view, node)
             cells[node, DATA] = not_on_disk(chip) if is_pending else chip
         elif participant.state is m.State.READY and yes_record is m.Promised:
@@ -80,8 +91,8 @@ def board(view: View) -> Board:
     standings = dict(basic_board.standings)
     for node, process in view.processes.items():
         if isinstance(process, Participant):
-            badges[node] = _role_of(process)
-            standings[node] = _standing_of(process)
+            badges[node] = _role_of(process) or badges[node]
+            standings.setdefault(node, _standing_of(process))
         elif isinstance(process, Coordinator) and _counts_preacks(process):
             standings[node] = standings[node]._replace(tally=_tally_of_preacks(process))
     return basic_board._replace(
@@ -89,7 +100,10 @@ def board(view: View) -> Board:
         body=grid._replace(cells=cells),
         standings=standings,
         phases=_phases(view),
-        thought=_reason_for_deciding(view),
+        thought=_reason_for_deciding(view)
+        or _reason_for_proceeding(view)
+        or basic_board.thought,
+        lingering=basic_board.lingering | _LINGERING,
     )
 
 
@@ -99,20 +113,18 @@ def _part_of(participant: Participant) -> m.Part:
     return m.Part.BACKUP if participant.leads else m.Part.FOLLOWER
 
 
-def _role_of(participant: Participant) -> Chip:
-    roles = {
-        m.Part.FOLLOWER: tr("participant"),
-        m.Part.CANDIDATE: tr("candidate"),
-        m.Part.BACKUP: tr("backup"),
-    }
-    return Chip(roles[_part_of(participant)])
+def _role_of(participant: Participant) -> Chip | None:
+    roles = {m.Part.CANDIDATE: Chip(tr("candidate")), m.Part.BACKUP: Chip(tr("backup"))}
+    return roles.get(_part_of(participant))
 
 
 def _standing_of(participant: Participant) -> Standing:
-    """Let a candidate or a backup step forward. Say what a timeout does to the rest."""
+    """Mark a candidate or a backup. Say what a timeout does to the rest."""
     if isinstance(participant, TerminatingParticipant) and participant.leads:
         return Standing("leader", "violet", tally=_tally_of_backup(participant))
     if isinstance(participant, QuorumParticipant) and participant.leads:
+        if _has_opposed_reports(participant):
+            return Standing("leader", "violet", (at_stake(Chip(tr("too few agree"))),))
         return Standing("leader", "violet", tally=_tally_toward_quorum(participant))
     if _part_of(participant) is m.Part.CANDIDATE:
         return Standing("contender", "violet")
@@ -132,20 +144,26 @@ def _counts_preacks(coordinator: Coordinator) -> bool:
     """Whether a coordinator's tally counts the confirmations of PreCommit."""
     if coordinator.state is m.State.PRECOMMIT:
         return bool(coordinator.prepared)  # Until then, the full tally of votes stays.
+    if isinstance(coordinator, QuorumCoordinator) and not coordinator.informed:
+        return coordinator.commit_quorum.reached(coordinator.prepared)
     # If it has committed without all confirmations, its reason is the tally of votes.
     return coordinator.prepared == coordinator.participants and not coordinator.informed
 
 
 def _tally_of_preacks(coordinator: Coordinator) -> Tally:
     if isinstance(coordinator, QuorumCoordinator):
-        amount = tr("{count} confirmed", count=len(coordinator.prepared))
-        return tally(amount, coordinator.commit_quorum, coordinator.prepared)
+        return _tally_of_quorum(coordinator.commit_quorum, coordinator.prepared)
     return _tally_of_confirmations(coordinator.participants, coordinator.prepared)
 
 
 def _tally_of_confirmations(asked: Set[Address], confirmed: Set[Address]) -> Tally:
     text = tr("{count} of {all} confirmed", count=len(confirmed), all=len(asked))
-    return tally_of_all(text, asked, confirmed)
+    return tally_of_all(text, asked, confirmed)._replace(about=_CONFIRMING)
+
+
+def _tally_of_quorum(quorum: Quorum, confirmed: Set[Address]) -> Tally:
+    amount = tr("{count} agreed", count=len(confirmed))
+    return tally(amount, quorum, confirmed)._replace(about=_CONFIRMING)
 
 
 def _tally_of_backup(backup: TerminatingParticipant) -> Tally:
@@ -155,29 +173,26 @@ def _tally_of_backup(backup: TerminatingParticipant) -> Tally:
         told = {peer for peer, state in reports.items() if state is m.State.READY}
         return _tally_of_confirmations(told, told - backup.awaited)
     text = tr("{count} of {all} reported", count=len(reports), all=len(backup.peers))
-    return tally_of_all(text, backup.peers, reports.keys())
+    return tally_of_all(text, backup.peers, reports.keys())._replace(about=_REPORTING)
 
 
 def _tally_toward_quorum(backup: QuorumParticipant) -> Tally:
-    """Count who has confirmed the backup's proposal, or else who could accept one."""
+    """Count who has confirmed the backup's proposal, or else who has reported."""
     if backup.proposal is not None:
         commits = isinstance(backup.proposal, m.PreCommit)
         quorum = backup.commit_quorum if commits else backup.abort_quorum
-        amount = tr("{count} confirmed", count=len(backup.confirmed))
-        return tally(amount, quorum, backup.confirmed)
+        return _tally_of_quorum(quorum, backup.confirmed)
 
-    in_doubt = backup.reported(m.State.READY)
-    precommitted = backup.reported(m.State.PRECOMMIT)
-    preaborted = backup.reported(m.State.PREABORT)
-    if precommitted and backup.state is not m.State.PREABORT:
-        willing = precommitted | in_doubt
-        amount = tr("{count} open to commit", count=len(willing))
-        count = tally(amount, backup.commit_quorum, willing)
-        return count._replace(against=tuple(sorted(preaborted)))
-    willing = preaborted | in_doubt
-    amount = tr("{count} open to abort", count=len(willing))
-    count = tally(amount, backup.abort_quorum, willing)
-    return count._replace(against=tuple(sorted(precommitted)))
+    may_commit = bool(backup.reported(m.State.PRECOMMIT))
+    quorum = backup.commit_quorum if may_commit else backup.abort_quorum
+    amount = tr("{count} reported", count=len(backup.reports))
+    return tally(amount, quorum, backup.reports)._replace(about=_REPORTING)
+
+
+def _has_opposed_reports(backup: QuorumParticipant) -> bool:
+    """Whether a backup has reports for both outcomes, and can propose neither."""
+    states = set(backup.reports.values())
+    return backup.proposal is None and {m.State.PRECOMMIT, m.State.PREABORT} <= states
 
 
 def _phases(view: View) -> Phases:
@@ -239,6 +254,46 @@ def _reason_for_deciding(view: View) -> Thought | None:
     if commits:
         return Thought(node, tr("Silence, but I know that all voted yes. I commit."))
     return Thought(node, tr("Silence, and I have no precommit. I abort."))
+
+
+def _reason_for_proceeding(view: View) -> Thought | None:
+    """Explain why the coordinator has decided without all confirmations."""
+    for node, process in view.processes.items():
+        if not isinstance(process, Coordinator) or isinstance(
+            process, QuorumCoordinator
+        ):
+            continue
+        silent = process.votes - process.prepared  # A crash empties both sets.
+        has_timed_out = view.timeouts and records(view, node, m.PreCommit)
+        if not has_timed_out or not silent or process.informed:
+            continue
+        who = Names(sorted(silent))
+        if isinstance(process.verdict, m.Commit):
+            return Thought(
+                node, tr("No reply from {who}, but all voted yes. I commit.", who=who)
+            )
+        if isinstance(process.verdict, m.Abort):
+            return Thought(node, tr("No reply from {who}, so I abort.", who=who))
+    return None
+
+
+def plain_witness(view: View, invariant_name: str) -> str:
+    """Say without notation how an invariant is violated. Empty if we have no words."""
+    if invariant_name != "NONBLOCKING":
+        return two_phase.plain_witness(view, invariant_name)
+    commit = first_decision(view, m.Commit)
+    in_doubt = [
+        node
+        for node in view.processes
+        if field_of(view, node, "state") is m.State.READY
+    ]
+    if commit is None or not in_doubt:
+        return ""
+    return tr(
+        "{node} committed while {other} was still in doubt",
+        node=called(commit.node),
+        other=in_doubt[0],
+    )
 
 
 # Messages are grouped into pictures in the same way as for two-phase commit.

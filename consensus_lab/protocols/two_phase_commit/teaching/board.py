@@ -7,32 +7,55 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from consensus_lab.kernel import Address, Process, View
+from consensus_lab.kernel import CLIENT, Address, Process, View
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.facts import (
     with_articles,
 )
-from consensus_lab.presentation.picture import Board, Chip, Phases, remembered
+from consensus_lab.presentation.picture import Board, Chip, Phases, Standing, remembered
 from consensus_lab.protocols.reading import records
+from consensus_lab.protocols.two_phase_commit.cast import BACKUPS
 from consensus_lab.protocols.two_phase_commit.messages import (
     Abort,
     Commit,
     Prepared,
 )
 from consensus_lab.protocols.two_phase_commit.teaching.coordinators import (
+    reason_of_coordinator,
     relies_on,
     standing_of,
     word_for,
 )
-from consensus_lab.protocols.two_phase_commit.teaching.lanes import lanes, takes_votes
+from consensus_lab.protocols.two_phase_commit.teaching.lanes import (
+    VOTING,
+    lacks_yes,
+    lanes,
+    takes_votes,
+)
+from consensus_lab.protocols.two_phase_commit.teaching.split import (
+    at_stake,
+    plain_witness,
+)
 from consensus_lab.protocols.two_phase_commit.teaching.words.captions import WORDING
+from consensus_lab.protocols.two_phase_commit.teaching.words.messages import (
+    decisions_passed_on,
+)
+from consensus_lab.protocols.two_phase_commit.teaching.words.transfer import (
+    accounts_in,
+    request_of,
+)
 from consensus_lab.protocols.two_phase_commit.variants import PaxosCommitCoordinator
+
+__all__ = ["PHASES", "VOTES", "WORDING", "board", "phase", "plain_witness", "say"]
 
 PHASES = "phases"
 """The topic of the strip that names the phases."""
 
 VOTES = frozenset({"Yes", "No"})
 """The names of the answers that end the first phase."""
+
+# No story is about these messages while they are in flight.
+_LINGERING = frozenset({"Ack", "DecisionRequest", "Prepare", "Accepted"})
 
 
 def board(view: View, promise: type = Prepared) -> Board:
@@ -45,15 +68,52 @@ def board(view: View, promise: type = Prepared) -> Board:
     standings = {}
     relied_on: set[Address] = set()
     for me, process in processes.items():
-        badges[me] = Chip(translated(process.role))
+        badges[me] = _badge(view, me, process)
         if process.role != "participant":
             standings[me] = standing_of(view, me, process, promise)
             relied_on |= relies_on(process)
 
     grid = lanes(view, promise, relied_on)
+    for me in grid.rows:
+        if me in relied_on and lacks_yes(view, me, processes[me], promise):
+            standings[me] = Standing(facts=(at_stake(Chip(tr("no yes on disk"))),))
     note = _note_on_crashed_coordinator(view, processes, grid.rows)
     phases = _phases(view) if takes_votes(view) else None
-    return Board(badges, grid, note, standings=standings, phases=phases)
+    return Board(
+        badges,
+        grid,
+        note,
+        standings=standings,
+        phases=phases,
+        thought=reason_of_coordinator(view),
+        details=frozenset({PHASES, VOTING}),
+        lingering=_LINGERING,
+        reworded=_reworded(view, grid.rows),
+    )
+
+
+def _badge(view: View, me: Address, process: Process) -> Chip:
+    """Say what a node is, unless its name says so."""
+    account = accounts_in(view).get(me)
+    if account:
+        return Chip(tr("{owner}'s bank", owner=account.owner))
+    if me in BACKUPS:
+        return Chip(tr("backup"))
+    return Chip() if me == process.role else Chip(translated(process.role))
+
+
+def _reworded(
+    view: View, participants: tuple[Address, ...]
+) -> dict[tuple[Address, str], tuple[Chip, str]]:
+    """The words for the messages whose meaning depends on the cast or the sender."""
+    reworded = {}
+    for name, words in decisions_passed_on().items():
+        for participant in participants:
+            reworded[participant, name] = words
+    request = request_of(view)
+    if request:
+        reworded[CLIENT, "Begin"] = request
+    return reworded
 
 
 def _phases(view: View) -> Phases:

@@ -17,14 +17,23 @@ from consensus_lab.presentation.picture import (
     Rank,
     Standing,
     Tally,
+    Thought,
     not_on_disk,
     unwritten,
 )
 from consensus_lab.protocols.paxos.teaching.ballots import tally
 from consensus_lab.protocols.reading import records
+from consensus_lab.protocols.two_phase_commit.cast import BACKUPS
 from consensus_lab.protocols.two_phase_commit.messages import Abort, Commit
 from consensus_lab.protocols.two_phase_commit.teaching.lanes import takes_votes
+from consensus_lab.protocols.two_phase_commit.teaching.split import at_stake, split_in
 from consensus_lab.protocols.two_phase_commit.variants import PaxosCommitCoordinator
+
+# The names of the messages that each tally is about.
+_VOTING = frozenset({"Begin", "VoteRequest", "CanCommit", "Yes", "No"})
+_INFORMING = frozenset({"Ack"})
+_STORING = frozenset({"Accept", "Accepted"})
+_PROMISING = frozenset({"Prepare", "Promise"})
 
 
 @runtime_checkable
@@ -62,10 +71,14 @@ def standing_of(
     view: View, me: Address, coordinator: AnyCoordinator, yes_record: type
 ) -> Standing:
     """Describe a coordinator. `yes_record` is the class of a participant's yes."""
-    if me not in view.processes:
-        return Standing(facts=(_on_disk(view, me),))
+    is_up = me in view.processes
+    decision = _decision(view, me, coordinator) if is_up else _on_disk(view, me)
+    if me in split_in(view).nodes:
+        decision = at_stake(decision)
+    if not is_up:
+        return Standing(facts=(decision,))
     rank: Rank = "leader" if coordinator.leads else "member"
-    facts = [_decision(view, me, coordinator)]
+    facts = [decision]
     count = None
     if isinstance(coordinator, PaxosCommitCoordinator):
         count = _tally_of_coordinators(coordinator)
@@ -76,10 +89,17 @@ def standing_of(
             elif not coordinator.quorum.reached(coordinator.promises):
                 rank = "contender"
     count = count or _tally_of_participants(view, coordinator, yes_record)
-    if count is None and isinstance(coordinator.verdict, Abort):
+    if count is None and _aborts_without_votes(view, me, coordinator):
         # The lanes may show nothing but yes, so the abort needs its reason.
         facts.append(Chip(tr("votes unknown"), "amber"))
     return Standing(rank, "violet", tuple(facts), count)
+
+
+def _aborts_without_votes(view: View, me: Address, coordinator: AnyCoordinator) -> bool:
+    """Whether a coordinator aborts, and neither a reply nor a record tells it more."""
+    if coordinator.informed or not isinstance(coordinator.verdict, Abort):
+        return False
+    return all(isinstance(record, Abort) for record in view.journal(me))
 
 
 def _verdict_chip(verdict: object, label: str) -> Chip:
@@ -92,8 +112,8 @@ def _on_disk(view: View, me: Address) -> Chip:
     """Say what a crashed coordinator's disk holds, which no running node can see."""
     decisions = records(view, me, Commit | Abort)
     if decisions:
-        return _verdict_chip(decisions[0], tr("disk holds"))
-    return Chip(tr("no decision"), "grey", label=tr("disk holds"))
+        return _verdict_chip(decisions[0], tr("on disk:"))
+    return Chip(tr("no decision"), "grey")
 
 
 def _decision(view: View, me: Address, coordinator: AnyCoordinator) -> Chip:
@@ -102,7 +122,9 @@ def _decision(view: View, me: Address, coordinator: AnyCoordinator) -> Chip:
     announced = dict(view.decisions).get(me)  # its decision, once that is final
     is_writing = bool(unwritten(view, me)) and not announced
     if coordinator.verdict:
-        chip = _verdict_chip(coordinator.verdict, tr("decided"))
+        # A backup's decision shares its line with the word "backup".
+        label = "" if me in BACKUPS else tr("decided")
+        chip = _verdict_chip(coordinator.verdict, label)
         return not_on_disk(chip) if is_writing else chip
     if announced:
         # A coordinator may forget a transaction that has ended, but the board does not.
@@ -112,7 +134,38 @@ def _decision(view: View, me: Address, coordinator: AnyCoordinator) -> Chip:
         return not_on_disk(chip) if is_writing else chip
     if state == "RECOVERING":
         return Chip(tr("in doubt"), "grey", "dashed")
+    if me in BACKUPS:
+        has_votes = yes_voters(coordinator) == coordinator.participants
+        return Chip(tr("has votes"), "grey") if has_votes else Chip()
     return Chip(tr("no decision"), "grey")
+
+
+def reason_of_coordinator(view: View) -> Thought | None:
+    """Explain the first decision, if the last message alone does not explain it."""
+    if not view.decisions:
+        return None
+    me, verdict = view.chronicle[0]
+    coordinator: object = view.processes.get(me)
+    if not isinstance(coordinator, AnyCoordinator):
+        return None
+    if isinstance(coordinator, PaxosCommitCoordinator):
+        copies = _tally_of_coordinators(coordinator)
+        is_unanimous = yes_voters(coordinator) == coordinator.participants
+        if copies and copies.reached and is_unanimous and isinstance(verdict, Commit):
+            return Thought(
+                me, tr("A majority of us has stored every yes, so I commit.")
+            )
+        return None
+    # Without any vote, a crash may have wiped out the count. A no is in `informed`.
+    lacks_vote = coordinator.votes and coordinator.votes < coordinator.participants
+    if (
+        lacks_vote
+        and view.timeouts
+        and not coordinator.informed
+        and isinstance(verdict, Abort)
+    ):
+        return Thought(me, tr("A vote is still missing, so I abort."))
+    return None
 
 
 # -- the tallies -----------------------------------------------------------------------
@@ -128,21 +181,17 @@ def _tally_of_participants(
     has_acknowledgement = any(records(view, node, yes_record) for node in informed)
     if has_acknowledgement or (informed and not takes_votes(view)):
         text = tr("{count} of {all} informed", count=len(informed), all=len(members))
-        return tally_of_all(text, members, informed)
+        return tally_of_all(text, members, informed)._replace(about=_INFORMING)
 
     voters = yes_voters(coordinator)
     refusers = _refusers(view, coordinator)
     if not voters and not refusers and coordinator.state.name != "WAIT":
         return None  # It has not asked yet, or a crash has wiped out its count.
     if refusers:
-        text = tr("got a no, needs all yes")
-    elif voters == members:
-        text = tr("all voted yes")
-    elif not voters:
-        text = tr("waiting for {answers}", answers=counted(len(members), "vote"))
+        text = tr("got a no")
     else:
-        text = tr("{count} yes, needs all {all}", count=len(voters), all=len(members))
-    return tally_of_all(text, members, voters)._replace(against=refusers)
+        text = tr("{count} of {all} yes", count=len(voters), all=len(members))
+    return tally_of_all(text, members, voters)._replace(against=refusers, about=_VOTING)
 
 
 def _refusers(view: View, coordinator: AnyCoordinator) -> tuple[Address, ...]:
@@ -173,11 +222,11 @@ def _tally_of_coordinators(coordinator: PaxosCommitCoordinator) -> Tally | None:
     ]
     if holders:
         amount = tr("{count} stored", count=len(set(holders)))
-        return tally(amount, coordinator.quorum, set(holders))
+        return tally(amount, coordinator.quorum, set(holders))._replace(about=_STORING)
     if coordinator.promises and coordinator.verdict is None:
-        promises = counted(len(coordinator.promises), "promise")
-        amount = tr("got {answers}", answers=promises)
-        return tally(amount, coordinator.quorum, coordinator.promises)
+        amount = counted(len(coordinator.promises), "promise")
+        count = tally(amount, coordinator.quorum, coordinator.promises)
+        return count._replace(about=_PROMISING)
     return None
 
 

@@ -16,14 +16,23 @@ from consensus_lab.presentation.picture import (
     Chip,
     Column,
     Grid,
+    Tone,
     not_on_disk,
     remembered,
     unwritten,
 )
 from consensus_lab.protocols.reading import records
 from consensus_lab.protocols.two_phase_commit.invariants import Voter
+from consensus_lab.protocols.two_phase_commit.teaching.split import at_stake, split_in
+from consensus_lab.protocols.two_phase_commit.teaching.words.transfer import (
+    Account,
+    accounts_in,
+    purpose_of,
+)
 
 VOTE, DATA, OUTCOME = range(3)  # the keys of the columns
+VOTING = "votes"
+"""The topic of the column of votes. Without it, a vote is a label on the outcome."""
 
 
 def takes_votes(view: View) -> bool:
@@ -39,22 +48,27 @@ def lanes(view: View, yes_record: type, relied_on: Collection[Address]) -> Grid:
     the participants that a coordinator takes to have voted yes.
     """
     columns = {
-        VOTE: Column(Chip(tr("vote"), "grey")),
+        VOTE: Column(Chip(tr("vote"), "grey"), topic=VOTING),
         DATA: Column(Chip(tr("account"), "grey")),
         OUTCOME: Column(Chip(tr("outcome"), "grey")),
     }
     if not takes_votes(view):
         del columns[VOTE]
+    disagreeing = split_in(view).nodes
+    if disagreeing:
+        columns[OUTCOME] = Column(Chip(tr("disagree!"), "red"))
 
+    accounts = accounts_in(view)
     participants = []
     cells = {}
     for me, process in remembered(view).items():
         if process.role != "participant":
             continue
         participants.append(me)
+        account = _data_chip(process, view.cast.processes[me], accounts.get(me))
         row = {
             VOTE: _vote_chip(view, me, process, yes_record, me in relied_on),
-            DATA: _data_chip(process, view.cast.processes[me]),
+            DATA: at_stake(account) if me in disagreeing else account,
             OUTCOME: _outcome_chip(view, me, process, yes_record),
         }
         for column in columns:
@@ -62,7 +76,7 @@ def lanes(view: View, yes_record: type, relied_on: Collection[Address]) -> Grid:
             if chip is not None:
                 cells[me, column] = chip
 
-    transaction = Brace(min(columns), OUTCOME, tr("a transfer: all or nothing"))
+    transaction = Brace(DATA, OUTCOME, purpose_of(view))
     # A participant that is blocked gets the word "blocked" in the column OUTCOME.
     return Grid(tuple(participants), columns, cells, transaction, blocked_in=OUTCOME)
 
@@ -79,7 +93,7 @@ def _vote_chip(
     if state in ("READY", "PRECOMMIT") or records(view, me, yes_record):
         return yes
 
-    if is_relied_on and participant.willing:
+    if is_relied_on and lacks_yes(view, me, participant, yes_record):
         # A crash may have lost its yes, or the coordinator may count a yes that was
         # never sent. The state does not tell which, so say what is true of both.
         return Chip(tr("no yes"), "amber", label=tr("disk holds"))
@@ -92,7 +106,17 @@ def _vote_chip(
     return None
 
 
-def _data_chip(participant: Voter, at_first: object) -> Chip:
+def lacks_yes(view: View, me: Address, participant: Voter, yes_record: type) -> bool:
+    """Whether a participant could commit, but has no yes in memory or on disk."""
+    if not participant.willing or participant.state.name in ("READY", "PRECOMMIT"):
+        return False
+    written = (*view.journal(me), *unwritten(view, me))
+    return takes_votes(view) and not any(
+        isinstance(record, yes_record) for record in written
+    )
+
+
+def _data_chip(participant: Voter, at_first: object, account: Account | None) -> Chip:
     """Show whether an account is locked, or else whether it has changed.
 
     `at_first` is the participant as it was before the transaction.
@@ -100,9 +124,18 @@ def _data_chip(participant: Voter, at_first: object) -> Chip:
     if participant.lock:
         return Chip(tr("locked"), "amber", "hollow")
     # A user's participant need not have a value.
-    if getattr(participant, "value", None) != getattr(at_first, "value", None):
-        return Chip(tr("changed"), "green")
-    return Chip(tr("unchanged"), "grey")
+    value = getattr(participant, "value", None)
+    has_changed = value != getattr(at_first, "value", None)
+    tone: Tone = "green" if has_changed else "grey"
+    if account is None:
+        return Chip(tr("changed") if has_changed else tr("unchanged"), tone)
+
+    if not has_changed:
+        if participant.state.name not in ("COMMIT", "ABORT"):
+            return Chip(account.planned(), tone)
+        if account.change < 0 and not participant.willing:
+            return Chip(tr("can't pay"), tone)
+    return Chip(account.settled(has_changed), tone)
 
 
 def _outcome_chip(
@@ -124,6 +157,18 @@ def _outcome_chip(
             chip = Chip(tr("abort"), "red", "solid")
         case _:
             chip = Chip(tr("in doubt"), "grey", "dashed")
-    # A yes vote that is not on disk yet is marked in the column of votes instead.
-    is_pending = any(type(record) is not yes_record for record in unwritten(view, me))
-    return not_on_disk(chip) if is_pending else chip
+    # A yes vote that is not on disk yet is marked in the label instead.
+    if any(type(record) is not yes_record for record in unwritten(view, me)):
+        return not_on_disk(chip)
+    if participant.state.name in ("READY", "RECOVERING", "ABORT") and takes_votes(view):
+        return chip._replace(label=_vote_label(view, me, participant, yes_record))
+    return chip
+
+
+def _vote_label(view: View, me: Address, participant: Voter, yes_record: type) -> str:
+    """Name a participant's vote. Empty if it has given up before voting."""
+    if any(type(record) is yes_record for record in unwritten(view, me)):
+        return not_on_disk(Chip(tr("yes"))).text
+    if participant.state.name == "READY" or records(view, me, yes_record):
+        return tr("vote: yes")
+    return "" if participant.willing else tr("vote: no")

@@ -49,6 +49,7 @@ def votes_too_soon(stage: Stage) -> None:
         "a2 takes over, and is told to commit T1. What happens to Ann's account? "
         "| it loses 30 | *it keeps its 100"
     )
+    stage.show("forgotten")
     stage.fold("a2 becomes the leader of p1. Its log has no trace of T1.")
     stage.take("fire a2 LeaderSilent")
     settle(stage)

@@ -40,7 +40,7 @@ def coordinator_crashes(stage: Stage) -> None:
         "It can commit. s2 and s3 have T1 in their logs, and both receive the votes. "
         "All they lack is a leader."
     )
-    stage.fold("s2 stops receiving heartbeats from s1, and is elected with s3's help.")
+    stage.fold("s2 is elected with s3's help, logs the votes, and commits.")
     stage.take("fire s2 LeaderSilent")
     settle(stage)
     stage.say("The new leader has put both votes into the log, which commits T1.")

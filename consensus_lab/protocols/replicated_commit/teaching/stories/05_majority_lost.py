@@ -40,7 +40,7 @@ def majority_lost(stage: Stage) -> None:
     stage.highlight()
     stage.expect("not s3 decided Commit(T1)")
     stage.take("recover s2")
-    stage.fold("s3 tries again, and is elected with s2's help.")
+    stage.fold("s3 is elected with s2's help, logs the votes, and commits.")
     stage.take("fire s3 LeaderSilent")
     settle(stage)
     stage.say(

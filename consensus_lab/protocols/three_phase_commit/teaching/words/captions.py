@@ -14,9 +14,7 @@ from consensus_lab.protocols.two_phase_commit.teaching.words import (
 FIXED_FACTS = {
     m.PreAck: fact("{senders} {senders:acknowledges|acknowledge} PreCommit."),
     m.PreAbortAck: fact("{senders} {senders:acknowledges|acknowledge} PreAbort."),
-    m.PreAcksOverdue: fact(
-        "{who} {who:times|time} out waiting for an acknowledgment of PreCommit."
-    ),
+    m.PreAcksOverdue: fact("{who} {who:times|time} out waiting for an acknowledgment."),
     m.PreCommitOverdue: fact("{who} {who:times|time} out waiting for PreCommit."),
     m.CommitOverdue: fact("{who} {who:times|time} out waiting for the decision."),
     m.Election: fact(

@@ -67,7 +67,7 @@ shown(
 shown(
     m.PreAbort,
     token=lambda _: Chip(tr("preabort"), "red", "hollow"),
-    speech=lambda _: tr("Promise to reject PreCommit. Do not abort yet."),
+    speech=lambda _: tr("Prepare to abort: promise to reject PreCommit."),
 )
 shown(
     m.PreAbortAck,
@@ -88,7 +88,7 @@ def _report_speech(report: m.StateReport) -> str:
     if report.state is m.State.PRECOMMIT:
         return tr("I was told that everybody voted yes.")
     if report.state is m.State.PREABORT:
-        return tr("I have promised to reject PreCommit.")
+        return tr("I am preparing to abort, so I reject PreCommit.")
     return tr("I voted yes, and I know nothing more.")
 
 

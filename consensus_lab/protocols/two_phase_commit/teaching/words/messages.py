@@ -39,6 +39,19 @@ shown(
     token=lambda _: Chip(tr("abort"), "red", "solid"),
     speech=lambda _: tr("Abort: the transfer is off."),
 )
+
+
+def decisions_passed_on() -> dict[str, tuple[Chip, str]]:
+    """A decision from a participant is news, and its receiver may have no account."""
+    return {
+        "Commit": (
+            Chip(tr("commit"), "green", "solid"),
+            tr("The decision is to commit."),
+        ),
+        "Abort": (Chip(tr("abort"), "red", "solid"), tr("The decision is to abort.")),
+    }
+
+
 shown(
     m.Ack,
     token=lambda _: Chip(tr("got it"), "green"),

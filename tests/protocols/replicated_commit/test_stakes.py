@@ -1,0 +1,21 @@
+"""The board of replicated commit marks what has gone wrong in a group, and only that."""
+
+import pytest
+
+from consensus_lab.board.deck import deck_of
+from consensus_lab.scenarios.scenario import load_scenario
+
+
+@pytest.mark.parametrize(
+    ("story", "expected"),
+    [
+        ("commits", set()),
+        ("votes-too-soon", {("p1", "no lock for T1")}),
+        ("timeout-beside-log", {("coordinator", "copies disagree")}),
+    ],
+)
+def test_a_group_shows_what_is_at_stake(story, expected):
+    deck = deck_of(load_scenario(f"replicated-commit/{story}").perform())
+    cards = [card for at in range(deck.last + 1) for card in deck.scene(at).cards]
+    stakes = {(card.name, fact.text) for card in cards for fact in card.standing.facts if fact.look == "dashed"}
+    assert stakes == expected
