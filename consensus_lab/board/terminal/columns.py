@@ -33,6 +33,8 @@ FEWEST_FOR_WORDS = 9
 """Any node may crash or restart on a branch, and must then have room to say so."""
 USUAL_GUTTER = 18
 NARROW_CELL = 5
+FEW_COLUMNS = 4
+"""In a grid with no more columns than these, each one matters in every round."""
 
 
 class Loss(IntEnum):
@@ -245,8 +247,9 @@ def plan_columns(frame: Frame, planned: Sequence[tuple[Scene, Rows]], width: int
         if best.loss == Loss.NOTHING:
             return _scrolled(frame, _spread(best, width), width)
     # The cells scroll. A word is dropped only if that keeps the columns in sight that a round is about.
+    intolerable = Loss.SOME_COLUMNS if len(frame.keys) <= FEW_COLUMNS else Loss.A_CHANGE
     for number, fit in enumerate(FITS[FULL_FITS:], FULL_FITS):
-        if best.loss < (Loss.A_CHANGE if number < READABLE_FITS else Loss.EVERYTHING):
+        if best.loss < (intolerable if number < READABLE_FITS else Loss.EVERYTHING):
             break
         best = min(best, _measured(frame, planned, fit, width), key=hidden_news)
     return _scrolled(frame, _spread(best, width), width)

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from functools import lru_cache
 from typing import NamedTuple
 
-from consensus_lab.board.focus.words import SEPARATOR, lines_of
+from consensus_lab.board.focus.words import MOST_LINES, SEPARATOR, lines_of
 from consensus_lab.board.slide import FAILURE, Card, Scene, tone_in
 from consensus_lab.board.terminal.canvas import Area, Canvas, Line, Span, Spot, colored, length_of
 from consensus_lab.board.terminal.shapes import dots, draw_box, inline, is_at_stake, labeled, tally_words
@@ -35,8 +35,8 @@ def is_in_two_groups(card: Card, scene: Scene) -> bool:
 
 
 def as_written(card: Card, scene: Scene) -> Card:
-    """A card with the words that the renderer adds. One that went down in this round says so in its badge."""
-    if card.event and card.status == "down":
+    """A card with the words that the renderer adds. One that has just gone down says so, if it has no facts."""
+    if card.event and card.status == "down" and not card.standing.facts:
         card = card._replace(badge=card.badge._replace(text=tr("{down}, just now", down=card.badge.text)))
     if is_in_two_groups(card, scene):
         card = _with_facts(card, [Chip(tr("in both"), "amber", new=True), *card.standing.facts])
@@ -141,6 +141,14 @@ def natural_width(card: Card, rows: int) -> int:
     return width_needed(card, min(rows, len(lines_of(card._replace(badge=_role(card))))))
 
 
+def _without_dots(card: Card) -> Card:
+    """The text of a tally says in words what its dots show."""
+    tally = card.standing.tally
+    if tally is None or not tally.text:
+        return card
+    return card._replace(standing=card.standing._replace(tally=tally._replace(members=())))
+
+
 def _briefer(card: Card) -> Iterator[Card]:
     """A card with fewer and fewer words. Old facts go first, and its event and what is at stake go last."""
     yield card
@@ -152,8 +160,8 @@ def _briefer(card: Card) -> Iterator[Card]:
             yield card
     tally = card.standing.tally
     if tally is not None:
-        without_dots = tally._replace(members=(), counted=(), against=())
-        for shorter in (without_dots, tally._replace(text=""), None):
+        yield _without_dots(card)
+        for shorter in (tally._replace(text=""), None):
             card = card._replace(standing=card.standing._replace(tally=shorter))
             yield card
     if card.status != "down" and (card.event or facts):
@@ -162,9 +170,11 @@ def _briefer(card: Card) -> Iterator[Card]:
 
 
 def state_lines(card: Card, rows: int, width: int) -> list[Line]:
-    """The fullest wording of a node's state that fits."""
-    for shown in _briefer(card):
-        lines = _arranged(shown, rows, width)
+    """The fullest wording of a node's state that fits. Two lines take a third row only if they would lose words."""
+    usual_rows = min(rows, max(len(lines_of(card)), MOST_LINES))
+    attempts = [(card, usual_rows), (_without_dots(card), usual_rows), *((shown, rows) for shown in _briefer(card))]
+    for shown, most_rows in attempts:
+        lines = _arranged(shown, most_rows, width)
         if lines is not None:
             return lines
     if width < 1 or rows < 1:

@@ -201,6 +201,10 @@ class Router:
     def join_fan(self, fan: Fan) -> bool:
         """Add messages to the trunk that has the same hub and direction, such as a late answer to the other answers."""
         for place, (other, x) in self._fans.items():
+            first, *others = other.arrows
+            if not others and other.tear is None:  # Either end of a single message can be the hub.
+                is_inbound = first.to == fan.arrows[0].to
+                other = Fan(first.to if is_inbound else first.sender, other.arrows, is_inbound)
             joined = other._replace(arrows=(*other.arrows, *fan.arrows))
             hubs = {arrow.to if other.is_inbound else arrow.sender for arrow in joined.arrows}
             leaves = {joined.leaf_of(arrow) for arrow in joined.arrows}
