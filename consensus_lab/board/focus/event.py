@@ -44,11 +44,12 @@ def _belongs_to(main: Arrow | None, arrow: Arrow, scene: Scene) -> bool:
     is_reaction = arrow.sender == main.to and (arrow.fate == "lost" or arrow.is_always_drawn)
     if is_reaction:
         return not _answers_something_else(main, arrow, scene)
-    # A "yes" and a "no" may have classes of their own.
-    is_other_answer = arrow.to == main.to and not arrow.is_routine
+    # The messages of one wave may have different classes, as a "yes" and a "no" do.
+    shares_an_end = arrow.to == main.to or (arrow.sender == main.sender and CLIENT not in (main.to, arrow.to))
+    is_in_wave = shares_an_end and not arrow.is_routine
     is_request = main.to == CLIENT and (arrow.sender, arrow.to) == (CLIENT, main.sender)
     is_counted_by_speaker = arrow.to == main.sender and _is_newly_counted(arrow, scene)
-    return is_other_answer or is_request or is_counted_by_speaker
+    return is_in_wave or is_request or is_counted_by_speaker
 
 
 def _answers_something_else(main: Arrow, reply: Arrow, scene: Scene) -> bool:

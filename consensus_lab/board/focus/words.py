@@ -67,6 +67,7 @@ def _by_urgency(card: Card, caption: str) -> list[Chip | Tally | str]:
     tallies = [card.standing.tally] if card.standing.tally else []
     return [
         *(fact for fact in facts if fact.tone == "red" and fact.look == "dashed"),
+        *(tally for tally in tallies if tally.newly_counted and tally.reached),
         card.event,
         *(tally for tally in tallies if tally.newly_counted or tally.against),
         *(fact for fact in facts if fact.new),
