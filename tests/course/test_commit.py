@@ -44,7 +44,7 @@ def last_slide(story):
 
 def test_the_board_shows_no_votes_where_nobody_was_asked():
     cells = last_slide("one-phase").scene.board.body.cells
-    assert {chip.text for chip in cells.values()} == {"changed", "unchanged", "commit", "abort"}
+    assert {chip.text for chip in cells.values()} == {"got 30", "can't pay", "commit", "abort"}
 
 
 def test_a_participant_that_gives_up_is_not_said_to_ask():

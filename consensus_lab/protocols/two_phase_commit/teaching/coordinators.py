@@ -113,6 +113,8 @@ def _on_disk(view: View, me: Address) -> Chip:
     decisions = records(view, me, Commit | Abort)
     if decisions:
         return _verdict_chip(decisions[0], tr("on disk:"))
+    if any(type(record).__name__ == "PreCommit" for record in view.journal(me)):
+        return Chip(tr("precommit"), "green", "hollow", label=tr("on disk:"))
     return Chip(tr("no decision"), "grey")
 
 
@@ -157,13 +159,10 @@ def reason_of_coordinator(view: View) -> Thought | None:
             )
         return None
     # Without any vote, a crash may have wiped out the count. A no is in `informed`.
-    lacks_vote = coordinator.votes and coordinator.votes < coordinator.participants
-    if (
-        lacks_vote
-        and view.timeouts
-        and not coordinator.informed
-        and isinstance(verdict, Abort)
-    ):
+    voters = yes_voters(coordinator)
+    lacks_vote = bool(voters) and voters != coordinator.participants
+    has_given_up = isinstance(verdict, Abort) and not coordinator.informed
+    if lacks_vote and has_given_up and view.timeouts:
         return Thought(me, tr("A vote is still missing, so I abort."))
     return None
 
