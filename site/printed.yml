@@ -241,10 +241,10 @@ widgets:
       en: After step 16, the last one.
       zh: 第 16 步（最后一步）之后。
   host-ring:
-    - at: [A, C]
+    - at: ["2", A, C]
       en: The client has lost A and can reach only C.
       zh: 客户端与 A 断开，只能连上 C。
-    - at: [A, no server]
+    - at: ["3", A, no server]
       en: The client has lost A and can reach no server.
       zh: 客户端与 A 断开，哪台服务器都连不上。
   stream-cuts:

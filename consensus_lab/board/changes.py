@@ -215,9 +215,9 @@ def diagram_with_changes(old: Diagram, new: Diagram) -> Diagram:
         earlier = old.stations[place].occupants if place in old.stations else ()
         occupants = []
         for occupant in station.occupants:
-            is_new = not any(other.key == occupant.key and other.chip.text == occupant.chip.text for other in earlier)
-            occupants.append(occupant._replace(chip=occupant.chip._replace(new=is_new)))
-            if is_new:
+            chip = _marked_among(earlier, occupant)
+            occupants.append(occupant._replace(chip=chip))
+            if chip.new:
                 for hop in pairwise(_route(occupant, old_places.get(occupant.key), place)):
                     movers.setdefault(hop, []).append(occupant.chip.text)
         for occupant in earlier:
@@ -232,6 +232,16 @@ def diagram_with_changes(old: Diagram, new: Diagram) -> Diagram:
             if source in stations:
                 pipes = [Pipe(source, target, tr("more time for {names}", names=tr(", ").join(texts)), is_lit=True)]
     return new._replace(stations=stations, pipes=tuple(pipes))
+
+
+def _marked_among(earlier: Sequence[Occupant], occupant: Occupant) -> Chip:
+    """An occupant's chip, marked as new unless it was among the `earlier` ones of its station."""
+    chip = occupant.chip
+    if not any(other.key == occupant.key and other.chip.text == chip.text for other in earlier):
+        return chip._replace(new=True)
+    if chip.fleeting and chip.look == "solid":  # an old result must not outshine the news
+        return chip._replace(look="plain", tone="grey")
+    return chip
 
 
 def _places_of_occupants(diagram: Diagram) -> dict[str, str]:

@@ -358,6 +358,40 @@ def follow(places: tuple[Path, ...]) -> None:
         click.echo(line)
 
 
+INSIDE_FIGURES = {
+    "chains": "ensemble-chain",
+    "request": "request-steps",
+    "ring": "host-ring",
+    "session": "session-start",
+    "startup": "lone-start",
+    "joining": "member-start",
+}
+"""The widget of the site for each name that `zk inside` accepts. The first control of each is its step."""
+
+
+@command.subcommand("Step through a picture of ZooKeeper's insides.", "zk inside chains", "zk inside ring > ring.txt")
+@click.argument("name", metavar="[PICTURE]", type=click.Choice(list(INSIDE_FIGURES)), default="chains")
+def inside(name: str) -> None:
+    """Step through a figure from the chapters on the server and the client. Each is drawn from a run of the real code.
+
+    `chains` shows a write in the processors of a follower and a leader, and `request` one that three servers recorded.
+    `ring` shows how a client finds a server, and `session` how it gets a session. `startup` shows how a standalone
+    server starts, and `joining` how a member of an ensemble does. When there is no terminal, every step is printed.
+    """
+    from consensus_lab.site.widgets.figures import positions_of
+    from consensus_lab.tui.request.figure import Figure, FigureApp, Setting
+
+    controls, slides = positions_of(INSIDE_FIGURES[name])
+    settings = [Setting(control.label, list(control.values.values()), control.start) for control in controls]
+    figure = Figure(settings, slides)
+    if is_terminal(sys.stdin) and is_terminal(sys.stdout):
+        app = FigureApp(figure)
+        app.run()
+        sys.exit(app.return_code)
+    for page in figure.pages():
+        click.echo(f"{page}\n")
+
+
 @command.subcommand(
     "Merge the servers' recordings into one trace.",
     "zk merge server1.heard server2.heard server3.heard --trace run.trace",

@@ -8,9 +8,9 @@ def test_the_examples_print_what_the_page_shows(tmp_path):
     check_examples("inside-the-client", tmp_path)
 
 
-def first_step(row, words):
-    cells = [board.body.cells.get((row, 0)) for board in SessionStart().boards]
-    return next(step for step, cell in enumerate(cells, 1) if cell and words in cell.text)
+def first_step(part, words):
+    contents = [board.body.stations[part].occupants for board in SessionStart().boards]
+    return next(step for step, occupants in enumerate(contents, 1) if occupants and words in occupants[0].chip.text)
 
 
 def test_the_client_is_connected_three_steps_before_its_watcher_knows():
@@ -21,9 +21,11 @@ def test_the_client_is_connected_three_steps_before_its_watcher_knows():
 
 
 def test_the_lost_server_comes_last_and_the_pause_is_before_it():
-    grid = host_ring.show(lost="C", up="").picture.body
-    assert [server for server, _ in grid.cells] == list("ABCABC")
-    assert [attempt for attempt, column in grid.columns.items() if column.foot.text] == [3, 6]
+    rings = {count: host_ring.show(attempts=count, lost="C", up="").picture.body for count in range(1, 7)}
+    assert [ring.pipes[0].target for ring in rings.values()] == list("ABCABC")
+    assert rings[1].ring == ("B", "C", "A")
+    states = {count: ring.stations["client"].occupants[-1].chip.text for count, ring in rings.items()}
+    assert [count for count, state in states.items() if state == "paused first"] == [3, 6]
 
 
 def test_both_threads_run_from_step_six_and_the_second_calls_the_watcher():

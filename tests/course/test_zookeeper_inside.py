@@ -18,10 +18,10 @@ def test_the_table_of_buckets_is_what_the_tracker_computes():
 
 
 def test_the_leader_applies_at_step_5_and_the_follower_at_step_6():
-    cells = {step: ensemble_chain.show(step=step).picture.body.cells for step in (4, 5, 6)}
-    assert cells[4]["Sync", "n3"].text == "on disk"
-    applied = [{node for row, node in each if row == "Final"} for each in cells.values()]
-    assert applied == [set(), {"n3"}, {"n1", "n3"}]
+    steps = [ensemble_chain.show(step=step).picture.body.stations for step in (4, 5, 6)]
+    assert steps[0]["leader Sync"].occupants[0].chip.text == "on disk"
+    assert [bool(stations["leader Final"].occupants) for stations in steps] == [False, True, True]
+    assert [bool(stations["follower Final"].occupants) for stations in steps] == [False, False, True]
 
 
 def test_the_server_gives_the_ids_of_the_example():

@@ -1,1 +1,1 @@
-"""Follows a request through real servers: `sheets` draws the views, and `screen` handles the keys."""
+"""Looks inside real servers: `screen` and `sheets` follow a request, and `figure` steps through a chapter's figure."""

@@ -195,20 +195,29 @@ class RequestScreen(SheetScreen):
             self.action_enter(event.what)
 
 
-class FollowApp(KeysInOrder):
-    """The app of `zk follow`, which has only a `RequestScreen`."""
+class OneScreenApp(KeysInOrder):
+    """An app that shows one screen in the user's theme, and ends with it."""
 
     ENABLE_COMMAND_PALETTE = False
 
-    def __init__(self, journeys: Journeys) -> None:
+    def __init__(self, only_screen: SheetScreen) -> None:
         super().__init__()
-        self.requests = RequestScreen(journeys)
+        self._only_screen = only_screen
         theme = Preferences.of_user().get("theme")
         if isinstance(theme, str) and theme in self.available_themes:
             self.theme = theme
 
     def on_mount(self) -> None:
-        self.push_screen(self.requests, lambda _: self.exit())
+        self.push_screen(self._only_screen, lambda _: self.exit())
 
     def show(self) -> None:
-        self.requests.draw()
+        self._only_screen.draw()
+
+
+class FollowApp(OneScreenApp):
+    """The app of `zk follow`, which has only a `RequestScreen`."""
+
+    def __init__(self, journeys: Journeys) -> None:
+        requests = RequestScreen(journeys)
+        super().__init__(requests)
+        self.requests = requests

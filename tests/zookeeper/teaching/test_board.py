@@ -32,6 +32,10 @@ def after(story, step, board):
     return BOARDS[board](performed(story).trace[step - 1].world)
 
 
+def held(board, station):
+    return [occupant.chip.text for occupant in board.body.stations[station].occupants]
+
+
 def row(board, name):
     return [chip.text for (at, _), chip in sorted(board.body.cells.items()) if at == name]
 
@@ -106,8 +110,8 @@ def test_an_ephemeral_node_is_drawn_until_its_session_ends():
 
 def test_the_sessions_of_one_bucket_expire_together_at_its_tick():
     board = decisive("buckets")
-    assert [row(board, client)[1] for client in ("c1", "c2", "c3")] == ["at 14 s", "at 14 s", "at 20 s"]
-    assert "c1 at 14 s, c2 at 14 s" in board.note.text
+    buckets = {station.title: held(board, key) for key, station in board.body.stations.items() if station.occupants}
+    assert buckets == {"14": ["c1", "c2"], "20": ["c3"]}
     lives = {
         step.now // 1_000_000: [on for _, on in server_of(step.world).sessions] for step in performed("buckets").trace
     }
@@ -116,16 +120,19 @@ def test_the_sessions_of_one_bucket_expire_together_at_its_tick():
 
 def test_a_lost_connection_fails_the_pending_call_and_keeps_the_next_outgoing():
     board = after("client-queues", 13, "client")
-    assert (row(board, "outgoing: unsent"), row(board, "pending: no reply")) == (["create /c"], [])
-    assert (row(board, "finished calls")[-1], row(board, "delivered events")[-1]) == ("✗ create /b", "disconnected")
+    assert (held(board, "outgoing"), held(board, "pending")) == (["create /c"], [])
+    assert (held(board, "finished")[-1], held(board, "events")) == ("✗ create /b", ["disconnected"])
 
 
 def test_a_write_that_waits_in_sync_is_not_in_the_tree():
     board = decisive("processors")
-    assert (row(board, "Sync saves"), row(board, "Final answers")) == (["saving", "saving", "waits"], ["not found"])
+    assert held(board, "Sync") == ["c1 create /a: saving", "c2's error: saving"]
+    assert (held(board, "reads"), held(board, "Final")) == (["c1 exists /a: waits"], ["c3 exists /a: not found"])
+    assert held(board, "tree") == ["empty"]
     assert after("processors", 8, "tree").body.items == {}
-    answers = row(after("processors", 15, "processors"), "Final answers")
-    assert answers == ["created", "rejected", "not found", "found"]
+    end = after("processors", 15, "processors")
+    assert [text.partition(": ")[2] for text in held(end, "Final")] == ["not found", "created", "found", "rejected"]
+    assert held(end, "tree") == ["/a"]
 
 
 def test_a_restart_replays_only_what_the_board_says(monkeypatch):

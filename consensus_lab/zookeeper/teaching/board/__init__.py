@@ -6,11 +6,11 @@ of a round, mostly from the events that the server and the clients have reported
 message means. An ensemble has its own board, `ensemble`.
 """
 
+from consensus_lab.zookeeper.teaching.board.buckets import sessions_or_buckets_board
 from consensus_lab.zookeeper.teaching.board.client import client_board
 from consensus_lab.zookeeper.teaching.board.disk import files_board
 from consensus_lab.zookeeper.teaching.board.packet_bytes import packet_board
 from consensus_lab.zookeeper.teaching.board.server import processors_board
-from consensus_lab.zookeeper.teaching.board.sessions import sessions_board
 from consensus_lab.zookeeper.teaching.board.tree import tree_board
 from consensus_lab.zookeeper.teaching.board.watches import watches_board
 from consensus_lab.zookeeper.teaching.words import messages as speech
@@ -18,7 +18,7 @@ from consensus_lab.zookeeper.teaching.words.captions import WORDING, phase, say
 
 BOARDS = {
     "tree": tree_board,
-    "sessions": sessions_board,
+    "sessions": sessions_or_buckets_board,
     "client": client_board,
     "processors": processors_board,
     "files": files_board,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from consensus_lab.kernel import View
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Board, Chip, Column, Grid
+from consensus_lab.presentation.picture import Board, Chip, Diagram, Occupant, Pipe, Station
 from consensus_lab.zookeeper.client.states import EventType, KeeperState
 from consensus_lab.zookeeper.teaching.board.reading import Client, ZooKeeperWorld, connection_chip, operation_name
 from consensus_lab.zookeeper.teaching.simulation import messages as m
@@ -14,57 +14,59 @@ from consensus_lab.zookeeper.teaching.simulation.live_client import ClientEntry,
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 
 LATEST = 2
-"""The number of finished calls and of delivered events that are shown."""
+"""The number of finished calls that are shown."""
 MOST_WATCHES = 2
 """The note names the paths of at most this number of watches."""
-LONGEST_QUEUE = 24
+LONGEST_QUEUE = 4
 """The number of calls that are shown of a queue."""
 LONGEST_PATH = 8
 """A chip leaves out the path of a call if it has more letters than this."""
 
 
 def client_board(view: View) -> Board:
-    """Draw the client with the newest request. Each row is one stage of a call, from "outgoing" to "finished"."""
-    client = ZooKeeperWorld(view).busiest_client()
-    chips_by_row = _rows(client)
-    cells = {}
-    for row, chips in chips_by_row.items():
-        for column, chip in enumerate(chips):
-            cells[row, column] = chip._replace(fleeting=True)  # it may vanish without being marked as deleted
-    longest_row = max(len(chips) for chips in chips_by_row.values())
-    columns = {column: Column() for column in range(max(1, longest_row))}
+    """Draw the client with the newest request. Each call moves through the two queues, and keeps its number as a key.
 
-    badges = {client.name: connection_chip(client.state), SERVER: Chip()}
-    legend = (
-        Chip(tr("not sent"), "amber", "dashed"),
-        Chip(tr("sent"), "amber", "hollow"),
-        Chip(tr("answered"), "green", "solid"),
-        Chip(tr("✗ failed"), "red", "solid"),
-    )
-    grid = Grid(tuple(chips_by_row), columns, cells, title=tr("inside {node}", node=client.name))
-    return Board(badges, grid, _note(client), legend)
-
-
-def _rows(client: Client) -> dict[str, list[Chip]]:
-    """The chips (small labeled boxes) of each row, by the row's title.
-
-    The event thread takes each event at once, so its queue is always empty between two steps. The last two rows
-    therefore show what has happened lately, and not what is waiting.
+    The event thread takes each event at once, so its queue is always empty between two steps. Its station therefore
+    shows what it has delivered lately, and not what is waiting.
     """
-    outgoing = client.view.outgoing[:LONGEST_QUEUE]
-    pending = client.view.pending[:LONGEST_QUEUE]
-    finished_calls = []
-    delivered_events = []
-    for entry in client.history():
-        finished_calls += _finished_calls(entry)
-        delivered_events += _delivered_events(entry)
-    return {
-        tr("outgoing: unsent"): [Chip(_call_label(call), "amber", "dashed") for call in outgoing],
-        tr("send thread"): [_send_thread_chip(client.view)] if client.is_up else [],
-        tr("pending: no reply"): [Chip(_call_label(call), "amber", "hollow") for call in pending],
-        tr("finished calls"): finished_calls[-LATEST:],
-        tr("delivered events"): delivered_events[-LATEST:],
+    client = ZooKeeperWorld(view).busiest_client()
+    finished = []
+    events = []
+    for entry in client.history(most=None):
+        finished += _finished_calls(entry)
+        events += _delivered_events(entry)
+    pending = [Chip(_call_label(call), "amber", "hollow") for call in client.view.pending]
+    outgoing = [Chip(_call_label(call), "amber", "dashed") for call in client.view.outgoing]
+
+    name = f"call of {client.name}"
+    in_finished = _numbered(finished, name, 0, via=("outgoing", "pending"))[-LATEST:]
+    in_pending = _front_of(_numbered(pending, name, len(finished), via=("outgoing",)))
+    in_outgoing = _front_of(_numbered(outgoing, name, len(finished) + len(pending), via=()))
+    in_sender = (Occupant(_send_thread_chip(client.view)),) if client.is_up else ()
+    in_events = _numbered(events, "event", 0, via=("sender",))[-1:]
+    stations = {
+        "outgoing": Station(tr("outgoing queue"), 0, 0, in_outgoing, tr("not sent yet")),
+        "pending": Station(tr("pending queue"), 1, 0, in_pending, tr("sent, no reply yet")),
+        "finished": Station(tr("finished calls"), 2, 0, in_finished),
+        "sender": Station(tr("send thread"), 0, 1, in_sender, tr("sends and receives"), columns=2),
+        "events": Station(tr("event thread"), 2, 1, in_events, tr("its latest event")),
     }
+    pipes = (Pipe("outgoing", "pending"), Pipe("pending", "finished"), Pipe("sender", "events"))
+    diagram = Diagram(stations, pipes, bands={0: tr("inside {node}", node=client.name)})
+    return Board({client.name: connection_chip(client.state), SERVER: Chip()}, diagram, _note(client))
+
+
+def _numbered(chips: list[Chip], name: str, first: int, via: tuple[str, ...]) -> tuple[Occupant, ...]:
+    numbered = enumerate(chips, first)
+    return tuple(Occupant(chip._replace(fleeting=True), f"{name} {number}", via) for number, chip in numbered)
+
+
+def _front_of(queue: tuple[Occupant, ...]) -> tuple[Occupant, ...]:
+    """The oldest calls of a queue, and a count of the others."""
+    if len(queue) <= LONGEST_QUEUE:
+        return queue
+    shown = queue[: LONGEST_QUEUE - 1]
+    return *shown, Occupant(Chip(tr("and {count} more", count=len(queue) - len(shown)), "grey"))
 
 
 def _note(client: Client) -> Chip:
@@ -92,10 +94,10 @@ def _call_label(call: str) -> str:
 def _send_thread_chip(view: ClientView) -> Chip:
     """The label that says what the client's send thread is doing."""
     if view.state is KeeperState.CONNECTING:
-        return Chip(tr("connects"))
+        return Chip(tr("no connection, tries to connect"), "red")
     if view.state is not KeeperState.CONNECTED:
         return Chip(tr("has ended"), "grey")
-    return Chip(tr("listens")) if view.pending else Chip(tr("idle"), "grey")
+    return Chip(tr("connected to {server}", server=SERVER), "green")
 
 
 def _new_state(entry: ClientEntry) -> KeeperState | None:
@@ -130,7 +132,7 @@ def _is_failure(call: str, answer: m.Reply | m.Refused) -> bool:
 def _finished_chip(call: str, *, has_failed: bool) -> Chip:
     if has_failed:
         return Chip(f"✗ {_call_label(call)}", "red", "solid")
-    return Chip(_call_label(call), "green", "solid")
+    return Chip(f"✓ {_call_label(call)}", "green", "solid")
 
 
 def _delivered_events(entry: ClientEntry) -> list[Chip]:

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import socket
 import threading
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import copy_context
-from typing import Any
+from itertools import pairwise
+from typing import Any, NamedTuple
 
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Board, Chip, Column, Grid
+from consensus_lab.presentation.picture import Board, Chip, Diagram, Occupant, Pipe, Station
 from consensus_lab.site.widgets import Panel, Shown, widget
 from consensus_lab.zookeeper.client.cnxn import ClientCnxn, ClientSession, EventThread
 from consensus_lab.zookeeper.client.connect_string import ServerAddress
@@ -36,34 +37,71 @@ def _ring_connected_to(name: str) -> HostProvider:
     return hosts
 
 
+class Attempt(NamedTuple):
+    """One attempt to connect."""
+
+    server: str
+    pauses_first: bool
+
+
+def attempts_after(lost_server: str, reachable_server: str) -> list[Attempt]:
+    """Ask a real HostProvider for one server after another, until it names the reachable one."""
+    hosts = _ring_connected_to(lost_server)
+    attempts = []
+    for _ in range(MOST_ATTEMPTS):
+        server, pauses_first = hosts.next()
+        attempts.append(Attempt(server.host, pauses_first))
+        if server.host == reachable_server:
+            break
+    return attempts
+
+
+def _ring_diagram(lost_server: str, reachable_server: str, attempts: list[Attempt]) -> Diagram:
+    """Draw the client inside the ring, pointing at the server of its latest attempt."""
+    chips = {lost_server: Chip(tr("✗ lost"), "red")}
+    for number, attempt in enumerate(attempts, 1):
+        words = tr("attempt {number}", number=number)
+        has_worked = attempt.server == reachable_server
+        chips[attempt.server] = Chip(f"✓ {words}", "green") if has_worked else Chip(f"✗ {words}", "red")
+    current = attempts[-1].server if attempts else lost_server
+    occupants = {name: (Occupant(chip),) for name, chip in chips.items()}
+    occupants[current] = (Occupant(chips[current]._replace(look="solid", new=True), "attempt"),)
+
+    top, right, left = (server.host for server in ring().servers)
+    stations = {}
+    for name, column, row in ((top, 1, 0), (right, 2, 1), (left, 0, 1)):
+        stations[name] = Station(tr("server {number}", number=name), column, row, occupants.get(name, ()))
+    is_connected = bool(attempts) and current == reachable_server
+    states = [Chip(tr("connected"), "green") if is_connected else Chip(tr("connecting"), "grey")]
+    if attempts and attempts[-1].pauses_first:
+        states.append(Chip(tr("paused first"), "amber", "hollow"))
+    stations["client"] = Station(tr("client"), 1, 1, tuple(map(Occupant, states)))
+    pipes = (Pipe("client", current, is_lit=True),) if attempts else ()
+    return Diagram(stations, pipes, ring=(top, right, left))
+
+
 @widget("The ring of servers")
 def host_ring(panel: Panel) -> Shown:
     """Show which servers a client tries after it has lost its own, and when it pauses. At most one of them answers."""
     names = {name: name for name in ("A", "B", "C")}
+    count = panel.slider("attempts", tr("Attempts"), range(MOST_ATTEMPTS + 1), start=2)
     lost_server = panel.buttons("lost", tr("The client has lost"), names)
     reachable_server = panel.buttons("up", tr("It can reach"), {"": tr("no server"), **names}, start="C")
 
-    # The grid has a row for each server, and a column for each attempt.
-    hosts = _ring_connected_to(lost_server)
-    columns = {}
-    cells = {}
-    tried = []
-    for attempt in range(1, MOST_ATTEMPTS + 1):
-        server, pauses_first = hosts.next()
-        tried.append(server.host)
-        foot = tr("pause first") if pauses_first else ""
-        columns[attempt] = Column(Chip(str(attempt)), Chip(foot, "amber"))
-        if server.host == reachable_server:
-            cells[server.host, attempt] = Chip("✓", "green", "solid")
-            break
-        cells[server.host, attempt] = Chip("✗", "red", "hollow")
-
-    rows = tuple(server.host for server in hosts.servers)
-    board = Board(badges={}, body=Grid(rows, columns, cells))
-    order = " → ".join(tried)
-    if reachable_server in tried:
+    attempts = attempts_after(lost_server, reachable_server)[:count]
+    board = Board(badges={}, body=_ring_diagram(lost_server, reachable_server, attempts))
+    if not attempts:
+        return Shown(board, tr("The client has lost its connection to {server}.", server=lost_server))
+    server, pauses_first = attempts[-1]
+    if server == reachable_server:
+        order = " → ".join(attempt.server for attempt in attempts)
         return Shown(board, tr("The client tries {order}, and resumes its session there.", order=order))
-    return Shown(board, tr("The client tries {order}, and so on. It pauses once in each round.", order=order))
+    if pauses_first:
+        template = "The client has gone around the whole ring, so it pauses before it tries {server} again."
+        return Shown(board, tr(template, server=server))
+    return Shown(
+        board, tr("The client tries {server}, the next server on the ring, but can't reach it.", server=server)
+    )
 
 
 # -- the start of a session --------------------------------------------------------------------------------------------
@@ -72,18 +110,58 @@ def host_ring(panel: Panel) -> Shown:
 # Steps 12 to 16 happen inside one call of `SendThread.receive`. To draw them, subclasses of the client's parts override
 # the methods that are called in between.
 
-ROWS = (
-    "ZooKeeper",
-    "Watcher",
-    "HostProvider",
-    "ClientCnxn",
-    "Packets",
-    "SendThread",
-    "socket",
-    "waitingEvents",
-    "EventThread",
+PARTS = (
+    Station("ZooKeeper", 0, 0),
+    Station("ClientCnxn", 1, 0),
+    Station("HostProvider", 2, 0),
+    Station("Watcher", 0, 1),
+    Station("SendThread", 1, 1, columns=2),
+    Station("EventThread", 0, 2),
+    Station("waitingEvents", 1, 2),
+    Station("socket", 2, 2),
 )
-"""The parts of the client. The figure has a row for each."""
+"""The parts of the client, at their places in the figure."""
+HANDOVERS = (
+    ("ZooKeeper", "Watcher"),
+    ("ZooKeeper", "ClientCnxn"),
+    ("HostProvider", "SendThread"),
+    ("SendThread", "socket"),
+    ("SendThread", "ClientCnxn"),
+    ("SendThread", "waitingEvents"),
+    ("waitingEvents", "EventThread"),
+    ("EventThread", "Watcher"),
+)
+
+
+def _parts_diagram(texts: dict[str, str], changed: Collection[str], route: Sequence[str]) -> Diagram:
+    """Draw the parts that exist with their `texts`. Something has just traveled along the `route`."""
+    purposes = {
+        "ZooKeeper": tr("your program calls it"),
+        "ClientCnxn": tr("keeps the session"),
+        "HostProvider": tr("the ring of servers"),
+        "Watcher": tr("your code"),
+        "SendThread": tr("sends and receives"),
+        "EventThread": tr("runs your code"),
+        "waitingEvents": tr("a queue"),
+        "socket": tr("leads to the server"),
+    }
+    stations = {}
+    for part in PARTS:
+        name = part.title
+        occupants: tuple[Occupant, ...] = ()
+        if name in route[-1:]:
+            occupants = (Occupant(Chip(texts[name], "teal", "solid", new=True), "news"),)
+        elif name in texts:
+            is_news = name in changed and not route
+            occupants = (Occupant(Chip(texts[name], "ink" if is_news else "grey", new=is_news)),)
+        stations[name] = part._replace(occupants=occupants, purpose=purposes[name], is_absent=name not in texts)
+
+    hops = list(pairwise(route))
+    pipes = [Pipe(source, target, is_lit=True) for source, target in hops]
+    for source, target in HANDOVERS:
+        if source in texts and target in texts and not {source, target} <= set(route):
+            pipes.append(Pipe(source, target))
+    return Diagram(stations, tuple(pipes))
 
 
 def _names_with_mark(hosts: HostProvider, marked: ServerAddress, mark: str) -> str:
@@ -107,23 +185,21 @@ class SessionStart:
 
     def __init__(self) -> None:
         self.boards: list[Board] = []
-        self._texts: dict[str, str] = {}  # what each of the `ROWS` shows, once its part exists
+        self._texts: dict[str, str] = {}  # what each of the `PARTS` shows, once it exists
         self._make_parts()
         with ThreadPoolExecutor(1, "SendThread") as send_pool, ThreadPoolExecutor(1, "EventThread") as event_pool:
             self._pools = {"SendThread": send_pool, "EventThread": event_pool}
             self._start_threads()
             self.run_in_thread("SendThread", self._connect)
 
-    def record_step(self, **changed: str) -> None:
+    def record_step(self, *route: str, **changed: str) -> None:
         """Append a picture of the client's parts to `self.boards`.
 
-        Each keyword gives the new text of one row, as in ``socket="open to B"``. Those rows are highlighted.
+        Each keyword gives the new text of one part, as in ``socket="open to B"``. The `route` names the parts through
+        which something has traveled in this step.
         """
         self._texts.update(changed)
-        cells = {}  # by row and column; there is only the column 0
-        for row, text in self._texts.items():
-            cells[row, 0] = Chip(text, "teal", "solid") if row in changed else Chip(text, "ink", "hollow")
-        self.boards.append(Board(badges={}, body=Grid(ROWS, {0: Column()}, cells)))
+        self.boards.append(Board(badges={}, body=_parts_diagram(self._texts, changed, route)))
 
     def run_in_thread(self, name: str, work: Callable[[], None]) -> None:
         """Let one of the two threads do some work, and wait for its end."""
@@ -140,14 +216,16 @@ class SessionStart:
     def _make_parts(self) -> None:
         """Take steps 1 to 4: make the table of watchers, the default watcher, the HostProvider and the ClientCnxn."""
         watch_manager = ClientWatchManager()
-        self.record_step(ZooKeeper=tr("watchers by path: {count}", count=len(watch_manager.everybody())))
+        self.record_step("ZooKeeper", ZooKeeper=tr("watchers: {count}", count=len(watch_manager.everybody())))
 
         event_thread = RecordingEventThread(self)
         event_thread.default_watchers[self._default_watcher] = None  # this dict is an ordered set
-        self.record_step(Watcher=tr("default watchers: {count}", count=len(event_thread.default_watchers)))
+        self.record_step(
+            "ZooKeeper", "Watcher", Watcher=tr("default watchers: {count}", count=len(event_thread.default_watchers))
+        )
 
         hosts = ring()
-        self.record_step(HostProvider=" · ".join(server.host for server in hosts.servers))
+        self.record_step("HostProvider", HostProvider=" · ".join(server.host for server in hosts.servers))
 
         self._system = InMemory()  # it provides the server, and the few callbacks that a ClientCnxn needs
         host: Any = self._system
@@ -155,10 +233,7 @@ class SessionStart:
         self.cnxn.recorder = self
         self.cnxn.watch_manager = watch_manager
         self.cnxn.event_thread = event_thread
-        self.record_step(
-            ClientCnxn=f"{self.cnxn.state.name} · {tr('no session')}",
-            Packets=f"outgoing {len(self.cnxn.outgoing_queue)} · pending {len(self.cnxn.pending_queue)}",
-        )
+        self.record_step("ZooKeeper", "ClientCnxn", ClientCnxn=self.cnxn.state.name)
 
     def _start_threads(self) -> None:
         """Take steps 5 and 6: make the two threads, and start them."""
@@ -177,19 +252,26 @@ class SessionStart:
         The servers A, B and C do not exist, so the client really connects to a local socket that we open here.
         """
         chosen, _ = self.cnxn.hosts.next()
-        self.record_step(HostProvider=_names_with_mark(self.cnxn.hosts, chosen, "→"))
+        self.record_step(
+            "HostProvider",
+            "SendThread",
+            HostProvider=_names_with_mark(self.cnxn.hosts, chosen, "→"),
+            SendThread=tr("server {number}", number=chosen.host),
+        )
         with (
             socket.create_server(("127.0.0.1", 0)) as listener,
             socket.create_connection(listener.getsockname()) as client_socket,
             listener.accept()[0] as server_socket,
         ):
-            self.record_step(socket=tr("open to {server}", server=chosen.host))
+            self.record_step("SendThread", "socket", socket=tr("open to {server}", server=chosen.host))
 
             request = self._send_thread.greet(now=0)  # the bytes of the ConnectRequest
-            self.record_step(SendThread="ConnectRequest")
+            self.record_step("SendThread", SendThread="ConnectRequest")
 
             client_socket.sendall(request)
-            self.record_step(SendThread=tr("waits"), socket=tr("{count} bytes out", count=len(request)))
+            self.record_step(
+                "SendThread", "socket", SendThread=tr("waits"), socket=tr("{count} bytes out", count=len(request))
+            )
 
             # This thread plays the server, too, so that nothing runs at the same time.
             received_request = server_socket.recv(len(request), socket.MSG_WAITALL)
@@ -197,18 +279,18 @@ class SessionStart:
             server_socket.sendall(response)
 
             received_response = client_socket.recv(len(response), socket.MSG_WAITALL)
-            self.record_step(socket=tr("{count} bytes in", count=len(received_response)))
+            self.record_step("socket", socket=tr("{count} bytes in", count=len(received_response)))
             self._send_thread.receive(received_response, now=0)  # steps 12 to 16 happen in this call
 
     def _default_watcher(self, event: WatchedEvent) -> None:
-        """Record step 16, in which the program's watcher is called. The row of the calling thread changes, too."""
+        """Record step 16, in which the program's watcher is called. The calling thread changes, too."""
         calling_thread = _pool_of(threading.current_thread())
-        changed_rows = {
+        changed = {
             "Watcher": tr("gets {state}", state=event.state.name),
             "waitingEvents": self.waiting_events(),
             calling_thread: tr("calls the watcher"),
         }
-        self.record_step(**changed_rows)
+        self.record_step("waitingEvents", calling_thread, "Watcher", **changed)
 
 
 class RecordingCnxn(ClientCnxn):
@@ -217,7 +299,7 @@ class RecordingCnxn(ClientCnxn):
     recorder: SessionStart
 
     def connected(self, session: ClientSession, *, read_only: bool) -> None:
-        self.recorder.record_step(SendThread=f"ConnectResponse · {session.timeout} ms")
+        self.recorder.record_step("socket", "SendThread", SendThread=f"ConnectResponse · {session.timeout} ms")
         super().connected(session, read_only=read_only)
 
 
@@ -233,12 +315,16 @@ class RecordingEventThread(EventThread):
         cnxn = recorder.cnxn
         working_server = cnxn.hosts.servers[cnxn.hosts.last]  # `last` is the index of the last server that worked
         recorder.record_step(
-            ClientCnxn=f"{cnxn.state.name} · {cnxn.session.id:#x}",
+            "SendThread",
+            "ClientCnxn",
+            ClientCnxn=cnxn.state.name,
             HostProvider=_names_with_mark(cnxn.hosts, working_server, "✓"),
         )
-        recorder.record_step(SendThread=tr("event {state}", state=event.state.name))
+        recorder.record_step("SendThread", SendThread=tr("event {state}", state=event.state.name))
         super().queue_event(event, watchers)
-        recorder.record_step(SendThread=tr("waits"), waitingEvents=recorder.waiting_events())
+        recorder.record_step(
+            "SendThread", "waitingEvents", SendThread=tr("waits"), waitingEvents=recorder.waiting_events()
+        )
 
     def run(self) -> None:
         """Call the watchers in the event thread, as Java's client does."""

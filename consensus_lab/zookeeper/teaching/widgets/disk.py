@@ -13,7 +13,8 @@ from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Board, Bytes, Chip, Column, Field, Grid, tone_number
+from consensus_lab.presentation.picture import Board, Bytes, Chip, Column, Field, Grid, Pipe, tone_number
+from consensus_lab.site.sources import BuildFailed
 from consensus_lab.site.widgets import Panel, Shown, widget
 from consensus_lab.zookeeper.client import operations
 from consensus_lab.zookeeper.core.data_node import DataNode
@@ -32,6 +33,7 @@ from consensus_lab.zookeeper.serve.storage.snapshot_file import PLAIN, pieces, r
 from consensus_lab.zookeeper.serve.storage.txn_log_file import LogFile
 from consensus_lab.zookeeper.teaching.in_memory import InMemory
 from consensus_lab.zookeeper.teaching.widgets.server_calls import create, session
+from consensus_lab.zookeeper.teaching.widgets.startup_path import client_station, startup_path
 from consensus_lab.zookeeper.teaching.widgets.wire import record_fields
 from consensus_lab.zookeeper.wire.jute import InputArchive
 from consensus_lab.zookeeper.wire.opcodes import CreateMode
@@ -568,28 +570,24 @@ def startup_states(folder_kind: str) -> list[StartupState]:
         finally:
             LOG.removeFilter(server.observe)
             LOG.setLevel(previous_level)
-    return [server.state_after[step] for step in STEPS if step in server.state_after]
+    observed_order = tuple(server.state_after)
+    if observed_order != STEPS[: len(observed_order)]:
+        raise BuildFailed(f"the server starts in another order than its figure says: {', '.join(observed_order)}")
+    return list(server.state_after.values())
 
 
-def _row_texts(states: list[StartupState], step: int) -> dict[str, str]:
-    """The text for each part of the server that exists after this step, by the name of the part's row."""
-    state = states[step]
-    texts = {tr("data folder"): tr("files: {count}", count=state.file_count)}
-    if state.zxid is not None:
-        texts["ZKDatabase"] = f"zxid {state.zxid:#x}"
-    texts[tr("client port")] = tr("is listening") if state.listens else tr("not open")
-    if step >= STEPS.index("session tracker"):
-        texts["SessionTracker"] = tr("sessions: {count}", count=state.session_count)
-    if step >= STEPS.index("processors"):
-        texts[tr("the chain")] = "Prep → Sync → Final"
-
-    if state.serves:
-        texts[tr("a client")] = tr("is served")
-    elif state.listens:
-        texts[tr("a client")] = tr("is turned away")
-    else:
-        texts[tr("a client")] = tr("cannot connect")
-    return texts
+def _startup_result(step: str, state: StartupState) -> Chip:
+    """What the server has after one of the `STEPS`."""
+    results = {
+        "configuration": tr("files: {count}", count=state.file_count),
+        "purge task": tr("files left: {count}", count=state.file_count),
+        "data": tr("tree at zxid {zxid}", zxid=state.zxid),
+        "network": tr("is listening") if state.listens else tr("not open"),
+        "session tracker": tr("sessions: {count}", count=state.session_count),
+        "processors": "Prep → Sync → Final",
+        "serving": "✓" if state.serves else "✗",
+    }
+    return Chip(results[step], "green")
 
 
 def _startup_sentence(step: int, folder_kind: str) -> str:
@@ -612,7 +610,7 @@ def _startup_sentence(step: int, folder_kind: str) -> str:
 
 @widget("A standalone server starts")
 def lone_start(panel: Panel) -> Shown:
-    """Show the start of a standalone server, with a row for each part. The chosen step's changes are highlighted."""
+    """Show the start of a standalone server, step by step, and what a client would meet at its port."""
     step_labels = (
         tr("read the settings"),
         tr("purge"),
@@ -626,20 +624,20 @@ def lone_start(panel: Panel) -> Shown:
     step = panel.slider("step", tr("After step"), dict(enumerate(step_labels)), start=3)
     folder_kind = panel.buttons("folder", tr("The data folder"), folder_kinds)
 
-    states = startup_states(folder_kind)
-    reached_step = min(step, len(states) - 1)  # a start that fails does not reach the later steps
-    texts_before = _row_texts(states, reached_step - 1) if reached_step > 0 else {}
-    cells = {}
-    for row, text in _row_texts(states, reached_step).items():
-        has_changed = texts_before.get(row) != text
-        cells[row, 0] = Chip(text, "teal", "solid") if has_changed else Chip(text, "ink", "hollow")
-
-    if reached_step == step:
+    states = startup_states(folder_kind)[: step + 1]  # a start that fails does not reach the later steps
+    results = [_startup_result(name, state) for name, state in zip(STEPS, states, strict=False)]
+    if step < len(states):
         sentence = _startup_sentence(step, folder_kind)
     else:
-        cells["ZKDatabase", 0] = Chip(tr("✗ failed"), "red", "solid")
+        results.append(Chip(tr("✗ failed"), "red"))
         sentence = tr(
             "There are logs but no snapshot, so files were lost. The server exits without serving any clients."
         )
-    rows = (tr("data folder"), "ZKDatabase", tr("client port"), "SessionTracker", tr("the chain"), tr("a client"))
-    return Shown(Board(badges={}, body=Grid(rows, {0: Column()}, cells)), sentence)
+
+    path = startup_path(step_labels, results)
+    port_key = str(STEPS.index("network"))
+    port = path.stations[port_key]
+    client = client_station(port.column, port.row + 1, listens=states[-1].listens, serves=states[-1].serves)
+    knock = Pipe("client", port_key)
+    diagram = path._replace(stations={**path.stations, "client": client}, pipes=(*path.pipes, knock))
+    return Shown(Board(badges={}, body=diagram), sentence)

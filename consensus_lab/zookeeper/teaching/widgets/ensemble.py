@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import cache
 from typing import NamedTuple
 
 from consensus_lab.kernel.display import brief
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Board, Chip, Column, Grid
+from consensus_lab.presentation.picture import Board, Chip, Column, Diagram, Grid, Occupant, Station
 from consensus_lab.protocols.zab.invariants import peers
 from consensus_lab.protocols.zab.messages import State, Txn, ZabState
 from consensus_lab.protocols.zab.peer import Peer
@@ -20,6 +20,8 @@ from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
 from consensus_lab.zookeeper.teaching.requests.journeys import example
 from consensus_lab.zookeeper.teaching.simulation.whole_servers import Hears, Says, WholeServer, whole_ensemble
 from consensus_lab.zookeeper.teaching.simulation.wire import frames_in
+from consensus_lab.zookeeper.teaching.widgets.chains import Progress, since, three_chains, two_chains
+from consensus_lab.zookeeper.teaching.widgets.startup_path import client_station, startup_path
 from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.framing import framed
 from consensus_lab.zookeeper.wire.jute import Record, decode, encode
@@ -111,8 +113,6 @@ WRITE_STEPS = (
     ("deliver n3 -> n1 COMMIT",),
 )
 """The lines of a scenario for each step of the figure."""
-PROCESSORS = ("Forward", "Prep", "Proposal", "Sync", "Commit", "Final")
-"""Short names for the request processors of Apache's follower and leader. The figure has a row for each."""
 
 
 def _write_after(step_count: int) -> World:
@@ -124,30 +124,27 @@ def _write_after(step_count: int) -> World:
     return played("zab", "ticking=no", lines).end
 
 
-def _processor_chips(node: str, before_write: World, world: World) -> dict[str, Chip]:
-    """Show how far the write has come in one server, with a label for each processor that it has reached.
+def _progress(node: str, before_write: World, world: World) -> Progress:
+    """Find out how far the write has come in one server.
 
     The simulated servers run only ZAB, and have no processors. We infer their states by comparing the server's log,
     disk and delivered transactions in `world` with those in `before_write`.
     """
-    is_logged = bool(peers(world)[node].log)
+    is_logged = bool(peers(world)[node].log)  # the leader logs a write as soon as it has proposed it
+    has_forwarded = node == FOLLOWER and world is not before_write
     is_on_disk = world.journal(node) != before_write.journal(node)
     new_decisions = world.decisions[len(before_write.decisions) :]
     is_applied = any(decision.node == node for decision in new_decisions)
+    return Progress(is_logged or has_forwarded, is_logged, is_on_disk, is_applied)
 
-    waits = Chip(tr("waits"), "amber", "hollow")
-    done = Chip("✓", "grey")
-    chips: dict[str, Chip] = {}
-    if node == FOLLOWER:
-        chips = {"Forward": done, "Commit": waits}
-    elif is_logged:  # the leader logs a write as soon as it has proposed it
-        chips = {"Prep": done, "Proposal": done, "Commit": waits}
-    if is_logged:
-        chips["Sync"] = Chip(tr("on disk"), "grey") if is_on_disk else waits
-    if is_applied:
-        chips["Commit"] = done
-        chips["Final"] = Chip(tr("in the tree"), "green", "solid")
-    return chips
+
+def _chains_after(step_count: int) -> Diagram:
+    before_write = _write_after(0)
+    world = _write_after(step_count) if step_count else before_write
+    follower = _progress(FOLLOWER, before_write, world)
+    leader = _progress(LEADER, before_write, world)
+    acks = sum(server.is_on_disk for server in (follower, leader))  # a step that syncs also delivers that ACK
+    return two_chains(follower, leader, acks, needed=len(peers(world)) // 2 + 1)
 
 
 @widget("One write through two chains")
@@ -168,15 +165,8 @@ def ensemble_chain(panel: Panel) -> Shown:
         ),
         tr("The commit reaches the follower. Its Final applies the write, and answers the client."),
     )
-    before_write = _write_after(0)
-    world = _write_after(step)
-
-    columns = {FOLLOWER: Column(Chip("Follower")), LEADER: Column(Chip("Leader"))}
-    cells = {}
-    for node in (FOLLOWER, LEADER):
-        for processor, chip in _processor_chips(node, before_write, world).items():
-            cells[processor, node] = chip
-    return Shown(Board(badges={}, body=Grid(PROCESSORS, columns, cells)), sentences[step - 1])
+    diagram = since(_chains_after(step - 1), _chains_after(step))
+    return Shown(Board(badges={}, body=diagram), sentences[step - 1])
 
 
 @widget("One create through three real servers")
@@ -193,7 +183,7 @@ def request_steps(panel: Panel) -> Shown:
     chosen_index = panel.slider("step", tr("After step"), labels, start=commit_index)
 
     time, sentence, code = request.told(chosen_index)  # the step's description
-    board = request.picture(chosen_index)._replace(note=Chip(code, "grey"))
+    board = Board(badges={}, body=three_chains(request.life, chosen_index), note=Chip(code, "grey"))
     return Shown(board, f"{time}: {sentence}")
 
 
@@ -232,19 +222,29 @@ def member_stages(others_up: int) -> list[World]:
     return stages
 
 
-def _member_rows() -> tuple[str, ...]:
-    return tr("role"), "acceptedEpoch", "currentEpoch", tr("Last zxid"), tr("serves clients")
+def _member_result(stage: int, n1: Peer) -> Chip:
+    """What n1 has achieved in the stage with this index, which it has just completed."""
+    log = tr("log up to {zxid}", zxid=brief(n1.log[-1]))
+    results = (log, n1.state.name, tr("epoch {number}", number=n1.accepted_epoch), log, n1.zab_state.name)
+    return Chip(results[stage], "green")
 
 
-def _member_texts(world: World) -> dict[tuple[str, str], str]:
-    """The text of each cell in the figure, by its row and its server. A server that is down has no cells."""
-    texts = {}
-    for name, server in peers(world).items():
-        serves = "✓" if server.zab_state is ZabState.BROADCAST else "✗"
-        values = (server.state.name, server.accepted_epoch, server.current_epoch, brief(server.log[-1]), serves)
-        for row, value in zip(_member_rows(), values, strict=True):
-            texts[row, name] = str(value)
-    return texts
+def _member_diagram(titles: Sequence[str], stages: list[World], *, is_stuck: bool) -> Diagram:
+    """Draw the stages that n1 has completed, the other servers, and a client."""
+    results = [_member_result(stage, peers(world)["n1"]) for stage, world in enumerate(stages)]
+    if is_stuck:
+        results.append(Chip(tr("no majority"), "red"))
+    path = startup_path(titles, results, first_row=1)
+
+    servers = peers(stages[-1])
+    stations = dict(path.stations)
+    for column, name in enumerate(("n2", "n3"), 1):
+        server = servers.get(name)
+        log = tr("log up to {zxid}", zxid=brief(server.log[-1])) if server else ""
+        stations[name] = Station(name, column, 0, (Occupant(_role_chip(server)),), log, is_absent=server is None)
+    stations["client"] = client_station(0, 0, listens=True, serves=servers["n1"].zab_state is ZabState.BROADCAST)
+    stations["client"] = stations["client"]._replace(title=tr("client of {server}", server="n1"))
+    return path._replace(stations=stations, bands={1: tr("inside {node}", node="n1")})
 
 
 def _member_sentence(step: int, others_up: int) -> str:
@@ -277,20 +277,7 @@ def member_start(panel: Panel) -> Shown:
     # the later steps all show that one.
     stages = member_stages(others_up)
     last_stage = len(stages) - 1
-    world = stages[min(step, last_stage)]
-    texts = _member_texts(world)
-    if step == 0:
-        changed_cells = {(row, "n1") for row in _member_rows()}
-    else:
-        texts_before = _member_texts(stages[min(step - 1, last_stage)])
-        changed_cells = {cell for cell, text in texts.items() if texts_before.get(cell) != text}
-
-    columns = {name: Column(Chip(name)) for name in sorted(peers(world))}
-    cells = {}
-    for cell, text in texts.items():
-        cells[cell] = Chip(text, "teal", "solid") if cell in changed_cells else Chip(text, "ink", "hollow")
-
-    board = Board(badges={}, body=Grid(_member_rows(), columns, cells))
+    board = Board(badges={}, body=_member_diagram(labels, stages[: step + 1], is_stuck=step > last_stage))
     if step <= last_stage:
         return Shown(board, _member_sentence(step, others_up))
     sentence = tr(

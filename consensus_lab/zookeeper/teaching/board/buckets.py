@@ -1,0 +1,58 @@
+"""The board of a server that keeps its sessions in expiry buckets: a time line with a bucket at each tick."""
+
+from __future__ import annotations
+
+from math import ceil
+
+from consensus_lab.kernel import View
+from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Board, Chip, Diagram, Occupant, Standing, Station, Timeline, tone_number
+from consensus_lab.zookeeper.teaching.board.reading import ZooKeeperWorld, configured_server, connection_chip
+from consensus_lab.zookeeper.teaching.board.sessions import deadlines_of, sessions_board
+from consensus_lab.zookeeper.teaching.simulation import messages as m
+from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
+from consensus_lab.zookeeper.teaching.simulation.server_process import TICK_SECONDS
+
+TICKS_IN_SIGHT = 12
+TICKS_PER_SHIFT = 4
+"""The time line stands still until a session leaves its end. It then moves on by this many ticks."""
+
+
+def sessions_or_buckets_board(view: View) -> Board:
+    """Draw the sessions in their buckets, or in a row each if this run gives each session a timer of its own."""
+    return buckets_board(view) if configured_server(view).detail.buckets else sessions_board(view)
+
+
+def buckets_board(view: View) -> Board:
+    """Draw each open session in the bucket with which it will expire, unless its client is heard from again."""
+    world = ZooKeeperWorld(view)
+    standings = {}
+    for client in world.clients:
+        sessions = world.sessions_of(client.name)
+        if sessions and world.server.has_ended(sessions[-1]):
+            standings[client.name] = Standing(facts=(Chip(tr("session ended"), "red"),))
+    badges = {client.name: connection_chip(client.state) for client in world.clients}
+    return Board({**badges, SERVER: Chip()}, _time_line(world), standings=standings)
+
+
+def _time_line(world: ZooKeeperWorld) -> Diagram:
+    # After a restart or a pause, the ticks no longer fall on multiples of their length.
+    last_ticks = [timer.set_at for kind, timer in world.timers(SERVER).items() if isinstance(kind, m.ServerTick)]
+    offset = last_ticks[0] % TICK_SECONDS if last_ticks else 0
+    now = (world.now - offset) / TICK_SECONDS
+    tick_of = {session: round((due - offset) / TICK_SECONDS) for session, due in deadlines_of(world).items()}
+    beyond_end = max([now, *tick_of.values()]) - TICKS_IN_SIGHT
+    first_tick = 1 + TICKS_PER_SHIFT * max(ceil(beyond_end / TICKS_PER_SHIFT), 0)
+
+    stations = {}
+    for column, tick in enumerate(range(first_tick, first_tick + TICKS_IN_SIGHT)):
+        occupants = tuple(_occupant(world, session) for session in tick_of if tick_of[session] == tick)
+        time = f"{offset + tick * TICK_SECONDS:.0f}"
+        stations[str(tick)] = Station(time, column, 0, occupants, is_absent=tick <= now)
+    title = tr("A session expires when the time, in seconds, reaches its bucket.")
+    label = tr("now: {seconds} s", seconds=f"{world.now:.1f}")
+    return Diagram(stations, timeline=Timeline(title, max(now - first_tick, -1), label))
+
+
+def _occupant(world: ZooKeeperWorld, session: int) -> Occupant:
+    return Occupant(Chip(world.server.client_of(session), tone_number(session), "solid"), f"session {session}")
