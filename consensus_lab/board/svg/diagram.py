@@ -43,8 +43,8 @@ class DiagramPlan:
         heights = [words_of(card, size, self.words_room).height for scene in frame.scenes for card in scene.cards]
         self.node_height = max([4 * size.font, *heights]) + INSET
         strip_bottom = self.top + self.node_height * ceil(len(self.nodes) / self.nodes_per_row)
-        self.body_top = strip_bottom + speech_height(frame, size)
-        self.speech_y = (strip_bottom + self.body_top) / 2
+        self.body_top = strip_bottom + speech_height(frame.scenes, size)
+        self.speech_row = Box(0, strip_bottom, size.width, self.body_top)
 
         diagrams = [scene.board.body for scene in frame.scenes if isinstance(scene.board.body, Diagram)]
         first = diagrams[0]
@@ -156,7 +156,7 @@ class DiagramPlan:
             self._draw_timeline(canvas, diagram, diagram.timeline)
         whole = Box(0, self.top, self.size.width, self.bottom)
         canvas.taken.append(whole)
-        return Stage({}, whole, self.speech_y)
+        return Stage({}, whole, self.speech_row)
 
     def _draw_nodes(self, canvas: Canvas, scene: Scene) -> None:
         size = self.size

@@ -12,13 +12,14 @@ from consensus_lab.board.terminal.motion import Moment
 from consensus_lab.board.terminal.nodes import box_width, draw_node
 from consensus_lab.board.terminal.shapes import BORDERS, edge, text_of
 from consensus_lab.board.terminal.wires import Stage
-from consensus_lab.board.text import shortened, width_of
+from consensus_lab.board.text import shortened, width_of, wrapped
 from consensus_lab.presentation.picture import Chip, Diagram, Pipe, Station, Timeline
 
 LIT = "amber"
 NARROWEST_BOX = 4
 NARROWEST_GAP = 2
 WIDEST_GAP = 11
+NODE_HEIGHT = 3
 NODE_WIDTH = 19
 """The least room for a node of the strip, together with its words."""
 AROUND_TIMELINE = 3
@@ -34,7 +35,7 @@ class DiagramPlan:
         self.diagrams = [scene.board.body for scene in frame.scenes if isinstance(scene.board.body, Diagram)]
         self.stations = [station for diagram in self.diagrams for station in diagram.stations.values()]
         self.nodes_per_row = max(min(len(self.nodes), (width - 2) // NODE_WIDTH), 1)
-        self.strip_height = 1 + 2 * ceil(len(self.nodes) / self.nodes_per_row) if self.nodes else 0
+        self.strip_height = NODE_HEIGHT * ceil(len(self.nodes) / self.nodes_per_row)
         self.columns = self._columns()
         self.height = height
         self.loss = Loss.NOTHING if min(map(len, self.columns)) >= NARROWEST_BOX else Loss.EVERYTHING
@@ -127,13 +128,14 @@ class DiagramPlan:
         row, place = divmod(self.nodes.index(card.name), self.nodes_per_row)
         room = min((self.width - 2) // self.nodes_per_row, 2 * NODE_WIDTH)
         left = (self.width - room * self.nodes_per_row) // 2 + place * room
-        box = Area(left, 1 + 2 * row, box_width([card.name]), 1)
+        box = Area(left, NODE_HEIGHT * row, box_width([card.name]), 1)
         draw_node(canvas, card, box)
         badge = card.badge if card.badge.text else Chip(card.role, "grey")
         remarks = [Chip(card.event, LIT)] if card.event else card.standing.facts
         canvas.write(box.right + 1, box.top, Span(shortened(badge.text, room - box.width - 2), tone_in(badge)))
-        if remarks:
-            canvas.write(left, box.bottom, Span(shortened(remarks[0].text, room - 1), tone_in(remarks[0]), bold=True))
+        for remark in remarks[:1]:
+            for y, line in enumerate(wrapped(remark.text, room - 2)[:2], box.bottom):
+                canvas.write(left, y, Span(line, tone_in(remark), bold=True))
 
 
 # -- stations ----------------------------------------------------------------------------------------------------------

@@ -31,6 +31,8 @@ def buckets_board(view: View) -> Board:
         sessions = world.sessions_of(client.name)
         if sessions and world.server.has_ended(sessions[-1]):
             standings[client.name] = Standing(facts=(Chip(tr("session ended"), "red"),))
+        elif any(world.server.is_open(session) for session in sessions[:-1]):  # the client has restarted
+            standings[client.name] = Standing(facts=(Chip(tr("old session is alive"), "amber"),))
     badges = {client.name: connection_chip(client.state) for client in world.clients}
     return Board({**badges, SERVER: Chip()}, _time_line(world), standings=standings)
 
