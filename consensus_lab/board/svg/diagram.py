@@ -267,7 +267,7 @@ def _pipe(pipe: Pipe, source: Box, target: Box, size: Size) -> str:
         ends = [(x, bottom + 3), (x, top - 3)]
         is_forward = source.top < target.top
         has_room = x + label.width + 8 <= size.width
-        words = centered(label, x + 8 + label.width / 2, max(y, top - 31)) if has_room else ""
+        words = centered(label, x + 8 + label.width / 2, top - 34 if top - bottom > 40 else y) if has_room else ""
     start, end = ends if is_forward else reversed(ends)
     way = f"M{start[0]:.0f} {start[1]:.0f}L{end[0]:.0f} {end[1]:.0f}"
     style = f"thick {LIT}" if pipe.is_lit else "thin grey"

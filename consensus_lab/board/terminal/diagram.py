@@ -222,13 +222,13 @@ def _draw_pipe(canvas: Canvas, pipe: Pipe, source: Area, target: Area) -> None:
 
 
 def _draw_band(canvas: Canvas, title: str, y: int, columns: range) -> None:
-    """A title and a dotted line above a group of rows. Both give way to the pipes that cross them."""
+    """A title and a dashed line above a group of rows. Both give way to the pipes that cross them."""
     heading = Span(f" {title} ", bold=True, filled=True)
     for x in reversed(range(columns.start, columns.stop - width_of(heading.text) + 1)):
         if canvas.write_if_unused(x, y, heading):
             break
     for x in columns:
-        canvas.write_if_unused(x, y, Span("┈", "faint"))
+        canvas.write_if_unused(x, y, Span("╌", "faint"))
 
 
 def _draw_ring(canvas: Canvas, top: Area, right: Area, left: Area) -> None:
@@ -268,5 +268,5 @@ def _draw_timeline(canvas: Canvas, diagram: Diagram, timeline: Timeline, boxes: 
     for key, station in diagram.stations.items():
         time = Span(shortened(station.title, first.width), "ink" if station.occupants else "grey")
         canvas.write_if_unused(boxes[key].center - width_of(time.text) // 2, first.bottom + 1, time)
-    if not canvas.write_if_unused(now, first.bottom + 2, Span(f"▲ {timeline.label}", "blue", bold=True)):
+    if not canvas.write_if_unused(now, first.bottom + 2, Span(f"▲ {timeline.label} ", "blue", bold=True)):
         canvas.write(now - width_of(timeline.label) - 1, first.bottom + 2, Span(f"{timeline.label} ▲", "blue", True))

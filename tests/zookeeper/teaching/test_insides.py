@@ -18,6 +18,7 @@ from consensus_lab.zookeeper.teaching.widgets import disk
 from consensus_lab.zookeeper.teaching.widgets.chains import three_chains
 from consensus_lab.zookeeper.teaching.widgets.ensemble import WRITE_STEPS, ensemble_chain, member_start
 from tests.board.svg.reading import Reading, faults_of
+from tests.board.what_if.test_branches import branch
 from tests.board.whole_picture import flaws
 from tests.tui.screens import on_screen, screen_text
 
@@ -107,6 +108,14 @@ def test_a_session_stays_ahead_of_the_present_until_the_server_ends_it():
                 is_open[occupant.chip.text] = occupant.chip.look != "gone"
                 assert is_open[occupant.chip.text] == (bucket.column > diagram.timeline.now)
         assert is_open == dict(world.server.sessions)
+
+
+def test_sessions_stay_in_their_buckets_while_the_server_is_paused():
+    rounds = branch("zookeeper/buckets", 0, "pause zk", rounds=6)
+    diagram = rounds.scene(rounds.last).board.body
+    (bucket,) = [station for station in diagram.stations.values() if station.occupants]
+    assert (bucket.title, texts_in(bucket)) == ("12", ["c1", "c2", "c3"])
+    assert diagram.timeline.now > bucket.column
 
 
 def test_a_call_keeps_its_key_on_its_way_through_the_real_queues():

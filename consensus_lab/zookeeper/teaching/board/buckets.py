@@ -8,12 +8,15 @@ from consensus_lab.kernel import View
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Board, Chip, Diagram, Occupant, Standing, Station, Timeline, tone_number
 from consensus_lab.zookeeper.teaching.board.reading import ZooKeeperWorld, configured_server, connection_chip
-from consensus_lab.zookeeper.teaching.board.sessions import deadlines_of, sessions_board
+from consensus_lab.zookeeper.teaching.board.sessions import sessions_board
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
+from consensus_lab.zookeeper.teaching.simulation.live_server import NOBODY
 from consensus_lab.zookeeper.teaching.simulation.server_process import TICK_SECONDS
 
 TICKS_IN_SIGHT = 12
+END_OF_AXIS = TICKS_IN_SIGHT - 0.7
+"""During a long pause of the server, the present waits here, just beyond the last bucket."""
 TICKS_PER_SHIFT = 4
 """The time line stands still until a session leaves its end. It then moves on by this many ticks."""
 
@@ -42,18 +45,25 @@ def _time_line(world: ZooKeeperWorld) -> Diagram:
     last_ticks = [timer.set_at for kind, timer in world.timers(SERVER).items() if isinstance(kind, m.ServerTick)]
     offset = last_ticks[0] % TICK_SECONDS if last_ticks else 0
     now = (world.now - offset) / TICK_SECONDS
-    tick_of = {session: round((due - offset) / TICK_SECONDS) for session, due in deadlines_of(world).items()}
-    beyond_end = max([now, *tick_of.values()]) - TICKS_IN_SIGHT
+    tick_of = {}
+    for session, ms_after_last_tick in world.server.buckets if last_ticks else ():
+        if world.server.is_open(session) and world.server.client_of(session) != NOBODY:
+            tick_of[session] = round((last_ticks[0] - offset + ms_after_last_tick / 1000) / TICK_SECONDS)
+    beyond_end = max(tick_of.values(), default=now) - TICKS_IN_SIGHT
     first_tick = 1 + TICKS_PER_SHIFT * max(ceil(beyond_end / TICKS_PER_SHIFT), 0)
 
     stations = {}
     for column, tick in enumerate(range(first_tick, first_tick + TICKS_IN_SIGHT)):
         occupants = tuple(_occupant(world, session) for session in tick_of if tick_of[session] == tick)
         time = f"{offset + tick * TICK_SECONDS:.0f}"
-        stations[str(tick)] = Station(time, column, 0, occupants, is_absent=tick <= now)
+        is_emptied = tick <= now and world.is_running(SERVER)
+        stations[str(tick)] = Station(time, column, 0, occupants, is_absent=is_emptied)
     title = tr("A session expires when the time, in seconds, reaches its bucket.")
+    if not world.is_running(SERVER):
+        title = tr("No session expires while the server is not running.")
     label = tr("now: {seconds} s", seconds=f"{world.now:.1f}")
-    return Diagram(stations, timeline=Timeline(title, max(now - first_tick, -1), label))
+    position = max(-1, min(now - first_tick, END_OF_AXIS))
+    return Diagram(stations, timeline=Timeline(title, position, label))
 
 
 def _occupant(world: ZooKeeperWorld, session: int) -> Occupant:

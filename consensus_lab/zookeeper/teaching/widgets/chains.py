@@ -163,7 +163,7 @@ def _empty_chains(origin: int, leader: int, other: int) -> Diagram:
             Pipe(f"{server} Commit", f"{server} Final"),
         ]
     bands = {row: tr("server {number}", number=server) for row, server in enumerate((origin, leader, other))}
-    bands[1] += tr(", ") + tr("leader")
+    bands[1] += f" · {tr('leader')}"
     return Diagram(stations, tuple(pipes), bands)
 
 
