@@ -9,7 +9,7 @@ from consensus_lab.board.slide import FAILURE, Card, Frame, tone_in
 from consensus_lab.board.terminal.canvas import Area, Canvas, Line, Span, centered
 from consensus_lab.board.terminal.columns import Loss
 from consensus_lab.board.terminal.motion import Moment
-from consensus_lab.board.terminal.nodes import box_width, draw_node
+from consensus_lab.board.terminal.nodes import as_written, box_width, draw_node
 from consensus_lab.board.terminal.shapes import BORDERS, edge, text_of
 from consensus_lab.board.terminal.wires import Stage
 from consensus_lab.board.text import shortened, width_of, wrapped
@@ -102,7 +102,7 @@ class DiagramPlan:
         diagram = moment.scene.board.body
         assert isinstance(diagram, Diagram)
         for card in moment.scene.cards:
-            self._draw_node(canvas, card)
+            self._draw_node(canvas, as_written(card, moment.scene))
         rows = self._rows(min(height, self.height - 2) if self.nodes else height)  # nodes need room for speech
         boxes = {}
         for key, station in diagram.stations.items():
@@ -132,7 +132,10 @@ class DiagramPlan:
         draw_node(canvas, card, box)
         badge = card.badge if card.badge.text else Chip(card.role, "grey")
         remarks = [Chip(card.event, LIT)] if card.event else card.standing.facts
-        canvas.write(box.right + 1, box.top, Span(shortened(badge.text, room - box.width - 2), tone_in(badge)))
+        if width_of(badge.text) > room - box.width - 2:
+            remarks = [badge]
+            badge = Chip()
+        canvas.write(box.right + 1, box.top, Span(badge.text, tone_in(badge)))
         for remark in remarks[:1]:
             for y, line in enumerate(wrapped(remark.text, room - 2)[:2], box.bottom):
                 canvas.write(left, y, Span(line, tone_in(remark), bold=True))
