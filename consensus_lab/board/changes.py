@@ -8,6 +8,7 @@ Some events leave no trace on a board, such as a restart or a timeout. `with_eve
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from itertools import pairwise
@@ -90,13 +91,16 @@ def rows_with_saved_boxes(old: Board, new: Board) -> set[str]:
     """The rows in which a dashed box has become hollow or solid, as it does when its content reaches the disk."""
     if not isinstance(old.body, Grid) or not isinstance(new.body, Grid):
         return set()
-    rows = set()
-    for (row, key), chip in new.body.cells.items():
-        earlier = old.body.cells.get((row, key), Chip())
-        has_same_text = earlier.text.removeprefix(f"{PENCIL} ") == chip.text
-        if earlier.look == "dashed" and chip.look in ("hollow", "solid") and has_same_text:
-            rows.add(row)
-    return rows
+    # A box is found by its text, because it may move to another column as it is saved.
+    no_longer_dashed = _boxes(old.body, "dashed") - _boxes(new.body, "dashed")
+    newly_saved = _boxes(new.body, "hollow", "solid") - _boxes(old.body, "hollow", "solid")
+    return {row for row, _ in no_longer_dashed & newly_saved}
+
+
+def _boxes(grid: Grid, *looks: str) -> Counter[tuple[str, str]]:
+    """Count the boxes that have one of these looks, by their row and their text."""
+    cells = grid.cells.items()
+    return Counter((row, chip.text.removeprefix(f"{PENCIL} ")) for (row, _), chip in cells if chip.look in looks)
 
 
 def with_phase_of_arrows(scene: Scene, old: Board) -> Scene:
