@@ -37,7 +37,7 @@ def test_a_bubble_says_what_its_message_means(message, said):
 def test_the_holder_of_a_lock_stands_out_and_the_others_know_their_places():
     standings = boards_of("exclusive-lock")[3].standings
     assert [name for name, standing in standings.items() if standing.rank == "leader"] == ["c1"]
-    assert [standings[name].facts[0].text for name in ("c3", "c2")] == ["number 2 in line", "number 3 in line"]
+    assert [standings[name].facts[0].text for name in ("c3", "c2")] == ["1 ahead in line", "2 ahead in line"]
 
 
 def test_a_holder_whose_session_has_ended_is_drawn_as_a_failure():

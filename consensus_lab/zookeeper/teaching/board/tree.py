@@ -243,7 +243,7 @@ def _standing(client: Client) -> Standing:
     if not is_stale:
         facts += silence_noticed_by(client) + _fate_of_silent_session(client)
     if place and not held_sections:
-        facts.append(Chip(tr("first in line") if place == 1 else tr("number {place} in line", place=place)))
+        facts.append(Chip(tr("first in line") if place == 1 else tr("{count} ahead in line", count=place - 1)))
     facts += _reason_of_refusal(client)
     if client.session and client.state is KeeperState.CONNECTED and not is_stale:
         facts.append(Chip(tr("session {session}", session=client.session), topic="session"))
@@ -427,6 +427,8 @@ def _last_answer_badge(client: Client) -> Chip:
         return Chip(tr("wrote {data}", data=quoted(copy.data)))
     if copy:
         return Chip(tr("has read {data}", data=quoted(copy.data)) if copy.data else tr("has read: empty"))
+    if isinstance(request, m.Delete):
+        return Chip(tr("deleted the node"))
     if isinstance(request, m.Exists):
         return _waiting_badge(client) if request.watch else Chip(tr("found the node"))
     return Chip()
@@ -436,7 +438,7 @@ def _list_badge(names: Sequence[str]) -> Chip:
     """The status label of a client that has just read the children of a node."""
     if not names:
         return Chip(tr("sees none"))
-    listed = tr(", ").join(names)
+    listed = tr(", ").join(map(repr, names))
     if len(listed) <= LONGEST_LIST:
         return Chip(tr("sees {names}", names=listed))
     return Chip(tr("has the list"))

@@ -168,7 +168,7 @@ shown(
 )
 shown(m.Auth, token=lambda _: Chip(tr("login")), speech=lambda _: tr("Here is proof of who I am."))
 shown(m.CloseSession, token=lambda _: Chip(tr("bye")), speech=lambda _: tr("Please end my session."))
-shown(m.Ping, token=lambda _: Chip(tr("alive")), speech=lambda _: tr("I am still here, so keep my session."))
+shown(m.Ping, token=lambda _: Chip(tr("ping")), speech=lambda _: tr("I am still here, so keep my session."))
 shown(Requests, token=lambda _: Chip(tr("request"), look="hollow"), speech=lambda _: tr("My client asks for this."))
 
 
