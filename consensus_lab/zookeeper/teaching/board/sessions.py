@@ -12,7 +12,7 @@ from math import ceil
 
 from consensus_lab.kernel import View
 from consensus_lab.language.sentences import counted, tr
-from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Standing, not_on_disk, tone_number
+from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Standing, not_on_disk
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.teaching.board.reading import Client, ZooKeeperWorld, connection_chip, saved_by_server
 from consensus_lab.zookeeper.teaching.board.stakes import stake
@@ -20,7 +20,6 @@ from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from consensus_lab.zookeeper.teaching.simulation.events import Cause, StateChanged
 from consensus_lab.zookeeper.teaching.simulation.live_server import NOBODY
-from consensus_lab.zookeeper.teaching.simulation.server_process import TICK_SECONDS
 
 # The keys of the columns, from left to right.
 SESSION, DEADLINE, OWNS = range(3)
@@ -52,7 +51,7 @@ def sessions_board(view: View) -> Board:
 
     headings = {
         SESSION: tr("session"),
-        DEADLINE: tr("ends with bucket") if world.server.buckets else tr("ends if silent"),
+        DEADLINE: tr("ends if silent"),
         OWNS: tr("owns"),
     }
     columns = {column: Column(Chip(headings[column])) for _, column in cells}
@@ -108,7 +107,7 @@ def _row(world: ZooKeeperWorld, session: int, deadlines: Deadlines) -> dict[int,
         return {SESSION: Chip(tr("none yet"), "grey", "dashed")}
     row = {SESSION: _session_chip(world, session)}
     if session in deadlines:
-        row[DEADLINE] = _deadline_chip(world, deadlines[session])
+        row[DEADLINE] = Chip(tr("in {seconds} s", seconds=ceil(deadlines[session] - world.now)))
     paths = [node.path for node in world.server.nodes if node.owner == session]
     if len(paths) == 1 and len(paths[0]) <= LONGEST_PATH:
         row[OWNS] = Chip(paths[0], "teal", "hollow")
@@ -121,14 +120,6 @@ def _session_chip(world: ZooKeeperWorld, session: int) -> Chip:
     is_open = world.server.is_open(session)
     chip = Chip(tr("alive"), "green", "solid") if is_open else Chip(tr("ended"), "red", "solid")
     return chip if _is_on_disk(world, session) else not_on_disk(chip)
-
-
-def _deadline_chip(world: ZooKeeperWorld, deadline: float) -> Chip:
-    if not world.server.buckets:
-        return Chip(tr("in {seconds} s", seconds=ceil(deadline - world.now)))
-    # This server expires sessions in groups, at its ticks. The sessions of one bucket get one color.
-    tone = tone_number(round(deadline / TICK_SECONDS))
-    return Chip(tr("at {seconds} s", seconds=round(deadline)), tone, "hollow", fleeting=True)
 
 
 def _is_on_disk(world: ZooKeeperWorld, session: int) -> bool:
