@@ -105,10 +105,11 @@ def board(
         has_unwritten_box |= any(box.look == "dashed" for box in log.values())
         boxes[server.me] = with_stakes(log, server, committed)
     grid = _with_commits(_grid(boxes, leader, variables), committed)
+    if is_narrow:
+        grid = grid._replace(title=tr("(t = term) index"))
 
-    stored = tr("stored (t4 means term 4)") if is_narrow else tr("stored")
     legend: tuple[Chip, ...] = (
-        Chip(stored, look="hollow"),
+        Chip(tr("stored"), look="hollow"),
         Chip(tr("known to be committed"), look="solid"),
     )
     if has_unwritten_box:  # The box of a missing entry is dashed, too.

@@ -82,7 +82,7 @@ def board(view: View) -> Board:
         _column_of(account): Column(Chip(owner_of(account))) for account in accounts
     }
     columns[SEEN] = Column(Chip(tr("has read"), "grey"), topic="reads")
-    grid = Grid(tuple(processes), columns, cells, title=tr("accounts"))
+    grid = Grid(tuple(processes), columns, cells, title=tr("balance of"))
     return Board(badges, grid, standings=standings, lingering=LINGERING)
 
 
@@ -104,7 +104,7 @@ def _committed_cells(view: View, store: Store) -> _Cells:
 
     cells: _Cells = {}
     for account, balance in store.committed.items():
-        chip = Chip(str(balance), "teal", "solid", label=tr("balance"))
+        chip = Chip(str(balance), "teal", "solid")
         if account in unwritten_accounts:
             chip = not_on_disk(chip)
         cells["store", _column_of(account)] = chip
@@ -208,7 +208,7 @@ def _purpose(client: Process) -> Chip | None:
         case (m.Read(account), m.Read(again), m.Commit()) if account == again:
             text = tr("job: read {who} twice", who=owner_of(account))
         case (m.ReadAll(), m.ReadAll(), m.Commit()):
-            text = tr("job: list all twice")
+            text = tr("job: list twice")
         case (m.ReadAll(), m.Commit()):
             text = tr("job: add up all")
         case _ if program == TRANSFER:

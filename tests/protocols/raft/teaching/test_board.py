@@ -249,9 +249,7 @@ def test_a_win_is_told_although_the_winner_steps_down_in_the_same_round():
         steps.append(world.step(read_choice(f"deliver {voter} -> s2 RequestVoteReply", world)))
         world = steps[-1].world
     deck.extend(steps)
-    assert "wins term 1. s2 appends an empty entry. s2 learns of term 2, and steps down." in deck.sentence(
-        deck.last
-    )
+    assert "wins term 1. s2 appends an empty entry. s2 learns of term 2, and steps down." in deck.sentence(deck.last)
 
 
 def test_each_voter_is_drawn_with_its_own_answer():
