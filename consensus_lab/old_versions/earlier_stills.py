@@ -5,6 +5,7 @@ from __future__ import annotations
 _SNAPSHOT = ('"n3 log: snap"', '"n3 log: snapshot"')
 
 REWORDED = {
+    "raft/figure-8-without-rule": ('"s5 log: 1 3 y$"', '"s5 log: 1 3 y"'),
     "zab/proposal-discarded": _SNAPSHOT,
     "zab/isolated-leader": _SNAPSHOT,
     "zab/too-much-and-too-little": _SNAPSHOT,

@@ -30,7 +30,7 @@ Fate = Literal["arrived", "refused", "lost", "flying"]
 ARRIVES = ("arrived", "refused")
 BOXES = ("hollow", "solid")
 """The looks of the chips that a node really holds. A dashed chip is only expected, or not on disk yet."""
-TERM = re.compile(r"t(?P<number>\d+)")
+TERM = re.compile(r"(t|term )(?P<number>\d+)")
 ORDER_IN_A_STEP = (
     "write", "request", "timeout", "back up", "fault", "value", "decision", "end of span",
     "down", "span", "answer", "message", "cut", "violation",
