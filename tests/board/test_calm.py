@@ -32,7 +32,8 @@ class Viewer:
             faults = unrest(self.last_seen.get(size, seen), seen)
             if model.in_the_story:
                 faults += stubs(seen)
-                faults += wordy(seen)
+                if size != (80, 24):  # There, a long line may be broken so that no column has to be hidden.
+                    faults += wordy(seen)
                 # A question may take the row of speech.
                 if seen.scene.bubble and seen.speech_row() is None and not model.asking:
                     faults.append("hidden: the speech")

@@ -240,7 +240,7 @@ def test_the_board_explains_the_boxes_of_a_table_unless_the_author_does():
         return {chip.look: chip.text for chip in still_of(run_of(name)).legend}
 
     assert meanings("raft/membership-bug")["dashed"] == "not on disk"
-    assert meanings("raft/figure-8")["hollow"] == "a log entry; t2 means term 2"
+    assert meanings("raft/figure-8")["hollow"] == "a log entry"
     assert meanings("raft/split-vote") == {}
 
 

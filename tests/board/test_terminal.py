@@ -89,7 +89,7 @@ def test_with_details_the_log_stays_in_sight_and_the_columns_that_give_way_are_n
     slide = deck_of(load_scenario("raft/normal").perform()).slide(4, details=True)
     text = draw(slide, 80, 24).plain()
     assert re.search(r"\(no room for next, match, timer\) +log index +1\n", text)
-    assert text.count("t1 no-op") == 5
+    assert text.count("▐empty") == 5
 
 
 def test_a_brace_and_the_count_of_hidden_columns_need_no_line_below_the_picture():

@@ -71,6 +71,9 @@ class Cells:
             if is_flat and chip.label and chip_width(chip, has_inline_label=True) > area.width:
                 left = area.left + (area.width - width_of(chip.label)) // 2
                 self.canvas.write_if_unused(left, middle + 1, Span(chip.label, "grey"))
+        filled = [key for key in self.keys if (row, key) in self.grid.cells]
+        if filled and self.places.keys().isdisjoint(filled):  # The row must not look empty.
+            self.canvas.write_if_unused(self.left, middle, Span("…", "amber"))
         for x in self.ellipses:
             self.canvas.write_if_unused(x, middle, Span("…", "amber"))
 

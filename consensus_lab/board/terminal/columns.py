@@ -153,6 +153,7 @@ def _cell_widths(frame: Frame, fit: Fit) -> list[int]:
     index_of = {key: index for index, key in enumerate(frame.keys)}
     gap = _least_gap(frame)
     widths = [3 + gap] * len(frame.keys)
+    is_tight_table = not frame.nodes and not fit.has_head_labels  # It has nothing else that could give way.
     needs = set()  # of each box: the number of its columns, the index of the first, and its width
     for grid in frame.grids:
         for key, column in grid.columns.items():
@@ -160,7 +161,7 @@ def _cell_widths(frame: Frame, fit: Fit) -> list[int]:
             if fit.has_head_labels:
                 words.append(width_of(column.head.label))
             is_number = max(words) <= 3  # Longer words would read as one phrase with a single space between them.
-            needs.add((1, index_of[key], max(words) + (1 if is_number else 2)))
+            needs.add((1, index_of[key], max(words) + (1 if is_number or is_tight_table else 2)))
         for row in grid.rows:
             for first, count, chip in bars(grid.cells, row, frame.keys):
                 width = fit.gauge if chip.gauge is not None else chip_width(chip, fit.has_inline_labels)
@@ -242,17 +243,20 @@ def _scrolled(frame: Frame, columns: Columns, width: int) -> Columns:
 
 def plan_columns(frame: Frame, planned: Sequence[tuple[Scene, Rows]], width: int) -> Columns:
     """The most generous columns in which all cells fit, or else those that lose the least."""
+    unbroken = Widths(0, 0, 0, 0)
     for fit in FITS[:FULL_FITS]:
         best = _measured(frame, planned, fit, width)
+        if not fit.word_rows:
+            unbroken = best.widths
         if best.loss == Loss.NOTHING:
-            return _scrolled(frame, _spread(best, width), width)
+            return _scrolled(frame, _spread(best, unbroken, width), width)
     # The cells scroll. A word is dropped only if that keeps the columns in sight that a round is about.
     intolerable = Loss.SOME_COLUMNS if len(frame.keys) <= FEW_COLUMNS else Loss.A_CHANGE
     for number, fit in enumerate(FITS[FULL_FITS:], FULL_FITS):
         if best.loss < (intolerable if number < READABLE_FITS else Loss.EVERYTHING):
             break
         best = min(best, _measured(frame, planned, fit, width), key=hidden_news)
-    return _scrolled(frame, _spread(best, width), width)
+    return _scrolled(frame, _spread(best, unbroken, width), width)
 
 
 def hidden_news(columns: Columns) -> tuple[Loss, int]:
@@ -272,8 +276,11 @@ def with_cells_of(branch: Frame, story: Columns, width: int) -> Columns:
     return min(_scrolled(branch, alike, width), _scrolled(branch, tight, width), key=hidden_news)
 
 
-def _spread(columns: Columns, width: int) -> Columns:
-    """Hand out the spare columns. The lines and the words get some, because a branch may have longer ones."""
+def _spread(columns: Columns, unbroken: Widths, width: int) -> Columns:
+    """Hand out the spare columns. Words that lack their `unbroken` widths come first.
+
+    The lines and the words get more than the story needs, because a branch may have longer ones.
+    """
     cells, gap, widths = columns.cell_widths, columns.gap, columns.widths
     spare = max(width - EDGE - columns.cells - sum(cells), 0)
 
@@ -283,7 +290,9 @@ def _spread(columns: Columns, width: int) -> Columns:
         spare -= taken
         return taken
 
-    words = widths.words + take(1)
+    words = widths.words + take(unbroken.words - widths.words)
+    wing = widths.wing + take(unbroken.wing - widths.wing)
+    words += take(1)
     gutter = widths.gutter + take(USUAL_GUTTER - 3 - widths.gutter) if widths.gutter else 0
     padded = [cell + 2 if cell - gap < NARROW_CELL else cell for cell in cells]
     if sum(padded) - sum(cells) <= spare:
@@ -298,4 +307,4 @@ def _spread(columns: Columns, width: int) -> Columns:
         words += take(min(SHORT_LINE + 3 - words, 5, spare // 3))
     # More of the rest stays at the right, where a branch adds its columns.
     margin = EDGE + spare // 3
-    return columns._replace(wing=margin, widths=widths._replace(gutter=gutter, words=words), cell_widths=cells, gap=gap)
+    return columns._replace(wing=margin, widths=Widths(wing, gutter, widths.box, words), cell_widths=cells, gap=gap)
