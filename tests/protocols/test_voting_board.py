@@ -37,7 +37,7 @@ def test_the_majority_that_a_proposer_cannot_rule_out_is_only_a_question():
     (feared,) = scene.board.body.groups
     assert (feared.rows, feared.caption.text, feared.caption.look) == (("a1", "a3"), "a majority for red?", "dashed")
     assert scene.bubble.text == "The highest reported vote is for red, so I propose red."
-    assert tally(deck, deck.decisive, "p2").text == "2 reports: majority"
+    assert tally(deck, deck.decisive, "p2").text == "2 reports"
 
 
 def test_a_proposer_of_paxos_lends_its_rule_to_voting_but_still_belongs_to_paxos():

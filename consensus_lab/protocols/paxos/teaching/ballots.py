@@ -30,6 +30,7 @@ from consensus_lab.protocols.paxos.learner import Learner
 from consensus_lab.protocols.paxos.messages import (
     BOTTOM,
     Accept,
+    Accepted,
     Ballot,
     Prepare,
     Round,
@@ -81,7 +82,7 @@ def _title(begun: Sequence[Ballot]) -> str:
     if not begun:
         return ""
     number, who = begun[-1]
-    return tr("({number}.{who} = ballot {number} of {who})", number=number, who=who)
+    return tr("({number}.{who}: {who}'s ballot {number})", number=number, who=who)
 
 
 def _acceptors(view: View) -> dict[Address, Acceptor]:
@@ -103,9 +104,14 @@ def column_keys(view: View) -> dict[Ballot, Ballot]:
     reported: set[Ballot] = set()
     for proposer in running(view, Proposer).values():
         reported |= _ballots_of(proposer.promises.values())
+    counted: set[Ballot] = set()
+    for learner in running(view, Learner).values():
+        counted |= _ballots_of(learner.votes)
 
     others = sorted(
-        on_disk - needed, key=lambda ballot: (ballot in reported, ballot), reverse=True
+        on_disk - needed,
+        key=lambda ballot: (ballot in counted, ballot in reported, ballot),
+        reverse=True,
     )
     room = max(MOST_BALLOTS - len(needed), 0)
     shown = sorted([*needed, *others[:room]])
@@ -114,7 +120,8 @@ def column_keys(view: View) -> dict[Ballot, Ballot]:
 
 def _ballots_of(votes: Iterable[object]) -> set[Ballot]:
     # A student's rule may put anything in the place of a vote.
-    return {vote.ballot for vote in votes if isinstance(vote, Accept)} - {BOTTOM}
+    real_votes = [vote for vote in votes if isinstance(vote, Accept | Accepted)]
+    return {vote.ballot for vote in real_votes} - {BOTTOM}
 
 
 def first_choices(view: View) -> list[Accept]:

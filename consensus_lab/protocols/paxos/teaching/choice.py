@@ -27,6 +27,9 @@ from consensus_lab.protocols.paxos.messages import Accept, Ballot, State
 from consensus_lab.protocols.paxos.proposer import Proposer
 from consensus_lab.protocols.paxos.teaching import ballots
 
+MOST_BESIDE_A_GUESS = 2
+"""A table with more ballots is too crowded for a majority that is only supposed."""
+
 
 class Choice(NamedTuple):
     """What a proposer has heard in phase 1, and what it proposes."""
@@ -116,6 +119,8 @@ def as_the_proposer_sees_it(view: View, table: Grid, choice: Choice) -> Grid:
     keys = ballots.column_keys(view)
     if highest.ballot not in keys:
         return table
+    if len(keys) > MOST_BESIDE_A_GUESS:
+        choice = choice._replace(is_possible=choice.is_certain)
 
     cells: dict[tuple[str, Ballot], Chip] = {}
     for acceptor in table.rows:

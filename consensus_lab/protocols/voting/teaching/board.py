@@ -179,9 +179,8 @@ def _vote_tally(proposer: Proposer) -> Tally:
 def _tally(proposer: Proposer, counted: tuple[Address, ...], what: str) -> Tally:
     needed = len(proposer.acceptors) // 2 + 1
     reached = len(counted) >= needed
-    text = "{what}: majority" if reached else "{what}, needs {needed}"
     members = tuple(sorted(proposer.acceptors))
-    return Tally(tr(text, what=what, needed=needed), members, counted, needed, reached)
+    return Tally(what, members, counted, needed, reached)
 
 
 def _newest_to_decide(proposers: dict[Address, Proposer]) -> Address | None:

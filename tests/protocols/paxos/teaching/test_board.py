@@ -62,7 +62,7 @@ def test_two_chosen_values_are_framed_as_a_conflict():
 
 def test_a_duel_shows_promises_and_no_empty_ballots():
     board = boards("duel")[7]
-    assert board.body.title == "(1.p2 = ballot 1 of p2)"
+    assert board.body.title == "(1.p2: p2's ballot 1)"
     assert [chip.text for chip in board.body.cells.values()] == ["none"] * 3
     assert [board.standings[node].facts[0].text for node in board.body.rows] == ["promised 1.p2"] * 3
 
