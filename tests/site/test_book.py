@@ -106,7 +106,7 @@ def test_a_wide_widget_is_printed_with_all_its_columns():
     panels = parsed(widget_figure("request-steps")).select(".one-per-row > div")
     assert len(panels) == 2
     for panel in panels:
-        assert all(column in panel.svg.text for column in ("Port", "Session", "Reply"))
+        assert all(column in panel.svg.text for column in ("Forward", "SendAck", "Final"))
 
 
 @pytest.mark.long

@@ -32,7 +32,7 @@ from consensus_lab.board.slide import FAILURE, Frame, Scene, Slide
 from consensus_lab.board.svg.arrows import Traffic
 from consensus_lab.board.svg.bubble import draw_bubble
 from consensus_lab.board.svg.description import description
-from consensus_lab.board.svg.footer import alarm_of, key_of, notes_of
+from consensus_lab.board.svg.footer import alarm_of, key_of, notes_of, notice_of
 from consensus_lab.board.svg.ground import strip_of
 from consensus_lab.board.svg.parts import Canvas, Piece
 from consensus_lab.board.svg.plans import Plan, plan_for
@@ -44,6 +44,8 @@ __all__ = ["NARROW", "WIDE", "Picture", "Size", "picture", "svg"]
 
 FAILED = re.compile(rf'(<\w+ class="[^"]*){FAILURE}')
 MARKED = re.compile('<rect class="(mark|glow)"')
+TALLEST_ON_PHONE = 490
+"""A picture that would be higher goes without its key, so that a phone has room for the sentence and the buttons."""
 LINE_GAP = 6
 """Between the things below the nodes."""
 
@@ -103,6 +105,8 @@ def _pictures(frame: Frame, size: Size) -> dict[int, Picture]:
         else:
             canvas.put("phases", strip, size.margin, LINE_GAP)
         key = key_of(scene, size, has_marks=not size.is_narrow and any(map(MARKED.search, canvas.parts())))
+        if size.is_narrow and bottom + key.height > TALLEST_ON_PHONE and not scene.details:
+            key = notice_of(scene.variant, size)
         keys.append(key)
         height = max(height, ceil(bottom + (key.height + LINE_GAP if key.height else 0)))
 

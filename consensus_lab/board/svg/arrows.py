@@ -357,6 +357,6 @@ def least_channel(scenes: Sequence[Scene], size: Size) -> float:
     for scene in scenes:
         widths += [token(arrow.token, "ink", size).width + BAR_ROOM for arrow in exchange_of(scene).values() if arrow]
     chips = {arrow.token for scene in scenes for arrow in scene.arrows if not arrow.is_faint}
-    ends, most = (32, 96) if size.is_narrow else (54, 140)
+    ends, most = (30, 86) if size.is_narrow else (54, 140)
     widths += [min(most, token(chip, "ink", size, is_small=size.is_narrow).width + ends) for chip in chips]
     return min(max(widths), size.width / 3)

@@ -58,9 +58,9 @@ def _introduction(scene: Scene, bubble: Bubble) -> str:
     if bubble.is_thought:
         return tr("{speaker} thinks:", speaker=speaker)
     sent = [arrow for arrow in scene.arrows if arrow.sender == bubble.speaker and not arrow.is_earlier]
-    receivers = dict.fromkeys(guest_name(arrow.to) for arrow in sent if arrow.speech == bubble.text)
+    receivers = {guest_name(arrow.to) for arrow in sent if arrow.speech == bubble.text}
     if receivers and any(arrow.speech != bubble.text for arrow in sent):
-        return tr("{speaker} to {nodes}:", speaker=speaker, nodes=tr(", ").join(receivers))
+        return tr("{speaker} to {nodes}:", speaker=speaker, nodes=tr(", ").join(sorted(receivers)))
     return tr("{speaker} says:", speaker=speaker)
 
 

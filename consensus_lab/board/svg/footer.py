@@ -81,8 +81,11 @@ def _key_in(
     entries = [row([sample, text(words, size.least, "grey", room)], gap=6) for sample, words in samples]
     if has_marks:
         entries.insert(0, marked(text(tr("new in this round"), size.least, "grey")))
-    notice = text(variant and f"⚠ {variant}", size.least, "amber", size.inner, bold=True)
-    return column([flow(entries, size.inner, gap=10 if size.is_narrow else 16), notice], gap=3)
+    return column([flow(entries, size.inner, gap=10 if size.is_narrow else 16), notice_of(variant, size)], gap=3)
+
+
+def notice_of(variant: str, size: Size) -> Piece:
+    return text(variant and f"⚠ {variant}", size.least, "amber", size.inner, bold=True)
 
 
 def _in_tone_of_cells(entry: Chip, scene: Scene) -> Chip:

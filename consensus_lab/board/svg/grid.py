@@ -60,7 +60,7 @@ class Columns:
         if any(grid.groups for grid in self.frame.grids):  # their frames lie in the gaps
             gap = tight_gap = 10 if size.is_narrow else 18
         square = 0 if self.axis else size.node + 2 + gap
-        styles = [Style(size.font + 2, UNLIMITED, square, gap, PADDING)]
+        styles = [Style(size.font if size.is_narrow else size.font + 2, UNLIMITED, square, gap, PADDING)]
         styles.append(Style(size.small, UNLIMITED, square * 3 // 4, gap, PADDING))
         return styles + [Style(size.least, room, 0, tight_gap, 4) for room in (UNLIMITED, 110, 70)]
 
@@ -165,7 +165,7 @@ class Table:
         tallest = max(
             (self._words(chip, first, first + count).height for first, count, chip in columns.bars), default=0
         )
-        self.cell_height = max(self.size.node, tallest + 6) if columns.keys else 0
+        self.cell_height = max(self.size.node, tallest + (2 if self.size.is_narrow else 6)) if columns.keys else 0
 
     def _window_for(self, grid: Grid, sentence: str) -> range:
         """The window that shows the most of what the sentence mentions or is at stake, and is nearest to the usual."""
@@ -381,7 +381,7 @@ class Table:
         margin = self.style.gap / 3
         left = self._x(grid, index) + self.style.gap / 2 - margin
         right = self._x(grid, index + 1) - self.style.gap / 2 + margin
-        reach = self.cell_height / 2 + min(margin, 5)
+        reach = self.cell_height / 2 + min(margin, 5 if is_unbroken else 2)
         tone = tone_in(group.caption)
         style = "group broken" if group.caption.look == "dashed" else "group"
         svg = ""

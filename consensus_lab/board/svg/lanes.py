@@ -27,6 +27,8 @@ NOBODY = ""
 """The name of the lane that holds a tree or bytes if the picture has no server to whom they belong."""
 LEAST_GAP = 2
 """On a branch, lanes may grow until they are this close. Only then do they push their neighbors away."""
+ROOM_FOR_NOTES = 100
+"""Lanes that spread over the height of a partition leave this much of it to the notes and the alarm below them."""
 MOST_AIR = 22
 """How much farther apart the lanes may move if the picture has room to spare."""
 
@@ -167,7 +169,7 @@ class Lanes:
         least = 0 if self.size.is_narrow else self.size.height * 0.56
         earlier = self._bands.get((), {}).get(None)
         rows = [name for name in self.lanes if name in self.rows]
-        room = max(least, self.bottom - top - self._speech)
+        room = max(least, self.bottom - top - ROOM_FOR_NOTES)
         band.bottom = self._seat(band, {*self.lanes, *self.wings}, rows, top, room, earlier) + self.size.air
         return band
 

@@ -121,7 +121,7 @@ class Measures:
 
         A branch does not move its cells below the words or back, because the lanes would change their heights.
         """
-        words_rooms = (190, 130, 100) if self.size.is_narrow else (250, 200, 124)
+        words_rooms = (190, 130, 88) if self.size.is_narrow else (250, 200, 124)
         styles = columns.styles()
         if not columns.keys:
             return _Choice(styles[0], int(min(room, words_rooms[0])), is_stacked=False)

@@ -10,7 +10,7 @@ from consensus_lab.board.slide import FAILURE, Card, tone_in
 from consensus_lab.board.svg.parts import UNLIMITED, Canvas, Piece, centered, column, flow, text
 from consensus_lab.board.svg.seats import Seat, guest_name, is_outside
 from consensus_lab.board.svg.shapes import Size, around, path, rectangle
-from consensus_lab.board.svg.symbols import SMALLEST_FONT, fact, icon, marked, tally_line
+from consensus_lab.board.svg.symbols import fact, icon, marked, tally_line
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.presentation.picture import Chip, Standing, Tally
 
@@ -135,9 +135,8 @@ def words_of(card: Card, size: Size, room: float, align: float = 0, *, is_flat: 
     usual = _words_in(language(), card, size, room, align, is_flat)
     if usual.height <= unbroken.height:
         return usual
-    smallest = max(SMALLEST_FONT, size.least - 1)
-    smaller = _words_in(language(), card, size._replace(small=smallest, least=smallest), room, align, is_flat)
-    saves_a_line = usual.height - smaller.height >= smallest
+    smaller = _words_in(language(), card, size._replace(small=size.least), room, align, is_flat)
+    saves_a_line = usual.height - smaller.height >= size.least
     return smaller if saves_a_line else usual
 
 

@@ -48,7 +48,7 @@ def _tighter(size: Size, frame: Frame) -> Size:
     cards = (card for scene in frame.scenes for card in scene.cards)
     has_timers = any(chip.gauge is not None for card in cards for chip in card.standing.facts)
     tight = size._replace(font=size.least + 1, small=size.least, node=max(26, size.node * 4 // 5))
-    return tight._replace(rim=size.rim if has_timers else 4, air=3 if size.is_narrow else 5)
+    return tight._replace(rim=size.rim - 1 if has_timers else 2, air=2 if size.is_narrow else 5)
 
 
 def _ring_for(frame: Frame, company: Company, size: Size, top: float, earlier: Ring | None) -> Ring | None:

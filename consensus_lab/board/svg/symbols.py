@@ -11,7 +11,6 @@ from consensus_lab.presentation.picture import Chip, Tally
 
 PADDING = 6
 """Between the words in a box and its left or right edge."""
-SMALLEST_FONT = 11
 DOT_MARGIN = 3
 """Between the dots of a tally and their frame."""
 ICONS = {  # Each fits into a circle with a radius of 10.
@@ -117,7 +116,7 @@ def token(
         box = Box(0, 0, 2 * radius, 2 * radius)
         inside = icon(ICON_OF_TOKEN[chip.text], ink, radius * 0.8, radius, radius)
     else:
-        font = SMALLEST_FONT if is_small else size.small
+        font = size.least if is_small else size.small
         face = text(f"{chip.label} {chip.text}", font, ink, room, bold=not is_pale, align=0.5)
         width = face.width + (8 if is_small else radius + 2)
         box = Box(0, 0, max(2 * radius, width), max(2 * radius, face.height + 2))
@@ -135,13 +134,13 @@ def tally_of(tally: Tally, size: Size, room: float, align: float = 0) -> Piece:
 
 @lru_cache(maxsize=1 << 10)
 def tally_line(tally: Tally, size: Size, room: float, align: float = 0) -> Piece:
-    """The words of a tally, followed by its dots. The dots give up their names before they move to a second line."""
+    """The words of a tally, followed by its dots. Without room, the dots lose their names, and then are left out."""
     words = _tally_words(tally, size, room, align)
-    dots = _dots(tally, room, 20, SMALLEST_FONT)
+    dots = _dots(tally, room, 22, size.least)
     if size.is_narrow or words.width + PADDING + dots.width > room:
-        dots = _dots(tally, room, 12, SMALLEST_FONT)
-    if size.is_narrow and words.width + PADDING + dots.width > room:
-        return words  # a phone has no line to spare
+        dots = _dots(tally, room, 12, size.least)
+    if words.width + PADDING + dots.width > room:
+        return words
     return flow([words, dots], room, PADDING, align)
 
 

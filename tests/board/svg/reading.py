@@ -187,6 +187,7 @@ def faults_of(slide: Slide, size: Size) -> list[str]:
     """All overlaps in the picture of a slide, and all that its scene has and the picture lacks."""
     reading = Reading(svg(slide, size))
     faults = [*reading.overlaps(), *_faults_of_speech(reading, slide.scene)]
+    faults += [f"smaller than its size allows: {text.words}" for text in reading.texts if text.font < size.least]
     said = "".join("".join(words.split()) for words in reading.words)
     is_whole = not any(re.search(r"‹|›|and \d+ more|另有", words) for words in reading.words)
     needed = [alarm_in(slide.scene), *_needed(slide.scene, is_whole)]
