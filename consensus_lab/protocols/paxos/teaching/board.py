@@ -23,7 +23,11 @@ from consensus_lab.protocols.paxos.messages import (
 )
 from consensus_lab.protocols.paxos.proposer import Proposer
 from consensus_lab.protocols.paxos.teaching import ballots, choice
-from consensus_lab.protocols.paxos.teaching.standings import standing_of, value_badge
+from consensus_lab.protocols.paxos.teaching.standings import (
+    FULL_TALLY,
+    standing_of,
+    value_badge,
+)
 from consensus_lab.protocols.paxos.teaching.words import captions
 from consensus_lab.protocols.reading import running
 
@@ -62,7 +66,7 @@ def board(view: View) -> Board:
         note or _note_on_ballots(view),
         standings=standings,
         thought=thought,
-        details=frozenset({ROLES}),
+        details=frozenset({ROLES, FULL_TALLY}),
         lingering=_lingering(view),
     )
 

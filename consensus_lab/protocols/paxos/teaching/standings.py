@@ -19,6 +19,9 @@ from consensus_lab.protocols.paxos.messages import State
 from consensus_lab.protocols.paxos.proposer import Proposer
 from consensus_lab.protocols.paxos.teaching.ballots import tally
 
+FULL_TALLY = "full-tally"
+"""The topic of a tally that gives way to the news that a value was given up."""
+
 
 def value_badge(process: Process) -> Chip | None:
     """The value that a node has learned, proposes or wants. None if it has none."""
@@ -58,10 +61,15 @@ def _fact_of_attempt(proposer: Proposer) -> Chip:
     """A proposer's ballot, unless it knows of a higher one or has dropped its value."""
     if proposer.seen > proposer.ballot:
         return Chip(brief(proposer.seen), "amber", label=tr("outbid by"))
-    wanted = proposer.value
-    if proposer.proposal and wanted is not None and wanted != proposer.proposal.value:
-        return Chip(tr("gave up {value}", value=brief(wanted)), "grey")
+    if _has_given_up_its_value(proposer):
+        return Chip(tr("gave up {value}", value=brief(proposer.value)), "grey")
     return Chip(tr("ballot {ballot}", ballot=brief(proposer.ballot)), "grey")
+
+
+def _has_given_up_its_value(proposer: Proposer) -> bool:
+    if not proposer.proposal or proposer.value is None:
+        return False
+    return bool(proposer.value != proposer.proposal.value)
 
 
 def _tally_of_promises(proposer: Proposer) -> Tally | None:
@@ -70,6 +78,8 @@ def _tally_of_promises(proposer: Proposer) -> Tally | None:
         return None
     amount = counted(len(proposer.promises), "promise")
     count = _brief_tally(amount, proposer.promise_quorum, proposer.promises)
+    if _has_given_up_its_value(proposer):
+        count = count._replace(topic=FULL_TALLY)
     return count._replace(about=frozenset({"Prepare", "Promise", "Nack"}))
 
 
