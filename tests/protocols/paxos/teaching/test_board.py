@@ -11,9 +11,9 @@ from tests.board.what_if.test_branches import branch
 FIRST, SECOND = Ballot(1, "p1"), Ballot(1, "p2")
 
 
-def boards(story):
+def boards(story, details=False):
     deck = deck_of(performed(f"paxos/{story}"))
-    return [deck.scene(at).board for at in range(deck.last + 1)]
+    return [deck.scene(at, details=details).board for at in range(deck.last + 1)]
 
 
 def moment_of_choice(story):
@@ -44,7 +44,7 @@ def test_a_promise_says_nothing_of_the_ballots_below_the_vote_that_it_reports():
 def test_a_tally_counts_the_promises_that_have_arrived_and_not_those_that_were_made():
     tallies = [
         board.standings["p2"].tally
-        for board in boards("value-adopted")
+        for board in boards("value-adopted", details=True)
         if board.standings["a2"].facts[0].text == "promised 1.p2"
     ]
     assert [tally and tally.counted for tally in tallies[:3]] == [None, ("a1",), ("a1", "a2")]
