@@ -172,7 +172,7 @@ def _tally_of_backup(backup: TerminatingParticipant) -> Tally:
     if backup.awaited:
         told = {peer for peer, state in reports.items() if state is m.State.READY}
         return _tally_of_confirmations(told, told - backup.awaited)
-    text = tr("{count} of {all} reported", count=len(reports), all=len(backup.peers))
+    text = tr("{count} reported", count=len(reports))
     return tally_of_all(text, backup.peers, reports.keys())._replace(about=_REPORTING)
 
 

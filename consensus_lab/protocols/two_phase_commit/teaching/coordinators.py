@@ -112,9 +112,9 @@ def _on_disk(view: View, me: Address) -> Chip:
     """Say what a crashed coordinator's disk holds, which no running node can see."""
     decisions = records(view, me, Commit | Abort)
     if decisions:
-        return _verdict_chip(decisions[0], tr("on disk:"))
+        return _verdict_chip(decisions[0], tr("disk:"))
     if any(type(record).__name__ == "PreCommit" for record in view.journal(me)):
-        return Chip(tr("precommit"), "green", "hollow", label=tr("on disk:"))
+        return Chip(tr("precommit"), "green", "hollow", label=tr("disk:"))
     return Chip(tr("no decision"), "grey")
 
 
@@ -136,10 +136,7 @@ def _decision(view: View, me: Address, coordinator: AnyCoordinator) -> Chip:
         return not_on_disk(chip) if is_writing else chip
     if state == "RECOVERING":
         return Chip(tr("in doubt"), "grey", "dashed")
-    if me in BACKUPS:
-        has_votes = yes_voters(coordinator) == coordinator.participants
-        return Chip(tr("has votes"), "grey") if has_votes else Chip()
-    return Chip(tr("no decision"), "grey")
+    return Chip() if me in BACKUPS else Chip(tr("no decision"), "grey")
 
 
 def reason_of_coordinator(view: View) -> Thought | None:

@@ -112,7 +112,7 @@ def test_the_question_about_a_restart_shows_the_decision_on_disk():
     (asking,) = [at for at in range(deck.last + 1) if deck.slide(at).question]
     (card,) = [card for card in deck.scene(asking).cards if card.name == "coordinator"]
     assert card.status == "down"
-    assert [(fact.label, fact.text) for fact in card.standing.facts] == [("on disk:", "commit")]
+    assert [(fact.label, fact.text) for fact in card.standing.facts] == [("disk:", "commit")]
 
 
 def test_only_one_node_of_paxos_commit_is_called_coordinator():
