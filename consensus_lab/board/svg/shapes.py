@@ -179,7 +179,7 @@ RULES = """\
 .board .clock.urgent{opacity:1}
 .board .slot{stroke:var(--board-line);stroke-width:1.3}
 .board .hole{fill:var(--board-line);fill-opacity:.45;stroke:var(--board-line);stroke-width:1}
-.board .glow{stroke:var(--board-mark);stroke-width:11}
+.board .glow{stroke:var(--board-mark);stroke-width:9}
 .board .mark{fill:var(--board-mark);stroke:none}
 .board .struck{stroke-width:1.8;opacity:.65}
 .board .group{fill:currentColor;fill-opacity:.18;stroke-width:2.5}

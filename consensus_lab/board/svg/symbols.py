@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import lru_cache
 
 from consensus_lab.board.slide import FAILURE, tone_in
-from consensus_lab.board.svg.parts import UNLIMITED, Piece, centered, column, flow, text
+from consensus_lab.board.svg.parts import UNLIMITED, Piece, centered, column, flow, moved, text
 from consensus_lab.board.svg.shapes import Box, Size, around, path, rectangle
 from consensus_lab.presentation.picture import Chip, Tally
 
@@ -39,7 +39,7 @@ def disc(x: float, y: float, radius: float, classes: str) -> str:
 
 
 def is_at_stake(chip: Chip) -> bool:
-    return chip.look == "dashed" and chip.tone == "red"
+    return chip.look == "dashed" and tone_in(chip) == FAILURE
 
 
 def marked(piece: Piece) -> Piece:
@@ -100,7 +100,7 @@ def fact(chip: Chip, font: int, size: Size, room: float, align: float = 0) -> Pi
         words = flow([label, value], room, gap=4, align=align)
         return marked(words) if chip.new else words
     line = flow([label, tag(chip._replace(label=""), font, size, room)], room, gap=6, align=align)
-    return line._replace(height=line.height + 3)
+    return Piece(moved(line.svg, 0, 2), line.width, line.height + 3)
 
 
 @lru_cache(maxsize=1 << 10)

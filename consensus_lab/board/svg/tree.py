@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from consensus_lab.board.slide import Frame
+from consensus_lab.board.svg.grid import mentions
 from consensus_lab.board.svg.parts import Piece, centered, column, moved, row, text, wrapped
 from consensus_lab.board.svg.shapes import Box, Size, path, rectangle
 from consensus_lab.board.svg.symbols import PADDING, icon, tag
@@ -28,7 +29,8 @@ def panels_of(frame: Frame, size: Size, room: float) -> dict[int, Panel]:
     panels = {}
     before: Mapping[Path, Item] = {}
     latest: Path = ()
-    for scene in frame.scenes:
+    for number, scene in enumerate(frame.scenes):
+        sentence = frame.texts[number][0] if number < len(frame.texts) else ""
         body = scene.board.body
         if isinstance(body, Bytes):
             panels[id(body)] = [("bytes", _packet(body, size, room), 0.0)]
@@ -36,7 +38,9 @@ def panels_of(frame: Frame, size: Size, room: float) -> dict[int, Panel]:
             latest = max((where for where, item in body.items.items() if before.get(where) != item), default=latest)
             before = body.items
             is_said_by_server = any(body.title in (card.role, card.badge.text) for card in scene.cards)
-            panels[id(body)] = _tree(body._replace(title="") if is_said_by_server else body, latest, size, room)
+            panels[id(body)] = _tree(
+                body._replace(title="") if is_said_by_server else body, latest, sentence, size, room
+            )
     return panels
 
 
@@ -44,10 +48,12 @@ def height_of(panel: Panel) -> float:
     return max((top + piece.height for _, piece, top in panel), default=0)
 
 
-def _tree(tree: Tree, latest: Path, size: Size, room: float) -> Panel:
+def _tree(tree: Tree, latest: Path, sentence: str, size: Size, room: float) -> Panel:
     shown = sorted(tree.items)
+    mentioned = {where for where, item in tree.items.items() if mentions(sentence, item.chip.text)}
     while len(shown) > (MOST_ITEMS_ON_PHONE if size.is_narrow else MOST_ITEMS):
-        shown.pop(-1 if shown[-1] > latest else 0)
+        others = [where for where in shown if where not in mentioned] or shown
+        shown.remove(others[-1] if others[-1] > latest else others[0])
     title = text(tree.title, size.small, "grey", room)
     panel: Panel = [("title", title, 0)]
     branches = ""
