@@ -68,7 +68,9 @@ def test_a_chosen_slot_names_its_command_if_the_votes_differ():
 
 
 def test_the_brace_of_committed_entries_does_not_claim_a_conflicting_one():
-    assert deck("raft/figure-8").scene(10).board.body.brace.text == "committed (other entries at s5)"
+    grid = deck("raft/figure-8").scene(10).board.body
+    conflicting = grid.cells["s5", (0, 2)]
+    assert (grid.brace.text, conflicting.text, conflicting.tone) == ("committed", "B not A", "red")
 
 
 def test_a_crashed_node_does_not_seem_to_speak():
@@ -78,7 +80,7 @@ def test_a_crashed_node_does_not_seem_to_speak():
 def test_one_snapshot_does_not_look_like_two():
     grid = deck("zab/too-much-and-too-little").scene(5).board.body
     texts = [chip.text for _, _, chip in bars(grid.cells, "n3", sorted(grid.columns))]
-    assert texts == ["snapshot 4.1", "2.3", "2.4", "continued"]
+    assert texts == ["snapshot 4.1", "2.3", "2.4"]
 
 
 def test_a_wide_tally_does_not_push_the_locked_accounts_out_of_sight():

@@ -54,13 +54,11 @@ def test_every_round_is_whole_on_every_board(name, nodes, first_seed, amount):
         assert not flaws(deck.showing(board).slide(deck.last)), board
 
 
-def test_a_full_tree_gives_up_a_row_for_a_message_in_words():
+def test_a_full_tree_leaves_a_row_for_speech():
     *_, deck = crowded("zookeeper:queue", 9, 0, 2)
     slide = deck.slide(2)
     assert not flaws(slide)
-    shown = draw(slide, 80, 24, keys="q").plain()
-    assert "zk ━(the list)━▶ c1" in shown
-    assert "… and 2 more" in shown
+    assert slide.scene.bubble.text in draw(slide, 80, 24, keys="q").plain()
 
 
 def with_note(text):

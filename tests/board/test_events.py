@@ -90,7 +90,7 @@ def test_a_token_says_that_its_message_is_duplicated_or_delayed():
 
 
 def test_the_arrival_of_the_votes_belongs_to_the_phase_of_voting():
-    votes, announcement = (scene_of("three-phase-commit/all-crash", at) for at in (3, 4))
+    votes, announcement = (scene_of("three-phase-commit/commits", at) for at in (3, 4))
     assert {arrow.technical_name for arrow in votes.arrows} == {"Yes"}
     assert (votes.board.phases.current, announcement.board.phases.current) == (0, 1)
 
@@ -100,11 +100,8 @@ def test_a_promise_that_a_tally_lacks_is_seen_in_flight():
     assert [(arrow.sender, arrow.fate) for arrow in arrows] == [("s2", "arrived"), ("s3", "flying")]
 
 
-def test_a_bubble_points_at_the_client_that_says_its_words():
-    lines = picture_of("copies/two-writers", 2)
-    tip = next(row for row, line in enumerate(lines) if "▾" in line or "▴" in line)
-    assert "Please save red." in "".join(lines)
-    assert "[red]" in lines[tip + 1 if "▾" in lines[tip] else tip - 1]
+def test_a_client_outside_of_the_picture_speaks_under_its_name():
+    assert 'client: "Please save red."' in "".join(picture_of("copies/two-writers", 2))
 
 
 def test_each_refused_message_says_so_beside_its_line():

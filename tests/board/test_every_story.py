@@ -39,8 +39,6 @@ OF_THE_RENDERER = """
 """
 LINES = "─│┌┐└┘├┤┬┴┼╌╎┊╭╮╯╰━┃┏┓┗┛┣┫┳┻╋╍╏═║╔╗╚╝▀▄▌▐▖▗▘▝▏▎▍▋▊▉▸◂▴▾∘→↔"
 TO_THE_RIGHT = str.maketrans("◀▲▼◁△▽", "▶▶▶▷▷▷")
-SCROLLED_AWAY = {("multi-paxos/hole", "round 10: 'no-op' is not in sight")}
-"""In this round, a server gets four slots at once, and only two have room beside the three clients."""
 FILLERS = re.compile("the|an?|and|to|of|in|on|at|is|are|has|have|its?|that|for|from|with|now|too|so|but")
 
 
@@ -132,7 +130,6 @@ def unexplained(slide, picture):
 
 def assert_good(story, details=False):
     faults = [f"round {slide.at}: {fault}" for slide in slides_of(story, details) for fault in faults_of(slide)]
-    faults = [fault for fault in faults if (story, fault) not in SCROLLED_AWAY]
     assert not faults, "\n".join(faults)
 
 

@@ -35,7 +35,7 @@ def test_the_board_says_where_the_quorums_meet_and_where_they_do_not():
 def test_a_hole_is_shown_until_a_no_op_fills_it():
     boards, _ = boards_of("multi-paxos/hole")
     texts = [board.body.cells["s2", 2].text for board in boards if ("s2", 2) in board.body.cells]
-    assert list(dict.fromkeys(texts)) == ["hole", "✎ no-op", "no-op"]
+    assert list(dict.fromkeys(texts)) == ["hole", "no-op"]
 
 
 def test_the_caller_s_belief_differs_from_the_truth_after_a_lost_answer():

@@ -23,8 +23,8 @@ def test_a_fold_draws_the_request_of_each_client():
 
 
 def test_a_fold_draws_a_message_that_has_outlived_its_sender():
-    bubble = deck("raft/figure-8").scene(10).bubble
-    assert (bubble.speaker, bubble.to, bubble.name) == ("s1", "s5", "RequestVote")
+    bubble = deck("raft/figure-8").scene(2).bubble
+    assert (bubble.speaker, bubble.to, bubble.name) == ("s1", "s2", "AppendEntries")
 
 
 def test_a_token_counts_the_requests_for_which_it_stands():

@@ -86,3 +86,17 @@ async def test_the_start_page_opens_a_story_and_one_comes_back_to_it() -> None:
         assert (app.preferences.get("story"), app.screen.chosen) == ("paxos/duel", "paxos/duel")
         await burst(app, pilot, "q")
         assert app.return_code == 0
+
+
+@pytest.mark.long
+@on_screen
+async def test_a_large_window_has_the_stage_in_its_middle_and_clicks_follow_it() -> None:
+    async with running(open_session("paxos/one-proposer"), (160, 46), view="board") as (app, pilot):
+        stage = app.board.sheet(110, 32).plain().splitlines()
+        window = app.board.canvas.sheet.plain().splitlines()
+        assert window == [""] * 7 + [(" " * 25 + line).rstrip() for line in stage]
+        x, y = place_of(app, "a2")
+        assert window[y + 1][x:].startswith("│ a2 │")
+        await pilot.click(offset=(x, y))
+        await settled(app, pilot)
+        assert "a2" in app.board.menu.title

@@ -1,7 +1,7 @@
 """Draws the messages of a round as tokens on lines that have no label, and the links that are cut.
 
 `wires.py` finds the ways. A line is heavy if its message has arrived, and dashed otherwise. Its tip tells the fate.
-A faint message has a thin grey line, and is left out if that would cross another.
+A faint message has a thin grey line, and is left out if it finds no clean way.
 """
 
 from __future__ import annotations

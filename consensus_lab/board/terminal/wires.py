@@ -221,9 +221,10 @@ class Router:
         return False
 
     def _is_clean(self, wires: Sequence[Wire]) -> bool:
-        """Whether these wires cross no other line, and have room for the words of their tokens."""
+        """Whether these wires have room for their tokens, and cross nothing. Two lone lines may cross, though."""
         has_words = all(wire.token or not token_text(wire.arrow) for wire in wires)
-        return has_words and all(self.is_free(wire.path) for wire in wires)
+        are_lone_lines = len(wires) + sum(map(len, self.nets)) <= 2
+        return has_words and (are_lone_lines or all(self.is_free(wire.path) for wire in wires))
 
     def _trunks(self, fan: Fan) -> Iterator[int]:
         """The columns in which a fan's trunk could stand, the best first."""
