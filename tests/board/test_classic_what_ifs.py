@@ -19,7 +19,7 @@ def said(deck):
 
 
 def cells(deck):
-    return [chip.text for chip in deck.scene(deck.last).board.body.cells.values()]
+    return [chip.text for chip in deck.scene(deck.last, details=True).board.body.cells.values()]
 
 
 @pytest.mark.parametrize(("ballot", "is_new"), [("1.s1", False), ("2.s3", True)])

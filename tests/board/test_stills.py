@@ -221,13 +221,13 @@ def test_equal_messages_of_successive_steps_leave_from_one_point_and_so_cannot_c
 
 def test_a_table_lines_the_logs_up_by_index_at_the_moment_of_its_note():
     still = still_of(run_of("raft/figure-8"))
-    assert "s1 (leader): 1: t1, 2: t2 A" in in_words(still)
-    assert "s5 (✗ down): 1: t1, 2: t3 B" in in_words(still)
+    assert "s1 (leader): 1: term 1, 2: term 2 A" in in_words(still)
+    assert "s5 (✗ down): 1: term 1, 2: term 3 B" in in_words(still)
     _, body = still_lines(still, 78)
     lines = ["".join(span.text for span in line) for line in body]
     first_row = next(line for line in lines if line.lstrip().startswith("s1 leader"))
     last_row = next(line for line in lines if line.lstrip().startswith("s5 ✗ down"))
-    assert first_row.index("t2 A") == last_row.index("t3 B")
+    assert first_row.index("term 2 A") == last_row.index("term 3 B")
 
 
 def test_a_table_shows_the_tie_of_a_split_vote():

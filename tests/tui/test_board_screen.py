@@ -100,3 +100,13 @@ async def test_a_large_window_has_the_stage_in_its_middle_and_clicks_follow_it()
         await pilot.click(offset=(x, y))
         await settled(app, pilot)
         assert "a2" in app.board.menu.title
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("size", [SMALL, (160, 45)])
+@on_screen
+async def test_only_in_a_large_window_does_a_lecture_ask_for_a_larger_font(size) -> None:
+    async with running(open_session(), size, view="board") as (app, pilot):
+        app.open("lecture/two-phase-commit")
+        await settled(app, pilot)
+        assert ("enlarge the font" in screen_text(app)) == (size != SMALL)

@@ -86,17 +86,18 @@ async def test_the_board_gives_its_verdict_once_and_follows_the_code_that_was_ru
     right = find_lesson("20_commit").read("solution_presumed_commit.py")
     file, (_, trace, _, step) = graded(tmp_path, "20_commit", "1", right.replace("not vote.yes:", "False:"))
     session = open_session(trace, step=int(step))
-    assert board_of(session).count("This violates") == 1
+    verdict = BoardModel(session).slide.scene.brief_alarm[:40]
+    assert board_of(session).count(verdict) == 1
     monkeypatch.setattr("consensus_lab.tui.screens.again.in_terminal", lambda words: None)
     async with running(session) as (app, pilot):
         monkeypatch.setattr(app, "suspend", nullcontext)
         assert isinstance(app.screen, FailureScreen)
         await pilot.press("enter", "A")
-        assert "This violates" in board_of(app.model.session)
+        assert verdict in board_of(app.model.session)
         assert "G debug" in board_of(app.model.session)
         file.write_text(right, encoding="utf-8")
         await pilot.press("A")
-        assert "This violates" not in board_of(app.model.session)
+        assert verdict not in board_of(app.model.session)
         assert "the run is now different" in board_of(app.model.session)
     shutil.rmtree(tmp_path / "work")
 

@@ -51,7 +51,7 @@ def draw_phases(canvas: Canvas, phases: Phases, rows: int) -> None:
 
 def _verdict(verdict: SideVerdict, pointer: str = "") -> Span:
     sign = "✓" if verdict.has_quorum else "✗"
-    return Span(f" {pointer}{sign} {verdict.text} ", "green" if verdict.has_quorum else "amber", bold=True, filled=True)
+    return Span(f" {pointer}{sign} {verdict.text} ", "green" if verdict.has_quorum else "amber", bold=True)
 
 
 def _write_from_right(canvas: Canvas, y: int, line: Line) -> bool:
@@ -59,8 +59,11 @@ def _write_from_right(canvas: Canvas, y: int, line: Line) -> bool:
     return any(canvas.write_if_unused(x, y, *line) for x in range(canvas.width - length_of(line) - 1, -1, -1))
 
 
-def draw_tears(canvas: Canvas, scene: Scene, tears: Sequence[Tear], share: float = 1) -> None:
-    """Draw each tear up to this share of the width. It leaves gaps for the lines that end in it or cross it."""
+def draw_tears(canvas: Canvas, scene: Scene, tears: Sequence[Tear], share: float, is_new: bool) -> None:
+    """Draw each tear up to this share of the width. It leaves gaps for the lines that end in it or cross it.
+
+    Only a new tear is filled, so that an old one does not outshine the event of the round.
+    """
     for place, tear in enumerate(tears):
         end = round(canvas.width * share)
         is_crowded = bool(scene.verdicts)
@@ -69,9 +72,9 @@ def draw_tears(canvas: Canvas, scene: Scene, tears: Sequence[Tear], share: float
             if canvas.write_if_unused(x, tear.y, title):
                 break
         if scene.verdicts and share >= 1:
-            _draw_verdicts(canvas, scene, tear, is_first=place == 0)
+            _draw_verdicts(canvas, scene, tear, is_first=place == 0, is_new=is_new)
         for x in range(end):
-            canvas.write_if_unused(x, tear.y, Span("╲╱"[x % 2], "grey", filled=True))
+            canvas.write_if_unused(x, tear.y, Span("╲╱"[x % 2], "grey", filled=is_new))
 
 
 def _wordings(verdict: SideVerdict) -> list[SideVerdict]:
@@ -81,7 +84,7 @@ def _wordings(verdict: SideVerdict) -> list[SideVerdict]:
     return [verdict, verdict._replace(text=conclusion), verdict._replace(text=shortest)]
 
 
-def _draw_verdicts(canvas: Canvas, scene: Scene, tear: Tear, is_first: bool) -> None:
+def _draw_verdicts(canvas: Canvas, scene: Scene, tear: Tear, is_first: bool, is_new: bool) -> None:
     """Each side has its verdict at the tear above it, except for the first, which has no such tear."""
     verdicts = [(scene.verdicts[tear.below], "▼ ")]
     if is_first:
@@ -91,5 +94,5 @@ def _draw_verdicts(canvas: Canvas, scene: Scene, tear: Tear, is_first: bool) -> 
         spans = [_verdict(each, pointer) for each in _wordings(verdict)]
         spans = [span for span in spans if width_of(span.text) <= fair_share] or spans[-1:]
         spans.append(_verdict(verdict._replace(text=""), pointer))  # its sign and its color say the same
-        if not any(_write_from_right(canvas, tear.y, [span]) for span in spans):
+        if not any(_write_from_right(canvas, tear.y, [span._replace(filled=is_new)]) for span in spans):
             canvas.left_out.append(verdict.text)

@@ -35,9 +35,11 @@ def is_in_two_groups(card: Card, scene: Scene) -> bool:
 
 
 def as_written(card: Card, scene: Scene) -> Card:
-    """A card with the words that the renderer adds. One that has just gone down says so, if it has no facts."""
-    if card.event and card.status == "down" and not card.standing.facts:
-        card = card._replace(badge=card.badge._replace(text=tr("{down}, just now", down=card.badge.text)))
+    """A card with the words that the renderer adds. One that has just gone down says so in its badge."""
+    if card.event and card.status == "down":
+        # Facts need the rest of the room, so they come with the shorter wording.
+        text = tr("✗ crashes") if card.standing.facts else tr("{down}, just now", down=card.badge.text)
+        card = card._replace(badge=card.badge._replace(text=text))
     if is_in_two_groups(card, scene):
         card = _with_facts(card, [Chip(tr("in both"), "amber", new=True), *card.standing.facts])
     return card

@@ -240,7 +240,7 @@ def _draw_body(layout: Layout, index: int, width: int, height: int, moment: Mome
         draw_label(canvas, label)
     was_split = bool(index) and layout.frame.scenes[index - 1].sides == scene.sides
     if moment.split > 0 or was_split:
-        draw_tears(canvas, scene, stage.tears, 1 if was_split else moment.split)
+        draw_tears(canvas, scene, stage.tears, 1 if was_split else moment.split, is_new=not was_split)
     canvas.widen(width)
     if scene.board.beside:
         rows = max(height, 3)
