@@ -26,7 +26,7 @@ from consensus_lab.sim.network import Envelope, Network
 
 
 @dataclass(frozen=True)
-class Stage:
+class SearchStage:
     """One of the stages before the last: search within this bound until the goal holds."""
 
     goal: Predicate
@@ -96,7 +96,7 @@ class Beginning:
 class StageFailed(Exception):
     """A stage did not reach its goal: a limit ended it, a rule raised, or the goal holds in no state."""
 
-    def __init__(self, stage: Stage, search: BreadthFirstSearch) -> None:
+    def __init__(self, stage: SearchStage, search: BreadthFirstSearch) -> None:
         super().__init__(str(stage))
         self.stage = stage
         self.search = search
@@ -144,7 +144,7 @@ class EarlierStages:
     beginning: Beginning
     finished: list[FinishedStage] = field(default_factory=list)
 
-    def run(self, stages: Sequence[Stage], last_bound: Bound) -> tuple[Space, list[int]]:
+    def run(self, stages: Sequence[SearchStage], last_bound: Bound) -> tuple[Space, list[int]]:
         """Return the space of the last stage and the states in which it begins. Raises StageFailed if it has none."""
         bounds = [stage.bound for stage in stages] + [last_bound]
         space = self._space_for(bounds[0])

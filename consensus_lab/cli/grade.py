@@ -168,7 +168,7 @@ def finish(report: Report, notes: list[str], printer: StagePrinter, *, as_json: 
 def open_lesson_or_zip(lesson: str) -> Workbook:
     """Open the workbook that the command's argument names. A zip is unpacked first."""
     if lesson.lower().endswith(".zip") and os.path.isfile(lesson):
-        from consensus_lab.sweep.submissions import unpacked  # Only a zip pays for the imports of sweeps.
+        from consensus_lab.classroom.submissions import unpacked  # Only a zip pays for the imports of sweeps.
 
         lesson = str(unpacked(Path(lesson)))
     return open_workbook(lesson)

@@ -286,7 +286,7 @@ def harm_command(lesson: str, named: str) -> None:
 
     The exit code is 1 if a harmful run is found. It is 3 if none is found, which does not prove that the rule is safe.
     """
-    from consensus_lab.site.browser.grading.harm import search_for_harm  # It loads the model checker.
+    from consensus_lab.steps.harm import search_for_harm  # It loads the model checker.
 
     book = open_workbook(lesson)
     require_started(book)

@@ -539,7 +539,7 @@ class LearnSession:
 
     def _open_harm(self) -> list[str]:
         """Search for a whole run in which the student's rule does harm, and open it. Return the lines to show then."""
-        from consensus_lab.site.browser.grading.harm import search_for_harm  # It loads the model checker.
+        from consensus_lab.steps.harm import search_for_harm  # It loads the model checker.
 
         if self._picture and self._picture.is_whole_run and self._play_command():
             # The failure's own run shows the harm. The command opens it at the failing step, and we begin at the start.

@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 
 import click
 
+from consensus_lab.classroom.class_list import Student, read_class_list
 from consensus_lab.cli import command_with_examples
 from consensus_lab.cli.arguments import PATH, write
 from consensus_lab.cli.progress_line import ProgressLine
@@ -22,7 +23,6 @@ from consensus_lab.problems.catalogue import Kind, all_kinds, kinds_by_chapter, 
 from consensus_lab.problems.formats import article, filled, markdown, moodle_question, page, stamp
 from consensus_lab.problems.problem import ASKING_FOR_SCHEDULE, EDITION, Problem
 from consensus_lab.problems.verdicts import grade, text_of_results
-from consensus_lab.sweep.class_list import Student, read_class_list
 
 LONGEST_STEM = 50
 """The most characters of a student's name and ID that are used for a file's name and for the sheet's seed."""

@@ -11,6 +11,9 @@ from typing import Any
 import click
 
 from consensus_lab.check.wrong_variants import bank
+from consensus_lab.classroom.class_list import identify, read_class_list
+from consensus_lab.classroom.gradebook import Gradebook
+from consensus_lab.classroom.submissions import Submissions, downloaded
 from consensus_lab.cli import exit_on, group_with_examples
 from consensus_lab.cli.arguments import (
     COUNT,
@@ -40,13 +43,10 @@ from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput, read_text, whole_number
 from consensus_lab.sweep import Engine, Pool, Serial, Sweep, Tally, Work
-from consensus_lab.sweep.class_list import identify, read_class_list
 from consensus_lab.sweep.class_page import class_page
-from consensus_lab.sweep.gradebook import Gradebook
 from consensus_lab.sweep.kinds import BOUNDS, common_row
 from consensus_lab.sweep.report import as_csv, as_json, report_lines
 from consensus_lab.sweep.resume import KeptResults
-from consensus_lab.sweep.submissions import Submissions, downloaded
 from consensus_lab.sweep.work import Row
 
 MOST_SEEDS = 10_000_000

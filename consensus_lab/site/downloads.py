@@ -31,7 +31,7 @@ ENGINES = {
         old_versions protocols site.__init__ site.browser site.sources steps.__init__ steps.rerun
     """,
     Role.GRADER: """
-        steps.files steps.methods steps.own_rules steps.replay turns.__init__ turns.files
+        steps.files steps.harm steps.methods steps.own_rules steps.replay turns.__init__ turns.files
         grading net check.lint old_versions.single_call site.browser.grading site.browser.lesson_boards
         check.fuzz.adversary check.fuzz.duel check.fuzz.relay check.fuzz.scene check.fuzz.storms
         check.fuzz.features check.fuzz.moves check.fuzz.search check.fuzz.strategies check.fuzz.turns

@@ -6,13 +6,9 @@ A *sweep* checks a list of items, which are seeds, bounds, wrong variants or stu
 - `engines` and `cluster` are the places where checks can run.
 - `sweep` hands out the items and adds up the results, and `report` prints them.
 - `campaign` spreads the fuzzer's seeds over the workers.
+- `resume` stores the results of a class as they come in, and `class_page` sums up what the class got wrong.
 
-The other modules serve the grading of a whole class:
-
-- `submissions` finds the students' files, and `resume` stores their results as they come in.
-- `list_file` turns a class list into a table, with the help of `cells`, `headings` and `worksheet`.
-- `class_list` reads the students in it, without the `summary_rows`, and matches submissions to them.
-- `gradebook` writes the marks for Moodle or Canvas, and `class_page` sums up what the class got wrong.
+Class lists and the downloads from Moodle or Canvas are read by the package `classroom`.
 """
 
 from consensus_lab.sweep.campaign import ParallelCampaign

@@ -15,11 +15,11 @@ from pathlib import Path
 from string import Template
 from typing import NamedTuple
 
+from consensus_lab.classroom.submissions import Submissions
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import writing
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.sim.trace_files import command
-from consensus_lab.sweep.submissions import Submissions
 from consensus_lab.sweep.sweep import Sweep
 from consensus_lab.sweep.work import Row
 

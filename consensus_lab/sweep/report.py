@@ -8,10 +8,10 @@ import json
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
+from consensus_lab.classroom.class_list import for_each_student
 from consensus_lab.language.escaping import one_line, shortened, spreadsheet_cell
 from consensus_lab.language.line_breaks import columns, padded
 from consensus_lab.language.sentences import tr
-from consensus_lab.sweep.class_list import for_each_student
 from consensus_lab.sweep.sweep import Sweep
 from consensus_lab.sweep.work import Row, Tally
 

@@ -22,10 +22,10 @@ from dataclasses import replace
 from pathlib import Path
 from types import UnionType
 
+from consensus_lab.classroom.submissions import Submissions
 from consensus_lab.grading.workbook import writing
 from consensus_lab.scenarios.remembered import json_object
 from consensus_lab.scenarios.user_files import BadInput, read_text
-from consensus_lab.sweep.submissions import Submissions
 from consensus_lab.sweep.sweep import Sweep
 from consensus_lab.sweep.work import Row, Tally
 

@@ -30,7 +30,7 @@ from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.grading.projects import runs
 from consensus_lab.grading.projects.bank import Answer, hand_in
 from consensus_lab.grading.projects.guards import guarding
-from consensus_lab.grading.pytest_plugin import Submission
+from consensus_lab.grading.pytest_plugin.submission import Submission
 from consensus_lab.scenarios.time_limit import time_limit
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim.trace_files import Filing, filing

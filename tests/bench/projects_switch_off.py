@@ -25,7 +25,8 @@ from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.grading.projects import runs
 from consensus_lab.grading.projects.bank import Answer, hand_in, known_bugs
 from consensus_lab.grading.projects.guards import guarding
-from consensus_lab.grading.pytest_plugin import STAGE_LIMIT, Submission
+from consensus_lab.grading.pytest_plugin.ledger import STAGE_LIMIT
+from consensus_lab.grading.pytest_plugin.submission import Submission
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.scenarios.time_limit import time_limit

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 
 from consensus_lab.cli import plainer
-from consensus_lab.grading.pytest_plugin import trace_name
+from consensus_lab.grading.pytest_plugin.items import trace_name
 from consensus_lab.language import catalogue
 from consensus_lab.language.command_lines import shell_line, shell_word, words_of
 

@@ -13,7 +13,7 @@ from consensus_lab.grading.findings import NotWritten, Refuted, is_requirement, 
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.pictures.failures import names_in, picture_of, taught_in
 from consensus_lab.grading.promises.missing_calls import add_advice
-from consensus_lab.grading.pytest_plugin import first_line, sentence_of
+from consensus_lab.grading.pytest_plugin.items import first_line, sentence_of
 from consensus_lab.grading.reports import command_in
 from consensus_lab.presentation.comparison import Comparison
 from consensus_lab.scenarios.time_limit import rule_limit

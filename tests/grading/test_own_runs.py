@@ -21,8 +21,8 @@ from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.kernel.cast import cast_words
 from consensus_lab.scenarios.replay import recorded_scenario
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.site.browser.grading.harm import search_for_harm
 from consensus_lab.site.browser.grading.own_runs import board_answer
+from consensus_lab.steps.harm import search_for_harm
 from consensus_lab.steps.own_rules import own_board, own_boards, own_command, parts_of
 from consensus_lab.tui.app import SteppingApp
 from consensus_lab.tui.opening import open_session

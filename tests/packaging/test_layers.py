@@ -13,7 +13,7 @@ pytestmark = pytest.mark.long
 
 LAYERS = (
     *("exit_codes", "kernel", "presentation", "sim", "scenarios", "narrator", "net", "check", "board", "on_tcp"),
-    *("grading", "problems", "sweep", "tui", "site", "cli", "old_versions"),
+    *("grading", "problems", "classroom", "sweep", "tui", "site", "site/browser", "cli", "old_versions"),
     *("protocols", "protocols/replicated_log", "protocols/atomic_commit"),
     *("protocols/paxos", "protocols/paxos/teaching", "zookeeper"),
     *(f"zookeeper/{part}" for part in ("wire", "core", "quorum", "on_log", "client", "recipes", "serve", "connect")),
@@ -57,6 +57,7 @@ FORBIDDEN = [
     ("protocols/replicated_log", "from .. import paxos", "replicated_log is not allowed to import"),
     ("zookeeper/serve", "from .. import teaching", "serve is not allowed to import consensus_lab.zookeeper.teaching"),
     ("tui", "from .. import cli", "consensus_lab.tui is not allowed to import consensus_lab.cli"),
+    ("cli", "from ..site import browser", "Only the site imports its code for the browser BROKEN"),
     ("attic", "from .. import kernel", "not listed as layers: - consensus_lab.attic"),
 ]
 

@@ -8,11 +8,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from consensus_lab.classroom.submissions import submissions
 from consensus_lab.grading.packs import ABOUT, FORMAT, VERSION, read_pack
 from consensus_lab.language.legacy_encodings import guess_text
 from consensus_lab.scenarios.user_files import python_source, python_text, read_text
 from consensus_lab.scenarios.user_modules import load_module
-from consensus_lab.sweep.submissions import submissions
 from tests.cli.test_commands import invoke
 
 CHINESE = [

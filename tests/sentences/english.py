@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import inspect
 import re
+from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from functools import cache
 from pathlib import Path
@@ -19,7 +20,7 @@ from consensus_lab.check.linearizability.service import linearizable
 from consensus_lab.check.wrong_variants import bank
 from consensus_lab.cli.grade_report import VERDICTS
 from consensus_lab.grading.lessons import Lesson
-from consensus_lab.grading.pytest_plugin import sentence_of
+from consensus_lab.grading.pytest_plugin.items import sentence_of
 from consensus_lab.grading.stories.questions import stories_of
 from consensus_lab.kernel import Cast, Invariant
 from consensus_lab.kernel.service import ANSWERED
@@ -340,15 +341,20 @@ def _of_file(path: Path, texts: Iterable[str]) -> Iterator[Sentence]:
 
 def _said_in(path: Path) -> Iterator[str]:
     tree = ast.parse(path.read_text(encoding="utf-8"))
-    assigned = [node for node in ast.walk(tree) if isinstance(node, ast.Assign)]
+    nodes = list(ast.walk(tree))
+    assigned = [node for node in nodes if isinstance(node, ast.Assign)]
     named = [(node.lineno, name.id, node.value) for node in assigned if isinstance(name := node.targets[0], ast.Name)]
     constants = {name: value for _, name, value in named}
     in_order = sorted(named, key=lambda assignment: assignment[0])
     of_messages = (value for _, name, value in named if name in ("does", "arrives") and path.name == "messages.py")
     yield from (value.value for value in of_messages if isinstance(value, ast.Constant))
-    for node in ast.walk(tree):
+    assignments = defaultdict(list)
+    for line, name, value in in_order:
+        assignments[name].append((line, value))
+    for node in nodes:
         if isinstance(node, ast.Call):  # several functions may use one name, each for a sentence of its own
-            latest = {name: value for line, name, value in in_order if line < node.lineno}
+            names = [each.id for each in node.args if isinstance(each, ast.Name)]
+            latest = {name: value for name in names for line, value in assignments[name] if line < node.lineno}
             yield from _said(node, constants | latest)
 
 
@@ -409,7 +415,7 @@ def of_checker() -> Iterator[Sentence]:
     for label in ("claim:", "bound:", "searched:", "at risk:", "ended by:", "growing:"):
         yield Sentence(label, "the label of a line")
     yield from (Sentence(said, "a verdict") for said in VERDICTS_OF_SEARCHES)
-    yield from of_code("check", "sweep")
+    yield from of_code("check", "classroom", "sweep")
     yield from _of_claims((ANSWERED, linearizable), "a claim of a service")
     yield from (Sentence(said, "why a claim of a service fails") for said in (*OF_SERVICES, *OF_COMMIT))
     for label in (

@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.classroom.submissions import MOST_OF_A_STUDENT, passed_over, sorted_out, submissions
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.sweep.kinds import broken_promise
-from consensus_lab.sweep.submissions import MOST_OF_A_STUDENT, passed_over, sorted_out, submissions
 from tests.cli.test_commands import invoke
 from tests.sweep.test_submissions import BLANK, sweep
 

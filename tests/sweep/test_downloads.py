@@ -13,15 +13,15 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.classroom.class_list import for_each_student, identify, read_class_list
+from consensus_lab.classroom.gradebook import Gradebook
+from consensus_lab.classroom.submissions import MOST_OF_A_STUDENT, passed_over, sorted_out, submissions, unpacked
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.packs import pack
 from consensus_lab.grading.rerun import graded_as
 from consensus_lab.grading.workbook import start
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.sweep.class_list import for_each_student, identify, read_class_list
-from consensus_lab.sweep.gradebook import Gradebook
 from consensus_lab.sweep.report import unmatched
-from consensus_lab.sweep.submissions import MOST_OF_A_STUDENT, passed_over, sorted_out, submissions, unpacked
 from tests.cli.test_commands import invoke
 from tests.sweep.test_class_results import download, elsewhere, zipped  # noqa: F401 - a fixture
 from tests.sweep.test_submissions import sweep

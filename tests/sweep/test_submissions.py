@@ -7,13 +7,13 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner, Result
 
+from consensus_lab.classroom.submissions import submissions
 from consensus_lab.cli import main
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.packs import pack
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sweep.report import NBGRADER
-from consensus_lab.sweep.submissions import submissions
 
 BLANK = (find_lesson("two-phase-commit").folder / "exercise.py").read_text()
 

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.sweep.submissions import sorted_out, submissions
+from consensus_lab.classroom.submissions import sorted_out, submissions
 from tests.sweep.test_class_results import download, elsewhere, zipped  # noqa: F401 - a fixture
 from tests.sweep.test_downloads import GRADEBOOK, PING, WORKSHEET, listed
 from tests.sweep.test_submissions import hand_in, sweep

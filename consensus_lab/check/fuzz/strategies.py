@@ -26,7 +26,7 @@ from consensus_lab.kernel import Address, Cast
 from consensus_lab.sim import Pick
 
 
-class Trial(NamedTuple):
+class PlannedRuns(NamedTuple):
     """Some runs to be played: one for each seed, with the faults of this schedule."""
 
     schedule: Schedule
@@ -43,7 +43,7 @@ class Strategy(ABC):
         """The name under which the benchmarks count what this strategy has found."""
 
     @abstractmethod
-    def trials(self, cast: Cast, seed_offset: int, played: Counter[str]) -> Iterator[Trial]:
+    def trials(self, cast: Cast, seed_offset: int, played: Counter[str]) -> Iterator[PlannedRuns]:
         """Yield the trials for this cast. The caller adds `seed_offset` to their seeds, if a teacher wants other runs.
 
         A strategy that plays runs itself adds the offset to its own seed, and counts those runs in `played`.
@@ -72,9 +72,9 @@ class RandomFaults(Strategy):
         built_in_plots = [kind for kind in mix_of(self.faults).always if kind in FAULT_SCRIPTS]
         return f"plot {built_in_plots[0]}" if built_in_plots else "random faults"
 
-    def trials(self, cast: Cast, seed_offset: int, played: Counter[str]) -> Iterator[Trial]:
+    def trials(self, cast: Cast, seed_offset: int, played: Counter[str]) -> Iterator[PlannedRuns]:
         schedule = Schedule(name="", sentence="", mixes=(mix_of(self.faults),), seconds=self.seconds)
-        yield Trial(schedule, range(1, self.seeds + 1))
+        yield PlannedRuns(schedule, range(1, self.seeds + 1))
 
 
 class Plot(Strategy):
@@ -99,14 +99,14 @@ class Plot(Strategy):
             function = function.func
         return f"plot {function.__name__}"
 
-    def trials(self, cast: Cast, seed_offset: int, played: Counter[str]) -> Iterator[Trial]:
+    def trials(self, cast: Cast, seed_offset: int, played: Counter[str]) -> Iterator[PlannedRuns]:
         election = time_for_a_turn(cast) / ONE_SECOND
         for index, values in enumerate(product(*self.choices.values())):
             arguments = dict(zip(self.choices, values, strict=True))
             script = partial(self.script, **arguments)
             schedule = Directed("", "", (mix_of(self.faults),), minority_down=False, plot=script, election=election)
             first_seed = 1 + index * self.seeds  # so that each combination has seeds of its own
-            yield Trial(schedule, range(first_seed, first_seed + self.seeds))
+            yield PlannedRuns(schedule, range(first_seed, first_seed + self.seeds))
 
 
 @dataclass(frozen=True)
@@ -125,11 +125,13 @@ class Adversary(Strategy):
     def name(self) -> str:
         return f"search {self.kind.name}"
 
-    def trials(self, cast: Cast, seed_offset: int, played: Counter[str]) -> Iterator[Trial]:
-        yield Trial(SCHEDULES["calm"], [self.seed])  # A search would tell little if the nodes fail without any fault.
+    def trials(self, cast: Cast, seed_offset: int, played: Counter[str]) -> Iterator[PlannedRuns]:
+        yield PlannedRuns(
+            SCHEDULES["calm"], [self.seed]
+        )  # A search would tell little if the nodes fail without any fault.
         search = self.kind(cast, self.ask, self.seed + seed_offset)
         for suspect in search.suspects(self.steps):
-            yield Trial(repeating(suspect.picks, suspect.down), [self.seed], suspect)
+            yield PlannedRuns(repeating(suspect.picks, suspect.down), [self.seed], suspect)
         played.update(games=search.runs, crashes=search.crashes)
 
 

@@ -60,7 +60,7 @@ class TrialStep:
 
 
 @dataclass
-class Trial:
+class TryoutReport:
     """The result of trying a protocol out in simulated runs: every step that was taken, and the problems found."""
 
     lines: list[TrialStep] = field(default_factory=list)
@@ -68,13 +68,13 @@ class Trial:
     repeats: bool = True  # whether every step ended, and did the same when it was repeated
 
 
-def try_out(cast: Cast, *, seeds: int = SEEDS, steps: int = STEPS) -> Trial:
+def try_out(cast: Cast, *, seeds: int = SEEDS, steps: int = STEPS) -> TryoutReport:
     """Play this many seeds with faults, and check every step for hidden inputs.
 
     A rule that raises an exception only ends its seed, because the lint does not look for such bugs. A rule that is
     stopped by the time limit ends the whole trial, because the other seeds would hang in it, too.
     """
-    trial = Trial()
+    trial = TryoutReport()
     checker = StepChecker(trial)
     try:
         for seed in range(1, seeds + 1):
@@ -137,7 +137,7 @@ class SentMessage(NamedTuple):
 class StepChecker:
     """Takes each step twice and compares the results. It also watches the messages that were sent for changes."""
 
-    def __init__(self, trial: Trial) -> None:
+    def __init__(self, trial: TryoutReport) -> None:
         self.trial = trial
         self.sent: dict[int, SentMessage] = {}  # by the id of the message
         # Equal messages can look different, as Vote(True) and Vote(1) do. This maps a message to each of its texts, and

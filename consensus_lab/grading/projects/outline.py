@@ -11,7 +11,7 @@ from consensus_lab.language.line_breaks import summary_line
 from consensus_lab.scenarios.user_files import BadInput
 
 
-class Stage(NamedTuple):
+class ProjectStage(NamedTuple):
     """A milestone of a project, which is a class of tests that is marked `@stage`."""
 
     name: str  # without "Test"
@@ -26,7 +26,7 @@ class DecoratorArguments(NamedTuple):
     keywords: dict[str, Any]
 
 
-def stages_in(tests: ast.Module) -> Iterator[Stage]:
+def stages_in(tests: ast.Module) -> Iterator[ProjectStage]:
     """Yield the stages in order. The tests of an ordinary lesson have none."""
     for node in tests.body:
         if not isinstance(node, ast.ClassDef):
@@ -35,7 +35,7 @@ def stages_in(tests: ast.Module) -> Iterator[Stage]:
         if arguments is not None:
             title = summary_line(ast.get_docstring(node))
             is_extra = bool(arguments.keywords.get("extra"))
-            yield Stage(node.name.removeprefix("Test"), title, is_extra)
+            yield ProjectStage(node.name.removeprefix("Test"), title, is_extra)
 
 
 def decorator_arguments(definition: ast.ClassDef | Function, name: str) -> DecoratorArguments | None:

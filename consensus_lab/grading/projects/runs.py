@@ -36,7 +36,7 @@ from consensus_lab.check.fuzz.report import (
 from consensus_lab.check.fuzz.schedules import SCHEDULES, Schedule
 from consensus_lab.check.fuzz.search import Ask, BaseSearch
 from consensus_lab.check.fuzz.shortening import Player
-from consensus_lab.check.fuzz.strategies import Adversary, Strategy, Trial, repeating
+from consensus_lab.check.fuzz.strategies import Adversary, PlannedRuns, Strategy, repeating
 from consensus_lab.check.incremental import InvariantViolated
 from consensus_lab.check.story import Disagreement
 from consensus_lab.grading.exercise_checks import begin, perform, script
@@ -218,7 +218,7 @@ def survives(
             return
         if isinstance(schedule, str):
             schedule = SCHEDULES[schedule]
-        trial = Trial(schedule, range(1, seeds + 1) if isinstance(seeds, int) else list(seeds))
+        trial = PlannedRuns(schedule, range(1, seeds + 1) if isinstance(seeds, int) else list(seeds))
         raise_stall = _play_trial(all_casts, trial, shrinks=shrinks, cached=cached)
         if raise_stall:
             raise_stall()
@@ -254,7 +254,7 @@ def play_strategy(casts: Sequence[Cast], strategy: Strategy, *, shrinks: bool) -
         raise_stall()
 
 
-def _play_trial(casts: Sequence[Cast], trial: Trial, *, shrinks: bool, cached: bool) -> DeferredFailure | None:
+def _play_trial(casts: Sequence[Cast], trial: PlannedRuns, *, shrinks: bool, cached: bool) -> DeferredFailure | None:
     """Play one run for each seed, and raise Refuted for the first that fails. `survives` explains the options.
 
     If that run only stalls, the function that reports it is returned instead, so that the caller can postpone it.

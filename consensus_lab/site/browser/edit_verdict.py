@@ -1,7 +1,7 @@
 """Judges the rules that a reader has edited in the browser.
 
 The edit must pass a series of trials. A trial is one test: a scripted run, a batch of random runs, or a search of every
-schedule within a bound. `trial_plans` lists them. Some of the searches together form the proof.
+schedule within a bound. `check.trial_plans` lists them. Some of the searches together form the proof.
 
 The verdict is red if a run violates an invariant. It blames the edit only if the original rules pass the same trial,
 because many figures show a protocol that is wrong on purpose. The verdict is green only if all of this holds:
@@ -26,6 +26,18 @@ from typing import NamedTuple
 from consensus_lab.board.style import role_of
 from consensus_lab.check import Ruling, Verdict
 from consensus_lab.check.fuzz.shortening import Player
+from consensus_lab.check.trial_plans import trials_for
+from consensus_lab.check.trials import (
+    RAISES,
+    EditTrial,
+    ExhaustiveTrial,
+    OnProgress,
+    RandomTrial,
+    ScriptedTrial,
+    TrialOutcome,
+    invariants_of,
+    judging,
+)
 from consensus_lab.check.unused_rules import RAN
 from consensus_lab.kernel import CLIENT, Cast, Effect, Force, Node, Note, Process, Send, Start
 from consensus_lab.kernel.context import TimeLimit
@@ -40,18 +52,6 @@ from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.sim import Deliver, Pick, Submit, WorldStep
 from consensus_lab.sim.coverage import Coverage, received_by, watching
 from consensus_lab.site.browser.edited_rules import Edits, Line
-from consensus_lab.site.browser.trial_plans import trials_for
-from consensus_lab.site.browser.trials import (
-    RAISES,
-    ExhaustiveTrial,
-    OnProgress,
-    RandomTrial,
-    ScriptedTrial,
-    Trial,
-    TrialOutcome,
-    invariants_of,
-    judging,
-)
 
 
 def on_the_board(cast: Cast) -> Cast:
@@ -69,7 +69,7 @@ def on_the_board(cast: Cast) -> Cast:
 class EditCheck:
     """Tests the reader's edited rules after one press of the button "Check every schedule".
 
-    Each test is a `Trial`: a scripted run, some random runs, or an exhaustive search. "The proof" is the set of
+    Each test is a `EditTrial`: a scripted run, some random runs, or an exhaustive search. "The proof" is the set of
     searches that must all finish for a green verdict. Use this class only inside `Edits.in_force`.
     """
 
@@ -77,11 +77,13 @@ class EditCheck:
         self.figure = figure
         self.edits = edits
         self.on_progress = on_progress
-        self.passed: dict[Trial, TrialOutcome] = {}
-        self.inherited_failures: list[tuple[Trial, TrialOutcome]] = []  # The original rules fail in these, too.
+        self.passed: dict[EditTrial, TrialOutcome] = {}
+        self.inherited_failures: list[tuple[EditTrial, TrialOutcome]] = []  # The original rules fail in these, too.
         self.lines_run: set[Line] = set()  # the changed lines that ran in any trial
         self.lines_searched: set[Line] = set()  # the changed lines that ran in a search of the proof
-        self.steps_taken: dict[Trial, StepsTaken] = {}  # recorded only if there is a proof, as a green verdict needs
+        self.steps_taken: dict[
+            EditTrial, StepsTaken
+        ] = {}  # recorded only if there is a proof, as a green verdict needs
 
     def finding(self) -> Finding:
         """Run the trials in order until one refutes the edit, and return the verdict."""
@@ -155,7 +157,7 @@ class EditCheck:
                 return True
         return False
 
-    def _outcome_of_edit(self, trial: Trial) -> TrialOutcome:
+    def _outcome_of_edit(self, trial: EditTrial) -> TrialOutcome:
         """Run a trial with the reader's rules, and ignore the invariants that the original rules also violate.
 
         A run stops at its first violation, so an old bug could hide a new one. We therefore repeat the trial without
@@ -185,7 +187,7 @@ class EditCheck:
                 return TrialOutcome()  # The original rules raise too, and unlike an invariant, that cannot be skipped.
             invariants.remove(outcome.broken)
 
-    def _run_and_record(self, trial: Trial, invariants: set[str]) -> TrialOutcome:
+    def _run_and_record(self, trial: EditTrial, invariants: set[str]) -> TrialOutcome:
         """Run a trial with the reader's rules. Record the steps that it takes, and the changed lines that run."""
         RAN.clear()  # Each changed line of the reader's code adds itself to this set when it runs.
         with watching(self.steps_taken[trial]) if self.steps_taken else nullcontext():
@@ -196,7 +198,7 @@ class EditCheck:
             self.lines_searched |= RAN
         return outcome
 
-    def _is_successful_script(self, trial: Trial) -> bool:
+    def _is_successful_script(self, trial: EditTrial) -> bool:
         """Return whether this trial plays a script, and the script succeeds with the original rules.
 
         Only such a script must end the same way after an edit. A script that demonstrates a bug should end differently
@@ -207,7 +209,7 @@ class EditCheck:
         original = self.original_outcome(trial)
         return not original.broken and not original.unmet  # It violates no invariant, and meets every expectation.
 
-    def original_outcome(self, trial: Trial, invariant: str = "") -> TrialOutcome:
+    def original_outcome(self, trial: EditTrial, invariant: str = "") -> TrialOutcome:
         """Return the trial's outcome under the original rules. If `invariant` is named, only that one is checked."""
         if invariant not in trial.original_outcomes:
             with self.edits.suspended():
@@ -215,7 +217,7 @@ class EditCheck:
                 trial.original_outcomes[invariant] = trial.outcome(cast, self.on_progress)
         return trial.original_outcomes[invariant]
 
-    def _refutation(self, trial: Trial, outcome: TrialOutcome, remark: str) -> Finding:
+    def _refutation(self, trial: EditTrial, outcome: TrialOutcome, remark: str) -> Finding:
         """Return a red verdict, with the trial's run as a counterexample that the board can show."""
         cast = self.edits.cast(trial.cast)
         replayed = self._shortened_if_fair(trial, outcome, cast)
@@ -241,7 +243,7 @@ class EditCheck:
             board=trial.scenario.board if isinstance(trial, ScriptedTrial) else "",
         )
 
-    def _shortened_if_fair(self, trial: Trial, outcome: TrialOutcome, cast: Cast) -> TrialOutcome:
+    def _shortened_if_fair(self, trial: EditTrial, outcome: TrialOutcome, cast: Cast) -> TrialOutcome:
         """Replay a failed run, and shorten it unless the shorter run would blame the edit unfairly.
 
         Shortening leaves out deliveries, which amounts to losing messages. So a run is not shortened if the protocol
@@ -257,7 +259,7 @@ class EditCheck:
             return outcome.replayed(cast, shortened=False)
         return replayed
 
-    def _verdict_on_changed_ending(self, trial: Trial, outcome: TrialOutcome, remark: str) -> Finding:
+    def _verdict_on_changed_ending(self, trial: EditTrial, outcome: TrialOutcome, remark: str) -> Finding:
         """Return a neutral verdict that shows a script which ends differently with the reader's rules."""
         headline = tr("Not proved: your change gives this run a different outcome.")
         finding = self._refutation(trial, outcome._replace(headline=headline), remark)
@@ -323,7 +325,7 @@ def _decisions(outcome: TrialOutcome) -> set[str]:
     return decisions | answers
 
 
-def _is_part_of_proof(trial: Trial) -> bool:
+def _is_part_of_proof(trial: EditTrial) -> bool:
     """Return whether this trial is one of the exhaustive searches that must finish before the edit is proved."""
     return isinstance(trial, ExhaustiveTrial) and trial.proves
 

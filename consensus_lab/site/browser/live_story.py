@@ -17,6 +17,7 @@ from consensus_lab.board.branches import leave_story, next_pick, next_round, why
 from consensus_lab.board.deck import Deck, StoryNarration, deck_of, story_narration_of
 from consensus_lab.board.slide import Frame
 from consensus_lab.board.svg.export import StoryFrames, export_rounds, frames_of
+from consensus_lab.check.trials import OnProgress
 from consensus_lab.kernel import Cast, Invariant, Violation
 from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.python_errors import explained
@@ -45,7 +46,6 @@ from consensus_lab.site.browser.edited_rules import Edits, failure_text, line_in
 from consensus_lab.site.browser.offers import experiments_in, offers_in, settings_for
 from consensus_lab.site.browser.repair import shows_harm, verdict_on
 from consensus_lab.site.browser.schedules import cast_named, search, usual_bound
-from consensus_lab.site.browser.trials import OnProgress
 from consensus_lab.steps.rerun import rerun
 
 MOST_STEPS = 20_000

@@ -11,6 +11,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
+from consensus_lab.check.trials import OnProgress
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.python_errors import explained
 from consensus_lab.language.bad_input import BadInput
@@ -23,7 +24,6 @@ from consensus_lab.site.browser.archived_simulators import ArchivedSimulator, ar
 from consensus_lab.site.browser.edited_rules import BadRule, failure_text, line_in_rule
 from consensus_lab.site.browser.links import Edition, NotFetched, edition_of, simulator_of, stories_of
 from consensus_lab.site.browser.live_story import Json, LiveStory
-from consensus_lab.site.browser.trials import OnProgress
 
 _stories: dict[str, LiveStory | ArchivedSimulator] = {}
 """The stories that run live, because the reader has begun to change them, by the id of their figure.

@@ -13,6 +13,8 @@ from typing import Any, NamedTuple
 
 from consensus_lab.check import Ruling, Verdict
 from consensus_lab.check.claims import Always
+from consensus_lab.check.trial_plans import trials_for
+from consensus_lab.check.trials import ExhaustiveTrial, OnProgress
 from consensus_lab.check.verdict import EVERY_CLAIM
 from consensus_lab.check.wrong_variants import bank
 from consensus_lab.kernel import Cast, Invariant, Links
@@ -31,8 +33,6 @@ from consensus_lab.site.browser.edit_verdict import (
     on_the_board,
 )
 from consensus_lab.site.browser.edited_rules import Edits
-from consensus_lab.site.browser.trial_plans import trials_for
-from consensus_lab.site.browser.trials import ExhaustiveTrial, OnProgress
 
 LONGEST_SEARCH = 10.0
 """The time limit of a search in seconds. It applies only once the search has come far: see `trials.SURE_STATES`."""

@@ -11,6 +11,7 @@ import pytest
 from click import unstyle
 from click.testing import CliRunner, Result
 
+from consensus_lab.classroom.submissions import submissions
 from consensus_lab.cli import grade_report, main
 from consensus_lab.cli.learn import present_workbook
 from consensus_lab.cli.learn_session import LearnSession
@@ -22,7 +23,6 @@ from consensus_lab.grading.reports import gradescope, junit
 from consensus_lab.grading.runner.child_process import started
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.sweep.kinds import grade_submission
-from consensus_lab.sweep.submissions import submissions
 
 long = pytest.mark.long
 SMALL = '''

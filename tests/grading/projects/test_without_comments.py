@@ -6,13 +6,13 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.classroom.submissions import submissions
 from consensus_lab.grading.autograder import submission_in
 from consensus_lab.grading.lessons import Lesson, find_lesson, lesson_of, lessons
 from consensus_lab.grading.packs import pack, read_pack
 from consensus_lab.grading.projects.used_files import used_file
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.site.browser.grading.folders import opened
-from consensus_lab.sweep.submissions import submissions
 
 LOG, STORE = find_lesson("log"), find_lesson("store")
 

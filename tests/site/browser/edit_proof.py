@@ -18,6 +18,7 @@ from functools import cache
 from consensus_lab.check import Ruling, explore
 from consensus_lab.check.claims import Always
 from consensus_lab.check.fuzz import Campaign, menu_of
+from consensus_lab.check.trial_plans import variant_of
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.scenarios.catalogue import make_cast, protocols
 from consensus_lab.scenarios.descriptor import descriptor
@@ -25,7 +26,6 @@ from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.site.browser.edited_rules import Edits
 from consensus_lab.site.browser.live_story import as_written
 from consensus_lab.site.browser.schedules import search
-from consensus_lab.site.browser.trial_plans import variant_of
 from tests.site.browser.harmless_edits import HARMLESS
 from tests.site.browser.wrong_edits import Edit, mechanical, offered, ours
 

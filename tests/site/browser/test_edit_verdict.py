@@ -4,10 +4,10 @@ from dataclasses import replace
 
 import pytest
 
+from consensus_lab.check import trial_plans
 from consensus_lab.check.fuzz.simulation import Run
 from consensus_lab.scenarios.catalogue import protocols
 from consensus_lab.scenarios.descriptor import BoundedSearch, built_in
-from consensus_lab.site.browser import trial_plans
 from consensus_lab.site.browser.live_story import as_written
 from consensus_lab.site.browser.schedules import cast_named
 from tests.site.browser.asking import END, changed, opened, searched, source

@@ -7,11 +7,11 @@ from functools import partial
 
 import pytest
 
+from consensus_lab.check.trials import SURE_STATES
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.sim import World
 from consensus_lab.site.browser import schedules
 from consensus_lab.site.browser.live_story import as_written
-from consensus_lab.site.browser.trials import SURE_STATES
 from tests.site.browser.asking import END, START, changed, choices, opened, searched
 
 COMMITS, PAUSED = "two-phase-commit/commits", "zookeeper/holder-paused"

@@ -7,10 +7,10 @@ from base64 import b64decode, b64encode
 
 import pytest
 
+from consensus_lab.classroom.submissions import submissions
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import open_workbook
 from consensus_lab.site.browser.grading.calls import answer
-from consensus_lab.sweep.submissions import submissions
 
 TEXT = find_lesson("ping").read("exercise.py") + "# café\n"
 LOG = find_lesson("21").read("exercise.py")

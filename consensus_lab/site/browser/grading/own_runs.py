@@ -16,9 +16,9 @@ from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.browser import questions
 from consensus_lab.site.browser.edited_rules import Edits
-from consensus_lab.site.browser.grading.harm import search_for_harm
 from consensus_lab.site.browser.lesson_boards import with_prints
 from consensus_lab.site.browser.live_story import LiveStory
+from consensus_lab.steps.harm import search_for_harm
 from consensus_lab.steps.own_rules import own_board
 
 Json = dict[str, Any]

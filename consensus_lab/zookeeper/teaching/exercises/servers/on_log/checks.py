@@ -12,7 +12,7 @@ from consensus_lab.zookeeper.recipes.locks import Lock
 from consensus_lab.zookeeper.teaching.exercises.servers.trial_process import passes
 
 if TYPE_CHECKING:
-    from consensus_lab.grading.pytest_plugin import Submission
+    from consensus_lab.grading.pytest_plugin.submission import Submission
 
 PROGRAM = "consensus_lab.zookeeper.teaching.exercises.servers.on_log.trials"
 PARTS = ("ExclusiveLock", "SturdyLock")

@@ -20,6 +20,7 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
 
+from consensus_lab.classroom import Row
 from consensus_lab.grading.lessons import DEFINED, find_lesson, lesson_of, recognized
 from consensus_lab.grading.packs import ABOUT, read_pack
 from consensus_lab.grading.projects.used_files import companions
@@ -33,7 +34,6 @@ from consensus_lab.scenarios.user_files import (
     read_text,
     read_whole,
 )
-from consensus_lab.sweep.work import Row
 
 
 @dataclass(frozen=True)

@@ -12,6 +12,7 @@ from dataclasses import replace
 from functools import cache
 from typing import Any, NamedTuple
 
+from consensus_lab.check.trials import EditTrial, ExhaustiveTrial, RandomTrial, ScriptedTrial
 from consensus_lab.check.wrong_variants import bank
 from consensus_lab.kernel import Cast, Invariant
 from consensus_lab.kernel.cast import cast_words
@@ -20,7 +21,6 @@ from consensus_lab.scenarios.catalogue import NO_REQUESTS, make_cast, protocol, 
 from consensus_lab.scenarios.descriptor import Protocol, descriptor, descriptor_of
 from consensus_lab.scenarios.scenario import Scenario, load_scenario
 from consensus_lab.scenarios.script import TextScript, read_beats
-from consensus_lab.site.browser.trials import ExhaustiveTrial, RandomTrial, ScriptedTrial, Trial
 
 Words = tuple[tuple[str, str], ...]
 """The parameters of a cast as text, such as ``(("acceptors", "3"), ("nack", "yes"))``."""
@@ -29,10 +29,10 @@ Words = tuple[tuple[str, str], ...]
 class _PlannedTrials(NamedTuple):
     """The trials that a protocol's descriptor asks for, in groups from the cheapest to the most expensive."""
 
-    without_faults: list[Trial]
-    few_random_runs: list[Trial]
-    searches: list[Trial]
-    many_random_runs: list[Trial]
+    without_faults: list[EditTrial]
+    few_random_runs: list[EditTrial]
+    searches: list[EditTrial]
+    many_random_runs: list[EditTrial]
 
 
 class _KnownMistake(NamedTuple):
@@ -43,7 +43,7 @@ class _KnownMistake(NamedTuple):
     search: ExhaustiveTrial | None
 
 
-def trials_for(figure: Scenario, methods: Collection[str]) -> Iterator[Trial]:
+def trials_for(figure: Scenario, methods: Collection[str]) -> Iterator[EditTrial]:
     """Yield the trials for an edit of these methods. Cheap trials, whose runs are easy to follow, come first.
 
     `figure` is the story in whose figure the reader has edited the rules.
@@ -101,7 +101,7 @@ def _planned(protocol_name: str, variant: Words, figure_words: Words) -> _Planne
         random_casts.append((figure_name, figure_cast))
 
     # The `related` searches can only find mistakes. Those under `proof` must all succeed for a green verdict.
-    searches: list[Trial] = []
+    searches: list[EditTrial] = []
     for search in plan.related:
         name, cast = named_cast(search.cast, prefix="related", twice=search.twice)
         searches.append(ExhaustiveTrial(name, cast, search.bound))
@@ -109,7 +109,7 @@ def _planned(protocol_name: str, variant: Words, figure_words: Words) -> _Planne
         name, cast = named_cast(search.cast, twice=search.twice)
         searches.append(ExhaustiveTrial(name, cast, search.bound, proves=True))
 
-    without_faults: list[Trial] = []
+    without_faults: list[EditTrial] = []
     if plan.proof:
         without_faults += [_trial_with_one_request(name, cast) for name, cast in random_casts]
     without_faults += [RandomTrial(name, cast, events=100, faults=False) for name, cast in random_casts]
@@ -117,8 +117,10 @@ def _planned(protocol_name: str, variant: Words, figure_words: Words) -> _Planne
     # Split each cast's budget of simulated events. A quarter is spent before the searches, to find easy mistakes
     # quickly. The rest is spent after them, with other seeds.
     events = plan.events // len(random_casts)
-    few_runs: list[Trial] = [RandomTrial(name, cast, events // 4) for name, cast in random_casts]
-    many_runs: list[Trial] = [RandomTrial(name, cast, events * 3 // 4, first_seed=1_000) for name, cast in random_casts]
+    few_runs: list[EditTrial] = [RandomTrial(name, cast, events // 4) for name, cast in random_casts]
+    many_runs: list[EditTrial] = [
+        RandomTrial(name, cast, events * 3 // 4, first_seed=1_000) for name, cast in random_casts
+    ]
     return _PlannedTrials(without_faults, few_runs, searches, many_runs)
 
 

@@ -17,9 +17,9 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from consensus_lab.classroom.cells import letters, number_in, visible, words
+from consensus_lab.classroom.headings import fields_in
 from consensus_lab.language.sentences import tr
-from consensus_lab.sweep.cells import letters, number_in, visible, words
-from consensus_lab.sweep.headings import fields_in
 
 KNOWN_HEADINGS = (
     ("Identifier", "Grade", "Maximum grade", "Last modified (grade)", "Grade can be changed"),

@@ -81,7 +81,7 @@ class TrialOutcome(NamedTuple):
 
 
 @dataclass(eq=False)
-class Trial(ABC):
+class EditTrial(ABC):
     """One test of the reader's rules on one cast. A link to a counterexample uses `name` to find the cast again."""
 
     name: str
@@ -121,7 +121,7 @@ def judging(cast: Cast, names: Collection[str]) -> Cast:
 
 
 @dataclass(eq=False)
-class ScriptedTrial(Trial):
+class ScriptedTrial(EditTrial):
     """Plays one known schedule: a story, or the script that refutes one of the protocol's wrong variants."""
 
     scenario: Scenario
@@ -181,7 +181,7 @@ class _LenientStage(Stage):
 
 
 @dataclass(eq=False)
-class RandomTrial(Trial):
+class RandomTrial(EditTrial):
     """Plays seeded random runs. They also judge progress: at the end, all faults are repaired and nodes must finish."""
 
     events: int  # the budget of all runs together
@@ -204,7 +204,7 @@ class RandomTrial(Trial):
 
 
 @dataclass(eq=False)
-class ExhaustiveTrial(Trial):
+class ExhaustiveTrial(EditTrial):
     """Lets the model checker search every schedule within a bound."""
 
     bound: Mapping[str, Any]  # the keyword arguments of `explore`, such as {"crashes": 1}

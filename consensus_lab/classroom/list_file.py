@@ -14,13 +14,13 @@ from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 
+from consensus_lab.classroom.cells import letters
+from consensus_lab.classroom.headings import fields_in, fields_of, without_synonyms
+from consensus_lab.classroom.summary_rows import is_remark
+from consensus_lab.classroom.worksheet import Worksheet
 from consensus_lab.language.legacy_encodings import guess_text
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import BadInput, decoded, read_whole
-from consensus_lab.sweep.cells import letters
-from consensus_lab.sweep.headings import fields_in, fields_of, without_synonyms
-from consensus_lab.sweep.summary_rows import is_remark
-from consensus_lab.sweep.worksheet import Worksheet
 
 Rows = list[list[str]]
 

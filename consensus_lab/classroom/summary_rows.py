@@ -6,8 +6,8 @@ import re
 from collections.abc import Container
 from dataclasses import dataclass
 
-from consensus_lab.sweep.cells import letters, words
-from consensus_lab.sweep.headings import fields_of
+from consensus_lab.classroom.cells import letters, words
+from consensus_lab.classroom.headings import fields_of
 
 LABELS = words(
     "Total, Totals, Grand total, Subtotal, Class total, Total students, Total number of students, Number of students, "

@@ -1,4 +1,4 @@
-"""Searches for a whole run in which a student's rule does harm. The terminal uses this search, too.
+"""Searches for a whole run in which a student's rule does harm.
 
 A requirement tests one node, and says what a wrong step could lead to. Here all nodes run the student's rule, in the
 trials that also judge an edited figure: the runs that refute known mistakes, the protocol's stories, and random runs.
@@ -16,6 +16,8 @@ from pathlib import Path
 from types import ModuleType
 from typing import NamedTuple
 
+from consensus_lab.check.trial_plans import trials_for
+from consensus_lab.check.trials import RAISES, EditTrial, ExhaustiveTrial, TrialOutcome
 from consensus_lab.grading.difference_from_library import first_difference, own_classes
 from consensus_lab.grading.findings import Finding, Refuted, title
 from consensus_lab.grading.grade import grade
@@ -36,8 +38,6 @@ from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim.pickers import Seeded
 from consensus_lab.sim.trace_files import Filing, filing
-from consensus_lab.site.browser.trial_plans import trials_for
-from consensus_lab.site.browser.trials import RAISES, ExhaustiveTrial, Trial, TrialOutcome
 from consensus_lab.steps.own_rules import PART, Part, casts_of, class_in_role, further_casts_of, parts_of
 
 NO_RUNS = "The simulator has no place for {name}, so there is no whole run to search."
@@ -150,7 +150,7 @@ def _tests_with_whole_runs(lesson: Lesson, exercise: Exercise) -> Iterator[Calla
 
 def _play(test: Callable[[ModuleType], None], answer: ModuleType) -> None:
     """Run a test under its title, which the sentence about a failed story quotes. Raises Refuted."""
-    from consensus_lab.grading.pytest_plugin import first_line, sentence_of  # Only the tests should load pytest.
+    from consensus_lab.grading.pytest_plugin.items import first_line, sentence_of  # Only the tests should load pytest.
 
     token = title.set(translated(first_line(test) or sentence_of(test.__name__)))
     try:
@@ -159,14 +159,14 @@ def _play(test: Callable[[ModuleType], None], answer: ModuleType) -> None:
         title.reset(token)
 
 
-def _quick_trials(figure: Scenario, part: Part) -> Iterator[Trial]:
+def _quick_trials(figure: Scenario, part: Part) -> Iterator[EditTrial]:
     """Yield the trials for a figure, but no search without a small bound, which would keep the student waiting."""
     for trial in trials_for(figure, part.exercise.rules):
         if not isinstance(trial, ExhaustiveTrial) or "states" in trial.bound:
             yield trial
 
 
-def _trials_of_node(part: Part, student_class: type) -> Iterator[tuple[Trial, Cast]]:
+def _trials_of_node(part: Part, student_class: type) -> Iterator[tuple[EditTrial, Cast]]:
     """Yield the trials for the class of a node, each with its cast in which the student's rule runs."""
     casts = chain(casts_of(part.protocol), further_casts_of(part.protocol))
     usual = next((cast for cast in casts if class_in_role(cast, part.role) is part.base), None)
@@ -184,7 +184,7 @@ def _trials_of_node(part: Part, student_class: type) -> Iterator[tuple[Trial, Ca
                 yield trial, cast
 
 
-def _trials_of_inner_part(part: Part, student_class: type) -> Iterator[tuple[Trial, Cast]]:
+def _trials_of_inner_part(part: Part, student_class: type) -> Iterator[tuple[EditTrial, Cast]]:
     """Yield the trials for an object inside a node. They have the protocol's usual load, which its invariants judge."""
     loaded = make_cast(part.protocol, getattr(protocol(part.protocol), "LOAD", ()))
     for trial in _quick_trials(without_script(loaded), part):
@@ -198,7 +198,7 @@ def _with_class(cast: Cast, role: str, kind: type) -> Cast:
     return replace(changed, requests=cast.requests, invariants=cast.invariants, eventually=cast.eventually)
 
 
-def _harm_in(trial: Trial, cast: Cast, outcome: TrialOutcome) -> Finding | None:
+def _harm_in(trial: EditTrial, cast: Cast, outcome: TrialOutcome) -> Finding | None:
     """The failure of a trial with the student's cast, if it has failed and the student's rule is to blame."""
     if not outcome.broken:
         return None

@@ -13,15 +13,15 @@ from dataclasses import dataclass, field, replace
 from functools import cached_property
 from pathlib import Path
 
+from consensus_lab.classroom import Row
+from consensus_lab.classroom.cells import letters
+from consensus_lab.classroom.headings import FULL_NAME, HEADINGS
+from consensus_lab.classroom.list_file import read_table
+from consensus_lab.classroom.submissions import author, name_and_number
+from consensus_lab.classroom.summary_rows import ListedRow, remark_rows, summary_rows
+from consensus_lab.classroom.worksheet import Identifier, Worksheet
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.sweep.cells import letters
-from consensus_lab.sweep.headings import FULL_NAME, HEADINGS
-from consensus_lab.sweep.list_file import read_table
-from consensus_lab.sweep.submissions import author, name_and_number
-from consensus_lab.sweep.summary_rows import ListedRow, remark_rows, summary_rows
-from consensus_lab.sweep.work import Row
-from consensus_lab.sweep.worksheet import Identifier, Worksheet
 
 CANVAS_EXTRA_ROWS = ("pointspossible", "studenttest", "teststudent")
 """The names in the rows that Canvas adds to a list of real students."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import lru_cache
 
-from consensus_lab.sweep.cells import letters
+from consensus_lab.classroom.cells import letters
 
 HEADINGS = {
     "name": "fullname studentname student name vollstandigername nomcomplet nombrecompleto 姓名 全名 学生姓名 学生",

@@ -1,0 +1,84 @@
+"""The pytest plugin of the lessons. It provides points, the student's classes, time limits, and a log for the grader.
+
+A lesson's conftest.py loads it for plain `pytest`, and `consensus-lab grade` loads it with ``-p``. It is not registered
+as an entry point, so no other run of pytest ever meets it. This module has the fixture and the options.
+
+- `submission` loads the student's file, and `items` reads a test's name, exercise and points.
+- `ledger` limits each test and records its points, in both kinds of run.
+- `logged_run` has the hooks for `grade`. They write the log from which `grading.grade` makes the report.
+- `plain_run` has the hooks for plain pytest, which give it the same verdict as `grade`.
+"""
+
+from __future__ import annotations
+
+import gc
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from consensus_lab.grading.credit.signed_log import Orders, orders_for
+from consensus_lab.grading.findings import title
+from consensus_lab.grading.lessons import lesson_of
+from consensus_lab.grading.pytest_plugin.items import describe_test, trace_name
+from consensus_lab.grading.pytest_plugin.ledger import LIMIT, Ledger
+from consensus_lab.grading.pytest_plugin.logged_run import LoggedRun
+from consensus_lab.grading.pytest_plugin.plain_run import PlainRun
+from consensus_lab.grading.pytest_plugin.submission import Submission, exercise_beside, load
+from consensus_lab.language.catalogue import choose
+from consensus_lab.scenarios.time_limit import in_browser
+from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.sim.trace_files import Filing, filing
+
+# The names under which two of the plugins are registered with pytest.
+LEDGER = "consensus-lab-ledger"
+LOGGED = "consensus-lab-logged-run"
+
+
+@pytest.fixture
+def exercise(request: pytest.FixtureRequest) -> Iterator[Submission]:
+    """The classes of exercise.py: the one being graded, or the one beside the test."""
+    path = exercise_beside(request.path, request.config)
+    traces_folder = Path(request.config.getoption("lab_traces", None) or path.parent / ".consensus-lab")
+    # While the test runs, these context variables tell a failure where to save its trace and what its test is called.
+    filing_token = filing.set(Filing(traces_folder, trace_name(request.node)))
+    title_token = title.set(describe_test(request.node)["name"])
+    logged_run: LoggedRun | None = request.config.pluginmanager.get_plugin(LOGGED)  # None in a plain run of pytest
+    try:
+        # The orders are the grader's settings for this process, such as the methods that the student must write.
+        all_orders = logged_run.orders if logged_run else orders_for(lesson_of(path))
+    except BadInput:  # Plain pytest also runs on a file whose lesson is not known.
+        all_orders = Orders()
+    # The submission can reach this copy of the orders, so it must not contain the key that signs the log.
+    orders = Orders(lesson=all_orders.lesson, bases=all_orders.bases, rules=all_orders.rules)
+    try:
+        module = logged_run.load(path) if logged_run else load(path)
+        yield Submission(path, module, orders)
+    finally:
+        filing.reset(filing_token)
+        title.reset(title_token)
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    group = parser.getgroup("consensus-lab")
+    group.addoption("--lab-exercise", metavar="FILE", help="Test the classes in this file.")
+    group.addoption("--lab-traces", metavar="FOLDER", help="Save the traces of failing runs in this folder.")
+    group.addoption("--lab-log", metavar="FILE", help="Write the log to this file, with a signed event on each line.")
+    group.addoption("--lab-orders", metavar="FILE", help="Read the grader's orders from this file, and delete it.")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    """Register the plugins. Each conftest.py that loads this module calls this again, but they are registered once."""
+    keywords = f"rubric='', hidden=False, seconds={LIMIT:g}, programs=False, server=False, available=True"
+    config.addinivalue_line("markers", f"points(n, {keywords}): the points of a test")
+    if config.pluginmanager.has_plugin(LEDGER) or config.getoption("lab_waits", False):  # see `runner.ready_session`
+        return
+    if not in_browser():
+        choose()  # Choose the language. In a browser, Python has the page's language from its start.
+        gc.set_threshold(20_000)  # At Python's usual 700, garbage collection takes a tenth of a grading.
+    ledger = Ledger()
+    config.pluginmanager.register(ledger, LEDGER)
+    if config.getoption("lab_log", None):
+        config.pluginmanager.register(LoggedRun(ledger, config), LOGGED)
+    else:
+        config.pluginmanager.register(PlainRun(ledger))

@@ -1,0 +1,316 @@
+"""Gives plain `pytest` in a student's folder the verdict of `consensus-lab grade`, by letting `grade` run the tests.
+
+The test_exercise.py in a student's folder is a copy, which may be old or edited, so the lesson's original tests are
+collected in its place. `grade` runs the selected ones in another process, with its usual limits and hash seed, and
+their results are reported here. A test that exists only in the copy runs in this process, and earns no points.
+
+A debugger cannot follow into another process. So under a debugger all tests run here, and the summary says so.
+"""
+
+from __future__ import annotations
+
+import re
+import sys
+from collections.abc import Iterator
+from contextlib import suppress
+from itertools import groupby
+from pathlib import Path
+from types import ModuleType
+from typing import Any, cast
+
+import pytest
+
+from consensus_lab.exit_codes import ExitCode
+from consensus_lab.grading.findings import NotJudged, is_requirement
+from consensus_lab.grading.grade import LESSON_TESTS, GraderFailed, grade, why_not_started
+from consensus_lab.grading.lessons import lesson_of
+from consensus_lab.grading.pytest_plugin.items import line_number
+from consensus_lab.grading.pytest_plugin.ledger import Ledger, ReportWrapper
+from consensus_lab.grading.pytest_plugin.submission import exercise_beside
+from consensus_lab.grading.reports import Report, Result, lending, without_repeats
+from consensus_lab.grading.runner.events import CollectedTest
+from consensus_lab.grading.workbook import Workbook
+from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.scenarios.user_modules import load_module
+
+DIFFERS = (
+    "Your test_exercise.py is older than the lesson's, or has been changed. The points come from the lesson's own "
+    "tests, as with 'consensus-lab grade'. To run a test that you have changed, rename it."
+)
+NOT_IN_THE_LESSON = (
+    "Some tests with points failed, but they are not the lesson's own and do not count. 'pytest -rx' shows why."
+)
+IN_THIS_PROCESS = "These tests ran in pytest's own process, so 'consensus-lab grade' may give a different score."
+STOPPED = "pytest stopped at a failure, so the points for later tests are missing here."
+DEBUGS = re.compile(r"^[^#\n]*\b(breakpoint|set_trace)\(", re.MULTILINE)
+"""Matches a call of `breakpoint` or `set_trace` that is not commented out."""
+
+
+class PlainRun:
+    """The hooks of a plain run of pytest, which may cover several folders. The `ledger` adds up the points."""
+
+    def __init__(self, ledger: Ledger) -> None:
+        self._ledger = ledger
+        # The keys of these three dictionaries are the paths of the student's copies of test_exercise.py.
+        self._workbooks: dict[Path, Workbook] = {}  # the student's files that `grade` is to test
+        self._changed_copies: dict[Path, str] = {}  # the module name of each copy that differs from the original
+        self._reports: dict[Path, Report] = {}  # what `grade` has returned
+        self._notes: list[str] = []  # sentences for the summary at the end
+        self._is_conclusive = True
+
+    # -- collecting --------------------------------------------------------------------------------------------------
+
+    def pytest_pycollect_makemodule(self, module_path: Path, parent: pytest.Collector) -> pytest.Module | None:
+        """Collect the lesson's own tests in place of a student's copy. With None, pytest collects a file as usual."""
+        if module_path.name != LESSON_TESTS:
+            return None
+        exercise = exercise_beside(module_path, parent.config)
+        try:
+            book = Workbook(lesson_of(exercise), _relative_to_cwd(exercise))
+        except BadInput as error:  # `grade` refuses this file
+            if not exercise.exists():
+                raise parent.CollectError(str(error)) from None
+            self._notes += [str(error), tr(IN_THIS_PROCESS)]
+            return None
+        if _is_debugged(parent.config, exercise):
+            self._notes.append(tr(IN_THIS_PROCESS))
+        else:
+            self._workbooks[module_path] = book
+        module: pytest.Module = pytest.Module.from_parent(parent, path=module_path)
+        is_students_copy = (book.lesson.folder / LESSON_TESTS).resolve() != module_path.resolve()
+        if is_students_copy:
+            module.obj = self._tests_to_collect(module, book)
+            return module
+        # The file is the lesson's original. It is imported here, so that an error in it is not blamed on the student.
+        module_or_error = _import_tests(module)
+        if isinstance(module_or_error, str):
+            self._note_inconclusive(why_not_started(book.lesson, module_or_error))
+            module.obj = ModuleType(LESSON_TESTS)  # an empty module, so that nothing is collected
+        return module
+
+    def _tests_to_collect(self, copy: pytest.Module, book: Workbook) -> ModuleType:
+        """The module to collect for a student's copy: the lesson's tests, plus any that only the copy has."""
+        try:
+            lesson_tests = load_module(book.lesson.folder / LESSON_TESTS)
+        except BadInput as error:
+            self._note_inconclusive(why_not_started(book.lesson, str(error)))
+            return ModuleType(LESSON_TESTS)
+        is_unchanged = read_text(copy.path, "replace").splitlines() == book.lesson.read(LESSON_TESTS).splitlines()
+        if is_unchanged:
+            return lesson_tests
+        self._notes.append(tr(DIFFERS))
+        module_or_error = _import_tests(copy)
+        if isinstance(module_or_error, str):
+            self._notes.append(f"{_relative_to_cwd(copy.path)}: {module_or_error}")
+            return lesson_tests
+        self._changed_copies[copy.path] = module_or_error.__name__
+        return _merged_tests(lesson_tests, module_or_error)
+
+    @pytest.hookimpl(wrapper=True, tryfirst=True)
+    def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> Iterator[None]:
+        """Reorder the tests. The sorts are stable, so tests of the same kind keep their order."""
+        yield
+        # In each class, the property-based tests come first, because their failures have the clearest messages.
+        reordered: list[pytest.Item] = []
+        for _, tests_of_class in groupby(items, key=lambda item: item.parent):
+            reordered += sorted(tests_of_class, key=is_requirement, reverse=True)
+        # The tests that `grade` runs go to the front. They bypass pytest's setup and teardown, so the fixtures of an
+        # ordinary test just before them would not be torn down properly.
+        items[:] = sorted(reordered, key=self._counts_for_lesson, reverse=True)
+
+    def _counts_for_lesson(self, item: pytest.Item) -> bool:
+        """Whether this test is worth points and is one of the lesson's originals, and not one that a student added."""
+        is_counted = item.path.name == LESSON_TESTS and item.nodeid in self._ledger.graded_tests
+        return is_counted and not self._is_only_in_copy(item)
+
+    def _is_only_in_copy(self, item: pytest.Item) -> bool:
+        """Whether this test is defined only in the student's copy of test_exercise.py."""
+        module_of_copy = self._changed_copies.get(item.path)  # the name of its module, or None if the copy is unchanged
+        return isinstance(item, pytest.Function) and item.function.__module__ == module_of_copy
+
+    def _is_run_by_grader(self, item: pytest.Item) -> bool:
+        """Whether `grade` runs this test in another process."""
+        return item.path in self._workbooks and self._counts_for_lesson(item)
+
+    # -- running -----------------------------------------------------------------------------------------------------
+
+    def pytest_runtest_protocol(self, item: pytest.Item) -> bool | None:
+        """Report the result that `grade` has found for a test, as if pytest had run it. With None, pytest runs it."""
+        if not self._is_run_by_grader(item):
+            return None
+        item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
+        if item.path not in self._reports:  # At the first test of a file, all its selected tests are graded at once.
+            self._reports[item.path] = self._grade_file(item.path, item.session)
+        keywords: dict[str, Any] = dict.fromkeys(item.keywords, 1)
+        for phase in ("setup", "call", "teardown"):
+            test_report = pytest.TestReport(
+                item.nodeid, item.location, keywords, outcome="passed", longrepr=None, when=phase
+            )
+            if phase == "call":
+                _copy_result(test_report, item, self._reports[item.path])
+            item.ihook.pytest_runtest_logreport(report=test_report)
+        item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
+        return True  # This tells pytest that the test has been dealt with.
+
+    def _grade_file(self, path: Path, session: pytest.Session) -> Report:
+        """Grade all selected tests of this file. The report is empty if the grader could not be started."""
+        tests = [_id_in_grader(item) for item in session.items if item.path == path and self._is_run_by_grader(item)]
+        try:
+            # `own_work` removes the points for exercises that the library's code has solved.
+            report = grade(self._workbooks[path], selected=tests).own_work()
+        except BadInput as error:
+            pytest.exit(str(error), ExitCode.BAD_INPUT)
+        except GraderFailed as error:
+            self._note_inconclusive(str(error))
+            return Report(lesson="", submission="", results=())
+        # The summary explains lost points: exercises that the file lacks, that the library solved, or that are unsafe.
+        self._notes += [result.message for result in report.results if result.status == "absent"]
+        self._notes += lending(report)  # the exercises that the library's code has solved
+        self._notes += report.halved  # those whose points are halved for a safety violation
+        self._notes += report.warnings
+        for result in report.results:
+            if result.status == "unjudged":
+                self._note_inconclusive(result.message)
+        return report
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_makereport(self, item: pytest.Item, call: pytest.CallInfo[None]) -> ReportWrapper:
+        """Adjust the result of a test that has run in pytest's own process."""
+        report = yield
+        if call.excinfo is None:
+            return report
+        if call.excinfo.errisinstance(NotJudged):
+            self._note_inconclusive(str(call.excinfo.value))
+        elif report.failed and self._is_only_in_copy(item) and item.get_closest_marker("points"):
+            # The lesson may have dropped this test because it was wrong, so its failure is reported as expected.
+            report.outcome = "skipped"
+            report.wasxfail = str(call.excinfo.value).partition("\n")[0]
+            self._notes.append(tr(NOT_IN_THE_LESSON))
+        return report
+
+    def _note_inconclusive(self, reason: str) -> None:
+        """Make the whole run end with the exit code INCONCLUSIVE, and add the reason to the summary."""
+        self._notes.append(reason)
+        self._is_conclusive = False
+
+    # -- the end -----------------------------------------------------------------------------------------------------
+
+    def pytest_sessionfinish(self, session: pytest.Session) -> None:
+        """Set the exit code. Then reduce the ledger to the lesson's selected tests, whose points the summary shows."""
+        is_all_left_out = self._ledger.left_out and session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED
+        if not self._is_conclusive or is_all_left_out:
+            session.exitstatus = ExitCode.INCONCLUSIVE
+        if session.shouldfail:
+            self._notes.append(tr(STOPPED))
+        selected = getattr(session, "items", ())  # The attribute may be missing if pytest stops early.
+        counted = [item.nodeid for item in selected if self._counts_for_lesson(item)]
+        self._ledger.graded_tests = {test: self._ledger.graded_tests[test] for test in counted}
+
+    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
+        """Print the points of each exercise, the total, and the notes."""
+        tests = list(self._ledger.graded_tests.values())
+        if tests:
+            terminalreporter.section("points")
+            for heading in without_repeats(test["title"] for test in tests):
+                earned, worth = self._points_of([test for test in tests if test["title"] == heading])
+                terminalreporter.write_line(f"{earned:>4g} of {worth:<4g} {heading}")
+            # The total leaves out a project's optional stages, unless nothing else was run.
+            required = [test for test in tests if not test["extra"]]
+            earned, worth = self._points_of(required or tests)
+            terminalreporter.write_line(tr("{earned:>4g} of {worth:<4g} in all", earned=earned, worth=worth))
+        for sentence in without_repeats(self._ledger.left_out + self._notes):
+            terminalreporter.write_line(sentence)
+
+    def _points_of(self, tests: list[CollectedTest]) -> tuple[float, float]:
+        """Return the points that these tests have earned, and the points that they are worth."""
+        earned = sum(self._ledger.earned.get(test["id"], 0.0) for test in tests)
+        worth = sum(test["points"] for test in tests)
+        return earned, worth
+
+    def pytest_unconfigure(self, config: pytest.Config) -> None:
+        """After pytest's own last line, print the command that shows the first failure."""
+        if not config.pluginmanager.get_plugin("terminalreporter"):
+            return
+        for report in self._reports.values():
+            for result in report.results:
+                if result.can_be_repeated:
+                    for line in report.way_to_see(result):
+                        config.get_terminal_writer().line(line)
+                    return
+
+
+def _import_tests(tests: pytest.Module) -> ModuleType | str:
+    """Import a file of tests. Returns the module, or a description of the error that ended the import."""
+    try:
+        return cast(ModuleType, tests.obj)  # Reading this property makes pytest import the file.
+    except Exception as error:
+        cause = error.__cause__ or error
+        return f"{type(cause).__name__}: {cause}"
+
+
+def _merged_tests(lesson_tests: ModuleType, student_tests: ModuleType) -> ModuleType:
+    """A module with all the lesson's tests, and with those of the student's that have other names."""
+    merged = ModuleType(lesson_tests.__name__)
+    vars(merged).update(vars(student_tests))
+    vars(merged).update(vars(lesson_tests))
+    for name, lesson_class in vars(lesson_tests).items():
+        student_class = vars(student_tests).get(name)
+        if name.startswith("Test") and isinstance(lesson_class, type) and isinstance(student_class, type):
+            # Both files have this class, so the student's additional methods go into a subclass of the lesson's.
+            additions = {key: member for key, member in vars(student_class).items() if not hasattr(lesson_class, key)}
+            additions["__doc__"] = lesson_class.__doc__
+            setattr(merged, name, type(name, (lesson_class,), additions))
+    return merged
+
+
+def _copy_result(test_report: pytest.TestReport, item: pytest.Item, report: Report) -> None:
+    """Copy the result of a test from the grader's `report` into pytest's `test_report`, which begins as passed."""
+    matches = [result for result in report.results if result.id == _id_in_grader(item)]
+    if not matches:
+        _mark_skipped(test_report, item, tr("not judged"))
+        return
+    result = matches[0]
+    if _fails_the_grading(result, report):
+        test_report.outcome = "failed"
+        test_report.longrepr = result.message
+    elif result.status != "pass":
+        _mark_skipped(test_report, item, result.message)
+    test_report.duration = result.duration
+    test_report.user_properties = [("earned", result.earned)]
+    if result.printed:
+        test_report.sections = [("Captured stdout call", result.printed)]
+
+
+def _fails_the_grading(result: Result, report: Report) -> bool:
+    """Whether this result makes `grade` fail. A project's optional test does so only if no required test was run."""
+    if result.status in ("pass", "absent", "unjudged"):
+        return False
+    ran_only_optional_stages = all(other.extra for other in report.results)
+    return not result.is_optional or ran_only_optional_stages
+
+
+def _mark_skipped(test_report: pytest.TestReport, item: pytest.Item, reason: str) -> None:
+    test_report.outcome = "skipped"
+    test_report.longrepr = (str(item.path), line_number(item), reason)
+
+
+def _id_in_grader(item: pytest.Item) -> str:
+    """The test's id without its folder, as the grader's process has it: ``test_exercise.py::TestVoter::test_yes``."""
+    return f"{LESSON_TESTS}::{item.nodeid.partition('::')[2]}"
+
+
+def _relative_to_cwd(path: Path) -> Path:
+    """A path as the student would type it, for messages. It stays as it is if it is outside the working folder."""
+    with suppress(ValueError):
+        return path.relative_to(Path.cwd())
+    return path
+
+
+def _is_debugged(config: pytest.Config, exercise: Path) -> bool:
+    """Whether the student wants to stop in a debugger, or to see at once what the code prints (``pytest -s``)."""
+    asks_for_pdb = config.getoption("usepdb", False) or config.getoption("trace", False)
+    is_in_debugger = sys.gettrace() is not None or "pydevd" in sys.modules  # pydevd is the debugger of many editors.
+    has_breakpoint = DEBUGS.search(read_text(exercise, "replace"))
+    shows_output = config.getoption("capture", None) == "no"
+    return bool(asks_for_pdb or is_in_debugger or has_breakpoint or shows_output)
