@@ -24,6 +24,7 @@ from consensus_lab.board.changes import (
     with_restarted_nodes,
 )
 from consensus_lab.board.focus import focused
+from consensus_lab.board.focus.event import without_leftovers
 from consensus_lab.board.rounds import LATE, Sorter
 from consensus_lab.board.slide import Arrow, Frame, Scene, Slide
 from consensus_lab.board.style import elected_leaders, style_of
@@ -384,7 +385,11 @@ class Deck:
         question = self._question_after(at)
         if question:
             texts += [question.question, *question.answers]
-        return focused(scene, texts)
+        scene = focused(scene, texts)
+        # A viewer who has to predict or choose what happens next must see what is in flight.
+        if details or question or self.rounds[at].on_branch:
+            return scene
+        return without_leftovers(scene, is_narrated=bool(self.narration(at)))
 
     def _stale_thought(self, at: int, details: bool) -> Thought | None:
         """The thought that is no news in the round `at`. A thought is drawn when the reader can first see it."""

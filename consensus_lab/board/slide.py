@@ -106,6 +106,12 @@ class Scene:
     brief_alarm: str = ""  # `alarm` for a small picture: what has gone wrong, without the names of invariants
     event: str = ""  # says that the network was repaired in this round
 
+    @property
+    def drawn_cuts(self) -> list[tuple[Address, Address]]:
+        """The cut links that get a line. Beside messages, the idle ones are only listed below the picture."""
+        used = [{arrow.sender, arrow.to} for arrow in self.arrows if not arrow.is_faint]
+        return [link for link in sorted(self.cuts) if self.details or not used or set(link) in used]
+
     def is_lost_in_crash(self, arrow: Arrow) -> bool:
         """Whether a message is lost because its receiver has crashed in this round. The crash is then the event."""
         crashed = [card.name for card in self.cards if card.status == "down" and card.event]

@@ -15,7 +15,7 @@ from consensus_lab.board.text import width_of
 from consensus_lab.board.topics import Topics
 from consensus_lab.kernel import CLIENT
 from consensus_lab.narrator.rounds import FAILURES
-from consensus_lab.presentation.picture import Chip, Thought, tone_of
+from consensus_lab.presentation.picture import Chip, Standing, Thought, tone_of
 from consensus_lab.scenarios.time_limit import PATIENCE, time_limit
 
 LONGEST_NAME = 8
@@ -94,15 +94,21 @@ def _most_telling_arrow(scene: Scene) -> Arrow | None:
     speech_counts = Counter(arrow.speech for arrow in candidates)
     tallied_slots = {card.standing.tally.slot for card in scene.cards if card.standing.tally} - {None}
 
-    def importance(arrow: Arrow) -> tuple[bool, bool, bool, bool, bool, bool, int]:
+    def importance(arrow: Arrow) -> tuple[int, ...]:
         return (
             not arrow.is_routine or (has_only_sent and arrow.is_always_drawn),
             arrow.to == CLIENT,  # the answer to a request is what the whole run is for
             arrow.fate in ("arrived", "refused"),  # it has caused what the picture shows
             not arrow.is_surplus,
             arrow.sender not in down,
+            _changes_a_tally(arrow, scene),
             arrow.slot in tallied_slots,  # the bubble and the tally are about the same thing
             speech_counts[arrow.speech],  # it speaks for most of the tokens
         )
 
     return max(candidates, key=importance, default=None)
+
+
+def _changes_a_tally(arrow: Arrow, scene: Scene) -> bool:
+    tally = scene.board.standings.get(arrow.to, Standing()).tally
+    return tally is not None and arrow.sender in (*tally.newly_counted, *tally.against)

@@ -16,8 +16,39 @@ def with_one_event(scene: Scene) -> Scene:
     main = _main_arrow(scene)
     arrows = tuple(arrow._replace(is_faint=not _belongs_to(main, arrow, scene)) for arrow in scene.arrows)
     bright = [arrow for arrow in arrows if not arrow.is_faint]
-    cards = tuple(_without_other_tally(card, bright) for card in scene.cards)
-    return replace(scene, arrows=arrows, cards=cards)
+    cards = [_without_other_tally(card, bright) for card in scene.cards]
+    return replace(scene, arrows=arrows, cards=_with_tallies_of_receivers(cards, bright))
+
+
+def without_leftovers(scene: Scene, *, is_narrated: bool) -> Scene:
+    """Leave out the older messages that are still in flight, unless they help to understand this round.
+
+    They do if they are the rest of the round's own wave. They also do if all of them are of one class, and either the
+    round has no messages of its own or it has narration, which may speak of them.
+    """
+    bright = [arrow for arrow in scene.arrows if not arrow.is_faint]
+    older_kinds = {arrow.kind for arrow in scene.arrows if arrow.is_earlier}
+    if len(older_kinds) == 1 and (is_narrated or not bright):
+        return scene
+    arrows = [arrow for arrow in scene.arrows if not arrow.is_earlier or _is_rest_of_wave(arrow, bright)]
+    return replace(scene, arrows=tuple(arrows))
+
+
+def _is_rest_of_wave(older: Arrow, wave: Sequence[Arrow]) -> bool:
+    alike = [arrow for arrow in wave if arrow.kind is older.kind]
+    return any(arrow.to == older.to or (arrow.sender, arrow.label) == (older.sender, older.label) for arrow in alike)
+
+
+def _with_tallies_of_receivers(cards: Sequence[Card], bright: Sequence[Arrow]) -> tuple[Card, ...]:
+    """If the arrows lead to a node that counts them, hide the tallies of the nodes that receive nothing."""
+    receivers = {arrow.to for arrow in bright if arrow.fate == "arrived"}
+    if not any(card.standing.tally and card.name in receivers for card in cards):
+        return tuple(cards)
+    return tuple(card if card.name in receivers else _without_tally(card) for card in cards)
+
+
+def _without_tally(card: Card) -> Card:
+    return card._replace(standing=card.standing._replace(tally=None))
 
 
 def _main_arrow(scene: Scene) -> Arrow | None:
@@ -75,9 +106,7 @@ def _without_other_tally(card: Card, arrows: Sequence[Arrow]) -> Card:
     # A full tally still explains why a late answer changes nothing.
     is_old_news = tally.reached and not tally.newly_counted and tally.about.isdisjoint(received)
     is_about_others = bool(tally.about and exchanged) and tally.about.isdisjoint(exchanged)
-    if is_old_news or is_about_others:
-        return card._replace(standing=card.standing._replace(tally=None))
-    return card
+    return _without_tally(card) if is_old_news or is_about_others else card
 
 
 def with_surplus_explained(scene: Scene) -> Scene:

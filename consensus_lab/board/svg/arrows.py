@@ -62,7 +62,7 @@ def cut_links(scene: Scene) -> list[tuple[str, str]]:
     """The cuts that are drawn as lines. A link that is cut in both directions is listed once."""
     if scene.sides:
         return []
-    return [(sender, to) for sender, to in sorted(scene.cuts) if sender < to or (to, sender) not in scene.cuts]
+    return [(sender, to) for sender, to in scene.drawn_cuts if sender < to or (to, sender) not in scene.cuts]
 
 
 def exchange_of(scene: Scene) -> dict[str, Arrow | None]:

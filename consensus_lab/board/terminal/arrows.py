@@ -226,7 +226,7 @@ def _route_cuts(router: Router, scene: Scene) -> None:
     seats = router.stage.seats
     busy = {frozenset((arrow.sender, arrow.to)) for arrow in scene.arrows if arrow.fate in ("lost", "held")}
     cuts = []
-    for sender, to in sorted(scene.cuts):
+    for sender, to in scene.drawn_cuts:
         is_two_way = (to, sender) in scene.cuts
         if frozenset((sender, to)) not in busy and not (is_two_way and sender > to):
             kind = TwoWayCut if is_two_way else OneWayCut

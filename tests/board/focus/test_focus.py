@@ -1,6 +1,7 @@
 """A picture is about one event, and has two lines beside each node."""
 
 from consensus_lab.board.focus import focused
+from consensus_lab.board.focus.event import without_leftovers
 from consensus_lab.board.focus.words import lines_of
 from consensus_lab.board.slide import Arrow, Bubble, Card, Scene
 from consensus_lab.kernel import CLIENT
@@ -75,3 +76,11 @@ def test_the_details_keep_everything_and_explain_a_surplus_answer():
 def test_a_reply_that_has_no_round_of_its_own_is_as_bright_as_its_request():
     reply = arrow("a", "b", "Done", is_routine=True, is_always_drawn=True)
     assert bright(picture(arrow("b", "a", "Store"), reply)) == [("b", "Store"), ("a", "Done")]
+
+
+def test_an_older_message_stays_only_in_its_wave_or_beside_narration():
+    scene = picture(arrow("b", "a", "Yes"), arrow("b", "c", "Store", is_earlier=True))
+    assert without_leftovers(scene, is_narrated=False).arrows == scene.arrows[:1]
+    assert without_leftovers(scene, is_narrated=True) == scene
+    wave = picture(arrow("b", "a", "Yes"), arrow("c", "a", "Yes", is_earlier=True))
+    assert without_leftovers(wave, is_narrated=False) == wave
