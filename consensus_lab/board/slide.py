@@ -109,8 +109,10 @@ class Scene:
     @property
     def drawn_cuts(self) -> list[tuple[Address, Address]]:
         """The cut links that get a line. Beside messages, the idle ones are only listed below the picture."""
-        used = [{arrow.sender, arrow.to} for arrow in self.arrows if not arrow.is_faint]
-        return [link for link in sorted(self.cuts) if self.details or not used or set(link) in used]
+        if self.details or all(arrow.is_faint for arrow in self.arrows):
+            return sorted(self.cuts)
+        blocking = [{arrow.sender, arrow.to} for arrow in self.arrows if (arrow.sender, arrow.to) in self.cuts]
+        return [link for link in sorted(self.cuts) if set(link) in blocking]
 
     def is_lost_in_crash(self, arrow: Arrow) -> bool:
         """Whether a message is lost because its receiver has crashed in this round. The crash is then the event."""

@@ -30,7 +30,7 @@ def bright(scene):
 
 
 def test_answers_of_both_kinds_are_one_event_and_other_messages_are_faint():
-    scene = picture(arrow("b", "a", "Yes"), arrow("c", "a", "No"), arrow("b", "c", "Store"))
+    scene = picture(arrow("b", "a", "Yes"), arrow("c", "a", "No"), arrow("c", "b", "Store"))
     assert bright(scene) == [("b", "Yes"), ("c", "No")]
 
 
