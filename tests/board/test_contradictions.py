@@ -18,7 +18,7 @@ def tally_at(scene, node):
 
 
 def test_a_commit_in_flight_does_not_look_like_a_write():
-    arrows = deck("zab/commits-in-the-queue").scene(5).arrows
+    arrows = deck("zab/commits-in-the-queue").scene(5, details=True).arrows
     assert {arrow.to: (arrow.token.label, arrow.token.text) for arrow in arrows} == {
         "n1": ("", "store 1.2"),
         "n2": ("commit", "1.2"),

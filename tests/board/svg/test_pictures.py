@@ -147,7 +147,7 @@ def test_faults_are_explained_and_carry_data_for_scripts(size):
     cards = (Card("n1", "", Chip()), Card("n2", "", Chip("down"), "down"), *(Card(n, "", Chip()) for n in ("n3", "n4")))
     arrows = tuple(Arrow("n1", to, "Accept red", "Accept", fate) for to, fate in fates.items())
     cuts = frozenset({("n1", "n2"), ("n2", "n1"), ("n3", "n4")})
-    reading = read(Scene(Board({}, log([], 0)), cards, arrows, cuts), size)
+    reading = read(Scene(Board({}, log([], 0)), cards, arrows, cuts, details=True), size)
     assert {part.get("data-to"): part.get("data-fate") for part in reading.with_class("arrow")} == fates
     assert [part.get("data-node") for part in reading.with_class("node") if part.get("data-status") == "down"] == ["n2"]
     heads = {cut.get("data-from"): any("tip" in classes_of(each) for each in cut) for cut in reading.with_class("cut")}
