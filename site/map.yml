@@ -195,14 +195,6 @@ in-practice:
   emblem: >-
     <rect x="6" y="4" width="76" height="48" rx="3"/> <path d="M18 19l9 8-9 8"/>
     <rect class="full" x="35" y="32" width="20" height="4" rx="3"/>
-testing:
-  en: Does it survive an expired session?
-  zh: 会话过期、响应丢失时，我的程序还对吗？
-  emblem: >-
-    <path d="M6 10l4 4 8-9M6 28l4 4 8-9"/> <path class="lost" d="M8 42l8 8m0-8l-8 8"/>
-    <rect class="full" x="28" y="6" width="54" height="8" rx="3"/>
-    <rect class="full" x="28" y="24" width="40" height="8" rx="3"/>
-    <rect class="open" x="28" y="42" width="48" height="8" rx="3"/>
 inside-the-client:
   en: What happens between a call and its result?
   zh: 从调用到返回，中间发生了什么？

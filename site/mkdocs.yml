@@ -83,10 +83,12 @@ markdown_extensions:
   - pymdownx.tabbed: {alternate_style: true}
   - def_list
 validation: {nav: {omitted_files: warn, not_found: warn}, links: {not_found: warn, anchors: warn, unrecognized_links: warn}}
+not_in_nav: zab-specification.md # old addresses, which only forward the reader
 nav: # "Next" follows this order. The build puts a lesson's page at each line LESSON, and all others at LESSONS.
   - Start:
       - Home: index.md
       - Getting started: getting-started.md
+      - Installation: install.md
   - Build consensus:
       - Foundations:
           - Why distribution is hard: distribution.md
@@ -141,8 +143,6 @@ nav: # "Next" follows this order. The build puts a lesson's page at each line LE
           - LESSON queues-and-barriers
           - In practice: in-practice.md
           - LESSON workers
-      - Testing:
-          - Test your own program: testing.md
       - Inside ZooKeeper:
           - Inside the client: inside-the-client.md
           - LESSON client
@@ -153,31 +153,42 @@ nav: # "Next" follows this order. The build puts a lesson's page at each line LE
       - After both paths:
           - LESSON own-zookeeper
   - Playground: playground.md
-  - Checking:
-      - One fault, every protocol: contrast.md
-      - Linearizability: linearizability.md
-      - Your own protocol: your-own-protocol.md
-      - Beside TLA+: beside-tla.md
-      - ZAB and its specification: zab-specification.md
-      - Many runs at once: sweep.md
-  - Reference:
-      - Commands: commands.md
-      - The screen: screen.md
-      - Lessons in the browser: in-the-browser.md
-      - Debugging an exercise: debugging.md
-      - How the fuzzer finds bugs: fuzzer.md
-      - Running a server: zookeeper.md
-      - Running an ensemble: ensemble.md
-      - The client's API: client-api.md
-      - Scenario files: scenario-files.md
-      - The kernel: kernel.md
-      - The public API: public-api.md
-      - Measurements: measurements.md
-      - Glossary: glossary.md
-      - Names in Apache's source: apache-names.md
-      - Reading list: reading.md
-  - Teaching:
+  - Tools:
+      - For learners:
+          - Figures and their controls: figures.md
+          - Lessons in the browser: in-the-browser.md
+          - Lessons in the terminal: in-the-terminal.md
+          - Debugging an exercise: debugging.md
+          - The screen: screen.md
+          - Commands: commands.md
+          - Glossary: glossary.md
+          - Reading list: reading.md
+      - For your own experiments:
+          - One fault, every protocol: contrast.md
+          - Your own protocol: your-own-protocol.md
+          - Checking a protocol: checking.md
+          - Linearizability: linearizability.md
+          - Many runs at once: sweep.md
+          - Scenario files: scenario-files.md
+          - The kernel: kernel.md
+      - For contributors:
+          - The public API: public-api.md
+          - Beside TLA+: beside-tla.md
+          - How the fuzzer finds bugs: fuzzer.md
+          - Measurements: measurements.md
+  - Teach:
       - For teachers: teaching.md
       - Problem sheets: problems.md
+      - Grading: grading.md
+      - Moodle and Canvas: gradebooks.md
+      - Publish this site: publishing.md
+      - Your own lessons: own-lessons.md
+      - Your own lectures: writing-lectures.md
       - Lectures:
           - Overview: lectures.md
+  - ZooKeeper manual:
+      - Test your own program: testing.md
+      - The client's API: client-api.md
+      - Running a server: zookeeper.md
+      - Running an ensemble: ensemble.md
+      - Names in Apache's source: apache-names.md

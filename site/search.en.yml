@@ -1,6 +1,7 @@
 # The index of the English edition: each chapter with the terms that it explains, and their other spellings. A search
 # for one of them gives this chapter first, however often other pages use the word.
-getting-started: [install, installation, legend]
+install: [install, installation]
+figures: [legend]
 distribution: [CAP, CAP theorem, BASE, split brain, network partition, netsplit, two generals, failure detector]
 finding-a-bug: [debugging, counterexample, fuzzer, fuzzing, shrinking, model checker]
 time-and-order: [Lamport clock, logical clock, happens-before, replicated state machine, state machine replication, SMR]

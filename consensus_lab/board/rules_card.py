@@ -3,6 +3,8 @@
 The card is the file `teaching/card.txt`, and `card.zh.txt` beside it is its translation. The guide to the protocols
 has the format. A row may end with the names of the rules that implement it. Readers never see those names: they are
 there for tests/protocols/test_cards.py.
+
+A variant of the protocol may have a card for the rules that it changes, such as `card-quorum.txt`.
 """
 
 from __future__ import annotations
@@ -29,18 +31,20 @@ class Table(NamedTuple):
     head: tuple[str, ...] = ()
 
 
-def card_file(name: str) -> Path | None:
+def card_file(name: str, variant: str = "") -> Path | None:
     """The file with a protocol's rules card, in the reader's language if it is translated. None if it has no card."""
     subject = descriptor(name)
-    return subject.material(f"card.{language()}.txt") or subject.material("card.txt")
+    stem = f"card-{variant}" if variant else "card"
+    return subject.material(f"{stem}.{language()}.txt") or subject.material(f"{stem}.txt")
 
 
-def rules_card(name: str) -> tuple[str, list[Table]]:
+def rules_card(name: str, variant: str = "") -> tuple[str, list[Table]]:
     """Read a protocol's rules card, and return its title and a table for each of its parts. Raises BadInput."""
-    file = card_file(name)
+    file = card_file(name, variant)
     if file is None:
         with_cards = [subject.name for subject in descriptors() if card_file(subject.name)]
-        raise BadInput(tr("{name} has no rules card; {others}", name=name, others=suggest(name, with_cards)))
+        wanted = f"{name} {variant}".strip()
+        raise BadInput(tr("{name} has no rules card; {others}", name=wanted, others=suggest(name, with_cards)))
     title = name
     parts: list[Table] = []
     for number, raw_line in enumerate(read_text(file).split("\n"), 1):
@@ -92,8 +96,9 @@ def _markup_as_html(match: re.Match[str]) -> str:
     return f"<em>{match['emphasis']}</em>"
 
 
-def card_html(name: str) -> str:
+def card_html(name: str, variant: str = "") -> str:
     """A protocol's rules card as HTML, for its chapter."""
-    title, parts = rules_card(name)
+    title, parts = rules_card(name, variant)
+    anchor = f"rules-card-{escape(variant)}" if variant else "rules-card"
     heading = f'<p class="rules-card-title">{escape(title)}</p>'
-    return "\n".join(['<div class="rules-card" id="rules-card">', heading, *map(table_html, parts), "</div>"])
+    return "\n".join([f'<div class="rules-card" id="{anchor}">', heading, *map(table_html, parts), "</div>"])

@@ -307,9 +307,12 @@ def help_section(heading: str, *lines: str) -> str:
     return "\n".join(["\b", f"{heading}:", *indented])
 
 
-def command_with_examples(*examples: str, **settings: Any) -> Callable[[Callable[..., None]], click.Command]:
-    """Declare a command whose help ends with these examples. The `settings` are those of `click.command`."""
-    return click.command(epilog=examples_section(*examples), **settings)
+def command_with_examples(
+    *examples: str, fine_print: str = "", **settings: Any
+) -> Callable[[Callable[..., None]], click.Command]:
+    """Declare a command whose help ends with any fine print and these examples. The `settings` go to click."""
+    epilog = f"{fine_print}\n\n{examples_section(*examples)}".lstrip("\n")
+    return click.command(epilog=epilog, **settings)
 
 
 class Group(click.Group):

@@ -31,7 +31,7 @@ from consensus_lab.site.lectures import (
     stories_of_lecture,
     with_lectures,
 )
-from consensus_lab.site.page_frame import framed
+from consensus_lab.site.page_frame import forwarding_links, framed
 from consensus_lab.site.pages import expand, lesson_data, may_have_file, parts_of, story_files, title_of
 from consensus_lab.site.publishing.contents import Contents
 from consensus_lab.site.publishing.repository import with_address
@@ -119,6 +119,7 @@ class Edition:
         with_front_matter = with_entry(described(source), "source", f"site/{path}")
         text = expand(framed(with_front_matter, path, self._titles), path, get, source)
         text += path_neighbors(self._source("index"), page, self._titles)
+        text += self._moved_sections(page)
         if page != "glossary":
             text += f"\n\n{self._definitions}"
         return with_search_terms(text, page, self.language, self.contents.sources)
@@ -130,6 +131,13 @@ class Edition:
         if page in self._lectures:
             return [*map(story_files, stories_of_lecture(self._lectures[page])), self._lecture_part(page)]
         return list(dict.fromkeys([*parts_of(self._source(page)), *self._lesson_parts(page)]))
+
+    def _moved_sections(self, page: str) -> str:
+        """Return the links for a page's old anchors. The English page lists them for all languages."""
+        english_file = self.contents.sources / "pages" / f"{page}.md"
+        if not english_file.is_file():
+            return ""
+        return forwarding_links(metadata_of(read_page(english_file)).get("moved", {}))
 
     def _is_left_out(self, page: str) -> bool:
         return bool(self.contents.only) and page not in self.contents.only

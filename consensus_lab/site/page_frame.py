@@ -72,6 +72,18 @@ def framed(text: str, page: str, titles: Mapping[str, str]) -> str:
     return f"{front_matter[0]}{above_title(name)}{content}\n\n{ending}"
 
 
+def forwarding_links(moved: Mapping[str, str]) -> str:
+    """Return a hidden link for each old anchor of a page, which `player/links.js` follows to the section's new place.
+
+    The page's front matter lists them under `moved`, in lines such as "extras: install.md#extras".
+    """
+    links = ""
+    for anchor, target in moved.items():
+        address = target.replace(".md", ".html", 1)
+        links += f'<a class="moved" id="{escape(anchor)}" href="{escape(address)}"></a>'
+    return f"\n\n<div hidden>{links}</div>\n" if links else ""
+
+
 def lessons_in_steps(text: str) -> set[str]:
     """Return the short names of the lessons whose steps a page has."""
     short_names = set()

@@ -43,7 +43,7 @@ KINDS: Mapping[str, Callable[..., str]] = {
     "history-by-models": judged_history,  # a history's FILE beside the pages
     "invariants": invariant_list,  # PROTOCOL
     "costs": cost_table,  # PROTOCOL
-    "card": card_html,  # PROTOCOL
+    "card": card_html,  # PROTOCOL, and perhaps a VARIANT
     "contrast": contrast_table,  # SCRIPT
     "states": statechart,  # PROTOCOL CLASS
     "transitions": transition_table,  # PROTOCOL CLASS

@@ -22,7 +22,7 @@ from tests.conftest import REPO
 
 pytestmark = pytest.mark.long
 
-PAGE = REPO / "site" / "pages" / "zab-specification.md"
+PAGE = REPO / "site" / "pages" / "beside-tla.md"
 
 ACTIONS = {
     "UpdateLeader, FollowLeader", "Timeout", "Restart", "ConnectAndFollowerSendCEPOCH", "LeaderProcessCEPOCH",
@@ -111,4 +111,4 @@ def test_a_wrong_answer_takes_a_step_that_the_specification_forbids(mutant: Muta
 
 def test_the_page_lists_the_actions_of_each_rule(story_steps: list[Held], golden: Callable[[Path, str], None]) -> None:
     """The whole mapping, and the whole list; `make test ARGS=--record` writes the page anew."""
-    golden(PAGE, page(story_steps))
+    golden(PAGE, page(PAGE.read_text("utf-8"), story_steps))

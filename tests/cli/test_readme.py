@@ -12,7 +12,6 @@ from tests.site.test_build import understand
 
 README = (REPO / "README.md").read_text("utf-8")
 CATALOGUE = (REPO / "site" / "pages" / "commands.md").read_text("utf-8")
-GETTING_STARTED = (REPO / "site" / "pages" / "getting-started.md").read_text("utf-8")
 IN_README = [line.split() for line in re.findall(r"(?:^|`)consensus-lab ([^`\n]+)", README, re.MULTILINE)]
 """The words of each command, whether it stands on a line of its own or in a sentence."""
 
@@ -22,7 +21,7 @@ def in_tables(text: str) -> list[list[str]]:
     return [line.split() for line in re.findall(r"^\| `consensus-lab ([^`]+)`", text, re.MULTILINE)]
 
 
-@pytest.mark.parametrize("words", IN_README + in_tables(GETTING_STARTED) + in_tables(CATALOGUE), ids=" ".join)
+@pytest.mark.parametrize("words", IN_README + in_tables(CATALOGUE), ids=" ".join)
 def test_every_command_that_is_shown_is_one_that_the_command_line_has(words, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     understand(main, words)

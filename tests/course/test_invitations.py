@@ -18,7 +18,10 @@ INVITES = re.compile(
 MANUALS = {
     "index",
     "getting-started",
+    "install",
+    "figures",
     "teaching",
+    "grading",
     "screen",
     "playground",
     "commands",

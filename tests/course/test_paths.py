@@ -108,4 +108,4 @@ def test_the_plan_of_twelve_weeks_reaches_every_chapter_lesson_and_project(folde
     planned = {f"lesson-{lesson.short}" for lesson in lessons() if number_of(lesson) in numbers}
     assert len(rows) == 12
     read = set(re.findall(r"\]\((?!lecture-)([\w-]+)\.md\)", plan))
-    assert planned | read == set(course()) - {"using-zookeeper"}
+    assert planned | read == {*course(), "testing"} - {"using-zookeeper"}

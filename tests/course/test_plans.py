@@ -41,7 +41,7 @@ def read_week(row: str) -> Week:
 
 def plans(folder: str) -> list[list[Week]]:
     tables = re.findall(r"(?m)(?:^\| \d+ \|.*\n)+", (SOURCES / folder / "teaching.md").read_text("utf-8"))
-    assert [len(table.splitlines()) for table in tables] == [4, 4, 8, 12, 5]
+    assert [len(table.splitlines()) for table in tables] == [2, 4, 4, 8, 12, 5]
     return [[read_week(row) for row in table.splitlines()] for table in tables]
 
 
@@ -62,7 +62,7 @@ def test_each_week_names_problems_and_lectures_that_exist(folder):
         for week in plan:
             assert set() < set(week.problems) <= known_problems, week
             assert set(week.lectures) <= known_lectures, week
-    whole_course = plans(folder)[3]
+    whole_course = plans(folder)[4]
     assert {lecture for week in whole_course for lecture in week.lectures} == known_lectures
 
 
@@ -89,5 +89,5 @@ def test_no_lesson_or_chapter_comes_before_its_prerequisites(folder):
 
 @both_languages
 def test_the_plan_on_raft_gives_its_two_projects_weeks_of_their_own(folder):
-    exercises = [[page for page in week.pages if page.startswith("lesson-")] for week in plans(folder)[4]]
+    exercises = [[page for page in week.pages if page.startswith("lesson-")] for week in plans(folder)[5]]
     assert exercises[2:] == [["lesson-log"], ["lesson-log"], ["lesson-store"]]

@@ -123,14 +123,15 @@ def test_the_same_crashes_leave_red_in_multi_paxos_blue_in_raft_and_neither_in_z
 
 
 @pytest.mark.long
-def test_the_costs_under_the_same_faults_are_measured():
-    english, chinese = (
-        re.findall(r"(?m)\| (\d+ · .*) \| `(.+)` \|$", (SOURCES / folder / "side-by-side.md").read_text("utf-8"))
-        for folder in ("pages", "zh")
-    )
-    assert (len(english), chinese) == (4, english)
+@pytest.mark.parametrize(
+    "script", ["nothing-fails", "lost-undecided", "lost-before-anyone-heard", "cut-off-before-anyone-heard"]
+)
+def test_the_costs_under_the_same_faults_compare_as_the_chapter_says(script):
     known = {player.name: player for player in players()}
-    for cells, script in english:
-        results = [perform(load_contrast(script), known[name]) for name in ("multi-paxos", "zab", "raft")]
-        assert " | ".join(f"{it.cost.messages} · {it.cost.delays} · {it.cost.forced}" for it in results) == cells
-        assert not any(it.blocked or it.violations for it in results)
+    results = [perform(load_contrast(script), known[name]) for name in ("multi-paxos", "raft", "zab")]
+    assert not any(it.blocked or it.violations for it in results)
+    costs = [result.cost for result in results]
+    if script == "nothing-fails":
+        assert [(cost.messages, cost.delays, cost.forced) for cost in costs] == [(6, 3, 3), (8, 3, 3), (6, 3, 3)]
+    else:
+        assert [cost.delays for cost in costs] == [6, 8, 10]

@@ -8,10 +8,12 @@ import pytest
 from consensus_lab.board import rules_card as cards
 from consensus_lab.board.rules_card import card_file, card_html, rules_card
 from consensus_lab.language.catalogue import speaking
+from consensus_lab.protocols.three_phase_commit.quorum import QuorumCoordinator, QuorumParticipant
 from consensus_lab.scenarios.descriptor import built_in, descriptor
 from consensus_lab.scenarios.user_files import BadInput
 
-each_card = pytest.mark.parametrize("name", [name for name in built_in() if card_file(name)])
+WITH_CARDS = [name for name in built_in() if card_file(name)]
+each_card = pytest.mark.parametrize("name", WITH_CARDS)
 NAMED = re.compile(r"(?:(\w+)\.)?(\w+)(?:\((\w+)\))?")
 
 
@@ -60,14 +62,27 @@ def test_a_card_that_has_left_the_code_is_noticed(right, wrong, flaw):
     assert flaw in flaws("two-phase-commit", card_file("two-phase-commit").read_text("utf-8").replace(right, wrong))
 
 
-@each_card
-def test_both_languages_have_the_same_lines_with_the_same_names(name):
+def test_the_card_for_quorums_has_every_rule_that_the_variant_adds_or_replaces():
+    text = card_file("three-phase-commit", "quorum").read_text("utf-8")
+    inherited = [
+        f"{role.__name__}.{rule.method}({rule.kind.__name__})"
+        for role in (QuorumCoordinator, QuorumParticipant)
+        for rule in role.RULES
+        if rule.method not in vars(role)
+    ]
+    assert list(flaws("three-phase-commit", f"{text}beyond: {' '.join(inherited)}")) == []
+    assert 'id="rules-card-quorum"' in card_html("three-phase-commit", "quorum")
+
+
+@pytest.mark.parametrize(("name", "variant"), [*((name, "") for name in WITH_CARDS), ("three-phase-commit", "quorum")])
+def test_both_languages_have_the_same_lines_with_the_same_names(name, variant):
     def names():
-        return [[set(re.findall(r"`.+?`", " ".join(row))) for row in part.rows] for part in rules_card(name)[1]]
+        _, parts = rules_card(name, variant)
+        return [[set(re.findall(r"`.+?`", " ".join(row))) for row in part.rows] for part in parts]
 
     english = names()
     with speaking("zh"):
-        assert (card_file(name).name, names()) == ("card.zh.txt", english)
+        assert (card_file(name, variant).suffixes, names()) == ([".zh", ".txt"], english)
 
 
 def test_the_card_of_another_package_stays_text_and_its_mistakes_have_a_line(tmp_path, monkeypatch):

@@ -43,7 +43,7 @@ def check_menu(config: Path) -> None:
     """Raises BuildFailed if a page is not in the menu, or an entry of the menu has no page."""
     settings = read_yaml(config)
     folder = config.parent / settings["docs_dir"]
-    listed = set(pages_in(settings["nav"]))
+    listed = {*pages_in(settings["nav"]), *settings.get("not_in_nav", "").split()}
     there = {page.relative_to(folder).as_posix() for page in folder.rglob("*.md")}
     if listed != there:
         problems = [f"{page} is not in the menu" for page in sorted(there - listed)]

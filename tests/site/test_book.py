@@ -269,12 +269,12 @@ def test_the_index_takes_no_part_of_another_name_for_a_term():
 def test_the_index_joins_synonyms_and_skips_other_meanings_of_a_word():
     texts = {
         "tree": parsed("<h1>ACLs</h1><p>An <strong>access control list</strong> says who may write.</p>"),
-        "testing": parsed('<h2 id="a-first-test">First</h2>' + "<p>Use consensus-lab, pytest and ACLs.</p>" * 3),
+        "in-practice": parsed("<h1>First</h1>" + "<p>Use consensus-lab, ZkClient and ACLs.</p>" * 3),
         "locks": parsed("<p>A candidate waits.</p>" * 3),
     }
     listed = parsed(index(parsed(""), texts, parsed("")))
     entries = {entry.text.partition("\u2002")[0]: entry for entry in listed.select("p:not(.initial)")}
-    assert set(entries) == {"access control list", "ACL", "pytest"}
+    assert set(entries) == {"access control list", "ACL", "ZkClient"}
     assert entries["ACL"].text.endswith("see access control list")
     assert len(entries["access control list"]("a")) == 2
 

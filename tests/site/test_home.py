@@ -187,7 +187,7 @@ def test_a_ticked_page_stays_ticked_and_the_map_shows_what_is_done_and_where_to_
     onward = browser.find_element(By.CSS_SELECTOR, ".map-progress a").get_attribute("href")
     browser.execute_script("ConsensusLab.course.tick([])")
     assert done == ["distribution.html", "lesson-ping.html", "paxos.html"]
-    assert lines == ["2 of 14 chapters done Continue with chapter 2", "0 of 14 chapters done Begin with chapter 15"]
+    assert lines == ["2 of 14 chapters done Continue with chapter 2", "0 of 13 chapters done Begin with chapter 15"]
     assert onward == address + "finding-a-bug.html"
 
 
@@ -199,7 +199,7 @@ def test_an_old_link_to_the_home_page_arrives_at_its_section(browser, address, s
     assert [anchor for anchor in f"{kept} {moved}".split() if f'id="{anchor}"' not in home] == []
     browser.get(f"{address}{folder}index.html#how-to-read-a-figure")
     WebDriverWait(browser, PATIENCE).until(lambda _: browser.find_elements(By.CSS_SELECTOR, "[data-marks] li svg"))
-    assert browser.current_url == f"{address}{folder}getting-started.html#how-to-read-a-figure"
+    assert browser.current_url == f"{address}{folder}figures.html#how-to-read-a-figure"
 
 
 def test_the_cluster_speaks_chinese_after_the_english_page_was_built():

@@ -57,7 +57,7 @@ def test_no_page_shows_the_placeholder_when_the_address_is_known():
     pages = {page: repository.with_address(page.read_text("utf-8"), ADDRESS) for page in SOURCES.glob("*/*.md")}
     assert [page for page, text in pages.items() if "YOUR-HOST" in text] == []
     for folder in ("pages", "zh"):
-        home = pages[SOURCES / folder / "getting-started.md"]
+        home = pages[SOURCES / folder / "install.md"]
         assert f'pipx install "consensus-lab @ git+{ADDRESS}"' in home
         assert "PyPI" in home
 

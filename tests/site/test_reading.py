@@ -64,7 +64,7 @@ def test_what_is_copied_from_a_terminal_can_be_pasted(browser, address):
 
 
 def test_a_teachers_link_opens_a_figure_at_its_step(browser, address, amount):
-    links = STEP.findall((SOURCES / "pages" / "teaching.md").read_text("utf-8"))
+    links = STEP.findall((SOURCES / "pages" / "lectures.md").read_text("utf-8"))
     assert len(links) == 3
     for page, step, story in links[: amount(1, soak=3)]:
         browser.get(f"{address}{page}.html?step={step}#story-{story}")

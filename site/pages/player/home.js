@@ -92,14 +92,6 @@
     }
   }
 
-  // Sections that have moved to "Getting started" have left their anchors on the links to them.
-  function followMoved() {
-    const link = document.getElementById(location.hash.slice(1));
-    if (link?.matches(".home-more a")) location.replace(link.href);
-  }
-  followMoved();
-  addEventListener("hashchange", followMoved);
-
   const box = document.querySelector(".home-cluster");
   if (box) new Cluster(box).begin().catch((error) => console.error(error)); // the picture stays
 })(window.ConsensusLab = window.ConsensusLab || {});

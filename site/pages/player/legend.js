@@ -26,7 +26,7 @@
     return box;
   }
 
-  const place = document.querySelector(".legend[data-marks]"); // on "Getting started"
+  const place = document.querySelector(".legend[data-marks]"); // on "Figures and their controls"
   if (place) lab.fetchStory("legend", "figures/legend.js").then(({ marks }) => place.append(listed(marks)));
 
   lab.openLegend = openLegend;

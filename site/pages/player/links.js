@@ -116,6 +116,15 @@
     player.go(step);
   }
 
+  // A section that has moved leaves its anchor on a hidden link to its new place. A page that has moved has one link for all the rest.
+  function followMoved() {
+    const section = document.getElementById(location.hash.slice(1));
+    const link = section?.matches("a.moved") ? section : document.querySelector("a.moved-page");
+    if (link) location.replace(link.href);
+  }
+
+  followMoved();
+  addEventListener("hashchange", followMoved);
   Object.assign(lab, { linkTo, openLinked });
   addEventListener("DOMContentLoaded", openLinked);
   addEventListener("DOMContentLoaded", openStep);

@@ -1,0 +1,39 @@
+"""An old anchor leads to its section's new place. tests/released/comparison checks that no released one is lost."""
+
+import pytest
+
+from consensus_lab.language.catalogue import speaking
+from consensus_lab.site.chapters import chapters
+from consensus_lab.site.edition import Edition
+from consensus_lab.site.pages import MARKER, marker_text
+from consensus_lab.site.publishing.contents import Contents
+from consensus_lab.site.publishing.repository import PLACEHOLDER
+from consensus_lab.site.sources import metadata_of
+from tests.site.test_chinese_pages import CHINESE, ENGLISH, NAMES, headings, read
+
+
+def has_anchor(text: str, anchor: str) -> bool:
+    return anchor in [name for _, name in headings(text)] or f'id="{anchor}"' in text
+
+
+def test_a_moved_anchor_has_left_its_page_and_has_a_target():
+    for name in NAMES:
+        text = read(ENGLISH, name)
+        for old_anchor, target in metadata_of(text).get("moved", {}).items():
+            assert not has_anchor(text, old_anchor), (name, old_anchor)
+            page, _, anchor = target.partition("#")
+            new_text = read(ENGLISH, page)
+            if anchor and not MARKER.search(new_text):  # A marker adds anchors that only a build can tell.
+                assert has_anchor(new_text, anchor), (name, target)
+
+
+@pytest.mark.parametrize("language", ["en", "zh"])
+def test_the_old_page_forwards_its_reader_in_both_languages(language):
+    with speaking(language):
+        text = Edition(Contents()).markdown("getting-started", marker_text)
+    assert '<a class="moved" id="extras" href="install.html#extras">' in text
+
+
+@pytest.mark.parametrize("folder", [ENGLISH, CHINESE], ids=["en", "zh"])
+def test_the_lines_that_install_the_package_stay_out_of_the_book(folder):
+    assert [chapter.page for chapter in chapters() if PLACEHOLDER in read(folder, f"{chapter.page}.md")] == []
