@@ -89,11 +89,11 @@ def notice_of(variant: str, size: Size) -> Piece:
 
 
 def _in_tone_of_cells(entry: Chip, scene: Scene) -> Chip:
-    """An entry of the legend that stands for boxes of any color takes theirs, if those in sight have only one."""
-    tones = {chip.tone for chip in chips_of(scene) if chip.look == entry.look}
-    if entry.tone != "ink" or len(tones) != 1 or "red" in tones:  # a red sample would look like a failure
+    """An entry of the legend that stands for boxes of any color takes that of one in sight."""
+    tones = [chip.tone for chip in chips_of(scene) if chip.look == entry.look]
+    if entry.tone != "ink" or not tones or "red" in tones:  # a red sample would look like a failure
         return entry
-    return entry._replace(tone=tones.pop())
+    return entry._replace(tone=tones[-1])
 
 
 def _box_sample(chip: Chip) -> Piece:

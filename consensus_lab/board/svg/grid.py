@@ -28,7 +28,6 @@ class Style(NamedTuple):
     least: int  # the width of the narrowest column
     gap: int  # between two cells
     padding: int  # between the words of a cell and its edge
-    has_narrow_tallies: bool = False  # as they always are on a phone
 
 
 class Columns:
@@ -58,16 +57,11 @@ class Columns:
         size = self.size
         gap, tight_gap = (4, 3) if size.is_narrow else (7, 4)
         if any(grid.groups for grid in self.frame.grids):  # their frames lie in the gaps
-            gap = tight_gap = 10 if size.is_narrow else 18
+            gap, tight_gap = (10, 10) if size.is_narrow else (18, 12)
         square = 0 if self.axis else size.node + 2 + gap
         styles = [Style(size.font if size.is_narrow else size.font + 2, UNLIMITED, square, gap, PADDING)]
         styles.append(Style(size.small, UNLIMITED, square * 3 // 4, gap, PADDING))
         return styles + [Style(size.least, room, 0, tight_gap, 4) for room in (UNLIMITED, 110, 70)]
-
-    def style_with_narrow_tallies(self) -> Style:
-        """The last style to try before columns are hidden. The words below the columns take more lines in it."""
-        tightest = self.styles()[-1]
-        return tightest._replace(gap=min(tightest.gap, 10), has_narrow_tallies=True)
 
     def words(self, chip: Chip, style: Style, room: float) -> Piece:
         """The words of a cell that is `room` wide."""
@@ -86,7 +80,7 @@ class Columns:
 
     def _own_widths(self, style: Style) -> list[float]:
         widths = [float(max(style.least, style.gap + 6))] * len(self.keys)
-        tally_width = self.size.least * (5 if self.size.is_narrow or style.has_narrow_tallies else 7)
+        tally_width = self.size.least * 5
         for index in self.counted:
             widths[index] = max(widths[index], tally_width + max(style.gap, 10))
         for index, chip in self.captions:
@@ -261,6 +255,8 @@ class Table:
             heads.append((min(x - head.width / 2, self.size.width - 2 - head.width), head))
         title_room = min([self.left, *(x for x, _ in heads)]) - self.lanes_left - 8
         title = text(grid.title if visible else "", self.size.least, "grey", self.right - self.lanes_left)
+        if grid.in_fact:  # a reader must not take one node's view for the truth
+            title = text(grid.title, self.size.font, "amber", self.right - self.lanes_left, bold=True)
         lines = [self._limit_words(grid), self._brace(grid)]
         if title.width <= title_room:
             heads.append((self.lanes_left + title_room - title.width, title))

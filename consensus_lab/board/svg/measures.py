@@ -141,9 +141,6 @@ class Measures:
             for style in batch:
                 if sum(columns.widths(style)) <= room:
                     return _Choice(style, int(room), is_stacked=True)
-        narrowest = columns.style_with_narrow_tallies()
-        if sum(columns.widths(narrowest)) <= room:
-            return _Choice(narrowest, int(room), is_stacked=True)
         # Only a window of the columns can be shown.
         leaves_half = self._words_width(words_rooms[-1]) < room / 2 and not self.size.is_narrow
         return _Choice(styles[-2], words_rooms[-1] if leaves_half else int(room), is_stacked=not leaves_half)
