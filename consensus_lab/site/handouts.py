@@ -216,7 +216,7 @@ def invitation(lesson: Lesson) -> str:
     """Return the button that opens the editor, or the reason why this lesson has none."""
     if needs_servers(lesson):
         why = tr(
-            "This project needs [the installed program](getting-started.md#install). Its grader starts three real "
+            "This project needs [the installed program](install.md#install). Its grader starts three real "
             "servers, connects to them over TCP and kills them, and a browser can neither start a process nor open "
             "a socket."
         )
