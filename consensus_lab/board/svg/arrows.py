@@ -19,7 +19,7 @@ from consensus_lab.board.svg.parts import (
     moved,
     point_within,
 )
-from consensus_lab.board.svg.seats import Stage, side_of
+from consensus_lab.board.svg.seats import Seating, side_of
 from consensus_lab.board.svg.shapes import Box, Point, Size, around, path, rectangle, turned
 from consensus_lab.board.svg.symbols import disc, icon, token
 from consensus_lab.board.svg.tracks import Link, routes_of
@@ -97,7 +97,7 @@ def tone_of_arrow(arrow: Arrow, scene: Scene) -> str:
 class Traffic:
     """Draws the lines of one scene."""
 
-    def __init__(self, canvas: Canvas, stage: Stage, scene: Scene) -> None:
+    def __init__(self, canvas: Canvas, stage: Seating, scene: Scene) -> None:
         self.canvas = canvas
         self.stage = stage
         self.scene = scene

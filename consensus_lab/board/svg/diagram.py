@@ -12,7 +12,7 @@ from consensus_lab.board.slide import Frame, Scene
 from consensus_lab.board.svg.bubble import speech_height
 from consensus_lab.board.svg.nodes import draw_node, words_of
 from consensus_lab.board.svg.parts import Canvas, Layer, Piece, centered, clamp, column, grown, text
-from consensus_lab.board.svg.seats import Company, Seat, Stage
+from consensus_lab.board.svg.seats import Company, Seat, Seating
 from consensus_lab.board.svg.shapes import Box, Point, Size, around, path, rectangle, tip
 from consensus_lab.board.svg.symbols import PADDING, boxed, disc, words_in_box
 from consensus_lab.language.sentences import tr
@@ -137,7 +137,7 @@ class DiagramPlan:
 
     # -- drawing -------------------------------------------------------------------------------------------------------
 
-    def draw(self, canvas: Canvas, scene: Scene) -> Stage:
+    def draw(self, canvas: Canvas, scene: Scene) -> Seating:
         """Draw a scene. Its messages get no lines, because the stations show what they cause."""
         diagram = scene.board.body
         assert isinstance(diagram, Diagram)
@@ -156,7 +156,7 @@ class DiagramPlan:
             self._draw_timeline(canvas, diagram, diagram.timeline)
         whole = Box(0, self.top, self.size.width, self.bottom)
         canvas.taken.append(whole)
-        return Stage({}, whole, self.speech_row)
+        return Seating({}, whole, self.speech_row)
 
     def _draw_nodes(self, canvas: Canvas, scene: Scene) -> None:
         size = self.size

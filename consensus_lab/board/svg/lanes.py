@@ -17,7 +17,7 @@ from consensus_lab.board.svg.ground import TEAR, draw_sides, lane_outline, verdi
 from consensus_lab.board.svg.measures import GAP, Measures
 from consensus_lab.board.svg.nodes import draw_node, fading, is_person, is_prominent, only_looks_of, tone_of_node
 from consensus_lab.board.svg.parts import NETWORK, Canvas, Layer, Piece
-from consensus_lab.board.svg.seats import Company, Seat, Stage, is_outside, seat_name, shared_rows, side_of
+from consensus_lab.board.svg.seats import Company, Seat, Seating, is_outside, seat_name, shared_rows, side_of
 from consensus_lab.board.svg.shapes import Box, Size, line_height
 from consensus_lab.board.svg.tree import height_of, panels_of
 from consensus_lab.kernel import CLIENT
@@ -260,7 +260,7 @@ class Lanes:
 
     # -- drawing --
 
-    def draw(self, canvas: Canvas, scene: Scene) -> Stage:
+    def draw(self, canvas: Canvas, scene: Scene) -> Seating:
         bands = self._bands[_split_of(scene)]
         body = scene.board.body
         cards = self.company.present(scene)
@@ -293,7 +293,7 @@ class Lanes:
         channel = Box(self.measures.wings.edge, self.top, left, max(band.bottom for band in bands.values()))
         speakers_side = side_of(scene.bubble.speaker, scene) if scene.bubble else None
         speakers_band = bands.get(speakers_side) or bands[0]
-        return Stage(seats, channel, speakers_band.speech, tuple(edges[1:-1]), is_narrow=self.size.is_narrow)
+        return Seating(seats, channel, speakers_band.speech, tuple(edges[1:-1]), is_narrow=self.size.is_narrow)
 
     def _draw_around_rows(self, canvas: Canvas, scene: Scene, rows: list[Box], cell_ys: dict[str, float]) -> None:
         """Draw the header and the footer of a grid, and the marks that run through its rows."""

@@ -11,7 +11,7 @@ from math import cos, pi, sin
 from consensus_lab.board.slide import Card, Scene
 from consensus_lab.board.svg.nodes import draw_node, fading, words_of
 from consensus_lab.board.svg.parts import Canvas, Piece, clamp, column, grown, meets_box, meets_point
-from consensus_lab.board.svg.seats import Company, Seat, Stage
+from consensus_lab.board.svg.seats import Company, Seat, Seating
 from consensus_lab.board.svg.shapes import Box, Point, Size, around
 from consensus_lab.board.svg.symbols import tally_of
 
@@ -101,7 +101,7 @@ class Ring:
                 return False
         return True
 
-    def draw(self, canvas: Canvas, scene: Scene) -> Stage:
+    def draw(self, canvas: Canvas, scene: Scene) -> Seating:
         seats = {}
         for name, card in self.company.present(scene).items():
             x, y = self.centers[name]
@@ -114,7 +114,7 @@ class Ring:
             top = clamp(y - words.height / 2, box.top, box.bottom - words.height)  # as near to the node as can be
             canvas.put(f"words {name}", words, left, top + self.shift, name, fading(card))
         whole = Box(0, self.top, self.size.width, self.bottom)
-        return Stage(seats, whole, whole._replace(bottom=self.top + self.speech))
+        return Seating(seats, whole, whole._replace(bottom=self.top + self.speech))
 
 
 def _points_between(start: Point, end: Point) -> list[Point]:

@@ -32,7 +32,7 @@ class Seat(NamedTuple):
     side: int | None = None  # the index of its side of a partition
 
 
-class Stage(NamedTuple):
+class Seating(NamedTuple):
     """The seats of one scene. All lines between nodes stay inside `channel`, in which a plan writes nothing."""
 
     seats: dict[str, Seat]

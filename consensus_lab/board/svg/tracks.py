@@ -13,7 +13,7 @@ from itertools import pairwise
 from math import copysign, dist
 from typing import NamedTuple
 
-from consensus_lab.board.svg.seats import Stage
+from consensus_lab.board.svg.seats import Seating
 from consensus_lab.board.svg.shapes import Point
 from consensus_lab.board.svg.ways import Curve, Route, between, route, toward
 
@@ -34,7 +34,7 @@ class Link(NamedTuple):
     is_torn: bool = False  # it ends in the tear of a partition
 
 
-def routes_of(stage: Stage, links: Sequence[Link]) -> list[Route]:
+def routes_of(stage: Seating, links: Sequence[Link]) -> list[Route]:
     """A way for each link. The same two nodes may have several links."""
     columns: dict[str, dict[int, Link]] = {}
     pairs: dict[frozenset[str], list[int]] = {}
@@ -74,14 +74,14 @@ def _trunks(links: Mapping[int, Link]) -> list[dict[int, Link]]:
     return list(trunks.values())
 
 
-def _end_y(stage: Stage, link: Link) -> float:
+def _end_y(stage: Seating, link: Link) -> float:
     sender, receiver = stage.seats[link.sender], stage.seats[link.to]
     if not link.is_torn or sender.side is None:
         return receiver.y
     return stage.tears[sender.side if receiver.y > sender.y else sender.side - 1]
 
 
-def _on_tracks(stage: Stage, links: Mapping[int, Link], room: float) -> dict[int, Route]:
+def _on_tracks(stage: Seating, links: Mapping[int, Link], room: float) -> dict[int, Route]:
     """The ways of the links in one column of nodes, by the same numbers. They take at most the width `room`."""
     trunks = _trunks(links)
     spans = []
@@ -125,7 +125,10 @@ def _distances(spans: Sequence[tuple[float, float]], room: float) -> list[float]
 
 
 def _ports(
-    stage: Stage, trunks: Sequence[Mapping[int, Link]], spans: Sequence[tuple[float, float]], distances: Sequence[float]
+    stage: Seating,
+    trunks: Sequence[Mapping[int, Link]],
+    spans: Sequence[tuple[float, float]],
+    distances: Sequence[float],
 ) -> dict[tuple[str, int], float]:
     """The height at which a trunk meets a node, by that node and the index of the trunk."""
     # From the top down come the trunks that lead up, with the inner ones first, and then the others in reverse.

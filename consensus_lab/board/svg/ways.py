@@ -8,7 +8,7 @@ from math import dist
 from typing import NamedTuple
 
 from consensus_lab.board.svg.parts import clamp
-from consensus_lab.board.svg.seats import Seat, Stage
+from consensus_lab.board.svg.seats import Seat, Seating
 from consensus_lab.board.svg.shapes import Box, Point
 
 SPACING = 6
@@ -124,7 +124,7 @@ def curve(start: Point, control: Point, end: Point) -> Route:
     return Route([Curve(start, control, end)])
 
 
-def route(stage: Stage, sender: str, to: str, aside: float = 0) -> Route:
+def route(stage: Seating, sender: str, to: str, aside: float = 0) -> Route:
     """The way across the ring, or between a wing and a lane. It is the same in both directions.
 
     If two nodes have several lines, each has another `aside` between -1 and 1, which moves it away from the others.

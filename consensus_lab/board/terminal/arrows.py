@@ -17,8 +17,8 @@ from consensus_lab.board.terminal.wires import (
     Cell,
     Fan,
     Router,
-    Stage,
     Wire,
+    WiringSpace,
     fans_of,
     token_text,
 )
@@ -57,7 +57,7 @@ class Traffic(NamedTuple):
     tokens: dict[Arrow, Area]  # the level stretch of each message's line on which its token comes to rest
 
 
-def draw_messages(canvas: Canvas, stage: Stage, scene: Scene, travel: float = 1) -> Traffic:
+def draw_messages(canvas: Canvas, stage: WiringSpace, scene: Scene, travel: float = 1) -> Traffic:
     """Draw the messages of a scene, when they have come the share `travel` of their way."""
     arrows = [arrow for arrow in scene.arrows if arrow.sender in stage.seats or arrow.to in stage.seats]
     faint = [arrow for arrow in arrows if arrow.is_faint]
@@ -108,7 +108,7 @@ def in_words(arrows: Sequence[Arrow]) -> str:
 # -- choosing the ways -------------------------------------------------------------------------------------------------
 
 
-def _routed(canvas: Canvas, stage: Stage, scene: Scene, arrows: list[Arrow]) -> tuple[Router, list[Arrow]]:
+def _routed(canvas: Canvas, stage: WiringSpace, scene: Scene, arrows: list[Arrow]) -> tuple[Router, list[Arrow]]:
     """Find ways for these arrows, and return those that have found none, too.
 
     If not all trunks have room, the picture keeps those that do. Only the details show all messages, as stubs.
@@ -169,7 +169,7 @@ def _route_faint(router: Router, scene: Scene, arrows: list[Arrow]) -> None:
     )
 
 
-def _fans_with_earlier(arrows: list[Arrow], stage: Stage) -> tuple[list[Fan], list[Arrow]]:
+def _fans_with_earlier(arrows: list[Arrow], stage: WiringSpace) -> tuple[list[Fan], list[Arrow]]:
     """The fans for these arrows, and those that are left for stubs.
 
     Messages of earlier rounds must not distract, so they get lines only if these need no further trunk.
@@ -188,7 +188,7 @@ def _fans_with_earlier(arrows: list[Arrow], stage: Stage) -> tuple[list[Fan], li
     return fans, stragglers
 
 
-def _fans_into_tears(arrows: Sequence[Arrow], stage: Stage, scene: Scene) -> list[Fan]:
+def _fans_into_tears(arrows: Sequence[Arrow], stage: WiringSpace, scene: Scene) -> list[Fan]:
     """The messages that a partition has stopped. Each ends in the first tear on its way."""
     stopped: dict[tuple[int, bool, bool, str], list[Arrow]] = {}
     for arrow in arrows:
@@ -294,11 +294,11 @@ def _direction(start: Cell, end: Cell) -> str:
     return STEPS[end[0] - start[0], end[1] - start[1]]
 
 
-def _ends_in_tear(wire: Wire, stage: Stage) -> bool:
+def _ends_in_tear(wire: Wire, stage: WiringSpace) -> bool:
     return any(wire.path[-1][1] == tear.y for tear in stage.tears)
 
 
-def _draw_tips(canvas: Canvas, stage: Stage, scene: Scene, net: list[Wire], travel: float) -> None:
+def _draw_tips(canvas: Canvas, stage: WiringSpace, scene: Scene, net: list[Wire], travel: float) -> None:
     """The tip of each wire. Where answers share one, a fate that it does not tell stands beside the token."""
     tip_fates: dict[Cell, str] = {}
     for wire in sorted(net, key=lambda wire: (wire.arrow.is_faint, list(TIPS).index(wire.arrow.fate))):
@@ -320,7 +320,7 @@ def _draw_tips(canvas: Canvas, stage: Stage, scene: Scene, net: list[Wire], trav
                     break
 
 
-def _strokes(wire: Wire, stage: Stage) -> Iterator[tuple[Cell, set[str]]]:
+def _strokes(wire: Wire, stage: WiringSpace) -> Iterator[tuple[Cell, set[str]]]:
     """Each cell of a wire, with the directions in which the line leaves it."""
     path = wire.path
     for place, cell in enumerate(path):
@@ -332,7 +332,7 @@ def _strokes(wire: Wire, stage: Stage) -> Iterator[tuple[Cell, set[str]]]:
         yield cell, directions
 
 
-def _draw_lines(canvas: Canvas, stage: Stage, scene: Scene, nets: list[list[Wire]], travel: float) -> None:
+def _draw_lines(canvas: Canvas, stage: WiringSpace, scene: Scene, nets: list[list[Wire]], travel: float) -> None:
     """Draw the lines wherever no token or tip stands. At a crossing, the horizontal line passes behind."""
     characters: dict[Cell, Span] = {}
     for net in nets:
@@ -357,7 +357,7 @@ def _draw_lines(canvas: Canvas, stage: Stage, scene: Scene, nets: list[list[Wire
         canvas.write_if_unused(*cell, character)
 
 
-def _count_at_tear(canvas: Canvas, stage: Stage, scene: Scene, net: list[Wire], travel: float) -> None:
+def _count_at_tear(canvas: Canvas, stage: WiringSpace, scene: Scene, net: list[Wire], travel: float) -> None:
     """Say in the tear how many messages end there."""
     first = net[0]
     if travel < 1 or not _ends_in_tear(first, stage):
@@ -373,7 +373,7 @@ def _count_at_tear(canvas: Canvas, stage: Stage, scene: Scene, net: list[Wire], 
 # -- everyone to everyone ----------------------------------------------------------------------------------------------
 
 
-def _exchange_in(arrows: Sequence[Arrow], stage: Stage, scene: Scene) -> list[Arrow]:
+def _exchange_in(arrows: Sequence[Arrow], stage: WiringSpace, scene: Scene) -> list[Arrow]:
     """The messages of a round in which three or more nodes each tell all the others one thing. Empty in other rounds.
 
     The bar that stands for them is no shared medium, so it is not used if one of them is lost or late.
@@ -389,7 +389,7 @@ def _exchange_in(arrows: Sequence[Arrow], stage: Stage, scene: Scene) -> list[Ar
     return among if len(senders) >= 3 and is_complete and says_one_thing and have_arrived else []
 
 
-def _draw_exchange(canvas: Canvas, stage: Stage, scene: Scene, arrows: list[Arrow], travel: float) -> bool:
+def _draw_exchange(canvas: Canvas, stage: WiringSpace, scene: Scene, arrows: list[Arrow], travel: float) -> bool:
     """One bar, with a card for each sender. False if there is no room for it."""
     cards: Mapping[Address, Arrow] = {arrow.sender: arrow for arrow in arrows}
     seats = [stage.seats[sender] for sender in cards]

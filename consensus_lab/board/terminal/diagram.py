@@ -11,7 +11,7 @@ from consensus_lab.board.terminal.columns import Loss
 from consensus_lab.board.terminal.motion import Moment
 from consensus_lab.board.terminal.nodes import as_written, box_width, draw_node
 from consensus_lab.board.terminal.shapes import BORDERS, edge, text_of
-from consensus_lab.board.terminal.wires import Stage
+from consensus_lab.board.terminal.wires import WiringSpace
 from consensus_lab.board.text import shortened, width_of, wrapped
 from consensus_lab.presentation.picture import Chip, Diagram, Pipe, Station, Timeline
 
@@ -97,7 +97,7 @@ class DiagramPlan:
                 has_arrow = has_arrow or upper.row + upper.rows == lower.row == row
         return int(has_arrow) + int(row in first.bands)
 
-    def draw(self, canvas: Canvas, index: int, height: int, moment: Moment) -> Stage:
+    def draw(self, canvas: Canvas, index: int, height: int, moment: Moment) -> WiringSpace:
         """Draw the scene with this index. Its messages get no lines, because the stations show what they cause."""
         diagram = moment.scene.board.body
         assert isinstance(diagram, Diagram)
@@ -122,7 +122,7 @@ class DiagramPlan:
             _draw_ring(canvas, *(boxes[key] for key in diagram.ring))
         for row, title in diagram.bands.items():
             _draw_band(canvas, title, rows[row].start - 1, range(self.columns[0].start, self.columns[-1].stop))
-        return Stage({}, range(0), body=Area(0, 0, self.width, len(canvas.rows)))
+        return WiringSpace({}, range(0), body=Area(0, 0, self.width, len(canvas.rows)))
 
     def _draw_node(self, canvas: Canvas, card: Card) -> None:
         row, place = divmod(self.nodes.index(card.name), self.nodes_per_row)

@@ -13,7 +13,7 @@ from consensus_lab.board.terminal.columns import Loss
 from consensus_lab.board.terminal.motion import Moment
 from consensus_lab.board.terminal.nodes import box_width, draw_node, state_lines
 from consensus_lab.board.terminal.shapes import draw_chip
-from consensus_lab.board.terminal.wires import Stage
+from consensus_lab.board.terminal.wires import WiringSpace
 from consensus_lab.board.text import digits, width_of, wrapped
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Bytes, Chip, Field, Tone
@@ -84,7 +84,7 @@ class BytesPlan:
             x += size + length_of(words) + 4
         return y + 2 if scene.cards else 0
 
-    def draw(self, canvas: Canvas, index: int, height: int, moment: Moment) -> Stage:
+    def draw(self, canvas: Canvas, index: int, height: int, moment: Moment) -> WiringSpace:
         """Draw a moment of the scene with this index. The bytes are the message, so no line is drawn for it."""
         body = moment.scene.board.body
         assert isinstance(body, Bytes)
@@ -103,4 +103,4 @@ class BytesPlan:
             y += 3
         if left_out:
             canvas.write(1, y, Span(tr("Fields that need a larger window: {count}", count=left_out)))
-        return Stage({}, range(0), body=Area(0, 0, self.width, y))
+        return WiringSpace({}, range(0), body=Area(0, 0, self.width, y))

@@ -30,7 +30,7 @@ from consensus_lab.board.terminal.nodes import (
     with_role,
 )
 from consensus_lab.board.terminal.rows import RowPlanner, Rows, Wing, partner_of_client
-from consensus_lab.board.terminal.wires import Seat, Stage
+from consensus_lab.board.terminal.wires import Seat, WiringSpace
 from consensus_lab.board.text import width_of
 from consensus_lab.kernel import Address
 from consensus_lab.presentation.picture import Grid
@@ -82,7 +82,7 @@ class GridPlan:
         scenes = self.frame.scenes
         return self.planner.rows_for(scenes[index], height, partner_of_client(scenes[: index + 1]))
 
-    def draw(self, canvas: Canvas, index: int, height: int, moment: Moment) -> Stage:
+    def draw(self, canvas: Canvas, index: int, height: int, moment: Moment) -> WiringSpace:
         """Draw a moment of the scene with this index, without its messages."""
         scene, grid = moment.scene, moment.scene.board.body
         assert isinstance(grid, Grid)
@@ -97,7 +97,7 @@ class GridPlan:
         cells.draw()
         bottom = max(rows.bottom, rows.feet.start + self.planner.most_feet)
         body = Area(columns.line, rows.head, self.width - columns.line, bottom - rows.head)
-        return Stage(seats, range(columns.gutter, columns.line), body, rows.tears, labels=cells.labels)
+        return WiringSpace(seats, range(columns.gutter, columns.line), body, rows.tears, labels=cells.labels)
 
 
 def _badness(columns: Columns) -> tuple[Loss, int, int]:

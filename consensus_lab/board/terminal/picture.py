@@ -25,7 +25,7 @@ from consensus_lab.board.terminal.rows import Tear, is_torn
 from consensus_lab.board.terminal.shapes import draw_label
 from consensus_lab.board.terminal.speech import MOST_ROWS, speech_lines
 from consensus_lab.board.terminal.tree import TreePlan, draw_outline
-from consensus_lab.board.terminal.wires import Stage
+from consensus_lab.board.terminal.wires import WiringSpace
 from consensus_lab.board.text import wrapped
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.presentation.picture import Bytes, Diagram, Grid, Tree
@@ -212,7 +212,7 @@ class Body(NamedTuple):
 
     canvas: Canvas
     unplaced: str = ""  # the messages that have found no room, in words
-    stage: Stage = Stage({}, range(0), body=Area(0, 0, 0, 0))
+    stage: WiringSpace = WiringSpace({}, range(0), body=Area(0, 0, 0, 0))
     lines: Mapping[Arrow, Area] = {}  # the level stretch of each message's line
 
 
@@ -276,7 +276,7 @@ def _still(layout: Layout, index: int, width: int, height: int) -> Still:
     return Still(canvas, body_height, speech)
 
 
-def _tear_below_speaker(scene: Scene, stage: Stage) -> Tear | None:
+def _tear_below_speaker(scene: Scene, stage: WiringSpace) -> Tear | None:
     """The tear at which the speaker's side ends. A speaker from outside the picture is on its listener's side."""
     if scene.bubble is None:
         return None

@@ -19,7 +19,7 @@ from consensus_lab.board.terminal.motion import Moment
 from consensus_lab.board.terminal.nodes import WIDEST_STATE, as_written, box_width, draw_node, state_lines
 from consensus_lab.board.terminal.rows import Spacing, Wing, wing_of
 from consensus_lab.board.terminal.shapes import draw_chip, labeled
-from consensus_lab.board.terminal.wires import Stage
+from consensus_lab.board.terminal.wires import WiringSpace
 from consensus_lab.board.text import shortened, width_of, wrapped
 from consensus_lab.kernel import CLIENT, Address
 from consensus_lab.language.sentences import tr, translated
@@ -121,7 +121,7 @@ class TreePlan:
         words = _beside(tree, path, self.spacing.text_rows)
         return _indent(path) + _box_width(tree.items[path]) + max((length_of(line) + 1 for line in words), default=0)
 
-    def draw(self, canvas: Canvas, index: int, height: int, moment: Moment) -> Stage:
+    def draw(self, canvas: Canvas, index: int, height: int, moment: Moment) -> WiringSpace:
         """Draw a moment of the scene with this index, without its messages."""
         scene, tree = moment.scene, moment.scene.board.body
         assert isinstance(tree, Tree)
@@ -152,7 +152,7 @@ class TreePlan:
         if scene.cards:
             self._draw_wall(canvas, scene, rows)
         body = Area(self.wall, 0, max(canvas.width - self.wall, 0), rows)
-        return Stage(seats, range(self.wing_columns.stop, self.wall), body, host=self.host)
+        return WiringSpace(seats, range(self.wing_columns.stop, self.wall), body, host=self.host)
 
     def _draw_wall(self, canvas: Canvas, scene: Scene, rows: int) -> None:
         x = self.wall + WALL

@@ -55,7 +55,7 @@ class Seat(NamedTuple):
         return self.box.right - 2 if self.is_in_wing else self.box.left + 1
 
 
-class Stage(NamedTuple):
+class WiringSpace(NamedTuple):
     """What the body of a picture leaves for the messages and for speech."""
 
     seats: Mapping[Address, Seat]
@@ -144,7 +144,7 @@ def fans_of(arrows: Sequence[Arrow], wing: Collection[Address]) -> list[Fan]:
 class Router:
     """Lays wires on a canvas on which the nodes are already drawn. It draws nothing itself."""
 
-    def __init__(self, canvas: Canvas, stage: Stage) -> None:
+    def __init__(self, canvas: Canvas, stage: WiringSpace) -> None:
         self.canvas = canvas
         self.stage = stage
         self.nets: list[list[Wire]] = []  # the wires that are joined to each other, for each fan and each stub
