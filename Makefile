@@ -45,8 +45,9 @@ PYTEST         := $(COMPILE) && $(BIN)/python -m pytest $(PYTEST_OPTIONS)
 # Tests of real servers mostly wait for them, so the long tests get one worker more than there are cores.
 WORKERS ?= $(shell $(PYTHON) -c 'import os; print(min(os.cpu_count() or 1, 10) + 1)')
 
+# tests/costly.py says which of the quick tests this leaves to CI.
 test: $(VENV)/.installed-test
-	@$(PYTEST) -n auto -m "not long" $(ARGS)
+	@$(PYTEST) -n auto -m "not long" --costly=few $(ARGS)
 
 test-all: $(VENV)/.installed-test
 	@$(PYTEST) -n $(WORKERS) $(ARGS)

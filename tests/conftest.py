@@ -18,7 +18,7 @@ import pytest
 from consensus_lab.kernel.message import defaults_of
 from consensus_lab.kernel.notation import without_defaults
 from consensus_lab.sim.trace_files import Filing, filing
-from tests import kinds_of_tests
+from tests import costly, kinds_of_tests
 
 # Run in the background the suite may have to ignore Ctrl-C, and what is ignored here its children would ignore, too.
 signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -48,6 +48,7 @@ HOW_TO_INSTALL = {
 
 def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginManager) -> None:
     pluginmanager.register(kinds_of_tests)
+    pluginmanager.register(costly)
     if os.name == "nt":
         pluginmanager.import_plugin("tests.on_windows")
     parser.addoption("--record", action="store_true", help="write golden files anew; then read the diff before commit")

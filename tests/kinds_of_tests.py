@@ -1,7 +1,8 @@
 """Which tests `make test`, `make test-all` and `make soak` run, and how much random work they do.
 
 A test without a mark is quick and needs no program but Python. One marked `long` is left to `make test-all`, which CI
-runs. Both commands always play the same seeds, so the same code gets the same result.
+runs. Both commands always play the same seeds, so the same code gets the same result. A plain `make test` also
+leaves the costliest quick tests to CI (see costly.py).
 
 `make soak` looks for new bugs instead. It runs the property tests and those that take the fixture `first_seed` or
 `amount`, from a new seed and with the larger amount. It also runs all cases of the tests marked `sample`, of which the
