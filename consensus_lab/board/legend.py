@@ -57,7 +57,7 @@ def marks() -> dict[str, Mark]:
         "flying": Mark("╌▷", "ink", tr("a message that is still in flight")),
         "lost": Mark("╌✗", "red", tr("a message that was lost")),
         "held": Mark("╌✂", "red", tr("a message that cannot pass while its link is cut")),
-        "cut": Mark("(✂)", "red", tr("a cut link; with an arrowhead, it is cut only in that direction")),
+        "cut": Mark("(✂)", "red", tr("a cut link; with ✂ at one end, it is cut only in that direction")),
         "tear": Mark("╲╱╲╱", "grey", tr("a partition: no message gets from one side to the other")),
         "tally": Mark("[●○]○", "green", tr("the replies so far; the brackets enclose as many as are needed")),
         "star": Mark("★", "ink", tr("a node acts as the leader, or holds a lock")),

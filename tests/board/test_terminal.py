@@ -223,11 +223,11 @@ def test_a_partition_puts_each_side_with_its_verdict_on_one_side_of_the_tear(hei
 
 def test_a_one_way_cut_has_a_tip_and_a_two_way_cut_has_none():
     one_way = drawn(row_of("x"), cuts=frozenset({("n1", "n2")})).plain()
-    assert re.search(r"\(✂\)╌*▷│ n2", one_way)
+    assert re.search(r"\(✂\)╌*✂│ n2", one_way)
     assert "n1 → n2" in one_way
     two_way = drawn(row_of("x"), cuts=frozenset({("n1", "n2"), ("n2", "n1")})).plain()
     assert "(✂)" in two_way
-    assert "▷" not in two_way
+    assert "✂│" not in two_way
 
 
 @pytest.mark.parametrize(("width", "height"), [(80, 24), (40, 12), (120, 36)])

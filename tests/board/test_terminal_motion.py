@@ -53,7 +53,7 @@ def test_a_timer_drains_before_its_node_becomes_a_candidate():
     assert bars == sorted(bars, reverse=True)
     assert bars[0] > 5
     assert bars[-1] == 0
-    assert "CANDIDATE" in line_of(drawings[-1], "n1")
+    assert "candidate" in line_of(drawings[-1], "n1")
     assert len({spot for frame in drawings for spot in frame.spots if spot.what == "n1"}) == 1
 
 

@@ -230,7 +230,7 @@ def _route_cuts(router: Router, scene: Scene) -> None:
         is_two_way = (to, sender) in scene.cuts
         if frozenset((sender, to)) not in busy and not (is_two_way and sender > to):
             kind = TwoWayCut if is_two_way else OneWayCut
-            cuts.append(Arrow(sender, to, "", "", "flying", kind=kind, token=Chip("✂", "red")))
+            cuts.append(Arrow(sender, to, "", "", "held", kind=kind, token=Chip("✂", "red")))
     fans = fans_of([cut for cut in cuts if cut.sender in seats and cut.to in seats], router.stage.wing)
     if len(fans) <= 2:
         for fan in fans:

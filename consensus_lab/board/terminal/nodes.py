@@ -60,14 +60,14 @@ def with_role(card: Card) -> Card:
 
 
 def _role(card: Card) -> Chip:
-    """The badge as it is written. A node that stands out has its role in capitals, and its star in its box."""
+    """The badge as it is written. A leader has its role in capitals, and its star in its box."""
     badge = card.badge
     if card.status == "down":
         return badge._replace(look="solid")
     text = badge.text.removeprefix(f"{STAR} ") if card.standing.rank == "leader" else badge.text
     if text == card.name:  # such as the coordinator, whose box says it already
         return Chip()
-    if card.standing.rank == "member":
+    if card.standing.rank != "leader":
         return badge
     return badge._replace(text=text.upper() if text.isalpha() else text)
 

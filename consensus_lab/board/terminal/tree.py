@@ -104,7 +104,7 @@ class TreePlan:
         return for_wing, max(run - 2 - overhang, 1)
 
     def _title_of(self, scene: Scene) -> Line:
-        """The words in the top of the wall. A server that has a card, as when it is down, has its state there."""
+        """The words at the top of the wall. A server that has a card, as when it is down, has its state there."""
         card = next((card for card in scene.cards if card.name == self.host), None)
         if card is not None:
             lines = state_lines(as_written(card, scene), 1, WIDEST_STATE)
@@ -112,7 +112,7 @@ class TreePlan:
         title = scene.board.body.title if isinstance(scene.board.body, Tree) else ""
         name = translated(self.host or "")
         text = f"{title} ({name})" if title and name else title or name
-        return [Span(f" {text} ", bold=True)] if text else []
+        return [Span(f" {text} ", "grey", bold=True, filled=True)] if text else []
 
     def _title_width(self, scene: Scene) -> int:
         return box_width([self.host] if self.host else []) + length_of(self._title_of(scene))
@@ -162,10 +162,7 @@ class TreePlan:
                 draw_node(canvas, card, box)
                 x = box.right
         canvas.write(x, 0, *self._title_of(scene))
-        canvas.write(self.wall, 0, Span("┏", "grey"))
-        for x in range(self.wall + 1, self.wall + self.width):
-            canvas.write_if_unused(x, 0, Span("━", "grey"))
-        for y in range(1, rows):
+        for y in range(rows):
             canvas.write(self.wall, y, Span("┃", "grey"))
 
 
