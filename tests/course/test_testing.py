@@ -1,4 +1,4 @@
-"""The examples of the page on testing are run as a reader would run them, and print the reports that it shows."""
+"""The examples of the pages on testing are run as a reader would run them, and print the reports that they show."""
 
 import os
 import re
@@ -17,7 +17,7 @@ from tests.course.printed_examples import both, without_comments
 from tests.zookeeper.serve.apache import JAR, JARS
 from tests.zookeeper.testing.patient import patient  # noqa: F401 - for all tests here
 
-PAGE = "testing"
+ENGLISH, CHINESE = (guide + reference for guide, reference in zip(both("testing"), both("fixtures"), strict=True))
 EXAMPLE = re.compile(r'^( *)```python title="(\S+)"\n(.*?)^\1```\n(?:\n\1```text\n(.*?)^\1```$)?', re.M | re.S)
 
 
@@ -25,9 +25,9 @@ def examples(text):
     return {name: (textwrap.dedent(code), textwrap.dedent(shown)) for _, name, code, shown in EXAMPLE.findall(text)}
 
 
-EXAMPLES = examples(both(PAGE)[0])
+EXAMPLES = examples(ENGLISH)
 JAVA = "test_java.py"
-ONE_OF_EACH_KIND = ("test_worker.py", "test_lock_async.py", "test_lock_async_fixed.py", "test_visits.py", JAVA)
+ONE_OF_EACH_KIND = ("test_worker.py", "test_worker_fixed.py", "test_visits_async.py", "test_visits.py", JAVA)
 STALE_READ = ("test_price.py", "test_price_fixed.py")
 
 
@@ -53,10 +53,9 @@ def write_zkcli(folder):
 
 
 def test_both_languages_show_the_same_examples():
-    english, chinese = both(PAGE)
-    assert examples(without_comments(chinese)) == examples(without_comments(english))
-    assert len(EXAMPLES) == english.count("```python")
-    assert sum(bool(shown) for _, shown in EXAMPLES.values()) == english.count("```text")
+    assert examples(without_comments(CHINESE)) == examples(without_comments(ENGLISH))
+    assert len(EXAMPLES) == ENGLISH.count("```python")
+    assert sum(bool(shown) for _, shown in EXAMPLES.values()) == ENGLISH.count("```text")
 
 
 def test_each_example_that_fails_has_a_fix_that_passes():
@@ -88,10 +87,11 @@ def test_each_example_passes_or_fails_with_the_report_that_is_shown(tmp_path, na
 
 def test_the_reference_has_every_call_and_every_typed_word():
     calls = {name for kind in (Server, Ensemble) for name in dir(kind) if not name.startswith("_")}
-    for text in both(PAGE):
-        cells = " ".join(re.findall(r"^\| (`.*?) \|", text.rpartition("\n## ")[2], re.M))
+    for text in both("fixtures"):
+        cells = " ".join(re.findall(r"^\| (`.*?) \|", text.split("\n## ")[1], re.M))
         assert set(re.findall(r"`(\w+)", cells)) == calls - {"begin_again", "closed"}
-        assert set(FAULT_WORDS) <= set(re.findall(r"`(\w+)", text.split("\n## ")[-3]))
+    for text in both("ensemble"):
+        assert set(FAULT_WORDS) <= set(re.findall(r"`(\w+)", text.split("\n## ")[2]))
 
 
 def queue_get(zk, undisturbed):

@@ -109,6 +109,6 @@ def test_the_server_knows_every_setting_in_the_examples_of_its_page(tmp_path):
 
 
 def test_every_number_that_the_page_gives_as_a_default_is_the_servers():
-    stated = dict(re.findall(r"^\| `([\w.]+)` \| (\d+) \|", read(PAGES / "zookeeper.md"), re.MULTILINE))
+    stated = dict(re.findall(r"^\| `([\w.]+)` \| (\d+) \|", read(PAGES / "server-reference.md"), re.MULTILINE))
     assert stated
     assert stated == {key: str(DEFAULTS[KINDS[canonical_key(key)][0]]) for key in stated}

@@ -179,7 +179,7 @@ def test_a_leader_says_whom_a_new_configuration_lacks(tmp_path: Path, log: Log) 
 
 @pytest.mark.parametrize("language", ["pages", "zh"])
 def test_the_manuals_jaas_file_works_and_the_log_names_the_round(tmp_path: Path, log: Log, language: str) -> None:
-    page = (COURSE / language / "ensemble.md").read_text(encoding="utf-8")
+    page = (COURSE / language / "operating.md").read_text(encoding="utf-8")
     ((jaas, settings),) = re.findall(r'```text title="jaas.conf"\n(.*?)```\s+```ini[^\n]*\n(.*?)```', page, re.DOTALL)
     (tmp_path / "jaas.conf").write_text(jaas)
     lines = settings.replace("/etc/zookeeper", tmp_path.as_posix()).splitlines()

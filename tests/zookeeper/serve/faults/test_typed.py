@@ -122,7 +122,8 @@ def test_each_word_of_the_pages_table_reaches_a_client_and_the_board_and_the_tra
     assert replayed.diverged is None
     assert not list(replayed.violations())
     assert "The network is split: n1 | " in trace.read_text()
-    cells = re.findall(r"^\| (`.*?) \|", both("testing")[0].split("## Faults by hand")[1].split("\n## ")[0], re.M)
+    section = both("ensemble")[0].split("## Inject faults from the prompt")[1].split("\n## ")[0]
+    cells = re.findall(r"^\| (`.*?) \|", section, re.M)
     assert len(cells) > 5
     assert set(re.findall(r"`(.*?)`", " ".join(cells))) <= person.lines
 
