@@ -188,7 +188,11 @@ nav: # "Next" follows this order. The build puts a lesson's page at each line LE
           - Overview: lectures.md
   - ZooKeeper manual:
       - Test your own program: testing.md
+      - The test fixtures: fixtures.md
       - The client's API: client-api.md
+      - Porting from kazoo: from-kazoo.md
       - Running a server: zookeeper.md
       - Running an ensemble: ensemble.md
+      - Operating an ensemble: operating.md
+      - Server settings and limits: server-reference.md
       - Names in Apache's source: apache-names.md

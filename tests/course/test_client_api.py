@@ -46,5 +46,6 @@ def test_the_table_of_connect_has_its_arguments_and_defaults():
         assert {name: ast.literal_eval(value) for name, value in rows} == defaults
 
 
-def test_the_examples_print_what_the_page_shows(tmp_path):
-    check_examples(PAGE, tmp_path)
+@pytest.mark.parametrize("page", [PAGE, "from-kazoo"])
+def test_the_examples_print_what_the_page_shows(tmp_path, page):
+    check_examples(page, tmp_path)
