@@ -1,4 +1,4 @@
-"""The procedures of the page "Running an ensemble", step by step on real servers."""
+"""The procedures of the page "Operating an ensemble", step by step on real servers."""
 
 from __future__ import annotations
 
