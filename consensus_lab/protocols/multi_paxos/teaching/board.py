@@ -40,7 +40,7 @@ from consensus_lab.protocols.multi_paxos.messages import (
 )
 from consensus_lab.protocols.multi_paxos.read_index import ReadIndexServer
 from consensus_lab.protocols.multi_paxos.server import Server
-from consensus_lab.protocols.multi_paxos.teaching.words import captions
+from consensus_lab.protocols.multi_paxos.teaching.words import captions, thoughts
 from consensus_lab.protocols.multi_paxos.teaching.words.messages import command_chip
 from consensus_lab.protocols.reading import addresses, running
 from consensus_lab.sim import World
@@ -120,6 +120,7 @@ def phase(message: object) -> str | None:
 
 
 WORDING = captions.WORDING
+reaction = thoughts.reaction
 say = WORDING.say
 
 
@@ -209,8 +210,10 @@ def _cell(
         if not is_contested:  # In the border, the pencil doesn't widen the column.
             return chip._replace(tone="amber", look="dashed", label=PENCIL)
         chip = not_on_disk(chip)
-    topic = "ballot" if is_contested else "vote-ballots"
-    return chip._replace(label=brief(vote.ballot), label_topic=topic)
+    if not is_contested:
+        return chip._replace(label=brief(vote.ballot), label_topic="vote-ballots")
+    label = tr("ballot {ballot}", ballot=brief(vote.ballot))
+    return chip._replace(label=label, label_topic="ballot")
 
 
 # -- what stands beside a node ---------------------------------------------------------
@@ -243,6 +246,8 @@ def _standing(view: View, address: Address, server: Server, voters: Voters) -> S
     facts = _applied_facts(server)
     if _has_valid_lease(view, address, server):
         facts.append(Chip(tr("holds a lease"), "amber", topic="lease"))
+    elif rank == "leader" and hasattr(server, "holds_lease"):
+        facts.append(Chip(tr("no valid lease"), "grey", topic="lease"))
     elif rank == "member" and getattr(server, "granted", False):  # Most grant none.
         facts.append(Chip(tr("bound by a lease"), "amber", topic="lease"))
     ballot = server.promised if rank == "member" else server.ballot
@@ -250,7 +255,7 @@ def _standing(view: View, address: Address, server: Server, voters: Voters) -> S
     topic = "ballot" if _do_ballots_compete(view) else "old-promise"
     if rank != "member":
         text = tr("ballot {ballot}", ballot=brief(ballot))
-        facts.append(Chip(text, tone, topic="ballot"))
+        facts.append(Chip(text, tone, topic=topic))
     elif ballot != BOTTOM and address in view.processes:
         text = tr("promised {ballot}", ballot=brief(ballot))
         facts.append(Chip(text, tone, topic=topic))
@@ -347,7 +352,7 @@ def _thought_on_taking_over(address: Address, leader: Server) -> Thought | None:
     reported = leader.votes_told()
     for slot in inherited:
         if slot not in reported and leader.proposals[slot].command == m.NOOP:
-            text = "No vote was reported in slot {slot}. A no-op fills that gap."
+            text = "Slot {slot} has no reported vote, so I propose no-op: do nothing."
             return Thought(address, tr(text, slot=slot))
     command = leader.proposals[first_open].command
     votes = sorted(reported.get(first_open, ()), key=lambda vote: vote.ballot)

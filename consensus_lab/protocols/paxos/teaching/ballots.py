@@ -45,6 +45,8 @@ from consensus_lab.protocols.reading import (
 
 MOST_BALLOTS = 4
 """So many ballots fit into a small terminal."""
+MOST_COMPARED = 3
+"""The title puts so many of the highest ballots in order."""
 
 
 def table(view: View) -> Grid:
@@ -60,7 +62,7 @@ def table(view: View) -> Grid:
 
     chosen = invariants.chosen(view)
     # A vote that makes room for a later ballot is not deleted, and must not look so.
-    is_full = len(keys) >= MOST_BALLOTS
+    is_full = max(len(keys), len(_ballots_on_disk(view))) >= MOST_BALLOTS
     for ballot, key in keys.items():
         head = Chip(brief(ballot), label=tr("ballot"))
         columns[key] = Column(head, _foot(view, ballot, chosen))
@@ -72,16 +74,19 @@ def table(view: View) -> Grid:
         tuple(acceptors),
         columns,
         cells,
-        title=_title(begun),
+        title=_title(begun) if len(columns) == 1 else "",  # Columns show the order.
         groups=_frames(view, keys),
     )
 
 
 def _title(begun: Sequence[Ballot]) -> str:
-    """Say how to read a ballot, with the highest one as the example."""
+    """Say how to read the first ballot, and later which ballot is higher."""
     if not begun:
         return ""
-    number, who = begun[-1]
+    if len(begun) > 1:
+        order = " < ".join(map(brief, begun[-MOST_COMPARED:]))
+        return tr("(ballot {order})", order=order)
+    number, who = begun[0]
     return tr("({number}.{who}: {who}'s ballot {number})", number=number, who=who)
 
 
@@ -100,7 +105,7 @@ def column_keys(view: View) -> dict[Ballot, Ballot]:
     """
     last_votes = [acceptor.accepted for acceptor in _acceptors(view).values()]
     needed = _ballots_of([*last_votes, *first_choices(view)])
-    on_disk = _ballots_of(vote for _, vote in invariants.votes(view))
+    on_disk = _ballots_on_disk(view)
     reported: set[Ballot] = set()
     for proposer in running(view, Proposer).values():
         reported |= _ballots_of(proposer.promises.values())
@@ -113,9 +118,15 @@ def column_keys(view: View) -> dict[Ballot, Ballot]:
         key=lambda ballot: (ballot in counted, ballot in reported, ballot),
         reverse=True,
     )
-    room = max(MOST_BALLOTS - len(needed), 0)
+    # A table that cannot be complete anyway leaves more room for the messages.
+    most = MOST_BALLOTS if len(needed | on_disk) <= MOST_BALLOTS else MOST_BALLOTS - 1
+    room = max(most - len(needed), 0)
     shown = sorted([*needed, *others[:room]])
     return dict(zip(shown, sorted(needed | on_disk), strict=False))
+
+
+def _ballots_on_disk(view: View) -> set[Ballot]:
+    return _ballots_of(vote for _, vote in invariants.votes(view))
 
 
 def _ballots_of(votes: Iterable[object]) -> set[Ballot]:
@@ -161,10 +172,20 @@ def _promise_of(view: View, address: Address, acceptor: Acceptor) -> Chip:
     if written and promised < max(written):  # Only a wrong rule goes back.
         text = tr("broke promise {ballot}", ballot=brief(max(written)))
         return Chip(text, "red", "dashed")
+    if promised == BOTTOM and _has_promised_before_a_crash(view, address):
+        return Chip(tr("forgot its promise"), "red", "dashed")
     # A vote is also a promise.
     on_disk = {BOTTOM, *written, *_ballots_of(view.journal(address))}
     chip = promise_chip(promised)
     return chip if promised in on_disk else not_on_disk(chip)
+
+
+def _has_promised_before_a_crash(view: View, address: Address) -> bool:
+    machine = getattr(view, "machines", {}).get(address)  # only in a simulated world
+    if machine is None or (machine.up and not machine.since):
+        return False
+    proposers = running(view, Proposer).values()
+    return any(address in proposer.promises for proposer in proposers)
 
 
 def _vote_cell(
@@ -181,12 +202,15 @@ def _vote_cell(
         return Chip(" + ".join(values), "amber", "hollow", label=tr("vote"))
     last = acceptor.accepted
     if last and last.ballot == ballot:
+        if votes and ballot < max(_ballots_of(view.journal(address))):
+            # Only with a wrong rule is the last vote not the rightmost one.
+            return vote_chip(votes[0].value)._replace(label=tr("last"))
         if votes:
             return vote_chip(votes[0].value)
         return not_on_disk(vote_chip(last.value))._replace(label=tr("vote"))
     if not votes:
         return None
-    older = vote_chip(votes[0].value)._replace(label=tr("old"))
+    older = vote_chip(votes[0].value)
     return older if votes[0] in chosen else older._replace(tone="grey")
 
 
@@ -267,8 +291,6 @@ def _frames(view: View, keys: Mapping[Ballot, Ballot]) -> tuple[Group, ...]:
     for proposal in choices:
         voters = voters_by_proposal(view, proposal.ballot)[proposal]
         frame = group_of_votes(proposal, voters, accept_quorum_of(view))
-        if len(choices) > 1:
-            frame = frame._replace(caption=Chip(tr("conflict"), "red"))
         frames[proposal.ballot] = frame._replace(column=keys[proposal.ballot])
     return tuple(frames.values())
 

@@ -28,7 +28,7 @@ from consensus_lab.protocols.paxos.teaching.standings import (
     standing_of,
     value_badge,
 )
-from consensus_lab.protocols.paxos.teaching.words import captions
+from consensus_lab.protocols.paxos.teaching.words import captions, thoughts
 from consensus_lab.protocols.reading import running
 
 ROLES = "roles"
@@ -44,7 +44,7 @@ def board(view: View) -> Board:
     latest_choice = choice.choice_in(view, table)
     if latest_choice is not None:
         thought = choice.thought_of(latest_choice)
-        table = choice.as_the_proposer_sees_it(view, table, latest_choice)
+        table = choice.as_the_proposer_sees_it(table, latest_choice)
 
     roles = {node: process.role for node, process in view.cast.processes.items()}
     badges = {node: Chip(translated(role), "grey") for node, role in roles.items()}
@@ -212,4 +212,5 @@ def phase(message: object) -> str | None:
 # The board looks up `WORDING` by this name. A user's own board may build on `say`,
 # which returns the sentences for a whole round.
 WORDING = captions.WORDING
+reaction = thoughts.reaction
 say = WORDING.say

@@ -2,7 +2,8 @@
 
 A proposer cannot read the acceptors' disks. So the table hides what its promises have
 not told it, and shows what it must fear instead: that the acceptors which it has not
-heard from complete a majority for a value.
+heard from complete a majority for a value. It does so only in the simplest case, in
+which a single ballot has votes. With more, the guesses would crowd out the facts.
 """
 
 from __future__ import annotations
@@ -23,12 +24,9 @@ from consensus_lab.presentation.picture import (
 )
 from consensus_lab.protocols.paxos import invariants
 from consensus_lab.protocols.paxos.learner import Learner
-from consensus_lab.protocols.paxos.messages import Accept, Ballot, State
+from consensus_lab.protocols.paxos.messages import Accept, State
 from consensus_lab.protocols.paxos.proposer import Proposer
 from consensus_lab.protocols.paxos.teaching import ballots
-
-MOST_BESIDE_A_GUESS = 2
-"""A table with more ballots is too crowded for a majority that is only supposed."""
 
 
 class Choice(NamedTuple):
@@ -40,7 +38,9 @@ class Choice(NamedTuple):
     reporters: tuple[Address, ...]  # the acceptors that have reported that vote
     unheard: tuple[Address, ...]  # the acceptors whose promise has not arrived
     is_certain: bool  # the reporters alone have chosen that value
-    is_possible: bool  # they may have chosen it, together with the unheard ones
+    # It adopts the value of the only ballot with votes, which the reporters may have
+    # chosen together with the unheard ones.
+    is_precaution: bool
 
 
 def choice_in(view: View, table: Grid) -> Choice | None:
@@ -65,14 +65,21 @@ def choice_in(view: View, table: Grid) -> Choice | None:
     reporters = [node for node, vote in promises.items() if vote and vote == highest]
     unheard = [node for node in table.rows if node not in promises]
     quorum = ballots.accept_quorum_of(view)
+    is_certain = quorum.reached(reporters)
+    is_open = quorum.reached(reporters + unheard) and not is_certain
+    adopts_only_vote = (
+        highest is not None
+        and highest.value == proposal.value
+        and list(ballots.column_keys(view)) == [highest.ballot]
+    )
     return Choice(
         proposer,
         proposal,
         highest,
         tuple(sorted(reporters)),
         tuple(unheard),
-        is_certain=quorum.reached(reporters),
-        is_possible=quorum.reached(reporters + unheard),
+        is_certain,
+        is_precaution=is_open and adopts_only_vote,
     )
 
 
@@ -86,80 +93,45 @@ def _reason(choice: Choice) -> str:
     if choice.highest is None:
         return tr("No promise reports a vote, so I propose {value}.", value=proposed)
     reported = brief(choice.highest.value)
+    who = choice.reporters
     if choice.highest.value != choice.proposal.value:  # Its rule is wrong.
-        return tr(
-            "The highest ballot reported has {value}, but I propose {other}.",
-            value=reported,
-            other=proposed,
-        )
-    if choice.is_certain:
-        return tr("I see that {value} is chosen, so I propose it.", value=reported)
-    reports = choice.proposer.promises.values()
-    values = {brief(vote.value) for vote in reports if isinstance(vote, Accept)}
-    has_rival = len(values) > 1
-    if has_rival or not choice.is_possible:
-        return tr(
-            "The highest ballot reported has {value}, so I must propose {value}.",
-            value=reported,
-        )
-    return tr(
-        "If {who} also voted for {value}, it is chosen. So I propose {value}.",
-        who=Names(choice.unheard),
-        value=reported,
-    )
+        text = "{who} reported {value} with the highest ballot, but I propose {other}."
+    elif choice.is_certain:
+        text = "{who} reported votes for {value}. It is chosen, so I propose it."
+    elif choice.is_precaution:
+        text = "If {who} also voted for {value}, it is chosen. So I propose {value}."
+        who = choice.unheard
+    else:
+        text = "Of my reports, {value} has the highest ballot, so I must propose it."
+    return tr(text, who=Names(who), value=reported, other=proposed)
 
 
-def as_the_proposer_sees_it(view: View, table: Grid, choice: Choice) -> Grid:
+def as_the_proposer_sees_it(table: Grid, choice: Choice) -> Grid:
     """Redraw the table with only what the promises have told the proposer."""
     proposer = choice.proposer
-    highest = choice.highest
+    vote = choice.highest
     # A server that plays all roles knows more than its promises have told it.
-    if highest is None or isinstance(proposer, Learner):
+    if vote is None or not choice.is_precaution or isinstance(proposer, Learner):
         return table
-    keys = ballots.column_keys(view)
-    if highest.ballot not in keys:
-        return table
-    if len(keys) > MOST_BESIDE_A_GUESS:
-        choice = choice._replace(is_possible=choice.is_certain)
 
-    cells: dict[tuple[str, Ballot], Chip] = {}
-    for acceptor in table.rows:
-        for ballot, key in keys.items():
-            cells[acceptor, key] = _known_cell(choice, acceptor, ballot)
-    columns = {key: Column(column.head) for key, column in table.columns.items()}
-    frames = _feared_quorum(view, choice)
-    groups = tuple(frame._replace(column=keys[frame.column]) for frame in frames)
-    title = tr("what {who} knows", who=proposer.ballot.proposer)
+    ((key, column),) = table.columns.items()
+    possible_voters = tuple(sorted(choice.reporters + choice.unheard))
+    doubt = Chip(tr("chosen?"), tone_of(vote.value, "violet"), "dashed")
     return table._replace(
-        columns=columns, cells=cells, groups=groups, title=title, in_fact=table
+        columns={key: Column(column.head)},
+        cells={(node, key): _known_cell(choice, node, vote) for node in table.rows},
+        groups=(Group(key, possible_voters, doubt),),
+        title=tr("what {who} knows", who=proposer.ballot.proposer),
+        in_fact=table,
     )
 
 
-def _known_cell(choice: Choice, acceptor: Address, ballot: Ballot) -> Chip:
-    """What the proposer can tell about one acceptor in one ballot."""
-    unknown = Chip("?", "grey")
+def _known_cell(choice: Choice, acceptor: Address, vote: Accept) -> Chip:
+    """Whether an acceptor has cast this vote, as far as the proposer can tell."""
     if acceptor in choice.unheard:
-        feared = choice.highest
-        is_open = choice.is_possible and not choice.is_certain
-        if feared and feared.ballot == ballot and is_open:
-            tone = tone_of(feared.value, "violet")
-            return Chip(f"{brief(feared.value)}?", tone, "dashed", label=tr("maybe"))
-        return unknown
-    # A promise reports only the latest vote, so it says nothing about earlier ballots.
-    vote = choice.proposer.promises[acceptor]
-    if not isinstance(vote, Accept) or ballot > vote.ballot:
-        return Chip(tr("none"), "grey")
-    return ballots.vote_chip(vote.value) if ballot == vote.ballot else unknown
-
-
-def _feared_quorum(view: View, choice: Choice) -> tuple[Group, ...]:
-    """Frame those that may have chosen the reported value. A doubt gets a "?"."""
-    if choice.highest is None or not choice.is_possible:
-        return ()
-    quorum = ballots.accept_quorum_of(view)
-    if choice.is_certain:
-        return (ballots.group_of_votes(choice.highest, choice.reporters, quorum),)
-    possible_voters = choice.reporters + choice.unheard
-    group = ballots.group_of_votes(choice.highest, possible_voters, quorum)
-    caption = group.caption._replace(text=tr("chosen?"), look="dashed")
-    return (group._replace(caption=caption),)
+        tone = tone_of(vote.value, "violet")
+        return Chip(f"{brief(vote.value)}?", tone, "dashed", label=tr("maybe"))
+    reported = choice.proposer.promises[acceptor]
+    if isinstance(reported, Accept) and reported.ballot == vote.ballot:
+        return ballots.vote_chip(reported.value)
+    return Chip(tr("none"), "grey")

@@ -63,7 +63,9 @@ def _fact_of_attempt(proposer: Proposer) -> Chip:
         return Chip(brief(proposer.seen), "amber", label=tr("outbid by"))
     if _has_given_up_its_value(proposer):
         return Chip(tr("gave up {value}", value=brief(proposer.value)), "grey")
-    return Chip(tr("ballot {ballot}", ballot=brief(proposer.ballot)), "grey")
+    # Messages of its earlier ballots may still be on their way.
+    text = "now ballot {ballot}" if proposer.tries else "ballot {ballot}"
+    return Chip(tr(text, ballot=brief(proposer.ballot)), "grey")
 
 
 def _has_given_up_its_value(proposer: Proposer) -> bool:

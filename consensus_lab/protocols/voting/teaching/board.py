@@ -29,7 +29,7 @@ from consensus_lab.protocols.voting.messages import (
     Accept,
 )
 from consensus_lab.protocols.voting.proposer import Proposer
-from consensus_lab.protocols.voting.teaching.words import captions
+from consensus_lab.protocols.voting.teaching.words import captions, thoughts
 from consensus_lab.protocols.voting.variants import AsksFirst
 
 EMPTY_TALLY = "empty-tally"
@@ -55,7 +55,7 @@ def board(view: View) -> Board:
     for node, proposer in proposers.items():
         head = f"{proposer.ballot}.{node}" if ballots_matter else node
         if proposer.ballot in voted_ballots:
-            columns[proposer.ballot] = Column(Chip(head), _foot(view, proposer.ballot))
+            columns[proposer.ballot] = Column(Chip(head))
 
     groups = _majorities(view, acceptors)
     thought = None
@@ -103,15 +103,6 @@ def _votes(view: View, acceptors: tuple[Address, ...]) -> dict[tuple[str, int], 
         for vote in unwritten(view, acceptor):
             cells[acceptor, vote.ballot] = not_on_disk(Chip(vote.value, look="hollow"))
     return cells
-
-
-def _foot(view: View, ballot: int) -> Chip:
-    """Mark the ballots that have chosen a value, if they disagree."""
-    proposals = chosen(view)
-    has_conflict = len({proposal.value for proposal in proposals}) > 1
-    if has_conflict and any(proposal.ballot == ballot for proposal in proposals):
-        return Chip(tr("conflict"), "red", topic="chosen")
-    return Chip()
 
 
 def _majorities(view: View, acceptors: tuple[Address, ...]) -> tuple[Group, ...]:
@@ -217,8 +208,12 @@ def _reason_for_value(node: Address, proposer: AsksFirst) -> Thought | None:
     if vote:
         text = "The highest reported vote is for {value}, so I propose {value}."
         return Thought(node, tr(text, value=vote.value))
-    if any(_first_reports(proposer).values()):
-        return None  # A repeated question has brought a newer report since.
+    votes = [vote for vote in _first_reports(proposer).values() if vote]
+    if votes and proposer.proposal:  # Its rule is wrong, or a newer report has come.
+        highest = max(votes, key=lambda vote: vote.ballot)
+        text = "The highest reported vote is for {value}, but I propose {other}."
+        other = proposer.proposal.value
+        return Thought(node, tr(text, value=highest.value, other=other))
     return Thought(node, tr("A majority reports no vote, so I may pick the value."))
 
 
@@ -249,3 +244,4 @@ def phase(message: object) -> str | None:
 
 # The board finds the functions for its sentences under this name.
 WORDING = captions.WORDING
+reaction = thoughts.reaction

@@ -55,7 +55,15 @@ def test_a_vote_that_has_not_arrived_is_never_counted(fate):
 def test_a_hole_is_drawn_and_the_new_leader_says_why_it_gets_a_no_op():
     deck = story("hole")
     assert deck.scene(7).board.body.cells["s2", 2].text == "hole"
-    assert deck.scene(8).bubble.text == "No vote was reported in slot 2. A no-op fills that gap."
+    assert deck.scene(8).bubble.text == "Slot 2 has no reported vote, so I propose no-op: do nothing."
+
+
+def test_a_retry_is_marked_when_it_leaves_and_when_it_is_recognized():
+    deck = story("retransmitted-request")
+    assert [deck.scene(at).bubble.text for at in (5, 8)] == [
+        "I got no reply, so I send the same request again.",
+        "c1 asks for x+1 again. It is done, so I only repeat the reply.",
+    ]
 
 
 def test_an_old_answer_fades_while_another_client_asks():
@@ -65,8 +73,8 @@ def test_an_old_answer_fades_while_another_client_asks():
 
 def test_votes_show_their_ballots_only_where_these_differ():
     assert {chip.label for chip in story("normal").scene(13).board.body.cells.values()} == {""}
-    cells = story("old-entry-new-ballot").scene(7).board.body.cells
-    assert [cells[server, 1].label for server in ("s2", "s3")] == ["2.s2", "3.s1"]
+    cells = story("old-entry-new-ballot").scene(9).board.body.cells
+    assert [cells[server, 1].label for server in ("s2", "s3")] == ["ballot 2.s2", "ballot 3.s1"]
 
 
 @pytest.mark.parametrize("name", ["own-log-trusted", "counted-twice", "stale-read", "lease-and-clocks"])

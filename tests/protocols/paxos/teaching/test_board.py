@@ -8,7 +8,7 @@ from consensus_lab.protocols.paxos.messages import Ballot
 from consensus_lab.site.figures import performed
 from tests.board.what_if.test_branches import branch
 
-FIRST, SECOND = Ballot(1, "p1"), Ballot(1, "p2")
+FIRST = Ballot(1, "p1")
 
 
 def boards(story, details=False):
@@ -35,10 +35,30 @@ def test_a_majority_that_the_proposer_cannot_rule_out_is_a_question():
     assert [fact.text for fact in board.standings["p2"].facts] == ["gave up blue"]
 
 
-def test_a_promise_says_nothing_of_the_ballots_below_the_vote_that_it_reports():
-    table = moment_of_choice("highest-wins").body
-    assert [table.cells["a2", ballot].text for ballot in table.columns] == ["?", "blue"]
-    assert table.in_fact.columns[SECOND].foot.text == "chosen"
+@pytest.mark.parametrize("story", ["highest-wins", "without-p2b", "learner-asks"])
+def test_the_true_table_stays_unless_a_proposer_adopts_a_single_doubtful_vote(story):
+    assert not any(board.body.in_fact for board in boards(story))
+
+
+@pytest.mark.parametrize(
+    ("story", "at", "node", "text"),
+    [
+        ("race-with-promises", 7, "a2", "I reject ballot 1.p1, because I promised the higher 1.p2."),
+        ("all-learners", 5, "p1", "a1's promise comes late. I already have enough."),
+        ("learner-asks", 10, "p1", "a2's promise is for an older ballot of mine, so I ignore it."),
+        ("nack", 6, "p1", "I have waited too long for a result, so I begin ballot 4.p1."),
+    ],
+)
+def test_a_node_gives_the_reason_for_its_reaction(story, at, node, text):
+    bubble = deck_of(performed(f"paxos/{story}")).scene(at).bubble
+    assert (bubble.speaker, bubble.text) == (node, text)
+
+
+@pytest.mark.parametrize(
+    ("story", "fact"), [("promise-forgotten", "forgot its promise"), ("promise-survives-crash", "promised 1.p2")]
+)
+def test_a_restarted_acceptor_shows_what_has_become_of_its_promise(story, fact):
+    assert boards(story)[8].standings["a2"].facts[0].text == fact
 
 
 def test_a_tally_counts_the_promises_that_have_arrived_and_not_those_that_were_made():
@@ -51,18 +71,18 @@ def test_a_tally_counts_the_promises_that_have_arrived_and_not_those_that_were_m
 
 
 def test_a_proposer_with_a_wrong_rule_does_not_claim_that_it_must_propose_its_value():
-    thought = moment_of_choice("without-p2b").thought
-    assert thought.text == "The highest ballot reported has red, but I propose blue."
+    thought = boards("without-p2b")[8].thought
+    assert thought.text == "a2 reported red with the highest ballot, but I propose blue."
 
 
-def test_two_chosen_values_are_framed_as_a_conflict():
+def test_two_chosen_values_are_both_framed():
     last = boards("quorums-that-do-not-meet")[-1]
-    assert frames(last) == [(("a1", "a2"), "conflict"), (("a3", "a4"), "conflict")]
+    assert frames(last) == [(("a1", "a2"), "2 of 4"), (("a3", "a4"), "2 of 4")]
 
 
 def test_a_duel_shows_promises_and_no_empty_ballots():
     board = boards("duel")[7]
-    assert board.body.title == "(1.p2: p2's ballot 1)"
+    assert board.body.title == "(ballot 1.p1 < 1.p2)"
     assert [chip.text for chip in board.body.cells.values()] == ["none"] * 3
     assert [board.standings[node].facts[0].text for node in board.body.rows] == ["promised 1.p2"] * 3
 
@@ -70,7 +90,7 @@ def test_a_duel_shows_promises_and_no_empty_ballots():
 def test_the_last_vote_stands_out_from_the_older_ones():
     cells = boards("four-ballots")[-1].body.cells
     row = [(chip.label, chip.text, chip.tone) for (node, _), chip in cells.items() if node == "a1"]
-    assert row == [("old", "red", "grey"), ("vote", "blue", "blue")]
+    assert row == [("vote", "red", "grey"), ("vote", "blue", "blue")]
 
 
 def test_a_chosen_vote_stays_in_sight_while_ballot_after_ballot_fails():

@@ -104,8 +104,8 @@ shown(
 
 
 def _prepare_speech(prepare: Prepare) -> str:
-    text = "Let me lead. Promise to reject ballots below mine, {ballot}."
-    return tr(text, ballot=brief(prepare.ballot))
+    text = "Let me lead. Reject ballots below {ballot} (my ballot {number})."
+    return tr(text, number=prepare.ballot.number, ballot=brief(prepare.ballot))
 
 
 def _promise_speech(promise: Promise) -> str:

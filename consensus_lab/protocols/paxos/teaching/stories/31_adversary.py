@@ -36,6 +36,7 @@ def adversary(stage: Stage) -> None:
     )
     stage.highlight()  # A printed book shows this round.
     stage.fold("The adversary repeats its trick, ballot after ballot.")
+    stage.draw("Prepare")
     stage.run(steps=STEPS - FIRST)
     stage.expect("l1 undecided")
     stage.say(

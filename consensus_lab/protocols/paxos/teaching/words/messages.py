@@ -51,7 +51,7 @@ def _value_token(sent: Propose | Decided | Accept) -> Chip:
     return Chip(_in_words(sent.value), tone_of(sent.value, "violet"), "hollow")
 
 
-def _vote_token(vote: Accept | Accepted) -> Chip:
+def _vote_token(vote: Accepted) -> Chip:
     if isinstance(vote.value, frozenset):
         return Chip(tr("stored"), "violet", "hollow")
     text = tr("voted {value}", value=brief(vote.value))
@@ -92,11 +92,9 @@ def _promise_label(promise: Promise) -> str:
 
 def _promise_token(promise: Promise) -> Chip:
     vote = promise.accepted
-    if not isinstance(vote, Accept):
-        return Chip(tr("promise"), "teal")
-    return (
-        _value_token(vote) if isinstance(vote.value, frozenset) else _vote_token(vote)
-    )
+    if isinstance(vote, Accept) and isinstance(vote.value, frozenset):
+        return _value_token(vote)
+    return Chip(tr("promise"), "teal")
 
 
 def _promise_speech(promise: Promise) -> str:

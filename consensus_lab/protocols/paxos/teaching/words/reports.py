@@ -53,11 +53,11 @@ def _chip_of_ballot(ballot: m.Ballot, index: int) -> Chip | None:
 def _vote_box(vote: object) -> Chip:
     """A vote in words. It lacks its value's color, because red marks the mistake."""
     if vote is None:
-        return Chip(tr("no vote"), "grey")
+        return Chip(tr("none"), "grey")
     if not isinstance(vote, m.Accept | m.Accepted):  # A student may store anything.
         return Chip(short(vote))
     value = short(vote.value)
-    text = tr("voted {value} in {ballot}", value=value, ballot=short(vote.ballot))
+    text = tr("{value} in ballot {ballot}", value=value, ballot=short(vote.ballot))
     return Chip(text, look="hollow")
 
 
@@ -89,7 +89,8 @@ def _rows_of_proposer(proposer: Proposer) -> dict[str, object]:
     if not isinstance(promises, Mapping):
         return {"promises": promises}
     promise = Chip(tr("promised {ballot}", ballot=short(proposer.ballot)))
-    known = {node: [promise, _vote_box(vote)] for node, vote in promises.items()}
+    label = Chip(tr("last vote"), "grey")
+    known = {node: [promise, label, _vote_box(vote)] for node, vote in promises.items()}
     return _rows(proposer.promise_quorum.members, known) if known else {}
 
 
@@ -109,7 +110,7 @@ def _rows_of_learner(learner: Learner) -> dict[str, object]:
         if not isinstance(vote, m.Accepted) or not isinstance(voters, Set):
             return {"votes": votes}
         for voter in voters:
-            known.setdefault(voter, []).append(_vote_box(vote))
+            known.setdefault(voter, [Chip(tr("vote"), "grey")]).append(_vote_box(vote))
     return _rows(learner.accept_quorum.members, known)
 
 

@@ -1,0 +1,57 @@
+"""What a node of Paxos thinks when it rejects, ignores or retries something."""
+
+from __future__ import annotations
+
+from consensus_lab.kernel.display import brief
+from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.facts import Arrival
+from consensus_lab.protocols.paxos import messages as m
+
+
+def reaction(step: Arrival) -> str | None:
+    """The receiver's reason for what it did. None if the picture needs none."""
+    match step.message:
+        case m.Prepare() | m.Accept() if step.refusal:
+            return reason_to_reject(step.message.ballot, step.old.promised)
+        case m.Accept() if step.old.accepted and step.new.accepted == step.message:
+            return _on_lower_vote(step.message, step.old.accepted)
+        case m.Promise() if step.new == step.old:
+            return _on_late_promise(step)
+        case m.Overdue() if step.sends(m.Prepare):
+            text = "I have waited too long for a result, so I begin ballot {ballot}."
+            return tr(text, ballot=brief(step.new.ballot))
+        case m.Propose(value) if step.old.leads and step.new.value != value:
+            return tr(
+                "I am asked for {other}, but I was asked for {value} first.",
+                other=brief(value),
+                value=brief(step.new.value),
+            )
+    return None
+
+
+def reason_to_reject(ballot: m.Ballot, promised: m.Ballot) -> str | None:
+    if ballot < promised:
+        text = "I reject ballot {ballot}, because I promised the higher {promised}."
+        return tr(text, ballot=brief(ballot), promised=brief(promised))
+    if ballot == promised:
+        text = "I have already promised ballot {ballot}, and I reject this request."
+        return tr(text, ballot=brief(ballot))
+    return None
+
+
+def _on_lower_vote(vote: m.Accept, earlier: m.Accept) -> str | None:
+    """Only a wrong rule votes in a lower ballot than before."""
+    if vote.ballot >= earlier.ballot:
+        return None
+    text = "I vote for {value}, although I voted for {other} in a higher ballot."
+    return tr(text, value=brief(vote.value), other=brief(earlier.value))
+
+
+def _on_late_promise(step: Arrival) -> str | None:
+    proposer = step.old
+    if step.message.ballot < proposer.ballot:
+        text = "{who}'s promise is for an older ballot of mine, so I ignore it."
+        return tr(text, who=step.sender)
+    if proposer.promise_quorum.reached(proposer.promises):
+        return tr("{who}'s promise comes late. I already have enough.", who=step.sender)
+    return None
