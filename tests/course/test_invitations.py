@@ -22,6 +22,7 @@ MANUALS = {
     "figures",
     "teaching",
     "grading",
+    "lectures",
     "screen",
     "playground",
     "commands",

@@ -124,7 +124,7 @@ def test_an_offline_copy_gets_the_files_of_a_complete_build(checkout, local):
     ("path", "host", "status"),
     [
         ("player/player.js", "localhost:8210", 200),
-        ("zh/assets/board.svg", "127.0.0.1", 200),
+        ("zh/assets/screen.svg", "127.0.0.1", 200),
         ("zh", "127.0.0.1", 200),
         ("zh/sitemap.xml", "127.0.0.1", 200),
         ("player/player.js", "example.org", 403),

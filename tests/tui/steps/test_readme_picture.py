@@ -1,0 +1,27 @@
+"""The README's picture is a real step. `pytest tests/tui/steps/test_readme_picture.py --record` takes it again."""
+
+import pytest
+
+from tests.conftest import REPO
+from tests.tui.screens import on_screen
+from tests.tui.steps.test_writing import PASSES, RIGHT, in_editor
+from tests.tui.test_picture import self_contained
+
+PICTURE = "site/pages/assets/step.svg"
+SIZE = (156, 24)
+"""Wide enough for the whole board to stand beside the editor."""
+
+
+@pytest.mark.long
+@on_screen
+async def test_the_picture_is_the_first_rule_after_its_repair(golden, monkeypatch) -> None:
+    monkeypatch.delenv("NO_COLOR", raising=False)
+    async with in_editor(SIZE) as learner:
+        assert PASSES in await learner.run(RIGHT)
+        await learner.press(*["right"] * len(learner.screen.projector.film.slides))  # to the last round
+        screenshot = learner.app.export_screenshot(title="consensus-lab learn steps", simplify=True)
+        golden(REPO / PICTURE, self_contained(screenshot))
+
+
+def test_the_readme_shows_the_picture() -> None:
+    assert f"]({PICTURE})" in (REPO / "README.md").read_text("utf-8")
