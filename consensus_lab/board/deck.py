@@ -25,6 +25,7 @@ from consensus_lab.board.changes import (
 )
 from consensus_lab.board.focus import focused
 from consensus_lab.board.focus.event import without_leftovers
+from consensus_lab.board.focus.reactions import with_reaction
 from consensus_lab.board.rounds import LATE, Sorter
 from consensus_lab.board.slide import Arrow, Frame, Scene, Slide
 from consensus_lab.board.style import elected_leaders, style_of
@@ -445,6 +446,8 @@ class Deck:
         if at:
             scene = with_events(scene, self.world(at - 1), self._noticed(at))
             scene = with_phase_of_arrows(scene, self._board(at - 1))
+            steps = [(self._recorded_world(number), self.steps[number]) for number in self.rounds[at].numbers]
+            scene = with_reaction(scene, steps, self.world(at - 1), world)
         if scene.verdicts and (_shows_real_servers(world) or self._verdicts_give_answer_away(cursor)):
             scene = replace(scene, verdicts=())  # real servers may have members of which their recording says nothing
         if scene.sides:  # the network is partitioned

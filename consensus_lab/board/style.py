@@ -30,7 +30,7 @@ from consensus_lab.kernel.failure import leads
 from consensus_lab.kernel.quorum import Majority
 from consensus_lab.language.sentences import counted, tr, translated
 from consensus_lab.narrator.rounds import FAILURES, text_of
-from consensus_lab.presentation.facts import Event, Wording
+from consensus_lab.presentation.facts import Arrival, Event, Wording
 from consensus_lab.presentation.labels import key_values
 from consensus_lab.presentation.picture import (
     Board,
@@ -70,6 +70,7 @@ class Style(NamedTuple):
     wording: Wording = Wording()
     # Says without the protocol's notation how a state violates the invariant of this name.
     plain_witness: Callable[[View, str], str | None] = lambda view, name: None
+    reaction: Callable[[Arrival], str | None] = lambda step: None  # see `board.focus.reactions`
 
     def board(self, name: str, view: View) -> Board:
         """Draw the board of this name. If its function fails, draw the default board with a note that says why."""
@@ -93,7 +94,8 @@ def style_of(cast: Cast) -> Style:
     if say == wording.say:  # the module has only written ``say = WORDING.say``, and we use the wording anyway
         say = None
     plain_witness = partial(text_of, _first_function(modules, "plain_witness"))
-    return Style(_first_boards(modules), phase, say, wording, plain_witness)
+    reaction = partial(text_of, _first_function(modules, "reaction"))
+    return Style(_first_boards(modules), phase, say, wording, plain_witness, reaction)
 
 
 def _style_with_stand_ins(cast: Cast) -> Style:

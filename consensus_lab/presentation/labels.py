@@ -120,6 +120,6 @@ class _PendingWords:
             with suppress(AttributeError):  # Another thread may have removed it just now.
                 delattr(self._kind, self._name)
         if self._name not in vars(self._kind):
-            return getattr(super(self._kind, owner if message is None else message), self._name)  # type: ignore[arg-type]
+            return getattr(super(self._kind, owner if message is None else message), self._name)
         words = vars(self._kind)[self._name]
         return words.__get__(message, owner) if hasattr(words, "__get__") else words

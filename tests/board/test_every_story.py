@@ -63,7 +63,7 @@ def needed(scene):
     """The words that must be in sight. Columns of a grid may be out of sight, but none in which a cell is new."""
     for card in (as_written(card, scene) for card in scene.cards):
         if is_in_two_groups(card, scene):
-            yield tr("in both")
+            yield tr("in both quorums")
         elif card.event and card.status != "down":  # Below a box, there is room only for one of the event and the role.
             yield from card.event.split()
         else:

@@ -63,7 +63,7 @@ def key_of(scene: Scene, size: Size, *, has_marks: bool) -> Piece:
     legend = scene.board.legend if scene.details else legend_of_cells(scene.board)
     legend = [_in_tone_of_cells(entry, scene) for entry in legend]
     fates = {arrow.fate for arrow in scene.arrows if not arrow.is_faint}
-    names = [fate for fate in FATES_IN_KEY if fate in fates]
+    names: list[str] = [fate for fate in FATES_IN_KEY if fate in fates]
     if any(chip.gauge is not None for card in scene.cards for chip in card.standing.facts):
         names.insert(0, "timer")
     return _key_in(language(), tuple(legend), tuple(names), has_marks and not size.is_narrow, scene.variant, size)

@@ -126,7 +126,7 @@ def _with_facts_from_grid(scene: Scene) -> Scene:
         cells = [grid.cells.get((card.name, key), Chip()) for key in timer_keys]
         facts = [*card.standing.facts, *(chip for chip in cells if chip.gauge is not None)]
         if card.name in shared_rows(grid):
-            facts.append(Chip(tr("in both"), "amber"))
+            facts.append(Chip(tr("in both quorums"), "amber"))
         cards.append(card._replace(standing=card.standing._replace(facts=tuple(facts))))
     columns = {key: column for key, column in grid.columns.items() if key not in timer_keys}
     others = {place: chip for place, chip in grid.cells.items() if place[1] not in timer_keys}

@@ -63,9 +63,11 @@ def _tree(tree: Tree, latest: Path, sentence: str, size: Size, room: float) -> P
         depth = sum(where[:length] in shown for length in range(len(where)))
         indent = min(depth * (size.font + 6), room / 4)
         name = tag(tree.items[where].chip, size.small if size.is_narrow else size.font, size, room - indent)
-        first_line, *others = wrapped([name, *_remarks(tree, where, size, room - indent - 16)], room - indent - 16, 8)
+        first_line, *further_lines = wrapped(
+            [name, *_remarks(tree, where, size, room - indent - 16)], room - indent - 16, 8
+        )
         heading = row(first_line, gap=8)
-        rest = column((row(line, gap=8) for line in others), gap=2)
+        rest = column((row(line, gap=8) for line in further_lines), gap=2)
         # Further lines are indented, so that the branches to the children pass them.
         entry = column([heading, Piece(moved(rest.svg, 16, 0), rest.width + 16, rest.height)], gap=2)
         panel.append((f"item {'/'.join(where)}", Piece(moved(entry.svg, indent, 0), room, entry.height), y))

@@ -41,7 +41,7 @@ def as_written(card: Card, scene: Scene) -> Card:
         text = tr("✗ crashes") if card.standing.facts else tr("{down}, just now", down=card.badge.text)
         card = card._replace(badge=card.badge._replace(text=text))
     if is_in_two_groups(card, scene):
-        card = _with_facts(card, [Chip(tr("in both"), "amber", new=True), *card.standing.facts])
+        card = _with_facts(card, [Chip(tr("in both quorums"), "amber", new=True), *card.standing.facts])
     return card
 
 

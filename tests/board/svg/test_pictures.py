@@ -255,7 +255,7 @@ def test_groups_the_limit_and_the_phases_are_drawn(size):
     phases = Phases(("first", "second"), 1, "catch up", {"n3": 0})
     (slide,) = slides(replace(scene(grid, FIVE[:3]), board=Board({}, grid, phases=phases)))
     reading = Reading(svg(slide, size))
-    assert [text.part for text in reading.texts if text.words == "in both"] == ["words n1"]
+    assert [text.part for text in reading.texts if text.words == "in both quorums"] == ["words n1"]
     assert {text.words for text in reading.texts if text.part == "phases"} == {"first", "n3", "second", "catch up"}
     cells = {text.words: text.box for text in reading.texts}
     assert (

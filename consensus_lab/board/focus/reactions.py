@@ -1,0 +1,61 @@
+"""Lets a node say why it has reacted to a message or a timer as it did.
+
+A board shows only a state, which cannot tell a rejected message from a lost one. So the module of a board may also have
+a function ``reaction(step)``. It gets an `Arrival`, and returns the receiver's thought as a text, or else None.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from consensus_lab.board.slide import Arrow, Scene
+from consensus_lab.board.style import style_of
+from consensus_lab.kernel import CLIENT
+from consensus_lab.narrator.events import content_of
+from consensus_lab.presentation.facts import Arrival
+from consensus_lab.presentation.picture import Thought
+from consensus_lab.sim import Deliver, Fire, Submit, World, WorldStep
+
+RECEIVED = ("arrived", "refused")
+
+
+def with_reaction(scene: Scene, steps: Sequence[tuple[World, WorldStep]], start: World, end: World) -> Scene:
+    """Add the thought about the main step of a round, if there is one. Each step comes with the world before it."""
+    reaction = style_of(end.cast).reaction
+    arrows = [arrow for arrow in scene.arrows if not arrow.is_earlier]
+    arrivals = [
+        _arrival(before, step, start, end) for before, step in steps if isinstance(step.choice, Deliver | Fire | Submit)
+    ]
+    has_one_actor = len({arrival.to for arrival in arrivals}) == 1
+    # An arrow stands for the last message of its kind.
+    latest = {(arrival.sender, arrival.to, type(arrival.message)): arrival for arrival in arrivals}
+    for arrival in latest.values():
+        if arrival.sender == arrival.to:
+            is_main = has_one_actor and all(arrow.fate not in RECEIVED for arrow in arrows)
+        else:
+            is_main = _is_main_message(arrival, arrows)
+        text = reaction(arrival) if is_main else None
+        if text:
+            return replace(scene, board=scene.board._replace(thought=Thought(arrival.to, text)))
+    return scene
+
+
+def _arrival(before: World, step: WorldStep, start: World, end: World) -> Arrival:
+    choice = step.choice
+    sender = node = str(choice.actor)  # A timer comes from its own node.
+    if isinstance(choice, Deliver):
+        sender = choice.sender
+    elif isinstance(choice, Submit):
+        sender = CLIENT
+    old, new = before.processes.get(node), step.world.processes.get(node)
+    return Arrival(sender, node, content_of(choice), step.refusal, step.asked, old, new, start, end)
+
+
+def _is_main_message(step: Arrival, arrows: Sequence[Arrow]) -> bool:
+    """Whether a message is drawn as rejected or as the only one to arrive, and its receiver has not changed since."""
+    received = [arrow for arrow in arrows if arrow.fate in RECEIVED]
+    way = (step.sender, step.to, type(step.message))
+    drawn = [arrow for arrow in received if (arrow.sender, arrow.to, arrow.kind) == way]
+    stands_out = any(arrow.fate == "refused" or len(received) == 1 for arrow in drawn)
+    return stands_out and bool(step.new == step.after.processes.get(step.to))
