@@ -49,7 +49,7 @@ def screen(slide):
         ("election/finalize-wait", 3, ["waits for better votes"], "★"),
         ("election/two-leaders", 6, ["vote n3"], "vote n1"),
         ("election/late-joiner", 9, ["LEADER", "round 3"], "n1, n2"),
-        ("zab/snapshot-that-cannot-be-cut", 2, ["✎ epoch 3", "snapshot 2.4"], "enters"),
+        ("zab/snapshot-that-cannot-be-cut", 3, ["✎ epoch 3", "snapshot 2.4"], "enters"),
         ("zab/session-expires", 9, ["closed"], "4000"),
         ("zab/isolated-leader", 5, ["old leader", "★ n2"], "looking"),
         ("zookeeper/session-created", 1, ["✎ alive"], "▐"),

@@ -7,7 +7,8 @@ That field is highlighted, and says how it compares, as in ``1.4: older``.
 
 ZAB draws its elections with this board, too. The votes and tallies are in `standings`,
 and the sentences under the board in `words`. A story can introduce the topics
-``epoch``, ``zxid``, ``id``, ``tally`` and ``round``.
+``epoch``, ``zxid``, ``id``, ``tally``, ``voter-tally``, ``wait``, ``round``,
+``looking`` and ``flaw``.
 """
 
 from __future__ import annotations
@@ -44,12 +45,17 @@ from consensus_lab.protocols.election.peer import Peer
 from consensus_lab.protocols.election.teaching.standings import (
     rank_of,
     tally_of,
-    thought_of,
-    unconfirmed_report,
     vote_facts,
     vote_tally,
 )
 from consensus_lab.protocols.election.teaching.words import captions
+from consensus_lab.protocols.election.teaching.words.thoughts import (
+    FLAW,
+    thought_of,
+    thought_of_giving_up,
+    thought_of_ignoring,
+    unconfirmed_report,
+)
 from consensus_lab.protocols.reading import running
 
 if TYPE_CHECKING:
@@ -83,9 +89,9 @@ def board(view: View) -> Board:
         for column, chip in row.items():
             cells[me, column] = chip
     for me in view.processes:
-        if _is_result_outdated(view, peers[me]):
+        if not _is_comparing(view, peers[me]):
             continue
-        row = _comparison(peers[me], initial_votes[me], initial_votes.values())
+        row = _comparison(peers[me], initial_votes[me])
         for column, chip in row.items():
             cells[me, column] = chip
 
@@ -98,15 +104,25 @@ def board(view: View) -> Board:
     with_rounds = any(peer.logical_clock > 1 for peer in peers.values())
     electors = running(view, Elector)
     return Board(
-        badges={me: role(peer) for me, peer in peers.items()},
+        badges={me: badge(me, peer) for me, peer in peers.items()},
         body=Grid(tuple(peers), columns, cells, title=_title(initial_votes.values())),
         note=_note(view),
         standings={
             me: _standing(me, peer, with_rounds) for me, peer in electors.items()
         },
-        thought=thought_of(electors) or _thought_of_a_winner(view),
-        details=frozenset({OWN_VOTE}),
+        thought=thought_of_ignoring(view)
+        or thought_of_giving_up(view)
+        or thought_of(electors)
+        or _thought_of_a_winner(view),
+        on_arrows=_hidden_arrows(view),
+        details=frozenset({OWN_VOTE, FLAW}),
     )
+
+
+def _hidden_arrows(view: View) -> dict[str, str]:
+    """Leave out the goodbyes to a leader that is down, which would hide the votes."""
+    last_leaders = {peer.current.candidate for peer in running(view, Elector).values()}
+    return {Closed.__name__: ""} if last_leaders.isdisjoint(view.processes) else {}
 
 
 def _thought_of_a_winner(view: View) -> Thought | None:
@@ -120,6 +136,23 @@ def _thought_of_a_winner(view: View) -> Thought | None:
             if tally and tally.reached:
                 return Thought(me, tr("I have enough votes, so I am elected."))
     return None
+
+
+def plain_witness(view: View, invariant_name: str) -> str:
+    """Say without notation how an invariant is violated. Empty if we have no words."""
+    leaders = [
+        me for me, peer in running(view, Peer).items() if peer.state is State.LEADING
+    ]
+    if invariant_name != "HIGHEST" or len(leaders) != 1:
+        return ""
+    votes = {me: peer.initial_vote() for me, peer in remembered(view).items()}
+    own, best = votes[leaders[0]], max(votes.values())
+    if own.peer_epoch != best.peer_epoch or own.zxid == best.zxid:
+        return ""
+    newer = [me for me, vote in votes.items() if vote > own and vote.zxid > own.zxid]
+    return tr(
+        "{node}'s log is older than that of {who}", node=leaders[0], who=Names(newer)
+    )
 
 
 def _title(votes: Collection[Vote]) -> str:
@@ -161,6 +194,15 @@ def role(peer: Elector) -> Chip:
     return Chip(tr("follower") if peer.state is State.FOLLOWING else tr("observer"))
 
 
+def badge(me: Address, peer: Elector) -> Chip:
+    """A server's role. Beside a vote, which is plainer, "looking" is a topic."""
+    if vote_facts(me, peer):
+        return role(peer)._replace(topic="looking")
+    if peer.state is State.LOOKING and me not in peer.quorum.members:
+        return Chip(tr("seeks a leader"), "amber")
+    return role(peer)
+
+
 # -- what stands beside a server -------------------------------------------------------
 
 
@@ -168,12 +210,14 @@ def _standing(me: Address, peer: Elector, with_rounds: bool) -> Standing:
     """A running server's vote or leader, its round, and what it has counted."""
     facts = list(vote_facts(me, peer))
     if peer.finalizing:  # it has counted a quorum, and waits for a better vote
-        facts.append(Chip(tr("waits for better votes"), "amber"))
+        facts.append(Chip(tr("waits for better votes"), topic="wait"))
     if peer.state is State.LEADING:
         if isinstance(peer, Peer) and not peer.established:
             facts.append(Chip(tr("awaits followers"), "amber"))
     elif peer.state is not State.LOOKING:
-        facts.append(Chip(tr("led by {node}", node=peer.leader)))
+        is_joining = isinstance(peer, Peer) and not peer.established
+        text = tr("chose {node}" if is_joining else "led by {node}", node=peer.leader)
+        facts.append(Chip(text))
     if with_rounds:
         text = tr("round {number}", number=peer.logical_clock)
         facts.insert(0, Chip(text, topic="round"))
@@ -181,7 +225,9 @@ def _standing(me: Address, peer: Elector, with_rounds: bool) -> Standing:
     if tally is not None:
         # While a server has only its own vote, "votes for n1" says it all.
         has_only_itself = set(tally.counted) <= {me}
-        tally = tally._replace(topic=OWN_VOTE if has_only_itself else "tally")
+        is_for_another = peer.state is State.LOOKING and peer.candidate != me
+        topic = "voter-tally" if is_for_another else "tally"
+        tally = tally._replace(topic=OWN_VOTE if has_only_itself else topic)
     return Standing(rank_of(me, peer), facts=tuple(facts), tally=tally)
 
 
@@ -227,7 +273,9 @@ def _quorum_cells(me: Address, quorum: Quorum) -> Row:
         if isinstance(quorum, Hierarchical):
             row[GROUP] = Chip(str(number), tone_number(number))
         if set(weights.values()) != {1}:
-            row[WEIGHT] = Chip(str(weights[me]) if weights[me] else tr("0: can't win"))
+            row[WEIGHT] = Chip(str(weights[me]))
+            if not weights[me]:
+                row[WEIGHT] = Chip(tr("0: can't win"), "red")
     return row
 
 
@@ -238,39 +286,29 @@ def _field_texts(vote: Vote) -> dict[int, str]:
     return {EPOCH: str(vote.peer_epoch), ZXID: zxid, ID: str(vote.sid)}
 
 
-def _is_result_outdated(view: View, peer: Elector) -> bool:
-    """Whether a server's election is over, and its leader is down or has given up."""
-    if peer.state is State.LOOKING:
+def _is_comparing(view: View, peer: Elector) -> bool:
+    """Whether the reason for a server's vote is still news.
+
+    It no longer is once there is a leader, or its candidate is down or has a quorum.
+    """
+    electors = running(view, Elector)
+    if peer.state is not State.LOOKING or peer.candidate not in electors:
         return False
-    leader = running(view, Elector).get(peer.current.candidate)
-    return leader is None or leader.logical_clock > peer.logical_clock
+    has_leader = any(other.state is State.LEADING for other in electors.values())
+    return not has_leader and not electors[peer.candidate].finalizing
 
 
-def _comparison(
-    peer: Elector, initial_vote: Vote, all_initial_votes: Collection[Vote]
-) -> Row:
+def _comparison(peer: Elector, initial_vote: Vote) -> Row:
     """The cell with the comparison that decided a vote, such as ``1.4: older``."""
-    is_looking = peer.state is State.LOOKING
-    # `proposal` is its vote during an election, and `current` its vote at the end.
-    vote = peer.proposal if is_looking else peer.current
+    vote = peer.proposal
     if NOBODY in (vote, initial_vote) or initial_vote.candidate in peer.weightless:
         return {}
     rival = _rival(peer, vote, initial_vote)
     if rival is None:
         return {}
-    # After the election, the comparison is shown only if it still explains the result.
-    # It does not if the server merely joined an existing leader. Nor does it once ZAB
-    # has changed the epochs or logs from which the votes were made.
-    has_voted_for_winner = vote == peer.proposal
-    disks_are_unchanged = vote in all_initial_votes and rival in all_initial_votes
-    # If all logs are equal, the ids need no comment in the rounds that follow.
-    histories = {(other.peer_epoch, other.zxid) for other in all_initial_votes}
-    explains_result = (
-        has_voted_for_winner and disks_are_unchanged and len(histories) > 1
-    )
-    if is_looking or explains_result:
-        return _deciding_field(initial_vote, rival)
-    return {}
+    row = _deciding_field(initial_vote, rival)
+    keeps_vote_by_id = vote == initial_vote and ID in row  # which needs no comment
+    return {} if keeps_vote_by_id else row
 
 
 def _rival(peer: Elector, vote: Vote, initial_vote: Vote) -> Vote | None:

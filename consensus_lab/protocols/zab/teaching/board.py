@@ -7,8 +7,8 @@ the tallies. ``long`` leaves out the tallies to make room for the logs, and ``vo
 the board of the election. The boxes of the logs are in `logs`, what stands beside a
 server is in `standings`, and the sentences under a board are in `words`.
 
-A story can introduce the topics ``epoch``, ``accepted``, ``phases``, ``window`` and
-``rivals``.
+A story can introduce the topics ``epoch``, ``accepted``, ``phases``, ``window``,
+``looking`` and ``rivals``.
 """
 
 from __future__ import annotations
@@ -35,10 +35,6 @@ from consensus_lab.presentation.picture import (
     unwritten,
 )
 from consensus_lab.protocols.election.teaching import board as election
-from consensus_lab.protocols.election.teaching.standings import (
-    thought_of,
-    unconfirmed_report,
-)
 from consensus_lab.protocols.reading import running
 from consensus_lab.protocols.zab import messages as m
 from consensus_lab.protocols.zab.application import (
@@ -54,21 +50,22 @@ from consensus_lab.protocols.zab.teaching.positions import EpochStarts, Position
 from consensus_lab.protocols.zab.teaching.standings import (
     RIVALS,
     epoch_chip,
-    has_only_elected,
     phases_of,
     standing_of,
 )
-from consensus_lab.protocols.zab.teaching.words import captions
+from consensus_lab.protocols.zab.teaching.words import alarms, captions
 from consensus_lab.protocols.zab.teaching.words.captions import RECENT
 from consensus_lab.protocols.zab.teaching.words.messages import promise_token
+from consensus_lab.protocols.zab.teaching.words.thoughts import thought_in
 from consensus_lab.protocols.zab.variants import ReconfigPeer
 
 if TYPE_CHECKING:
     from consensus_lab.sim import World
 
-# `consensus_lab.board.style` looks for these three names beside `BOARDS`.
+# `consensus_lab.board.style` looks for these four names beside `BOARDS`.
 phase = captions.phase
 say = captions.say
+plain_witness = alarms.plain_witness
 WORDING = Wording(of_results=captions.results, of_record=captions.record_name)
 
 Peers = Mapping[Address, Peer]
@@ -152,8 +149,20 @@ def clients(view: View) -> Board:
 
 
 def long(view: View) -> Board:
-    """The board for long logs, which get the room that the tallies would take."""
-    return _without_tallies(board(view))
+    """The board for long logs, which get the room that the tallies would take.
+
+    A short log may scroll out of sight, so a server that waits to be brought up to date
+    says where its log ends. That takes the place of its epoch.
+    """
+    logs = _without_tallies(board(view))
+    standings = dict(logs.standings)
+    for me, peer in running(view, Peer).items():
+        if peer.leads or peer.zab_state is not ZabState.SYNCHRONIZATION:
+            continue
+        end = Chip(tr("ends at {zxid}", zxid=str(peer.history.last_logged)))
+        is_waiting = peer.sync_mode is m.SyncMode.NONE and bool(peer.history.log)
+        standings[me] = standings[me]._replace(facts=(end,) if is_waiting else ())
+    return logs._replace(standings=standings)
 
 
 def replies(view: View) -> Board:
@@ -230,46 +239,35 @@ def _logs(
         on_arrows=labels,
         standings=standings,
         phases=phases_of(view),
-        thought=_thought_of_a_voter(running(view, Peer)),
+        thought=thought_in(view),
         details=frozenset({"window", RIVALS, *simulated_names}),
-        reworded=_harmless_promises(view, leader) if leader else {},
+        reworded=_reworded_promises(view, leader) if leader else {},
     )
     truncation = _truncation(view)
     return _with_truncation(logs, grid, rows, *truncation) if truncation else logs
 
 
-def _harmless_promises(
+def _reworded_promises(
     view: View, leader: Peer
 ) -> dict[tuple[Address, str], tuple[Chip, str]]:
     """If a server has promised with a write that its leader lacks, silence the other
-    promises, so that this server gets the bubble.
+    promises, so that this server gets the bubble. Spell out a request for a snapshot.
     """
     lacking = lacking_writes(view, leader)
     is_reported = any(
         peer.accepted_epoch == leader.epoch and peer.history.last_logged in lacking
         for peer in running(view, Peer).values()
     )
-    if not is_reported:
-        return {}
-    return {
-        (learner, m.ACKEPOCH.__name__): (promise_token(handler.summary), "")
-        for learner, handler in leader.handlers.items()
-        if handler.summary and handler.summary.zxid not in lacking
-    }
-
-
-def _thought_of_a_voter(peers: Peers) -> Thought | None:
-    """What a voter concludes, unless its election has been overtaken."""
-    thought = thought_of(peers, explains_result=has_only_elected(peers))
-    if thought is None:
-        return None
-    voter = peers[thought.node]
-    if unconfirmed_report(thought.node, voter) is not None:
-        return thought
-    # The reason for this vote would take the bubble from the leader of a later epoch.
-    leaders = [peer for peer in peers.values() if peer.leads and peer.epoch_chosen]
-    is_overtaken = any(leader.epoch > voter.accepted_epoch for leader in leaders)
-    return None if is_overtaken else thought
+    words = {}
+    for learner, handler in leader.handlers.items():
+        promise = handler.summary
+        key = (learner, m.ACKEPOCH.__name__)
+        if promise and promise.zxid.epoch > leader.epoch:  # No log has such a zxid.
+            speech = tr("I accept you as leader. Please send me a snapshot.")
+            words[key] = (promise_token(promise), speech)
+        elif promise and is_reported and promise.zxid not in lacking:
+            words[key] = (promise_token(promise), "")
+    return words
 
 
 def _look_words() -> dict[Look, str]:
@@ -369,7 +367,9 @@ def _window(view: View, leader: Peer, row: Row) -> Brace | None:
     # Another log may have other writes in these columns, so we name the first one.
     node = m.address_of(leader.sid)
     text = tr(
-        "window: {node}'s writes from {zxid} on", node=node, zxid=str(min(window))
+        "{node} can resend from {zxid} on (its window)",
+        node=node,
+        zxid=str(min(window)),
     )
     return Brace(keys[0], keys[-1], text, topic="window")
 
@@ -383,7 +383,7 @@ def _badge(peer: Peer, peers: Peers) -> Chip:
         latest_epoch = max(other.current_epoch for other in peers.values())
         if latest_epoch > peer.epoch:
             return Chip(tr("old leader"), "red")
-    return election.role(peer)
+    return election.badge(m.address_of(peer.sid), peer)
 
 
 def _state_text(application: Application) -> str:

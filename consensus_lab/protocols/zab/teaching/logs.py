@@ -151,7 +151,8 @@ def _at_stake(view: View, me: Address, peer: Peer, positions: Positions) -> list
         text = tr("lacks {zxid}", zxid=str(zxid))
         boxes.append(Box(zxid, Chip(text, "red", "dashed")))
     is_learner = peer.leader not in (None, me)
-    if is_learner and not peer.history.log:
+    has_entered = peer.current_epoch == peer.accepted_epoch
+    if is_learner and has_entered and not peer.history.log:
         for zxid in _log_before_snapshot(view, me):
             if positions.lacks(peer.history.base.zxid, zxid):
                 tone = tone_number(zxid.epoch)

@@ -2,6 +2,8 @@
 
 from functools import cache
 
+import pytest
+
 from consensus_lab.board.deck import deck_of
 from consensus_lab.protocols.election.teaching.board import EPOCH, ID, ZXID, board
 from consensus_lab.scenarios.scenario import load_scenario
@@ -22,7 +24,7 @@ def deciding(story, server):
 
 
 def test_only_the_first_field_that_differs_stands_out():
-    assert deciding("three-servers-start", "n1") == [(ID, "1: lower")]
+    assert deck("three-servers-start").scene(1).board.body.cells["n1", ID].text == "1: lower"
     assert deciding("longer-log-wins", "n3") == [(ZXID, "1.4: older")]
     assert deciding("later-epoch-wins", "n3") == [(EPOCH, "1: older")]
 
@@ -47,11 +49,11 @@ def test_the_tally_is_in_servers_weights_or_groups():
     minority = decisive("minority-never-elects").standings["n2"].tally
     assert (minority.text, minority.counted, minority.needed) == ("2 votes, needs 3", ("n1", "n2"), 3)
     weighted = decisive("weights").standings["n4"].tally
-    assert (weighted.text, weighted.needed) == ("weight 0/4: too few", 0)
+    assert (weighted.text, weighted.needed) == ("weight 0: too few", 0)
     told = deck("groups")
     standings = [standing for at in range(told.last + 1) for standing in board(told.world(at)).standings.values()]
     texts = [standing.tally.text for standing in standings if standing.tally]
-    assert any(text.startswith("1/3 groups") and text.endswith("too few") for text in texts)
+    assert any(text.startswith("1 group") and text.endswith("too few") for text in texts)
 
 
 def test_a_server_says_which_field_has_changed_its_vote():
@@ -61,7 +63,7 @@ def test_a_server_says_which_field_has_changed_its_vote():
 
 def test_a_server_says_why_it_keeps_its_vote():
     assert deck("epoch-before-length").scene(1).bubble.text == "My epoch is later than n3's, so I keep my vote."
-    assert deck("weights").scene(1).bubble.text == "n4 has weight 0, so I keep my vote."
+    assert deck("weights").scene(1).bubble.text == "n4 has weight 0 and can't win, so I keep my vote."
     assert deck("vote-of-an-earlier-round").sentence(5) == "n1 ignores what n3 sent in an earlier round."
 
 
@@ -84,3 +86,30 @@ def test_no_frame_leaves_out_a_follower_that_has_joined():
     told = deck("longer-log-wins")
     tally = board(told.world(told.last)).standings["n2"].tally
     assert (tally.counted, tally.needed) == (("n1", "n2", "n3"), 0)
+
+
+@pytest.mark.parametrize(
+    ("story", "at", "node", "words"),
+    [
+        ("vote-of-an-earlier-round", 5, "n1", "ignore votes from earlier rounds"),
+        ("welcome-of-an-earlier-connection", 5, "n1", "my old connection"),
+        ("joins-only-its-own-round", 5, "n1", "ignore answers from other rounds"),
+        ("nobody-answers", 3, "n2", "don't reply"),
+        ("largest-id-wins", 1, "n1", "I go by the id"),
+        ("leader-lost", 6, "n2", "I give up on n3"),
+        ("two-leaders", 6, "n3", "a better candidate may still turn up"),
+    ],
+)
+def test_a_server_says_that_it_ignores_gives_up_or_waits(story, at, node, words):
+    bubble = deck(story).scene(at).bubble
+    assert bubble.speaker == node
+    assert words in bubble.text
+
+
+def test_the_weights_of_a_tally_match_its_dots():
+    tally = deck("weights").scene(3).board.standings["n2"].tally
+    assert (tally.text, tally.members) == ("weight 2+1+1: enough", ("n1", "n2", "n3"))
+
+
+def test_no_comparison_stands_out_once_the_candidate_has_a_quorum():
+    assert deciding("three-servers-start", "n1") == []

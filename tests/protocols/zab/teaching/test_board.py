@@ -71,7 +71,7 @@ def test_diverging_writes_share_a_column_and_differ_in_color():
     new, old = log_of(grid, "n2")[1], log_of(grid, "n3")[1]
     assert (new.text, old.text) == ("2.1", "1.1")
     assert new.tone != old.tone
-    assert grid.brace.text == "window: n2's writes from 2.1 on"
+    assert grid.brace.text == "n2 can resend from 2.1 on (its window)"
 
 
 def test_only_the_writes_that_a_snapshot_lacks_are_struck_out_behind_it():
@@ -223,12 +223,12 @@ def test_beside_two_leaders_the_board_says_who_follows_whom_and_who_does_not_ser
     scene = deck(story).scene(4)
     facts = [" ".join(fact.text for fact in card.standing.facts) for card in scene.cards]
     assert facts == ["led by n5", "led by n4", "led by n5", "not serving", ""]
-    assert scene.bubble is None  # n2's first vote, for itself, would contradict the caption
+    assert scene.bubble[:2] == ("n4", "I have enough votes, so I am elected.")
 
 
 def test_the_bubbles_stay_with_the_leader_that_truncates_a_committed_write():
     bubbles = [deck("trusts-the-election").scene(at).bubble for at in (11, 12)]
-    assert bubbles[0][:2] == ("n1", "I accept your epoch. My last write is 2.1.")
+    assert bubbles[0][:2] == ("n1", "I accept you as leader. My last write is 2.1.")
     assert bubbles[1].text == "Delete every write after 1.1."
 
 
@@ -241,3 +241,27 @@ def test_a_commit_is_said_to_have_a_quorum_of_acks_only_if_it_has_one(variant, s
     told = sentences(branch(f"{cast}\nrun\n{WRITE}\nsync n3\ndeliver n3 -> n3 ACK\n> Its own ACK is in.\nrun"))
     assert sentence in told
     assert ("a quorum of ACKs" in told) == (variant != "CommitsOnOneDisk")
+
+
+@pytest.mark.parametrize(
+    ("story", "at", "words"),
+    [
+        ("write-order", 6, "Too few servers follow me"),
+        ("rollover", 3, "no write numbers left"),
+        ("snapshot-that-cannot-be-cut", 8, "can't delete writes from a snapshot"),
+        ("snapshot-that-cannot-be-cut", 9, "Please send me a snapshot"),
+        ("commits-in-the-queue", 6, "apply 1.2 later"),
+        ("stale-read", 4, "This read must wait"),
+    ],
+)
+def test_a_server_says_why_it_gives_up_or_waits(story, at, words):
+    assert words in deck(story).scene(at).bubble.text
+
+
+def test_a_log_that_may_be_out_of_sight_has_its_end_beside_its_server():
+    assert deck("four-ways").scene(2).board.standings["n3"].facts[0].text == "ends at 1.2"
+
+
+def test_the_alarm_speaks_of_writes_and_not_of_their_class():
+    assert "the committed write 1.1 is on 1 of 3 disks" in deck("commits-on-one-disk").scene(3).brief_alarm
+    assert "write 1.2, which its leader n2 lacks" in deck("keeps-what-it-should-truncate").scene(6).brief_alarm

@@ -88,8 +88,8 @@ shown(
 )
 shown(
     m.Closed,
-    token=lambda _: Chip(tr("hang up")),
-    speech=lambda _: tr("I'm hanging up to find a new leader."),
+    token=lambda _: Chip(tr("goodbye")),
+    speech=lambda _: tr("I am closing our connection."),
 )
 shown(
     m.LeaderLost,

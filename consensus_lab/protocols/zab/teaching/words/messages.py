@@ -39,7 +39,7 @@ shown(
 )
 shown(
     m.Closed,
-    token=lambda _: Chip(tr("hang up")),
+    token=lambda _: Chip(tr("goodbye")),
     speech=lambda _: tr("I am closing our connection."),
 )
 shown(
@@ -73,7 +73,9 @@ shown(
 
 
 def _leaderinfo_speech(info: m.LEADERINFO) -> str:
-    return tr("Promise to obey no leader before epoch {epoch}.", epoch=info.zxid.epoch)
+    return tr(
+        "My epoch is {epoch}. Promise to ignore older leaders.", epoch=info.zxid.epoch
+    )
 
 
 shown(
@@ -86,7 +88,7 @@ shown(
 def promise_token(ack: m.ACKEPOCH) -> Chip:
     """A promise, which says where its sender's log ends if that has any write."""
     if ack.current_epoch == -1:
-        return Chip(tr("no promise"), "amber")
+        return Chip(tr("as before"), "amber")
     if ack.zxid.counter == 0:
         return Chip(tr("promise"), "green")
     return Chip(tr("up to {zxid}", zxid=str(ack.zxid)), "green")
@@ -96,10 +98,13 @@ def _ackepoch_speech(ack: m.ACKEPOCH) -> str:
     if ack.current_epoch == -1:
         return tr("I had accepted this epoch before. Do not count me.")
     if ack.zxid == m.ZERO:
-        return tr("I accept your epoch. My log is empty.")
+        return tr("I accept you as leader. My log is empty.")
     if ack.zxid.counter == 0:  # it is no write, but the start of an epoch
-        return tr("I accept your epoch and report zxid {zxid}.", zxid=str(ack.zxid))
-    return tr("I accept your epoch. My last write is {zxid}.", zxid=str(ack.zxid))
+        return tr(
+            "I accept you as leader. I report the start of epoch {epoch}.",
+            epoch=ack.zxid.epoch,
+        )
+    return tr("I accept you as leader. My last write is {zxid}.", zxid=str(ack.zxid))
 
 
 shown(m.ACKEPOCH, token=promise_token, speech=_ackepoch_speech)
@@ -132,7 +137,7 @@ shown(m.TRUNC, token=lambda _: Chip(tr("truncate"), "amber"), speech=_trunc_spee
 
 def _newleader_speech(newleader: m.NEWLEADER) -> str:
     epoch = newleader.zxid.epoch
-    return tr("That was my log. Epoch {epoch} begins with it.", epoch=epoch)
+    return tr("That was my whole log. Now enter epoch {epoch}.", epoch=epoch)
 
 
 shown(m.NEWLEADER, token=lambda new: _epoch_token(new.zxid), speech=_newleader_speech)
@@ -269,12 +274,12 @@ def _request_label(request: m.REQUEST) -> str:
 
 def _request_token(request: m.REQUEST) -> Chip:
     is_sync = request.type == m.SYNC_TYPE
-    return Chip(tr("catch up!")) if is_sync else _operation_token(request.request)
+    return Chip(tr("any news?")) if is_sync else _operation_token(request.request)
 
 
 def _request_speech(request: m.REQUEST) -> str:
     if request.type == m.SYNC_TYPE:
-        return tr("Tell me when I have all that is committed.")
+        return tr("I may be behind. Tell me when I have every committed write.")
     return tr("My client asks for this write.")
 
 

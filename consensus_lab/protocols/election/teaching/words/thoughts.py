@@ -1,0 +1,250 @@
+"""What a server concludes in an election: why it changes or keeps its vote, gives up,
+or ignores a message. The boards of ZAB use some of these thoughts, too.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING
+
+from consensus_lab.kernel import Address, View
+from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Thought
+from consensus_lab.protocols.election.elector import SHORTEST_TIMEOUT, Elector
+from consensus_lab.protocols.election.messages import (
+    NOBODY,
+    Follow,
+    Notification,
+    State,
+    Vote,
+    Welcome,
+)
+from consensus_lab.protocols.election.peer import Peer
+from consensus_lab.protocols.reading import running
+
+if TYPE_CHECKING:
+    from consensus_lab.sim.network import Envelope
+
+FLAW = "flaw"
+"""The topic of a thought that gives away what is wrong with a broken server."""
+
+
+def _in_flight(view: View, kind: type) -> Sequence[Envelope]:
+    """The messages of this class that are under way, oldest first."""
+    network = getattr(view, "network", None)  # only a simulated world has one
+    envelopes = network.flight if network else ()
+    return [sent for sent in envelopes if isinstance(sent.message, kind)]
+
+
+# -- giving up -------------------------------------------------------------------------
+
+
+def thought_of_giving_up(view: View) -> Thought | None:
+    """What a server thinks that has just begun a new round, and has heard nothing."""
+    votes = _in_flight(view, Notification)
+    if not votes:
+        return None
+    me = votes[-1].sender
+    peer = running(view, Elector).get(me)
+    if peer is None or peer.state is not State.LOOKING or peer.logical_clock < 2:
+        return None
+    has_heard = bool(peer.recvset.keys() - {me} or peer.out_of_election)
+    if has_heard or peer.timeout > SHORTEST_TIMEOUT or peer.current == NOBODY:
+        return None
+    leader = peer.current.candidate
+    if leader == me:
+        return Thought(me, tr("I give up as leader, and start a new election."))
+    return Thought(
+        me, tr("I give up on {node}, and look for a leader again.", node=leader)
+    )
+
+
+# -- ignoring a message ----------------------------------------------------------------
+
+
+def thought_of_ignoring(view: View) -> Thought | None:
+    """The rule by which a server has just ignored a message.
+
+    Such a message leaves no trace in the server, so the network tells us the moment.
+    """
+    return _ignores_old_vote(view) or _ignores_old_welcome(view) or _flaw(view)
+
+
+def _ignores_old_vote(view: View) -> Thought | None:
+    """A server answers an old vote with its own, which it otherwise sends to all."""
+    votes = _in_flight(view, Notification)
+    if not votes:
+        return None
+    *earlier, reply = votes
+    peers = running(view, Elector)
+    peer, other = peers.get(reply.sender), peers.get(reply.to)
+    if peer is None or other is None or {peer.state, other.state} != {State.LOOKING}:
+        return None
+    is_repeated = any(
+        (sent.link, sent.message) == (reply.link, reply.message) for sent in earlier
+    )
+    is_alone = all(sent.step != reply.step for sent in earlier)
+    is_ignored = (
+        other.logical_clock < peer.logical_clock and reply.to not in peer.recvset
+    )
+    if not (is_repeated and is_alone and is_ignored):
+        return None
+    text = tr(
+        "I am in round {number}, so I ignore votes from earlier rounds.",
+        number=peer.logical_clock,
+    )
+    return Thought(reply.sender, text, topic="round")
+
+
+def _ignores_old_welcome(view: View) -> Thought | None:
+    """The leader has welcomed a server whose latest request has yet to arrive."""
+    if _in_flight(view, Welcome):
+        return None
+    peers = running(view, Peer)
+    for sent in _in_flight(view, Follow):
+        peer, leader = peers.get(sent.sender), peers.get(sent.to)
+        if peer is None or leader is None or peer.leader != sent.to or peer.established:
+            continue
+        if sent.message != Follow(peer.connection) and sent.sender in leader.learners:
+            return Thought(
+                sent.sender,
+                tr("I ignore a welcome that is meant for my old connection."),
+            )
+    return None
+
+
+def _flaw(view: View) -> Thought | None:
+    """What a broken server ignores, once that has had its effect."""
+    peers = running(view, Elector)
+    has_leader = any(peer.state is State.LEADING for peer in peers.values())
+    looking = [me for me, peer in peers.items() if peer.state is State.LOOKING]
+    is_stuck = has_leader and bool(looking) and not _in_flight(view, Notification)
+    for me, peer in peers.items():
+        # We go by names, so that no board has to import the wrong variants.
+        match type(peer).__name__:
+            case "JoinsOnlyItsOwnRound" if is_stuck and me in looking:
+                text = tr(
+                    "I am in round {number}, so I ignore answers from other rounds.",
+                    number=peer.logical_clock,
+                )
+            case "SaysNothing" if is_stuck and peer.state is State.LEADING:
+                text = tr("My election is over, so I ignore votes and don't reply.")
+            case "LargestNumberFirst" if (
+                not has_leader and peer.proposal < peer.initial_vote()
+            ):
+                text = tr(
+                    "My log is newer, but I go by the id and vote for {node}.",
+                    node=peer.candidate,
+                )
+            case _:
+                continue
+        return Thought(me, text, FLAW)
+    return None
+
+
+# -- voting ----------------------------------------------------------------------------
+
+
+def unconfirmed_report(me: Address, peer: Elector) -> Notification | None:
+    """A report of a leader that a looking server has only from other servers."""
+    if peer.state is not State.LOOKING:
+        return None
+    reports = peer.out_of_election
+    for sender, report in reports.items():
+        # A report is outdated if its sender has sent something else in this round.
+        is_outdated = sender in peer.recvset and peer.recvset[sender] != report
+        leader = report.vote.candidate
+        if not is_outdated and leader != me and leader not in reports:
+            return report
+    return None
+
+
+def thought_of(
+    peers: Mapping[Address, Elector], explains_result: bool = False
+) -> Thought | None:
+    """Why one of these running servers joins no leader, or changes or keeps its vote.
+
+    Once a server has settled on a candidate, the reason to vote for that candidate is
+    old news, unless the thought `explains_result` of the election.
+    """
+    for me, peer in peers.items():
+        report = unconfirmed_report(me, peer)
+        if report is not None:
+            text = tr(
+                "They say {leader} is the leader, but {leader} hasn't said so.",
+                leader=report.vote.candidate,
+            )
+            return Thought(me, text)
+
+    settled_on = {peer.leader for peer in peers.values()}
+    converts = [
+        me
+        for me, peer in peers.items()
+        if _has_adopted_a_vote(peer)
+        and peer.candidate in peers
+        and (explains_result or peer.candidate not in settled_on)
+    ]
+    if converts:
+        # Of several with the best vote we take the last, as votes spread in order.
+        me = max(reversed(converts), key=lambda convert: peers[convert].proposal)
+        candidate = peers[peers[me].candidate]
+        if candidate.finalizing and candidate.proposal == peers[me].proposal:
+            text = tr("I have enough votes, but a better candidate may still turn up.")
+            return Thought(candidate.candidate, text)
+        return Thought(me, _why_adopted(peers[me].proposal, peers[me].initial_vote()))
+    if all(peer.leader is None and peer.candidate == me for me, peer in peers.items()):
+        return _thought_of_a_kept_vote(peers)
+    return None
+
+
+def _has_adopted_a_vote(peer: Elector) -> bool:
+    """Whether a voter has given up its own vote for a better one, and stands by it."""
+    own_vote = peer.initial_vote()
+    if peer.leader not in (None, peer.candidate) or own_vote == NOBODY:
+        return False
+    return peer.proposal.sid != own_vote.sid and peer.proposal > own_vote
+
+
+def _why_adopted(vote: Vote, own_vote: Vote) -> str:
+    """Name the first field in which a vote beats a server's own."""
+    node = vote.candidate
+    if vote.peer_epoch != own_vote.peer_epoch:
+        return tr("{node}'s epoch is later than mine, so I vote for {node}.", node=node)
+    if vote.zxid == own_vote.zxid:
+        return tr(
+            "Our logs are equal, but {node} has a higher id. I vote for {node}.",
+            node=node,
+        )
+    if vote.zxid.counter == 0:
+        # Such a zxid is the start of an epoch, which no box of a log shows.
+        return tr("{node}'s history is newer than mine. I vote for {node}.", node=node)
+    return tr("{node}'s log is newer than mine, so I vote for {node}.", node=node)
+
+
+def _thought_of_a_kept_vote(peers: Mapping[Address, Elector]) -> Thought | None:
+    """Why one of these servers, which all vote for themselves, keeps its vote."""
+    for me, peer in peers.items():
+        rivals = [
+            heard.vote for heard in peer.recvset.values() if heard.vote.candidate != me
+        ]
+        if not rivals or me in peer.weightless:
+            continue
+        rival = max(rivals)
+        if rival.candidate in peer.weightless:
+            text = tr(
+                "{node} has weight 0 and can't win, so I keep my vote.",
+                node=rival.candidate,
+            )
+            return Thought(me, text)
+        if rival < peer.proposal:
+            return Thought(me, _why_kept(peer.proposal, rival))
+    return None
+
+
+def _why_kept(own_vote: Vote, rival: Vote) -> str:
+    node = rival.candidate
+    if own_vote.peer_epoch != rival.peer_epoch:
+        return tr("My epoch is later than {node}'s, so I keep my vote.", node=node)
+    if own_vote.zxid != rival.zxid:
+        return tr("My history is newer than {node}'s, so I keep my vote.", node=node)
+    return tr("{node} has an equal log and a lower id, so I keep my vote.", node=node)
