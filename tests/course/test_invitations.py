@@ -39,7 +39,6 @@ distribution | Try all six cases | four_fates_look_the_same_and_two_of_them_book
 distribution | In each of the two figures | only_the_copies_that_refuse_are_proved
 distribution | change `ConsistentCopy.refuse` so that it answers | there_is_no_third_way
 ensemble | Type `kill leader` | each_word_of_the_pages_table_reaches_a_client_and_the_board_and_the_trace_follow
-ensemble | Type `advance 10` | each_word_of_the_pages_table_reaches_a_client_and_the_board_and_the_trace_follow
 ensemble | Then type `create /pizza hot` | a_class_writes_breaks_real_servers_and_finds_its_data_the_next_time
 ensemble | Try this to see how | a_leader_that_is_cut_off_logs_a_write_and_drops_it_after_the_partition
 finding-a-bug | to `HastyCaller.give_up` | the_line_that_the_reader_is_asked_to_add_ends_the_wait
