@@ -49,7 +49,7 @@ class Reached:
 
 
 def in_short(command: Deposit | Double) -> str:
-    """Write a command as the board does: ``+50`` or ``*2``."""
+    """Write a command in ASCII: ``+50`` or ``*2``."""
     return f"{command.amount:+}" if isinstance(command, Deposit) else "*2"
 
 

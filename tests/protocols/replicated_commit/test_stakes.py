@@ -10,7 +10,7 @@ from consensus_lab.scenarios.scenario import load_scenario
     ("story", "expected"),
     [
         ("commits", set()),
-        ("votes-too-soon", {("p1", "no lock for T1")}),
+        ("votes-too-soon", {("p1", "no record of its vote")}),
         ("timeout-beside-log", {("coordinator", "copies disagree")}),
     ],
 )

@@ -35,7 +35,7 @@ def test_a_participant_explains_only_a_decision_that_nobody_has_told_it():
     assert thoughts("commits") == set()
     assert thoughts("crash-while-telling") == {
         ("p1", "Silence, but I know that all voted yes. I commit."),
-        ("p2", "Silence, and I have no precommit. I abort."),
+        ("p2", "Silence, and I don't know if all voted yes. I abort."),
     }
 
 
@@ -54,3 +54,7 @@ def test_the_strip_goes_through_the_three_phases_in_order():
     phases = [scene.board.phases.current for scene in scenes("commits")]
     assert phases == sorted(phases)
     assert set(phases) == {0, 1, 2}
+
+
+def test_a_backup_keeps_the_name_of_its_bank():
+    assert scenes("backup-crashes")[8].board.badges["p1"].text == "backup, Ann's bank"

@@ -7,6 +7,7 @@ events on the axis of logical time.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import combinations
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
@@ -17,15 +18,16 @@ from consensus_lab.presentation.picture import (
     Grid,
     Look,
     Standing,
+    Thought,
     remembered,
     tone_number,
 )
 from consensus_lab.protocols.clocks.messages import (
     Stamped,
-    in_short,
 )
 from consensus_lab.protocols.clocks.replica import OrderedReplica, Replica
 from consensus_lab.protocols.clocks.teaching.words import captions
+from consensus_lab.protocols.clocks.teaching.words.messages import sign_of
 from consensus_lab.protocols.reading import running
 
 LINGERING = frozenset({"Stamped", "Reached"})
@@ -60,7 +62,22 @@ def logs(view: View) -> Board:
         columns[position] = Column(Chip(str(position), "grey"), foot)
     grid = Grid(tuple(replicas), columns, cells, title=tr("order"))
     badges = {me: _badge(view, me) for me in replicas}
-    return Board(badges, grid, standings=standings, lingering=LINGERING)
+    thought = _reason_to_run(view)
+    return Board(
+        badges, grid, standings=standings, thought=thought, lingering=LINGERING
+    )
+
+
+def _reason_to_run(view: View) -> Thought | None:
+    """Explain why the first replica to run a command has stopped waiting."""
+    if not view.decisions:
+        return None
+    first = view.chronicle[0].node
+    if type(view.cast.processes[first]) is not OrderedReplica:
+        return None
+    return Thought(
+        first, tr("All have told me their time, so nothing earlier can come.")
+    )
 
 
 def _balance(view: View, me: Address) -> Iterator[Chip]:
@@ -89,12 +106,12 @@ def _badge(view: View, me: Address) -> Chip:
 
 
 def _entry(view: View, stamped: Stamped, *, is_waiting: bool) -> Chip:
-    command = in_short(stamped.command)
+    command = sign_of(stamped.command)
     if is_waiting:
         chip = _chip(view, tr("{command} waits", command=command), stamped, "hollow")
     else:
         chip = _chip(view, command, stamped, "solid")
-    stamp = tr("time {time}, {origin}", time=stamped.time, origin=stamped.origin)
+    stamp = tr("{origin} at time {time}", time=stamped.time, origin=stamped.origin)
     return chip._replace(label=stamp, label_topic="stamp")
 
 
@@ -111,7 +128,7 @@ def times(view: View) -> Board:
         for time, stamped in replica.met:
             is_own = stamped.origin == me
             look: Look = "solid" if is_own else "hollow"
-            chip = _chip(view, in_short(stamped.command), stamped, look)
+            chip = _chip(view, sign_of(stamped.command), stamped, look)
             cells[me, time] = chip._replace(label=tr("sent") if is_own else tr("got"))
         clock = Chip(str(replica.clock), label=tr("clock"))
         standings[me] = Standing(facts=(clock, *_balance(view, me)))
@@ -131,6 +148,24 @@ def _chip(view: View, text: str, stamped: Stamped, look: Look) -> Chip:
     origin_number = view.cast.addresses.index(stamped.origin) + 1
     # It is `fleeting`, so that a command that changes its column is not shown as lost.
     return Chip(text, tone_number(origin_number), look, fleeting=True)
+
+
+def plain_witness(view: View, invariant_name: str) -> str:
+    """Say without timestamps that two replicas began differently. Empty otherwise."""
+    if invariant_name != "ORDER":
+        return ""
+    replicas = running(view, Replica)
+    firsts = {me: each.log[0].command for me, each in replicas.items() if each.log}
+    for one, other in combinations(firsts, 2):
+        if firsts[one] != firsts[other]:
+            return tr(
+                "{one} ran {command} first, but {other} ran {other_command} first",
+                one=one,
+                command=sign_of(firsts[one]),
+                other=other,
+                other_command=sign_of(firsts[other]),
+            )
+    return ""
 
 
 def phase(message: object) -> str | None:

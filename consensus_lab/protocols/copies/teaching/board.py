@@ -60,7 +60,7 @@ def board(view: View) -> Board:
     columns = {
         VALUE: Column(Chip(tr("value"), "grey"), foot, topic="value"),
         VERSION: Column(Chip(tr("version"), "grey"), topic="version"),
-        ANSWER: Column(Chip(tr("told its client"), "grey")),
+        ANSWER: Column(Chip(tr("last told a client"), "grey")),
     }
     badges = {me: _badge(copy) for me, copy in copies.items()}
     legend = (Chip(tr("on one copy"), look="hollow"), Chip(tr("on both"), look="solid"))
@@ -72,7 +72,7 @@ def board(view: View) -> Board:
         else:  # An available copy waits for nobody, and that has its price.
             standings[me] = Standing(facts=tuple(_harms(view, copy)))
     grid = Grid(tuple(copies), columns, cells)
-    thought = _reason_to_give_up(view)
+    thought = _reason_to_give_up(view) or _reason_for_loss(view)
     return Board(badges, grid, legend=legend, standings=standings, thought=thought)
 
 
@@ -95,10 +95,30 @@ def _harms(view: View, copy: Copy) -> Iterator[Chip]:
     match last_answer:
         case m.Found(version) if is_stale and version == copy.version:
             yield Chip(tr("stale read"), "red", "dashed")
-        # Two writes have the same number only if neither knew of the other.
-        case m.Written(version) if version.number == copy.version.number:
-            if version.value != copy.version.value:
-                yield Chip(tr("lost write"), "red", "dashed")
+        case m.Written(version) if _is_lost(version, copy):
+            yield Chip(tr("lost write"), "red", "dashed")
+
+
+def _is_lost(written: m.Version, copy: Copy) -> bool:
+    """Two writes have the same number only if neither knew of the other."""
+    return written.number == copy.version.number and written.value != copy.version.value
+
+
+def _reason_for_loss(view: View) -> Thought | None:
+    """Why a copy no longer holds the write that it has just confirmed."""
+    for node, answer in dict(view.decisions).items():
+        copy = view.processes.get(node)
+        if not isinstance(copy, Copy) or not isinstance(answer, m.Written):
+            continue
+        old, new = answer.version, copy.version
+        if _is_lost(old, copy) and old.order < new.order:
+            text = tr(
+                "I replace {old} with {new}, which wins the tie.",
+                old=old.value,
+                new=new.value,
+            )
+            return Thought(node, text)
+    return None
 
 
 def _reason_to_give_up(view: View) -> Thought | None:

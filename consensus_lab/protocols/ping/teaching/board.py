@@ -13,9 +13,11 @@ from consensus_lab.presentation.picture import (
     Chip,
     Column,
     Grid,
+    Standing,
     Thought,
     not_on_disk,
     remembered,
+    unwritten,
 )
 from consensus_lab.protocols.ping.invariants import SERVER
 from consensus_lab.protocols.ping.messages import (
@@ -56,7 +58,22 @@ def board(view: View) -> Board:
     columns[TIMER] = Column(Chip(tr("timer"), "grey"), topic="timer")
     countdown = (TIMER, AnswerOverdue(caller.waiting_for))
     grid = Grid(("caller", SERVER), columns, cells, countdown=countdown)
-    return Board(badges, grid, thought=_doubt_of_caller(view))
+    standings = {SERVER: Standing(facts=_forgotten_bookings(view, server))}
+    doubt = _doubt_of_caller(view)
+    if doubt and not caller.waiting_for:
+        standings["caller"] = Standing(facts=(Chip(tr("gave up"), "amber"),))
+    return Board(badges, grid, standings=standings, thought=doubt)
+
+
+def _forgotten_bookings(view: View, server: Server) -> tuple[Chip, ...]:
+    """Name the bookings that a running server has on disk, but not in memory."""
+    if SERVER not in view.processes:
+        return ()
+    return tuple(
+        Chip(tr("forgot {seat}", seat=seat), "red", "dashed")
+        for seat in sorted(server.seats)
+        if seat not in server.booked and Booked(seat) in view.journal(SERVER)
+    )
 
 
 def _doubt_of_caller(view: View) -> Thought | None:
@@ -76,11 +93,13 @@ def _seat_chip(view: View, server: Server, seat: str) -> Chip:
     if bookings_on_disk > 1:
         text = tr("booked {count} times", count=bookings_on_disk)
         return Chip(text, "red", "solid", label=tr("on disk"))
+    chip = Chip(tr("booked"), "green", "solid", label=tr("on disk"))
+    if bookings_on_disk and Booked(seat) in unwritten(view, SERVER):
+        return not_on_disk(chip._replace(text=tr("booked again")))
+    if bookings_on_disk:
+        return chip
     if seat in server.booked:
-        chip = Chip(tr("booked"), "green", "solid", label=tr("on disk"))
-        return chip if bookings_on_disk else not_on_disk(chip)
-    if bookings_on_disk:  # A correct server knows all that its disk holds.
-        return Chip(tr("free"), "amber", label=tr("takes it for"))
+        return not_on_disk(chip)
     if seat in server.seats:
         return Chip(tr("free"), "grey")
     return Chip(tr("no such seat"), "grey")

@@ -67,7 +67,7 @@ def board(view: View) -> Board:
         for place, server in enumerate(servers):
             cells[group, place] = _server_chip(view, group, server)
     columns = {place: Column() for place in range(size)}
-    brace = Brace(0, size - 1, tr("copies; ★ is leader")) if size > 1 else None
+    brace = Brace(0, size - 1, tr("its servers; ★ leads")) if size > 1 else None
     grid = Grid(tuple(groups), columns, cells, brace)
 
     badges = {COORDINATOR: _leadership_chip(view)}
@@ -78,7 +78,7 @@ def board(view: View) -> Board:
         badges[client] = _client_chip(view, client)
     legend = (
         Chip(tr("★ leads its group")),
-        Chip(tr("down, or received but unlogged"), "amber", "dashed"),
+        Chip(tr("down, or not yet in the log"), "amber", "dashed"),
     )
     # These wait in flight while another round is shown, and would distract from it.
     lingering = frozenset({"Reply", "Commit", "Ack"})
@@ -122,7 +122,7 @@ def _facts_of(view: View, group: str) -> tuple[Chip, ...]:
     if unknown and leaders_of(view, group):
         return (
             Chip(
-                tr("no lock for {tx}", tx=min(unknown)),
+                tr("no record of its vote"),
                 "red",
                 "dashed",
                 topic=FORGOTTEN,
@@ -144,7 +144,7 @@ def _client_chip(view: View, client: Address) -> Chip:
     events = [event for node, event in view.decisions if node == client]
     match events[-1:]:
         case [Called()]:
-            return Chip(tr("waits"), "amber")
+            return Chip(tr("client waits"), "amber")
         case [Answered(operation=Audit(), result=balances)]:
             total = sum(balances)
             tone: Tone = "green" if total == TOTAL else "red"

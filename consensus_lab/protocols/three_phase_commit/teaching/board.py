@@ -91,7 +91,7 @@ def board(view: View) -> Board:
     standings = dict(basic_board.standings)
     for node, process in view.processes.items():
         if isinstance(process, Participant):
-            badges[node] = _role_of(process) or badges[node]
+            badges[node] = _with_role(badges[node], process)
             standings.setdefault(node, _standing_of(process))
         elif isinstance(process, Coordinator) and _counts_preacks(process):
             standings[node] = standings[node]._replace(tally=_tally_of_preacks(process))
@@ -102,6 +102,7 @@ def board(view: View) -> Board:
         phases=_phases(view),
         thought=_reason_for_deciding(view)
         or _reason_for_proceeding(view)
+        or _reason_for_proposing(view)
         or basic_board.thought,
         lingering=basic_board.lingering | _LINGERING,
     )
@@ -113,9 +114,14 @@ def _part_of(participant: Participant) -> m.Part:
     return m.Part.BACKUP if participant.leads else m.Part.FOLLOWER
 
 
-def _role_of(participant: Participant) -> Chip | None:
-    roles = {m.Part.CANDIDATE: Chip(tr("candidate")), m.Part.BACKUP: Chip(tr("backup"))}
-    return roles.get(_part_of(participant))
+def _with_role(badge: Chip, participant: Participant) -> Chip:
+    """Say in a participant's badge that it is a candidate or a backup."""
+    match _part_of(participant):
+        case m.Part.CANDIDATE:
+            return Chip(tr("candidate for backup"))
+        case m.Part.BACKUP:
+            return Chip(tr("backup, {bank}", bank=badge.text))
+    return badge
 
 
 def _standing_of(participant: Participant) -> Standing:
@@ -162,7 +168,7 @@ def _tally_of_confirmations(asked: Set[Address], confirmed: Set[Address]) -> Tal
 
 
 def _tally_of_quorum(quorum: Quorum, confirmed: Set[Address]) -> Tally:
-    amount = tr("{count} agreed", count=len(confirmed))
+    amount = tr("{count} confirmed", count=len(confirmed))
     return tally(amount, quorum, confirmed)._replace(about=_CONFIRMING)
 
 
@@ -238,22 +244,53 @@ def _reason_for_deciding(view: View) -> Thought | None:
     verdict, node = list(first_to_decide.items())[-1]
     if Decision(node, verdict) not in _decisions_of_yes_voters(view):
         return None
+    return _reason_by_rules(view, node, commits=isinstance(verdict, m.Commit))
+
+
+def _reason_by_rules(view: View, node: Address, *, commits: bool) -> Thought | None:
     process = view.cast.processes[node]  # Only its class matters.
-    commits = isinstance(verdict, m.Commit)
     if type(process) is TerminatingParticipant:
         if commits:
             return Thought(node, tr("We know that all voted yes, so we commit."))
-        return Thought(node, tr("Nobody that I reached has precommit, so we abort."))
+        return Thought(node, tr("Nobody in reach knows if all voted yes, so I abort."))
     if type(process) is QuorumParticipant:
         if commits:
-            return Thought(node, tr("A quorum has written PreCommit, so we commit."))
-        return Thought(node, tr("A quorum has written PreAbort, so we abort."))
+            return Thought(
+                node, tr("Enough of us know that all voted yes, so we commit.")
+            )
+        return Thought(node, tr("Enough of us favor an abort, so we abort."))
+    if type(process) not in _DECIDE_ALONE:
+        return _decision_without_reason(view, node, commits=commits)
     # A participant that locks late may also abort because its money is gone.
-    if type(process) not in _DECIDE_ALONE or field_of(view, node, "value") == SPENT:
-        return None
+    if remembered(view)[node].value == SPENT:
+        return None if commits else Thought(node, tr("The money is gone. I abort."))
     if commits:
         return Thought(node, tr("Silence, but I know that all voted yes. I commit."))
-    return Thought(node, tr("Silence, and I have no precommit. I abort."))
+    return Thought(node, tr("Silence, and I don't know if all voted yes. I abort."))
+
+
+def _decision_without_reason(
+    view: View, node: Address, *, commits: bool
+) -> Thought | None:
+    """Say only that a participant with other rules has decided by itself."""
+    classes = {type(process) for process in view.cast.processes.values()}
+    if classes.isdisjoint({Coordinator, QuorumCoordinator}):
+        return None  # An edited coordinator may send a verdict that it has not reached.
+    if commits:
+        return Thought(node, tr("I decide without the coordinator: commit."))
+    return Thought(node, tr("I decide without the coordinator: abort."))
+
+
+def _reason_for_proposing(view: View) -> Thought | None:
+    """Explain why a backup prepares to abort, although all that it reached said yes."""
+    for node, process in view.processes.items():
+        if type(process) is not QuorumParticipant or not process.leads:
+            continue
+        proposes_abort = isinstance(process.proposal, m.PreAbort)
+        if proposes_abort and not process.reported(m.State.PRECOMMIT):
+            text = tr("No report says that all voted yes. I propose to abort.")
+            return Thought(node, text)
+    return None
 
 
 def _reason_for_proceeding(view: View) -> Thought | None:

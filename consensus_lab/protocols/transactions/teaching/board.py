@@ -6,6 +6,7 @@ rows above and below it show what each transaction has locked, written and read.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable
 from itertools import permutations
 
@@ -28,7 +29,7 @@ from consensus_lab.protocols.transactions.client import (
     Add,
     Client,
 )
-from consensus_lab.protocols.transactions.invariants import on_disk
+from consensus_lab.protocols.transactions.invariants import INVARIANTS, on_disk
 from consensus_lab.protocols.transactions.store import EVERY_ACCOUNT, OPENING, Store
 from consensus_lab.protocols.transactions.teaching.words import captions
 from consensus_lab.protocols.transactions.teaching.words.messages import owner_of
@@ -208,7 +209,7 @@ def _purpose(client: Process) -> Chip | None:
         case (m.Read(account), m.Read(again), m.Commit()) if account == again:
             text = tr("job: read {who} twice", who=owner_of(account))
         case (m.ReadAll(), m.ReadAll(), m.Commit()):
-            text = tr("job: list twice")
+            text = tr("job: read all twice")
         case (m.ReadAll(), m.Commit()):
             text = tr("job: add up all")
         case _ if program == TRANSFER:
@@ -218,6 +219,17 @@ def _purpose(client: Process) -> Chip | None:
         case _:
             return None
     return Chip(text, "grey")
+
+
+def plain_witness(view: View, invariant_name: str) -> str:
+    """An invariant's own witness, with the accounts named as in the columns."""
+    for invariant in INVARIANTS:
+        if invariant.name == invariant_name:
+            witness = invariant.check(view) or ""
+            for account, _ in OPENING:
+                witness = re.sub(rf"\b{account}\b", owner_of(account), witness)
+            return witness
+    return ""
 
 
 def phase(message: object) -> str | None:

@@ -27,9 +27,11 @@ from consensus_lab.protocols.two_phase_commit.teaching.coordinators import (
     word_for,
 )
 from consensus_lab.protocols.two_phase_commit.teaching.lanes import (
+    PHASES,
     VOTING,
     lacks_yes,
     lanes,
+    reason_of_participant,
     takes_votes,
 )
 from consensus_lab.protocols.two_phase_commit.teaching.split import (
@@ -39,17 +41,19 @@ from consensus_lab.protocols.two_phase_commit.teaching.split import (
 from consensus_lab.protocols.two_phase_commit.teaching.words.captions import WORDING
 from consensus_lab.protocols.two_phase_commit.teaching.words.messages import (
     decisions_passed_on,
+    new_ballot,
+    presumed_abort,
 )
 from consensus_lab.protocols.two_phase_commit.teaching.words.transfer import (
     accounts_in,
     request_of,
 )
-from consensus_lab.protocols.two_phase_commit.variants import PaxosCommitCoordinator
+from consensus_lab.protocols.two_phase_commit.variants import (
+    PaxosCommitCoordinator,
+    PresumedAbortCoordinator,
+)
 
 __all__ = ["PHASES", "VOTES", "WORDING", "board", "phase", "plain_witness", "say"]
-
-PHASES = "phases"
-"""The topic of the strip that names the phases."""
 
 VOTES = frozenset({"Yes", "No"})
 """The names of the answers that end the first phase."""
@@ -85,7 +89,7 @@ def board(view: View, promise: type = Prepared) -> Board:
         note,
         standings=standings,
         phases=phases,
-        thought=reason_of_coordinator(view),
+        thought=reason_of_coordinator(view) or reason_of_participant(view, promise),
         details=frozenset({PHASES, VOTING}),
         lingering=_LINGERING,
         reworded=_reworded(view, grid.rows),
@@ -110,6 +114,12 @@ def _reworded(
     for name, words in decisions_passed_on().items():
         for participant in participants:
             reworded[participant, name] = words
+    deciders = {node for node, _ in view.decisions}
+    for me, process in view.cast.processes.items():
+        if isinstance(process, PaxosCommitCoordinator):
+            reworded[me, "Prepare"] = new_ballot()
+        elif type(process) is PresumedAbortCoordinator and me not in deciders:
+            reworded[me, "Abort"] = presumed_abort()
     request = request_of(view)
     if request:
         reworded[CLIENT, "Begin"] = request

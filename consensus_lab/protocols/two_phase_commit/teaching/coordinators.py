@@ -91,7 +91,7 @@ def standing_of(
     count = count or _tally_of_participants(view, coordinator, yes_record)
     if count is None and _aborts_without_votes(view, me, coordinator):
         # The lanes may show nothing but yes, so the abort needs its reason.
-        facts.append(Chip(tr("votes unknown"), "amber"))
+        facts.append(Chip(tr("no record of votes"), "amber"))
     return Standing(rank, "violet", tuple(facts), count)
 
 
@@ -114,7 +114,7 @@ def _on_disk(view: View, me: Address) -> Chip:
     if decisions:
         return _verdict_chip(decisions[0], tr("disk:"))
     if any(type(record).__name__ == "PreCommit" for record in view.journal(me)):
-        return Chip(tr("precommit"), "green", "hollow", label=tr("disk:"))
+        return Chip(tr("all voted yes"), "green", "hollow", label=tr("disk:"))
     return Chip(tr("no decision"), "grey")
 
 
@@ -132,7 +132,7 @@ def _decision(view: View, me: Address, coordinator: AnyCoordinator) -> Chip:
         # A coordinator may forget a transaction that has ended, but the board does not.
         return _verdict_chip(announced, tr("had decided"))
     if state == "PRECOMMIT":
-        chip = Chip(tr("precommit"), "green", "hollow")
+        chip = Chip(tr("all voted yes"), "green", "hollow")
         return not_on_disk(chip) if is_writing else chip
     if state == "RECOVERING":
         return Chip(tr("in doubt"), "grey", "dashed")
@@ -185,6 +185,8 @@ def _tally_of_participants(
         return None  # It has not asked yet, or a crash has wiped out its count.
     if refusers:
         text = tr("got a no")
+    elif not voters:
+        text = tr("awaits votes")
     else:
         text = tr("{count} of {all} yes", count=len(voters), all=len(members))
     return tally_of_all(text, members, voters)._replace(against=refusers, about=_VOTING)

@@ -16,6 +16,7 @@ from consensus_lab.presentation.picture import (
     Chip,
     Column,
     Grid,
+    Thought,
     Tone,
     not_on_disk,
     remembered,
@@ -23,6 +24,7 @@ from consensus_lab.presentation.picture import (
 )
 from consensus_lab.protocols.reading import records
 from consensus_lab.protocols.two_phase_commit.invariants import Voter
+from consensus_lab.protocols.two_phase_commit.messages import Abort
 from consensus_lab.protocols.two_phase_commit.teaching.split import at_stake, split_in
 from consensus_lab.protocols.two_phase_commit.teaching.words.transfer import (
     Account,
@@ -32,7 +34,9 @@ from consensus_lab.protocols.two_phase_commit.teaching.words.transfer import (
 
 VOTE, DATA, OUTCOME = range(3)  # the keys of the columns
 VOTING = "votes"
-"""The topic of the column of votes. Without it, a vote is a label on the outcome."""
+"""The topic of the column of votes. Without it, a no is a label on the outcome."""
+PHASES = "phases"
+"""The topic of the strip that names the phases, and of the names of states."""
 
 
 def takes_votes(view: View) -> bool:
@@ -147,10 +151,11 @@ def _outcome_chip(
             return None
         case "PRECOMMIT":
             # A `fleeting` chip is not shown as lost when the decision replaces it.
-            chip = Chip(tr("precommit"), "green", "hollow", fleeting=True)
-            chip = chip._replace(label=tr("all yes"))
+            chip = Chip(tr("all voted yes"), "green", "hollow", fleeting=True)
+            chip = chip._replace(label=tr("precommit"), label_topic=PHASES)
         case "PREABORT":
-            chip = Chip(tr("preabort"), "red", "hollow", fleeting=True)
+            chip = Chip(tr("favors abort"), "red", "hollow", fleeting=True)
+            chip = chip._replace(label=tr("preabort"), label_topic=PHASES)
         case "COMMIT":
             chip = Chip(tr("commit"), "green", "solid")
         case "ABORT":
@@ -166,9 +171,31 @@ def _outcome_chip(
 
 
 def _vote_label(view: View, me: Address, participant: Voter, yes_record: type) -> str:
-    """Name a participant's vote. Empty if it has given up before voting."""
+    """Name a vote, unless it is the usual one: a yes that is on disk."""
     if any(type(record) is yes_record for record in unwritten(view, me)):
         return not_on_disk(Chip(tr("yes"))).text
     if participant.state.name == "READY" or records(view, me, yes_record):
-        return tr("vote: yes")
-    return "" if participant.willing else tr("vote: no")
+        return ""
+    if not participant.willing:
+        return tr("vote: no")
+    return tr("gave up") if me == _first_to_abort(view) else ""
+
+
+def _first_to_abort(view: View) -> Address | None:
+    if not view.decisions:
+        return None
+    aborted = (node for node, verdict in view.chronicle if isinstance(verdict, Abort))
+    return next(aborted, None)
+
+
+def reason_of_participant(view: View, yes_record: type) -> Thought | None:
+    """Explain the first abort, if it is that of a participant without a yes vote."""
+    me = _first_to_abort(view)
+    if me is None or records(view, me, yes_record):
+        return None
+    participant = remembered(view)[me]
+    if participant.role != "participant":
+        return None
+    if participant.willing:
+        return Thought(me, tr("I have no record of voting yes, so I may abort."))
+    return Thought(me, tr("I cannot do my part of the transfer. I abort."))

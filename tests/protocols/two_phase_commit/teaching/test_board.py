@@ -126,3 +126,12 @@ def test_a_coordinator_blames_a_missing_vote_only_after_a_timeout():
     refusal = board_after(f"{one_yes}; deliver p2 -> coordinator No; sync coordinator", unwilling=["p2"])
     assert timeout.thought.text == "A vote is still missing, so I abort."
     assert refusal.thought is None
+
+
+def test_a_participant_explains_only_an_abort_of_its_own():
+    begin = "submit coordinator Begin(T1)"
+    alone = board_after(f"{begin}; fire p2 RequestOverdue; sync p2")
+    timeout = "fire coordinator VotesOverdue; sync coordinator"
+    told = board_after(f"{begin}; {timeout}; deliver coordinator -> p2 Abort; sync p2")
+    assert alone.thought[:2] == ("p2", "I have no record of voting yes, so I may abort.")
+    assert told.thought is None

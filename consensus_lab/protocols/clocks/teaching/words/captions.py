@@ -18,8 +18,8 @@ from consensus_lab.protocols.clocks.messages import (
     Double,
     Reached,
     Stamped,
-    in_short,
 )
+from consensus_lab.protocols.clocks.teaching.words.messages import sign_of
 
 
 def _describe_step(step: Arrival) -> Iterator[Fact]:
@@ -38,7 +38,7 @@ def _describe_step(step: Arrival) -> Iterator[Fact]:
                 "{who} {who:receives|receive} {command}, sent by {origin} "
                 "at time {time}.",
                 RESULT,
-                command=in_short(command),
+                command=sign_of(command),
                 origin=origin,
                 time=time,
             )

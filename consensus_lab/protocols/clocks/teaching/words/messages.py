@@ -11,6 +11,15 @@ from consensus_lab.presentation.picture import Chip, Tone, tone_of
 from consensus_lab.protocols.clocks import messages as m
 
 
+def sign_of(command: m.Deposit | m.Double) -> str:
+    """Write a command as arithmetic does."""
+    return (
+        "\N{MULTIPLICATION SIGN}2"
+        if isinstance(command, m.Double)
+        else m.in_short(command)
+    )
+
+
 def _in_words(command: m.Deposit | m.Double) -> str:
     if isinstance(command, m.Deposit):
         return tr("Add {amount}.", amount=command.amount)
@@ -25,13 +34,13 @@ def _stamped_speech(stamped: m.Stamped) -> str:
 shown(
     m.Deposit,
     m.Double,
-    token=lambda command: Chip(m.in_short(command)),
+    token=lambda command: Chip(sign_of(command)),
     speech=_in_words,
 )
 shown(
     m.Stamped,
     on_arrow=lambda stamped: f"Stamped {m.with_stamp(stamped)}",
-    token=lambda stamped: Chip(m.in_short(stamped.command), look="hollow"),
+    token=lambda stamped: Chip(sign_of(stamped.command), look="hollow"),
     speech=_stamped_speech,
 )
 shown(

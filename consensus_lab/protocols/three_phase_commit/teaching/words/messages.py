@@ -52,12 +52,12 @@ shown(
 shown(
     m.Election,
     token=lambda _: Chip(tr("alive?")),
-    speech=lambda _: tr("Are you up? Then replace the coordinator."),
+    speech=lambda _: tr("I have waited too long. Can you take over as coordinator?"),
 )
 shown(
     m.Standing,
     token=lambda _: Chip(tr("I am up")),
-    speech=lambda _: tr("I am up, and I come before you."),
+    speech=lambda _: tr("I am up, and ahead of you in line to take over."),
 )
 shown(
     m.StateRequest,
@@ -66,21 +66,21 @@ shown(
 )
 shown(
     m.PreAbort,
-    token=lambda _: Chip(tr("preabort"), "red", "hollow"),
-    speech=lambda _: tr("Prepare to abort: promise to reject PreCommit."),
+    token=lambda _: Chip(tr("for abort"), "red", "hollow"),
+    speech=lambda _: tr("Prepare to abort: promise not to support a commit."),
 )
 shown(
     m.PreAbortAck,
     token=lambda _: Chip(tr("got it"), "green"),
-    speech=lambda _: tr("I have promised to reject PreCommit."),
+    speech=lambda _: tr("I have promised not to support a commit."),
 )
 
 
 def _report_token(report: m.StateReport) -> Chip:
     if report.state is m.State.PRECOMMIT:
-        return Chip(tr("precommit"), "green", "hollow")
+        return Chip(tr("all yes"), "green", "hollow")
     if report.state is m.State.PREABORT:
-        return Chip(tr("preabort"), "red", "hollow")
+        return Chip(tr("for abort"), "red", "hollow")
     return Chip(tr("in doubt"), "grey", "dashed")
 
 
@@ -88,7 +88,7 @@ def _report_speech(report: m.StateReport) -> str:
     if report.state is m.State.PRECOMMIT:
         return tr("I was told that everybody voted yes.")
     if report.state is m.State.PREABORT:
-        return tr("I am preparing to abort, so I reject PreCommit.")
+        return tr("I have promised not to support a commit.")
     return tr("I voted yes, and I know nothing more.")
 
 

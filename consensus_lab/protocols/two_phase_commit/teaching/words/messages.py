@@ -52,6 +52,18 @@ def decisions_passed_on() -> dict[str, tuple[Chip, str]]:
     }
 
 
+def presumed_abort() -> tuple[Chip, str]:
+    """The Abort of a coordinator that has never decided."""
+    token = Chip(tr("abort"), "red", "solid")
+    return token, tr("I have no record of this transfer, so abort it.")
+
+
+def new_ballot() -> tuple[Chip, str]:
+    """The Prepare of Paxos Commit, where "votes" are those of the participants."""
+    speech = tr("Promise to reject older attempts. Which votes do you hold?")
+    return Chip(tr("promise?")), speech
+
+
 shown(
     m.Ack,
     token=lambda _: Chip(tr("got it"), "green"),
