@@ -18,7 +18,7 @@ from consensus_lab.grading.workbook import writing
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_line
 from consensus_lab.language.sentences import language, tr
-from consensus_lab.old_versions.problem_wording import wording_of
+from consensus_lab.old_versions.problem_editions import wording_of
 from consensus_lab.problems.catalogue import Kind, all_kinds, kinds_by_chapter, kinds_of, name_of, sheet
 from consensus_lab.problems.formats import article, filled, markdown, moodle_question, page, stamp
 from consensus_lab.problems.problem import ASKING_FOR_SCHEDULE, EDITION, Problem
@@ -42,7 +42,9 @@ class EditionNumber(click.IntRange):
         try:
             return super().convert(value, param, ctx)
         except click.BadParameter:
-            advice = f"Use 1 for release 0.4.0, 2 for release 0.5.0, or {EDITION} for this release."
+            advice = (
+                f"Use 1 for release 0.4.0, 2 for release 0.5.0, 3 for release 0.6.0, or {EDITION} for this release."
+            )
             self.fail(f"{value} is not an edition. {advice}", param, ctx)
 
 
@@ -54,8 +56,8 @@ class EditionNumber(click.IntRange):
 @click.option(
     "--edition",
     type=EditionNumber(1, EDITION),
-    help=f"Version of the problem generator (default: {EDITION}). Use 1 to reproduce sheets from release 0.4.0, and 2 "
-    "for 0.5.0.",
+    help=f"Version of the problem generator (default: {EDITION}). Use 1 to reproduce sheets from release 0.4.0, 2 "
+    "for 0.5.0, and 3 for 0.6.0.",
 )
 @click.option("--count", type=click.IntRange(1, 200), help="Number of problems per sheet (default: one of each kind).")
 @click.option(
@@ -125,7 +127,7 @@ def command(
 def _point_to_old_editions(edition: int) -> None:
     note = (
         "These sheets use edition {edition}. To reproduce the sheets that an earlier release made from this seed, "
-        "add --edition 1 (release 0.4.0) or --edition 2 (release 0.5.0)."
+        "add --edition 1 (release 0.4.0), --edition 2 (release 0.5.0) or --edition 3 (release 0.6.0)."
     )
     click.echo(tr(note, edition=edition), err=True)
 

@@ -67,6 +67,17 @@ def in_english() -> Iterator[None]:
         speak(translations, code, option)
 
 
+@contextmanager
+def reworded(sentences: Mapping[str, str]) -> Iterator[None]:
+    """For a while, prefer these wordings to the usual ones. They are looked up by their English sentence."""
+    translations = dict(_translations)
+    speak({**translations, **sentences}, _language.code, _language.option)
+    try:
+        yield
+    finally:
+        speak(translations, _language.code, _language.option)
+
+
 def language() -> str:
     """The code of the reader's language, such as zh."""
     return _language.code

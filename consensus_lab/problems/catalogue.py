@@ -1,14 +1,16 @@
 """The kinds of problems, the chapters that they serve, and how a seed becomes a sheet.
 
-A teacher may ask for last term's key, so a seed must always give the same sheet. The number and the order of the random
-draws in this module must therefore never change for a released edition. README.md says more about editions.
+A teacher may ask for last term's key, so a seed must always give the same sheet. The released editions of our own
+kinds come from the archives. But all editions share `sheet`, and the kinds of other packages are always selected here,
+so the random draws in this module must not change for a released edition. README.md says more about editions.
 """
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from itertools import combinations, cycle, islice, zip_longest
 
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
+from consensus_lab.old_versions.problem_editions import ArchivedEdition, archived_edition
 from consensus_lab.problems.formats import case_name, of_case
 from consensus_lab.problems.problem import (
     BALANCE_OF,
@@ -38,19 +40,21 @@ MOST_TRIES = 20
 # -- finding the kinds -------------------------------------------------------------------------------------------------
 
 
-def _load_kinds(protocol: Protocol, table: Mapping[str, Iterable[str]]) -> dict[str, tuple[Kind, ...]]:
+def _load_kinds(protocol: Protocol, edition: int, key: str = "problems") -> dict[str, tuple[Kind, ...]]:
     """Import the problem generators (kinds) that a table in protocol.toml names, by chapter. Raises BadInput."""
+    archived = archived_edition(edition) if protocol.package.startswith("consensus_lab.") else None
+    table = archived.table(protocol.name, key) if archived else getattr(protocol, key)
     kinds: dict[str, tuple[Kind, ...]] = {}
     for chapter, references in table.items():
         kinds[chapter] = tuple(protocol.function(reference) for reference in references)
     return kinds
 
 
-def kinds_by_chapter() -> dict[str, tuple[Kind, ...]]:
+def kinds_by_chapter(edition: int = EDITION) -> dict[str, tuple[Kind, ...]]:
     """Return each chapter's kinds, in the order of the course. Several protocols may add kinds to one chapter."""
     chapters: dict[str, tuple[Kind, ...]] = {}
     # `load_from_each` calls the function with the descriptor of each protocol, and joins the results.
-    for chapter, kinds in load_from_each(lambda protocol: _load_kinds(protocol, protocol.problems).items()):
+    for chapter, kinds in load_from_each(lambda protocol: _load_kinds(protocol, edition).items()):
         chapters[chapter] = chapters.get(chapter, ()) + kinds
     return chapters
 
@@ -60,10 +64,10 @@ def name_of(kind: Kind) -> str:
     return kind.__name__.replace("_", "-")
 
 
-def all_kinds() -> dict[str, Kind]:
+def all_kinds(edition: int = EDITION) -> dict[str, Kind]:
     """Return the kinds of all chapters by name."""
     kinds_by_name = {}
-    for kinds in kinds_by_chapter().values():
+    for kinds in kinds_by_chapter(edition).values():
         for kind in kinds:
             kinds_by_name[name_of(kind)] = kind
     return kinds_by_name
@@ -75,9 +79,10 @@ def kinds_of(names: Sequence[str], edition: int = EDITION) -> list[Kind]:
     Each name is a chapter, a kind or a user's file. No names mean all kinds. The names take turns in the result, so
     that even a short sheet has a problem for each of them.
     """
+    archived_edition(edition)  # If its archive is missing, say so instead of blaming a protocol.
     kinds_by_name = {}
     for name, kinds in _kinds_by_any_name(names, edition).items():
-        kinds_by_name[name] = [kind for kind in kinds if _is_offered(kind, name, edition)]
+        kinds_by_name[name] = [kind for kind in kinds if _is_in_edition(kind, edition)]
     for name in names:
         if name not in kinds_by_name:
             advice = suggest(name, kinds_by_name, "'consensus-lab problems --list' shows their names")
@@ -87,48 +92,44 @@ def kinds_of(names: Sequence[str], edition: int = EDITION) -> list[Kind]:
             raise BadInput(tr("edition {edition} has no problems of {name}", edition=edition, name=name))
 
     if not names:
-        names = [name for name, kind in all_kinds().items() if _is_in_edition(kind, edition)]
+        names = [name for name, kind in all_kinds(edition).items() if _is_in_edition(kind, edition)]
     return _interleaved([kinds_by_name[name] for name in names])
 
 
 def _kinds_by_any_name(requested_names: Sequence[str], edition: int) -> dict[str, tuple[Kind, ...]]:
     """Return the kinds that each name stands for: every chapter, every single kind, and the requested files."""
-    kinds_by_name = kinds_by_chapter()
+    kinds_by_name = kinds_by_chapter(edition)
     for name, kind in all_kinds().items():
         kinds_by_name[name] = (kind,)
     if edition == 1:  # some chapters had other kinds in that edition
-        old_chapters = load_from_each(lambda protocol: _load_kinds(protocol, protocol.problems_of_edition_1).items())
+        old_chapters = load_from_each(lambda protocol: _load_kinds(protocol, edition, "problems_of_edition_1").items())
         kinds_by_name.update(old_chapters)
     for name in requested_names:
         if name.endswith(".py"):
-            kinds_by_name[name] = _kinds_of_file(name)
+            kinds_by_name[name] = _kinds_of_file(name, edition)
     return kinds_by_name
 
 
-def _kinds_of_file(file: str) -> tuple[Kind, ...]:
+def _kinds_of_file(file: str, edition: int) -> tuple[Kind, ...]:
     """Return the problem generators that the protocol.toml beside a user's file lists. Raises BadInput for none."""
     protocol = descriptor_of(cast_of(file))
     kinds: list[Kind] = []
-    for kinds_of_chapter in _load_kinds(protocol, protocol.problems).values():
+    for kinds_of_chapter in _load_kinds(protocol, edition).values():
         kinds += kinds_of_chapter
     if not kinds:
         raise BadInput(f"{file} has no problems: list them under [problems] in a protocol.toml beside it")
     return tuple(kinds)
 
 
+def _archive_for(kind: Kind, edition: int) -> ArchivedEdition | None:
+    """Return the archive that stands in for one of our own kinds in a released edition, and otherwise None."""
+    return archived_edition(edition) if kind.__module__.startswith("consensus_lab.") else None
+
+
 def _is_in_edition(kind: Kind, edition: int) -> bool:
+    if archived := _archive_for(kind, edition):
+        return archived.has(kind.__name__)
     return FIRST_EDITION_OF.get(kind, 1) <= edition
-
-
-def _is_offered(kind: Kind, requested_name: str, edition: int) -> bool:
-    """Whether a sheet of this edition may use a problem generator (a kind), if the teacher asks for this name.
-
-    An edition is a version of the sheets, which must never change once it is released. A kind that is newer than the
-    edition would change the sheets of its chapter. So the current edition offers it only under its own name.
-    """
-    if _is_in_edition(kind, edition):
-        return True
-    return edition == EDITION and requested_name == name_of(kind)
 
 
 def _interleaved(groups: list[list[Kind]]) -> list[Kind]:
@@ -145,14 +146,24 @@ def _interleaved(groups: list[list[Kind]]) -> list[Kind]:
 
 
 def problems_of(kind: Kind, seed: str, edition: int = EDITION) -> Iterator[Problem]:
-    """Yield an endless series of problems from one generator (a kind).
+    """Yield an endless series of problems from one generator (a kind). Raises BadInput."""
+    archived = _archive_for(kind, edition)
+    if archived is None:
+        return _selected_problems(kind, seed, edition)
+    if not archived.has(kind.__name__):
+        raise BadInput(tr("edition {edition} has no problems of {name}", edition=edition, name=name_of(kind)))
+    return archived.problems_of(kind.__name__, seed)
+
+
+def _selected_problems(kind: Kind, seed: str, edition: int) -> Iterator[Problem]:
+    """Call a generator again and again, and yield the problems that an edition keeps.
 
     Edition 1 of the sheets takes any problem. Later editions take only hard ones, which no misconception solves.
     From edition 3 on, each branch of the kind's rule also gets its share.
     """
     full_seed = f"{seed}/{kind.__name__}"
     if edition > 1:
-        full_seed += f"/{edition}"
+        full_seed += f"/{min(edition, 3)}"  # Later editions keep the problems of each kind that has not changed.
     rng = ProblemRandom(full_seed)
     rng.edition = edition
 
@@ -301,7 +312,9 @@ def warm_up(kind: Kind, seed: str) -> Problem:
 
     Of the first three easy problems, we take the one that the most misconceptions solve.
     """
-    problems = problems_of(kind, seed, edition=1)  # only this edition also yields easy problems
+    rng = ProblemRandom(f"{seed}/{kind.__name__}")
+    rng.is_warm_up = True
+    problems = _draws(kind, rng)
     easy_problems = []
     for problem in islice(problems, MOST_TRIES):
         if problem.is_easy:

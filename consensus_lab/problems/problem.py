@@ -18,11 +18,10 @@ Table = Sequence[Sequence[object]]
 Draw = TypeVar("Draw", bound=Callable[..., object])
 """A function that draws problems at random. Such a function is called a kind of problem."""
 
-EDITION = 3
+EDITION = 4
 """The current version of the rules by which a seed becomes a sheet.
 
-Edition 1 is that of release 0.4.0. Later editions reject the problems that a student could solve with a misconception.
-Edition 3 also gives each branch of a rule its share of the problems; see `balanced`.
+The course's generators draw only this edition. `old_versions/problem_editions.py` supplies the earlier ones.
 """
 
 
@@ -38,17 +37,14 @@ UNEVEN: set[object] = set()  # kinds in which chance favors one answer, so the d
 IN_CASES: set[object] = set()  # kinds that show three draws side by side, unless a `Balance` applies
 ASKING_FOR_SCHEDULE: set[object] = set()  # kinds whose answer is a schedule
 BALANCE_OF: dict[object, Balance] = {}
-FIRST_EDITION_OF: dict[object, int] = {}  # the edition that added a kind, unless it is the first
+FIRST_EDITION_OF: dict[object, int] = {}  # the edition that added a kind of another package, unless it is the first
 
 
 class ProblemRandom(Random):
-    """The random generator that is passed to each function that generates problems.
+    """The random generator that is passed to each function that generates problems."""
 
-    A seed must always give the same sheet. So for an old `edition` of the sheets, such a function must make exactly the
-    random draws that it made in that edition.
-    """
-
-    edition = EDITION
+    is_warm_up = False  # whether an easy problem is wanted
+    edition = EDITION  # It lets a kind from another package keep its own old sheets. The course's kinds never read it.
 
 
 class Run(Stage):
@@ -259,12 +255,6 @@ def since_edition_2(kind: Draw) -> Draw:
 def since_edition_3(kind: Draw) -> Draw:
     """Mark a generator of problems that the sheets of editions 1 and 2 do not have."""
     FIRST_EDITION_OF[kind] = 3
-    return kind
-
-
-def since_edition_4(kind: Draw) -> Draw:
-    """Mark a new generator of problems. The released editions, up to 3, do not have it."""
-    FIRST_EDITION_OF[kind] = 4
     return kind
 
 

@@ -10,19 +10,17 @@ scenarios of it.
 
 from __future__ import annotations
 
-import gzip
-import json
 import re
 from functools import cache
-from pathlib import Path
-from typing import TypedDict
+from typing import TypedDict, cast
 
 import consensus_lab
 from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.language.sentences import add_translations, tr
+from consensus_lab.old_versions.archives import ARCHIVES as ARCHIVES
+from consensus_lab.old_versions.archives import archive_file as archive_file
+from consensus_lab.old_versions.archives import stories_in
 from consensus_lab.old_versions.earlier_casts import EARLIER_DEFAULTS
-
-ARCHIVES = Path(__file__).parents[1] / "old_versions" / "stories"
 
 
 class ArchivedStory(TypedDict):
@@ -85,23 +83,18 @@ def defaults_in(release: str, protocol: str) -> dict[str, str]:
     return defaults
 
 
-def archive_file(release: str) -> Path:
-    """Where the archive of a release belongs. A browser has the file only after the page has fetched it."""
-    return ARCHIVES / f"{release}.json.gz"
-
-
 def archive_of(release: str) -> Archive:
     """The archive of an earlier release. Raises BadInput if there is none."""
     file = archive_file(release)
     if file not in ARCHIVES.glob("*.json.gz"):  # the release may come from a link, so it must not lead to other files
         raise BadInput(tr("this installation does not have the stories of release {release}", release=release))
-    return _read(file)
+    return _read(release)
 
 
 @cache
-def _read(file: Path) -> Archive:
+def _read(release: str) -> Archive:
     """Read an archive, and register its translations, which today's catalogs may lack."""
-    archive: Archive = json.loads(gzip.decompress(file.read_bytes()))
+    archive = cast(Archive, stories_in(release))
     for code, translations in archive["translations"].items():
         add_translations(code, translations)
     return archive

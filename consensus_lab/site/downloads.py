@@ -32,13 +32,14 @@ ENGINES = {
     """,
     Role.GRADER: """
         steps.files steps.harm steps.methods steps.own_rules steps.replay turns.__init__ turns.files
+        old_versions.project_search
         grading net check.lint old_versions.single_call site.browser.grading site.browser.lesson_boards
         check.fuzz.adversary check.fuzz.duel check.fuzz.relay check.fuzz.scene check.fuzz.storms
         check.fuzz.features check.fuzz.moves check.fuzz.search check.fuzz.strategies check.fuzz.turns
     """,
     Role.LEFT_OUT: """
         board.terminal board.printed board.lectures board.costs board.rules_card board.stills board.svg.still
-        board.tour old_versions.lecture_anchors old_versions.problem_wording
+        board.tour old_versions.lecture_anchors
         board.svg.still_table
         check.engine.numpy_search check.engine.hash_tables check.engine.parallel
         check.lint.targets check.lint.trial check.lint.second_interpreter

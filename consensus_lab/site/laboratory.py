@@ -11,14 +11,15 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Iterator
+from functools import cache
 from pathlib import Path
 
 from consensus_lab.grading.lessons import PACKAGE, Lesson, course
 from consensus_lab.installation import IN_BROWSER, PROTOCOLS, file_of, offered
 from consensus_lab.language.catalogue import ENGLISH, NOT_IN_SIMULATOR, languages, of_protocols, translations
+from consensus_lab.old_versions.archives import SIMULATORS, packed_simulator, packed_stories, simulator_in, stories_in
 from consensus_lab.scenarios.descriptor import descriptors, is_ours
 from consensus_lab.scenarios.releases import ARCHIVES
-from consensus_lab.site.browser.archived_simulators import SIMULATORS
 from consensus_lab.site.browser.links import simulator_of, stories_of
 from consensus_lab.site.browser.worker import SENTENCES
 from consensus_lab.site.downloads import Role, files_below, own_files, role_of, roles_in
@@ -107,11 +108,18 @@ def _for_old_links() -> Iterator[tuple[str, Files]]:
     """Yield the archives that a page fetches only to open a link of an earlier release. Each has one file."""
     for file in sorted(ARCHIVES.glob("*.json.gz")):
         release = file.name.removesuffix(".json.gz")
-        yield stories_of(release).name, {file.relative_to(PACKAGE.parent).as_posix(): file.read_bytes()}
+        whole = packed_stories(stories_in(release))
+        yield stories_of(release).name, {file.relative_to(PACKAGE.parent).as_posix(): whole}
     for file in sorted(SIMULATORS.glob("*.tar.xz")):
         release = file.name.removesuffix(".tar.xz")
         # The browser's package has no folder `_site`, so it looks for the site's sources where a checkout has them.
-        yield simulator_of(release).name, {f"site/{SIMULATORS.name}/{file.name}": file.read_bytes()}
+        yield simulator_of(release).name, {f"site/{SIMULATORS.name}/{file.name}": _whole_simulator(release)}
+
+
+@cache
+def _whole_simulator(release: str) -> bytes:
+    """Return an archive of a release's simulator that needs no other archive."""
+    return packed_simulator(simulator_in(release), effort=1)  # A reader of the local site may be waiting for it.
 
 
 def _installed() -> dict[Role, Files]:

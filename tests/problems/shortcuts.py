@@ -54,7 +54,7 @@ def problems_from(draws: Sequence[Problem], kind: Kind) -> list[Problem]:
 
 def sample(kind: Kind, seed: str, count: int, edition: int) -> list[Problem]:
     """Return problems that are made of `count` draws."""
-    if edition >= 3 and kind in BALANCE_OF:
+    if edition == EDITION and kind in BALANCE_OF:
         return problems_from(usable_draws(kind, seed, count), kind)
     problems = problems_of(kind, seed, edition)
     first = next(problems)

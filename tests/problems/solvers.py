@@ -280,3 +280,43 @@ def lost_connection(text, cells):
 
 
 power_failure = lost_connection
+
+
+def read_in_a_partition(text, rows):
+    values = {}
+    is_partitioned = False
+    latest = None
+    for event in rows.values():
+        if "partition" in event:
+            is_partitioned = not is_partitioned
+            values = {"left": latest, "right": latest}
+        elif write := re.search(r"asks (\w+) to write (\w+)", event):
+            latest = write[2]
+            values[write[1]] = latest
+        elif read := re.search(r"reads from (\w+)", event):
+            if not is_partitioned:
+                return {latest}
+            return {"an error" if "CP" in rows["The copies prefer"] else values[read[1]]}
+    return set()
+
+
+def which_write_survives(text, rows):
+    in_partition = " ".join(rows.values()).partition("separates")[2]
+    left, right = (re.findall(rf"{copy} to write (\w+)", in_partition) for copy in ("left", "right"))
+    return {left[-1] if len(left) > len(right) else right[-1]}
+
+
+def start_one_by_one(text, rows):
+    _, leader = max((numbers_in(rows[step])[-1], rows[step][:2]) for step in (1, 2, 3))
+    return {leader}
+
+
+def after_the_startup(text, rows):
+    existing = set()
+    client_crash, server_crash, startup, now = (numbers_in(rows[step])[2] for step in (4, 5, 6, 7))
+    for create in (rows[1], rows[2], rows[3]):
+        has_expired_before = create[:2] in rows[4] and server_crash - client_crash > 10
+        has_expired = has_expired_before or now - startup > 10
+        if "PERSISTENT" in create or not has_expired:
+            existing.add(re.search(r"/\w", create)[0])
+    return existing

@@ -62,6 +62,7 @@ def test_a_missing_answer_is_not_graded():
     assert problems("--grade", "exam/key/schedules/sheet-01.json").exit_code == 2
 
 
+@pytest.mark.long
 def test_the_key_has_the_command_that_makes_its_sheet_again():
     key = key_of("who-wins", "logical-clock", "--edition", "2", "--count", "3")
     [command] = re.findall(r"generated with: consensus-lab problems (.*)", key)

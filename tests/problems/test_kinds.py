@@ -1,9 +1,12 @@
 """Each kind defeats its misconceptions and blind answers, has a run that plays, and a key that the sheet leads to."""
 
+import inspect
 import re
 from collections import Counter
 from functools import cache
 from itertools import combinations, permutations
+from pathlib import Path
+from random import Random
 
 import pytest
 
@@ -12,7 +15,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.problems import catalogue
 from consensus_lab.problems.catalogue import all_kinds, kinds_by_chapter, kinds_of, problems_of, warm_up
-from consensus_lab.problems.problem import ASKING_FOR_SCHEDULE, BALANCE_OF, EDITION, FIRST_EDITION_OF, Problem
+from consensus_lab.problems.problem import ASKING_FOR_SCHEDULE, BALANCE_OF, EDITION, Problem
 from consensus_lab.scenarios.catalogue import protocols
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.site.chapters import chapters
@@ -55,12 +58,37 @@ def test_each_chapter_has_problems_and_the_manual_names_each_kind():
     assert [name for name in KINDS if f"`{name}`" not in table] == []
 
 
-def test_a_kind_for_the_next_edition_changes_no_sheet_of_its_chapter(monkeypatch):
-    new = KINDS["is-it-chosen"]
-    monkeypatch.setitem(FIRST_EDITION_OF, new, EDITION + 1)
-    assert new not in kinds_of(["paxos"])
-    assert new not in kinds_of([])
-    assert kinds_of(["is-it-chosen"]) == [new]
+@pytest.mark.long
+def test_a_new_kind_is_in_no_released_edition():
+    new = KINDS["read-in-a-partition"]
+    for names in (["distribution"], []):
+        assert new in kinds_of(names)
+        assert new not in kinds_of(names, edition=3)
+    with pytest.raises(BadInput, match="edition 3 has no"):
+        problems_of(new, "1", edition=3)
+
+
+@pytest.mark.long
+def test_a_changed_generator_changes_only_todays_edition(monkeypatch):
+    def asked(edition):
+        return next(problems_of(KINDS["logical-clock"], "1", edition)).asked
+
+    before = {edition: asked(edition) for edition in range(1, EDITION + 1)}
+    monkeypatch.setattr("consensus_lab.protocols.clocks.teaching.problems._RECEIVE_CHANCE", 0.99)
+    assert [edition for edition in before if asked(edition) != before[edition]] == [EDITION]
+
+
+def test_no_generator_of_the_course_looks_at_the_edition():
+    files = {Path(inspect.getfile(kind)) for kind in KINDS.values()}
+    assert [file for file in files if "edition" in file.read_text("utf-8")] == []
+
+
+def test_a_kind_from_another_package_keeps_the_draws_of_each_edition():
+    def mine(rng):
+        return Problem(None, "given", [], "question", "reason", [f"{rng.edition} {rng.random()}"])
+
+    for edition, seed in {1: "x/mine", 2: "x/mine/2", 3: "x/mine/3"}.items():
+        assert next(problems_of(mine, "x", edition)).right == [f"{edition} {Random(seed).random()}"]
 
 
 def check_misconceptions(problem):
@@ -144,7 +172,7 @@ def test_a_warm_up_is_a_single_draw_that_a_sheet_would_not_keep(name, first_seed
 def test_the_reason_speaks_of_this_draw(problems):
     parts = [part for problem in problems for part in problem.parts]
     for part in parts:
-        names = re.findall(r"[\w/.]*\d|/\w+|red|blue|green|yellow", part.reason)
+        names = re.findall(r"[\w/.]*\d|/\w+|red|blue|green|yellow|white|black", part.reason)
         assert any(name in part.asked for name in names) or part.right[0].isdigit(), part.reason
     assert len({part.reason for part in parts}) >= min(4, len({tuple(part.right) for part in parts}))
 
@@ -348,7 +376,7 @@ def who_is_master(given, rows):
 @pytest.mark.long
 @pytest.mark.parametrize("name", [name for name in KINDS if name.replace("-", "_") in globals()])
 def test_the_sheet_of_an_old_edition_leads_to_exactly_the_key(name, first_seed, amount):
-    editions = range(FIRST_EDITION_OF.get(KINDS[name], 1), 3)
+    editions = [edition for edition in (1, 2) if KINDS[name] in kinds_of([], edition)]
     for edition in editions:
         for problem in drawn(name, first_seed, amount(1, soak=50), edition):
             for part in problem.parts:
@@ -415,6 +443,7 @@ def test_the_sum_in_the_reason_leads_to_the_answer(name):
         assert float(*problem.right) == pytest.approx(total // 2 * 2 + 2 if name == "expiry-bucket" else total)
 
 
+@pytest.mark.long
 def test_a_statement_is_explained_only_where_it_occurs():
     for problem in drawn("who-waits", 1, 12, edition=1):
         for word in (" ReadAll", " eve"):

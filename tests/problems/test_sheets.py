@@ -13,8 +13,6 @@ import pytest
 from click.testing import CliRunner
 
 from consensus_lab.cli import main
-from consensus_lab.language.catalogue import translations
-from consensus_lab.old_versions.problem_wording import released_sentences
 
 FORMS = ("decide-alone", "who-wins", "order-the-calls", "logical-clock", "broken-rule")
 """In edition 2, each of these kinds has another form of answer."""
@@ -93,7 +91,8 @@ def ticks_in(answer):
 
 
 @pytest.mark.parametrize(
-    ("edition", "last_types"), [("2", ["numerical", "shortanswer"]), ("3", ["multichoice", "multichoice"])]
+    ("edition", "last_types"),
+    [pytest.param("2", ["numerical", "shortanswer"], marks=pytest.mark.long), ("4", ["multichoice", "multichoice"])],
 )
 def test_moodle_gives_points_for_the_answers_of_the_key(edition, last_types):
     files = written("a", *FORMS, "--edition", edition)
@@ -114,16 +113,18 @@ def test_moodle_gives_points_for_the_answers_of_the_key(edition, last_types):
             }
 
 
+@pytest.mark.long
 def test_a_sheet_and_its_key_have_the_same_stamp_and_no_other_has():
     stamps = []
     for out, words in {"a": [], "b": ["--edition", "1"], "c": ["--seed", "other"], "d": ["--count", "2"]}.items():
         files = written(out, "logical-clock", *words)
         [stamp] = {re.search(r"Edition \d, sheet \w+", text)[0] for name, text in files.items() if "/sheet." in name}
         stamps.append(stamp)
-    assert [stamp[:9] for stamp in stamps] == ["Edition 3", "Edition 1", "Edition 3", "Edition 3"]
+    assert [stamp[:9] for stamp in stamps] == ["Edition 4", "Edition 1", "Edition 4", "Edition 4"]
     assert len({stamp[-6:] for stamp in stamps}) == 4
 
 
+@pytest.mark.long
 def test_whoever_gives_a_seed_but_no_edition_is_told_of_the_old_one():
     for out, words in {"a": ["--seed", "x"], "b": [], "c": ["--seed", "x", "--edition", "2"]}.items():
         result = CliRunner().invoke(main, ["problems", "logical-clock", "--out", out, *words])
@@ -142,7 +143,7 @@ def test_whoever_gives_a_seed_but_no_edition_is_told_of_the_old_one():
     ],
 )
 def test_an_edition_keeps_its_sheets_and_answers(words, digest):
-    """The digests of edition 1 are those of release 0.4.0. To change released draws, begin a new edition."""
+    """The digests of edition 1 are those of release 0.4.0. Never change a digest."""
     Path("class.csv").write_text("Name,ID number\nZoë Quill,17.0\n张伟,2\n张伟,2\n", encoding="utf-8")
     texts = []
     for name, text in sorted(written("a", *words.split()).items()):
@@ -152,15 +153,10 @@ def test_an_edition_keeps_its_sheets_and_answers(words, digest):
     assert sha256(repr(texts).encode()).hexdigest()[:12] == digest
 
 
+@pytest.mark.long
 def test_only_the_released_editions_have_the_released_wording():
     for edition, instruction in {"2": "Tick one for each case.", "3": "Select one answer for each case."}.items():
         assert instruction in written(edition, "who-wins", "--edition", edition)["sheets/sheet.md"]
-
-
-def test_the_table_of_released_wording_follows_the_current_sentences():
-    """The digests cover only a few draws, so they would miss a rare sentence that is reworded without its entry."""
-    current_sentences = translations("zh").keys()
-    assert released_sentences().keys() - current_sentences == set(), "update old_versions/problem_wording.toml"
 
 
 @pytest.mark.long
@@ -187,9 +183,9 @@ def test_an_ascii_locale_gives_the_same_sheets_under_names_that_it_can_spell():
         (["--out", "a"], "already"),
         (["--class", "no.csv"], "no.csv"),
         (["--count", "201"], "200"),
-        (["--edition", "4"], "--edition"),
-        (["why-it-fails", "--edition", "1"], "edition 1 has no"),
-        (["break-the-rule", "--edition", "2"], "edition 2 has no"),
+        (["--edition", "5"], "--edition"),
+        pytest.param(["why-it-fails", "--edition", "1"], "edition 1 has no", marks=pytest.mark.long),
+        pytest.param(["break-the-rule", "--edition", "2"], "edition 2 has no", marks=pytest.mark.long),
     ],
 )
 def test_bad_input_is_refused_and_nothing_is_written(words, said):
@@ -197,3 +193,10 @@ def test_bad_input_is_refused_and_nothing_is_written(words, said):
     before, result = files_in("."), CliRunner().invoke(main, ["problems", *words])
     assert (result.exit_code, files_in(".")) == (2, before)
     assert said in result.output
+
+
+@pytest.mark.long
+def test_a_released_key_keeps_the_translations_of_the_command():
+    """The browser of 0.6.0, whose catalog the archive has, worded this vote differently."""
+    key = written("a", "broken-rule", "--count", "3", "--edition", "3", "--lang", "zh")["key/sheet.md"]
+    assert "，提案编号 1.p1。" in key

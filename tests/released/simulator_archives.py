@@ -8,16 +8,24 @@ holds what the site of that release sent to a browser for its figures, so it has
 
 import io
 import json
-import lzma
 import subprocess
 import sys
-import tarfile
 import tempfile
 import zipfile
 from pathlib import Path
 
-from consensus_lab.site.browser.archived_simulators import STYLE, sentences_file, simulator_file
-from tests.released.story_archives import ROOT, stored
+from consensus_lab.old_versions.archived_simulators import STYLE, sentences_file
+from consensus_lab.old_versions.archives import (
+    BORROWED,
+    packed_simulator,
+    packed_stories,
+    simulator_file,
+    simulator_in,
+    stories_in,
+)
+from consensus_lab.old_versions.problem_editions import SHEET_SENTENCES, WORDING
+from consensus_lab.scenarios.releases import release_number
+from tests.released.story_archives import ROOT, base_of
 
 SURVEY = """
 import json, sys
@@ -30,17 +38,44 @@ json.dump({"parts": parts, "style": style_sheet()}, sys.stdout)
 """
 """Runs with the release on its path instead of today's code."""
 
+SURVEY_OF_SHEETS = """
+import ast, json, pathlib, sys
+from consensus_lab.language.catalogue import ENGLISH, languages, translations
+from consensus_lab.site.laboratory import sentences_in
+
+package = pathlib.Path("consensus_lab")
+quoted = set()
+for file in [*package.rglob("problems*.py"), *package.glob("problems/*.py")]:
+    quoted |= {node.value for node in ast.walk(ast.parse(file.read_bytes())) if isinstance(node, ast.Constant)}
+result = {}
+for code in set(languages()) - {ENGLISH}:
+    in_browser = sentences_in(code)
+    result[code] = {}
+    for english, text in translations(code).items():
+        is_label = len(english.split()) <= 2  # A generator may compute a label instead of quoting it.
+        if in_browser.get(english) != text and (english in in_browser or english in quoted or is_label):
+            result[code][english] = text
+json.dump(result, sys.stdout, sort_keys=True)
+"""
+"""Prints the file `SHEET_SENTENCES`, also with the release on its path."""
+
 
 def files_of(release: str) -> dict[str, bytes]:
     """The files of the archive, as the code of the release lists them."""
-    export = ["git", "archive", "--format=zip", "-0", stored(release)["commit"], "consensus_lab"]
+    export = ["git", "archive", "--format=zip", "-0", stories_in(release)["commit"], "consensus_lab"]
     packed = subprocess.run(export, cwd=ROOT, check=True, stdout=subprocess.PIPE)
     with tempfile.TemporaryDirectory() as folder:
         with zipfile.ZipFile(io.BytesIO(packed.stdout)) as sources:
             sources.extractall(folder)
         # A release that has an archive of older stories needs it for links that play those on its rules.
         older_stories = Path(folder).glob("consensus_lab/old_versions/stories/*.json.gz")
-        files = {file.relative_to(folder).as_posix(): file.read_bytes() for file in older_stories}
+        files = {}
+        for file in older_stories:
+            files[file.relative_to(folder).as_posix()] = packed_stories(stories_in(release_of_stories(file.name)))
+        if Path(folder, WORDING).is_file():
+            files[WORDING] = Path(folder, WORDING).read_bytes()
+        if release_number(release) >= (0, 6, 0):  # Earlier archives draw no problem sheets.
+            files[SHEET_SENTENCES] = subprocess.check_output([sys.executable, "-c", SURVEY_OF_SHEETS], cwd=folder)
         printed = subprocess.run([sys.executable, "-c", SURVEY], cwd=folder, check=True, stdout=subprocess.PIPE)
     survey = json.loads(printed.stdout)
     # The survey also lists the files of any protocol that another package has installed on this machine.
@@ -57,23 +92,31 @@ def nested(style: str) -> str:
     return style.replace("body{", "&{").replace("[data-md-color-scheme=slate]{", "[data-md-color-scheme=slate] &{")
 
 
-def files_in(archive: Path) -> dict[str, bytes]:
-    with tarfile.open(archive) as packed:
-        return {member.name: packed.extractfile(member).read() for member in packed}
+def release_of_stories(path: str) -> str:
+    return Path(path).name.removesuffix(".json.gz")
 
 
-def write(files: dict[str, bytes], archive: Path) -> None:
-    """The same files give the same bytes."""
-    whole = io.BytesIO()
-    with tarfile.open(fileobj=whole, mode="w", format=tarfile.USTAR_FORMAT) as packed:
-        for name, data in sorted(files.items()):
-            member = tarfile.TarInfo(name)
-            member.size = len(data)
-            packed.addfile(member, io.BytesIO(data))
-    archive.parent.mkdir(exist_ok=True)
-    archive.write_bytes(lzma.compress(whole.getvalue()))
+def without_borrowed(files: dict[str, bytes], base: str) -> dict[str, bytes]:
+    """Replace the files that other archives already have, under whatever path, with a list of them."""
+    paths_in_base = {content: path for path, content in sorted(simulator_in(base).items())}
+    borrowed = {"base": base, "files": {}, "stories": {}}
+    changed = {}
+    for path, content in sorted(files.items()):
+        if path.endswith(".json.gz"):
+            borrowed["stories"][path] = release_of_stories(path)
+        elif content in paths_in_base:
+            borrowed["files"][path] = paths_in_base[content]
+        else:
+            changed[path] = content
+    return changed | {BORROWED: json.dumps(borrowed).encode()}
+
+
+def store(release: str, files: dict[str, bytes]) -> None:
+    if base := base_of(release):
+        files = without_borrowed(files, base)
+    simulator_file(release).write_bytes(packed_simulator(files, effort=6))
 
 
 if __name__ == "__main__":
     for release in sys.argv[1:]:
-        write(files_of(release), simulator_file(release))
+        store(release, files_of(release))

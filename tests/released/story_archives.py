@@ -6,7 +6,6 @@ It takes the release from git history and lets that code describe its own storie
 names its commit, so without COMMIT it is written again from the same one.
 """
 
-import gzip
 import io
 import json
 import os
@@ -17,7 +16,8 @@ import zipfile
 from pathlib import Path
 from typing import Any
 
-from consensus_lab.scenarios.releases import archive_file
+from consensus_lab.old_versions.archives import ARCHIVES, archive_file, packed_stories, stories_in
+from consensus_lab.scenarios.releases import release_number
 
 ROOT = Path(__file__).parents[2]
 SURVEY = Path(__file__).with_name("story_survey.py")
@@ -36,14 +36,35 @@ def surveyed(commit: str) -> dict[str, Any]:
     return {"commit": commit, **json.loads(printed.stdout)}
 
 
-def stored(release: str) -> dict[str, Any]:
-    content: dict[str, Any] = json.loads(gzip.decompress(archive_file(release).read_bytes()))
-    return content
+def base_of(release: str) -> str:
+    """The last archived release before this one, or "" if there is none."""
+    archived = [file.name.removesuffix(".json.gz") for file in ARCHIVES.glob("*.json.gz")]
+    earlier = [other for other in archived if release_number(other) < release_number(release)]
+    return max(earlier, key=release_number, default="")
+
+
+def changes_between(base: dict[str, Any], new: dict[str, Any]) -> list[Any]:
+    """The list from which `archives.with_changes` builds `new`."""
+    positions = {key: position for position, key in enumerate(base)}
+    changes: list[Any] = []
+    for key, value in new.items():
+        if key in base and json.dumps(base[key]) == json.dumps(value):  # The order of the keys counts, too.
+            changes.append(positions[key])
+        elif isinstance(value, dict) and isinstance(base.get(key), dict):
+            changes.append({"in": key, "changes": changes_between(base[key], value)})
+        else:
+            changes.append([key, value])
+    return changes
+
+
+def store(release: str, content: dict[str, Any]) -> None:
+    if base := base_of(release):
+        content = {"base": base, "changes": changes_between(stories_in(base), content)}
+    archive_file(release).write_bytes(packed_stories(content))
 
 
 def write(release: str, commit: str = "") -> None:
-    text = json.dumps(surveyed(commit or stored(release)["commit"]), ensure_ascii=False, separators=(",", ":"))
-    archive_file(release).write_bytes(gzip.compress(text.encode(), mtime=0))
+    store(release, surveyed(commit or stories_in(release)["commit"]))
 
 
 if __name__ == "__main__":

@@ -11,12 +11,13 @@ from consensus_lab.kernel.cast import cast_words
 from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import translated
+from consensus_lab.old_versions.archives import stories_in
 from consensus_lab.scenarios.catalogue import NoScenario, protocol, scenario_path, settings_of
 from consensus_lab.scenarios.released_stories import released_board, released_scenario
 from consensus_lab.scenarios.releases import ARCHIVES, archive_of, defaults_in, release_number
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim.reading import read_choice
-from tests.released.story_archives import stored, surveyed
+from tests.released.story_archives import surveyed
 
 RELEASES = sorted(file.name.removesuffix(".json.gz") for file in ARCHIVES.glob("*.json.gz"))
 FIRST_WITH_LECTURES = "0.4.0"
@@ -33,11 +34,11 @@ def test_every_earlier_release_with_lectures_has_an_archive():
 @pytest.mark.long
 @pytest.mark.parametrize("release", RELEASES)
 def test_an_archive_holds_what_the_release_in_git_says(release: str):
-    assert stored(release) == surveyed(stored(release)["commit"])
+    assert stories_in(release) == surveyed(stories_in(release)["commit"])
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(("release", "home"), [(it, home) for it in RELEASES for home in stored(it)["defaults"]])
+@pytest.mark.parametrize(("release", "home"), [(it, home) for it in RELEASES for home in stories_in(it)["defaults"]])
 def test_each_round_of_an_old_story_covers_the_steps_that_it_did(release: str, home: str):
     """If this fails, stored lectures and links have changed their meaning. Never write the archive again for it."""
     stories = {name: story for name, story in archive_of(release)["stories"].items() if name.startswith(f"{home}/")}

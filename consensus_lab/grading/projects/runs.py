@@ -19,7 +19,6 @@ from typing import NoReturn
 from consensus_lab.check.engine.freeze import Unfreezable
 from consensus_lab.check.engine.local_states import NotDeterministic, RuleRaised
 from consensus_lab.check.engine.search import uncollected
-from consensus_lab.check.fuzz.adversary import GuidedSearch
 from consensus_lab.check.fuzz.campaign import Campaign, Failure
 from consensus_lab.check.fuzz.counterexample import Counterexample
 from consensus_lab.check.fuzz.fault_profile import CALM
@@ -34,9 +33,8 @@ from consensus_lab.check.fuzz.report import (
     worst_outcome,
 )
 from consensus_lab.check.fuzz.schedules import SCHEDULES, Schedule
-from consensus_lab.check.fuzz.search import Ask, BaseSearch
 from consensus_lab.check.fuzz.shortening import Player
-from consensus_lab.check.fuzz.strategies import Adversary, PlannedRuns, Strategy, repeating
+from consensus_lab.check.fuzz.strategies import PlannedRuns, Strategy, repeating
 from consensus_lab.check.incremental import InvariantViolated
 from consensus_lab.check.story import Disagreement
 from consensus_lab.grading.exercise_checks import begin, perform, script
@@ -330,12 +328,6 @@ def _is_flood(failure: Failure) -> bool:
 
 
 # -- other kinds of runs -----------------------------------------------------------------------------------------------
-
-
-def survives_search(cast: Cast, ask: Ask, steps: int, *, seed: int = 1, kind: type[BaseSearch] = GuidedSearch) -> None:
-    """The same as `survives` with the strategy `Adversary`. The tests in the folders of earlier releases call this."""
-    __tracebackhide__ = True
-    survives(cast, Adversary(kind, ask, steps, seed))
 
 
 def survives_script(cast: Cast, beats: str, *, seed: int = 1) -> None:

@@ -14,6 +14,7 @@ from itertools import groupby
 from typing import Any, ClassVar
 
 from consensus_lab.kernel import Address, Context, upon
+from consensus_lab.old_versions.quorum_peer import OldNames
 from consensus_lab.protocols.election.messages import UNTRUSTED
 from consensus_lab.protocols.zab import messages as m
 from consensus_lab.protocols.zab.learner import LEARNING
@@ -55,7 +56,6 @@ from consensus_lab.zookeeper.quorum.observer_master import (
     ObserverTick,
     OfObserver,
 )
-from consensus_lab.zookeeper.quorum.old_names import OldNames
 from consensus_lab.zookeeper.quorum.replica import ClientService, ServerHistory
 from consensus_lab.zookeeper.quorum.snapshots import SnapshotLimit, needs_tree
 from consensus_lab.zookeeper.quorum.txn_check import TYPE

@@ -3,9 +3,6 @@
 Each generator draws one problem, or returns None if the draw is unsuitable. Its docstring is the title of the problem.
 The right answer is read from a simulated run. The `mistakes` of a problem map each common misconception to the answer
 that it leads to, and small models in this file compute those answers.
-
-A seed must give the same problem sheet in every release. So the order of the random draws must not change, and where
-`rng.edition` is 1, a generator still draws as it did for the first released sheets.
 """
 
 import re
@@ -21,7 +18,6 @@ from consensus_lab.problems.problem import (
     balanced,
     listed,
     numbers_around,
-    since_edition_2,
     step_name,
     ticked,
 )
@@ -122,10 +118,10 @@ def _winning_steps(attempts: Sequence[_CreateAttempt], lifetimes: Mapping[str, i
 
 def _draw_attempts(rng: ProblemRandom) -> list[_CreateAttempt]:
     """Let clients try in turn to create /master, whose owner often crashes."""
-    client_count = {1: 4, 2: 6}.get(rng.edition, 5)  # Each edition keeps the number with which it was released.
+    client_count = 5
     clients = [f"c{number}" for number in range(1, client_count + 1)]
     # No sum of these pauses is close to the session timeout, so the moment of the last ping does not matter.
-    pauses = (1, 2, 12, 15) if rng.edition == 1 else (1, 1, 12, 15)
+    pauses = (1, 1, 12, 15)
 
     owner = ""  # the latest client that has created /master
     seconds_down: dict[str, int] = {}
@@ -171,7 +167,7 @@ def who_is_master(rng: ProblemRandom) -> Problem | None:
     attempts = _draw_attempts(rng)
     wrong_steps = _mistakes_about_the_master(attempts)
     expected_steps = _winning_steps(attempts, {"EPHEMERAL": SESSION_TIMEOUT})
-    if rng.edition >= 3 and len(expected_steps) < 2:
+    if len(expected_steps) < 2:
         return None  # It would be too easy, so we can save the slow simulated run.
 
     run = Run("zookeeper", f"clients={len(attempts)}")
@@ -279,10 +275,6 @@ def which_succeed(rng: ProblemRandom) -> Problem | None:
         tr("Version -1 never matches a node's version."): _succeeding(requests, has_wildcard=False),
         tr("Deleting a node also deletes its children."): _succeeding(requests, deletes_children=True),
     }
-    # Reject the draw if some misconception also leads to the right answer. That is so in most draws, and our model
-    # finds it out without a slow simulated run. (Only edition 2 needs one draw to expose all misconceptions.)
-    if rng.edition == 2 and _succeeding(requests) in wrong_steps.values():
-        return None
 
     run, results = _run_writes(requests)
     results_by_step = dict(enumerate(results, 1))
@@ -295,7 +287,6 @@ def which_succeed(rng: ProblemRandom) -> Problem | None:
 
 
 @balanced(*ERRORS, cases=2)
-@since_edition_2  # the first released sheets do not have this problem
 def why_it_fails(rng: ProblemRandom) -> Problem | None:
     """Why does this request fail?"""
     requests = _draw_writes(rng, 6)
@@ -366,7 +357,7 @@ CREATE_SEQUENTIAL = "Create('/{parent}/n-', mode=CreateMode.PERSISTENT_SEQUENTIA
 
 def _draw_changes_of_children(rng: ProblemRandom) -> list[str]:
     """Draw requests that create or delete a child of /a or, less often, a child of /b."""
-    count = rng.randint(6, 11 if rng.edition == 2 else 8)  # Only edition 2 needs one draw to expose all misconceptions.
+    count = rng.randint(6, 8)
     templates = (CREATE_SEQUENTIAL, "Create('/{parent}/x')", "Delete('/{parent}/x')")
     requests = []
     for template in rng.choices(templates, weights=(2, 2, 1), k=count):
@@ -414,8 +405,6 @@ def next_number(rng: ProblemRandom) -> Problem:
         steps=steps,
     )
     problem = Problem(run, given, run.table, question, reason, [str(sequence_number)], mistakes=mistakes)
-    if rng.edition < 3:  # The student writes the number down.
-        return problem
 
     applies = {
         "a plain create counts": steps_that_begin_with("Create('/a/x"),
@@ -491,9 +480,7 @@ def _possible_requests(client: str, path: str, *, exists: bool) -> list[str]:
 
 def _draw_watches_and_writes(rng: ProblemRandom) -> list[tuple[str, str]]:
     """Draw the client and the request of each step. c1 begins with two watches, and c2 makes the last write."""
-    middle = ["c1", "c2", "c2", "c2"]  # the clients of the steps in between, which we shuffle
-    if rng.edition > 1:  # edition 1 reproduces the first released sheets
-        middle += ["c1", "c2"]
+    middle = ["c1", "c2", "c2", "c2", "c1", "c2"]  # the clients of the steps in between, which we shuffle
     clients = ["c1", "c1", *rng.sample(middle, len(middle)), "c2"]
 
     existing_paths = {"/a", "/a/b"}
@@ -521,10 +508,6 @@ def which_fire(rng: ProblemRandom) -> Problem | None:
         ),
         tr("A watch fires only for a request that names its path."): _firing(requests, notifies_parent=False),
     }
-    # Reject the draw if some misconception also leads to the right answer. That is so in most draws, and our model
-    # finds it out without a slow simulated run. (Only edition 2 needs one draw to expose all misconceptions.)
-    if rng.edition == 2 and _firing(requests) in mistakes.values():
-        return None
 
     run = Run("zookeeper", "nodes=/a+/a/b", board="watches")
     events_by_step = {}  # for each write of c2, the events that c1 has received because of it
@@ -555,6 +538,7 @@ def which_fire(rng: ProblemRandom) -> Problem | None:
 
 # -- a shared lock -----------------------------------------------------------------------------------------------------
 
+# The runs in released answer keys have up to eight clients.
 READERS = ("c1", "c2", "c3", "c4", "c7", "c8")
 WRITERS = ("c5", "c6")
 
@@ -570,21 +554,15 @@ async def hold(zk: ZooKeeper) -> None:
 @balanced("a writer", "one reader", "several readers", cases=5)
 def lock_line(rng: ProblemRandom) -> Problem | None:
     """Who holds the shared lock?"""
-    count = 8 if rng.edition == 2 else 6  # Only edition 2 needs one draw to expose all misconceptions.
+    count = 6
     clients = sorted(READERS + WRITERS)[:count]
     line = rng.sample(clients, count)  # the order in which the clients wait for the lock
     crashed = sorted(rng.sample(line[:4], 2))
     remaining = [client for client in line if client not in crashed]
 
-    # In edition 2, a writer must crash, and two readers must hold the lock afterward. We check that before
-    # the slow simulated run.
-    readers_share_the_lock = remaining[0] in READERS and remaining[1] in READERS
-    a_writer_crashes = any(client in WRITERS for client in crashed)
-    if rng.edition == 2 and not (readers_share_the_lock and a_writer_crashes):
-        return None
     run = _run_lock(line, crashed)
 
-    given, table, question = _present_line(line, crashed, rng.edition)
+    given, table, question = _present_line(line, crashed)
     new_line = listed(remaining)
     reason = tr(
         "The remaining clients are queued in the order {line}. A writer waits for every client ahead of it, whereas a "
@@ -597,37 +575,22 @@ def lock_line(rng: ProblemRandom) -> Problem | None:
 
     # `ticked` makes a multiple-choice question: it returns the right options, all options, and "several may be right".
     right, options, several = ticked({client: bool(run[client].holds) for client in sorted(remaining)})
-    if rng.edition >= 3:
-        options = clients  # If the crashed clients were left out, the options would do a part of the student's work.
+    options = clients  # If the crashed clients were left out, the options would do a part of the student's work.
     mistakes = _mistakes_about_the_lock(line, remaining)
     readers = "one reader" if len(right) == 1 else "several readers"
     branch = "a writer" if right[0] in WRITERS else readers
     return Problem(run, given, table, question, reason, right, options, several, mistakes=mistakes, branches=[branch])
 
 
-def _present_line(line: list[str], crashed: list[str], edition: int) -> tuple[str, Table, str]:
+def _present_line(line: list[str], crashed: list[str]) -> tuple[str, Table, str]:
     """The situation, the table and the question of a problem on the shared lock."""
-    if len(line) == 6:
-        given = tr(
-            "Six clients have requested a shared (read-write) lock in the order shown, and none of them releases it."
-        )
-    else:
-        given = tr("Eight clients are in line for a shared lock, and none releases it.")
+    given = tr(
+        "Six clients have requested a shared (read-write) lock in the order shown, and none of them releases it."
+    )
     role_of = {client: tr("reader") if client in READERS else tr("writer") for client in line}
 
-    table: list[Sequence[object]]
-    if edition < 3:
-        table = [(tr("Number"), tr("Client"), tr("Role"))]
-        table += [(number, client, role_of[client]) for number, client in enumerate(line)]
-        gone = listed(crashed, " and ")
-        return (
-            given,
-            table,
-            tr("{gone} crash, and their sessions expire. Which clients hold the lock afterward?", gone=gone),
-        )
-
     # Several cases share the question, so only the table says who crashes.
-    table = [(tr("Number"), tr("Client"))]
+    table: list[Sequence[object]] = [(tr("Number"), tr("Client"))]
     for number, client in enumerate(line):
         remarks = [tr("later crashes")] if client in crashed else []
         table.append((number, listed([client, role_of[client], *remarks])))
@@ -740,7 +703,7 @@ def _take_random_steps(run: Run, rng: ProblemRandom, sent: tuple[str, ...]) -> _
     }
     logged_count = 0
     forced_count = 0
-    step_count = rng.randint(4, 7 if rng.edition == 1 else 9)  # edition 1 reproduces the first released sheets
+    step_count = rng.randint(4, 9)
     for _ in range(step_count):
         possible_moves = [move for move in run.world.moves() if move.verb != "fire"]  # "fire" is a timer's step
         move = rng.choice(possible_moves)
@@ -762,14 +725,8 @@ def _statements(existing: Sequence[str], answered: Sequence[str]) -> list[str]:
     return statements
 
 
-def _present_calls(run: Run, sent: Sequence[str], edition: int) -> tuple[str, Table]:
+def _present_calls(run: Run, sent: Sequence[str]) -> tuple[str, Table]:
     """The situation and the table of a problem on a fault with requests in flight."""
-    if edition < 3:
-        given = (
-            "A client has sent requests to create /a, /b, /c and /d, in that order. When the fault occurs, all "
-            "messages in flight are lost."
-        )
-        return tr(given), run.table
     headings, *steps = run.table
     table = [headings, (tr("Order of the creates"), listed(sent)), *steps]
     return tr(
@@ -795,7 +752,7 @@ def _fates_of_requests(answered: Sequence[str], progress: _Progress) -> set[str]
 def lost_connection(rng: ProblemRandom, *, crash: bool = False) -> Problem | None:
     """What is left when the connection breaks?"""
     run = Run("zookeeper", "clients=1", board="files" if crash else "client")
-    sent = tuple(rng.sample(NEW_PATHS, len(NEW_PATHS))) if rng.edition >= 3 else NEW_PATHS
+    sent = tuple(rng.sample(NEW_PATHS, len(NEW_PATHS)))
     for path in sent:
         run.do(f"submit c1 Create('{path}')")
     progress = _take_random_steps(run, rng, sent)  # which creates the server has logged, and which it has forced
@@ -813,7 +770,7 @@ def lost_connection(rng: ProblemRandom, *, crash: bool = False) -> Problem | Non
     replies = [message for message in run.received("c1") if isinstance(message, Reply)]
     answered = [reply.value for reply in replies if reply.value in NEW_PATHS]
 
-    given, table = _present_calls(run, sent, rng.edition)
+    given, table = _present_calls(run, sent)
     question = tr("Which statements are true after the client has reconnected?")
     template = (
         "Creates that end up on disk: {made}. Creates whose reply reaches the client: {told}. Each remaining call "
@@ -886,7 +843,6 @@ def frame_length(rng: ProblemRandom) -> Problem:
     end_of_path = LENGTH_SIZE + HEADER_SIZE + path_size
     rest = frame[end_of_path:]  # the bytes of the other arguments
     parts = f"{LENGTH_SIZE} + {HEADER_SIZE} + {path_size} + {len(rest)} ({rest.hex(' ')})"
-    given = tr("A connected client sends {request}.", request=request)
     question = tr("How many bytes long is the frame, including its length field?")
     reason = tr(
         "Add up the sizes of the length field, the header, the path with its length prefix, and the remaining fields: "
@@ -901,12 +857,14 @@ def frame_length(rng: ProblemRandom) -> Problem:
         tr("Every field after the path takes four bytes."): end_of_path + 4 * len(arguments),
     }
     mistakes = {misconception: [str(length)] for misconception, length in wrong_lengths.items()}
-    problem = Problem(run, given, [], question, reason, [str(len(frame))], mistakes=mistakes)
-    if rng.edition < 3:  # The student writes the number down.
-        return problem
-    return problem._replace(
+    return Problem(
+        run,
         given=tr("A client that is already connected sends the following request."),
         table=[("", ""), (tr("Request"), request)],
+        question=question,
+        reason=reason,
+        right=[str(len(frame))],
+        mistakes=mistakes,
         options=[str(length) for length in numbers_around(rng, len(frame), wrong_lengths.values(), count=7)],
         branches=[{"SetData": "data", "Delete": "a version"}.get(operation, "a flag")],
     )

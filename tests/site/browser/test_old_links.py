@@ -14,13 +14,14 @@ import pytest
 from consensus_lab import __version__
 from consensus_lab.grading.authoring.kits import _package_with
 from consensus_lab.language.catalogue import speaking
+from consensus_lab.old_versions import archives
+from consensus_lab.old_versions.archives import SIMULATORS, simulator_file, simulator_in
 from consensus_lab.scenarios.releases import ARCHIVES
 from consensus_lab.site import laboratory
 from consensus_lab.site.browser import links
-from consensus_lab.site.browser.archived_simulators import SIMULATORS, simulator_file
 from consensus_lab.site.browser.live_story import LiveStory
 from tests.conftest import REPO
-from tests.released.simulator_archives import files_in, files_of
+from tests.released.simulator_archives import files_of
 from tests.site.browser.asking import END, START, ask, searched
 
 pytestmark = pytest.mark.long
@@ -54,7 +55,7 @@ def violations_of(told: Any) -> str:
 @pytest.mark.parametrize("release", RELEASES)
 def test_each_release_with_archived_stories_has_the_simulator_that_git_has_for_it(release: str):
     assert simulator_file(release).is_file(), f"run: python -m tests.released.simulator_archives {release}"
-    assert files_in(simulator_file(release)) == files_of(release)
+    assert simulator_in(release) == files_of(release)
 
 
 @pytest.mark.parametrize(("version", "release"), [(1, "0.4.0"), (2, "0.4.0"), (3, "0.5.0")])
@@ -188,3 +189,14 @@ def test_the_archives_are_no_part_of_the_usual_download_or_of_a_kit():
     usual = {path for _, files in laboratory._own_parts([]) for path in files}
     assert not usual & {path for files in for_old_links.values() for path in files}
     assert not [path for path in _package_with([]) if path.endswith(".tar.xz")]
+
+
+def test_a_download_needs_no_other_archive(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    release = RELEASES[-1]
+    expected = (archives.stories_in(release), simulator_in(release))
+    downloads = dict(laboratory._for_old_links())
+    for path, content in (downloads[f"stories-{release}"] | downloads[f"simulator-{release}"]).items():
+        (tmp_path / Path(path).name).write_bytes(content)
+    monkeypatch.setattr(archives, "ARCHIVES", tmp_path)
+    monkeypatch.setattr(archives, "SIMULATORS", tmp_path)
+    assert (archives.stories_in(release), simulator_in(release)) == expected

@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
+from consensus_lab.old_versions.quorum_peer import STILL_CALLED
 from consensus_lab.sim import Submit, World
 from consensus_lab.zookeeper import quorum
-from consensus_lab.zookeeper.quorum.old_names import STILL_CALLED
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.serve.ensemble.user_rules import server_of
 from consensus_lab.zookeeper.teaching.simulation.whole_servers import Says, whole_ensemble

@@ -62,8 +62,7 @@ def logical_clock(rng: ProblemRandom) -> Problem | None:
     cast = "variant=on-arrival, requests=none"
     # Only the invariant CLOCK is checked, and a replay shows the board "times".
     run = Run("clocks", cast, board="times", claims="CLOCK")
-    # Edition 1 reproduces the sheets of release 0.4.0, which always had eight steps.
-    last_step = 8 if rng.edition == 1 else rng.randint(8, 13)
+    last_step = rng.randint(8, 13)
     events = []
     readings = []  # the clock of the acting replica after each step
     for step in range(1, last_step + 1):
@@ -85,34 +84,20 @@ def logical_clock(rng: ProblemRandom) -> Problem | None:
         "Each of three replicas has a logical clock that starts at 0. Each step in "
         "the table is one event."
     )
-    question = tr("What is the value of {node}'s clock after the last step?", node=node)
     reason = tr(
         "A replica that receives a message takes the larger of its own clock and the "
         "message's timestamp, and adds 1. Step by step: {all}.",
         all=listed(readings),
     )
-    mistakes = {
-        misconception: [str(clocks[node])]
-        for misconception, clocks in _mistaken_clocks(events).items()
-    }
-    problem = Problem(
-        run,
-        given=given,
-        table=run.table,
-        question=question,
-        reason=reason,
-        right=[str(replica.clock)],
-        mistakes=mistakes,
-    )
-    return _asking_for_all_clocks(problem, rng, events) if rng.edition >= 3 else problem
+    return _ask_for_all_clocks(run, rng, events, given, reason)
 
 
-def _asking_for_all_clocks(
-    problem: Problem, rng: ProblemRandom, events: list[_Event]
+def _ask_for_all_clocks(
+    run: Run, rng: ProblemRandom, events: list[_Event], given: str, reason: str
 ) -> Problem:
     """Ask for the clock of each replica. A single small number is too easy to guess."""
-    nodes = problem.run.cast.addresses
-    clocks = {node: problem.run[node].clock for node in nodes}
+    nodes = run.cast.addresses
+    clocks = {node: run[node].clock for node in nodes}
     mistaken_clocks = _mistaken_clocks(events)
     options = []
     for node in nodes:
@@ -123,7 +108,11 @@ def _asking_for_all_clocks(
     mistakes = {}
     for misconception, mistaken in mistaken_clocks.items():
         mistakes[misconception] = [f"{node} = {mistaken[node]}" for node in nodes]
-    return problem._replace(
+    return Problem(
+        run,
+        given=given,
+        table=run.table,
+        reason=reason,
         question=tr("What is the value of each replica's clock after the last step?"),
         right=[f"{node} = {clocks[node]}" for node in nodes],
         options=options,

@@ -20,11 +20,8 @@ from consensus_lab.problems.problem import (
     Table,
     asks_for_schedule,
     balanced,
-    in_cases,
     listed,
-    since_edition_2,
     ticked,
-    uneven,
 )
 from consensus_lab.problems.schedules import MOST_RIGHT_SCHEDULES
 
@@ -51,9 +48,8 @@ def _draw_history(
     run = Run("copies", "prefer=availability, requests=none", claims="all")
     # The first call is a write, and the second write is one of the next three calls.
     verbs = ["put", *rng.sample(["put", "get", "get"], 3), "get", "get"]
-    # Edition 1 reproduces the sheets of release 0.4.0.
-    delivery_chance = 0.25 if rng.edition == 1 else 0.45
-    first_value, second_value = rng.sample(_VALUES, 2) if rng.edition >= 3 else _VALUES
+    delivery_chance = 0.45
+    first_value, second_value = rng.sample(_VALUES, 2)
     clients = _CLIENTS if is_crowded else _CLIENTS[:3]
     calls: list[Operation] = []
     for index, verb in enumerate(verbs):
@@ -91,8 +87,6 @@ def _draw_duration(rng: ProblemRandom, verb: str, *, is_first: bool) -> int:
     call.
     """
     # A value that is listed twice is drawn twice as often.
-    if rng.edition == 1:  # the sheets of release 0.4.0
-        return rng.choice((4, 4, 6, 10))
     if verb == "put" and not is_first:
         # The second write is slow, so that the calls after it overlap it.
         return rng.choice((10, 14))
@@ -278,8 +272,6 @@ def _explain_violation(calls: list[Operation], *, is_sequential: bool) -> str:
 
 
 @balanced("linearizable", "only sequential", "neither", cases=4)
-@uneven
-@in_cases
 def is_it_linearizable(rng: ProblemRandom) -> Problem:
     """Is this history linearizable?"""
     run, calls = _draw_history(rng)
@@ -310,8 +302,7 @@ def is_it_linearizable(rng: ProblemRandom) -> Problem:
     misconception = tr("Sequential consistency also has to preserve real-time order.")
     mistakes[misconception] = [linearizable if order else neither]
 
-    # The first edition of the sheets prints only one history, in a wide table.
-    given, table = _present(calls, as_case=rng.edition > 1)
+    given, table = _present(calls, as_case=True)
     question = tr("Which description fits the history?")
     return Problem(
         run,
@@ -345,8 +336,6 @@ def _age_of(values: Sequence[object], calls: list[Operation]) -> str:
 
 
 @balanced("old", "new", "old or new", cases=4)
-@uneven
-@in_cases
 def missing_read(rng: ProblemRandom) -> Problem | None:
     """What may this read return?"""
     run, calls = _draw_history(rng)
@@ -369,8 +358,7 @@ def missing_read(rng: ProblemRandom) -> Problem | None:
         mistakes[misconception] = sorted(map(_value_text, values))
 
     shown_calls = _with_answer(calls, hidden_read, "?")
-    # The first edition of the sheets prints only one history, in a wide table.
-    given, table = _present(shown_calls, as_case=rng.edition > 1)
+    given, table = _present(shown_calls, as_case=True)
     question = tr(
         "One read's result has been replaced with a question mark. Which results "
         "would make the history linearizable?"
@@ -473,24 +461,23 @@ def _ages_of_overlapping_reads(calls: list[Operation]) -> set[str]:
 
 
 @balanced("old", "new")
-@since_edition_2
 @asks_for_schedule
 def order_the_calls(rng: ProblemRandom) -> Problem | None:
     """In which order do these calls take effect?"""
-    run, calls = _draw_history(rng, is_crowded=rng.edition >= 3)
+    run, calls = _draw_history(rng, is_crowded=True)
     linearization = _linearization(calls)
     if not linearization:
         return None
     # A student who swaps a few calls at random should not hit a right order.
     example = "".join(_LETTERS[number - 1] for number in linearization)
-    if rng.edition >= 3 and _is_nearly_sorted(example):
+    if _is_nearly_sorted(example):
         return None
 
     allowed_orders = list(filter(_keeps_real_time, permutations(calls)))
     right = [_spell(order, calls) for order in allowed_orders if _explains_reads(order)]
     if len(right) > MOST_RIGHT_SCHEDULES:
         return None
-    if rng.edition >= 3 and any(_is_nearly_sorted(order) for order in right):
+    if any(_is_nearly_sorted(order) for order in right):
         return None
 
     by_beginning = _spell(calls, calls)
@@ -536,7 +523,6 @@ def _call_name(number: int) -> str:
 
 
 @balanced("one read is wrong", "two reads contradict each other", cases=4)
-@since_edition_2
 def why_not_linearizable(rng: ProblemRandom) -> Problem | None:
     """Why is this history not linearizable?"""
     run, calls = _draw_history(rng)
@@ -554,7 +540,7 @@ def why_not_linearizable(rng: ProblemRandom) -> Problem | None:
         mistakes[misconception] = [_call_name(number) for number in wrong_reads]
 
     branch = "two reads contradict each other" if right[1:] else "one read is wrong"
-    given, table = _present(calls, as_case=rng.edition >= 3)
+    given, table = _present(calls, as_case=True)
     question = tr(
         "The history is not linearizable. Which reads are responsible? A read is "
         "responsible if removing that one read makes the history linearizable."

@@ -9,7 +9,6 @@ from consensus_lab.problems.problem import (
     Run,
     Table,
     balanced,
-    in_cases,
     listed,
 )
 
@@ -19,7 +18,7 @@ SERVERS = ("n1", "n2", "n3", "n4", "n5")
 class _Vote(NamedTuple):
     """A server's vote for itself, as the problem prints it.
 
-    All numbers have one digit, so comparing the texts orders the votes correctly.
+    The texts in a field have one length, so comparing them orders the votes correctly.
     """
 
     epoch: str
@@ -39,7 +38,6 @@ def elect(run: Run, down: list[str]) -> str:
 
 
 @balanced("epoch", "zxid", "id", "no majority", cases=4)
-@in_cases  # A sheet shows three of these problems side by side.
 def who_wins(rng: ProblemRandom) -> Problem:
     """Who wins this election?"""
     votes = _draw_votes(rng)
@@ -53,7 +51,7 @@ def who_wins(rng: ProblemRandom) -> Problem:
     run = Run("election", f"servers=5, epochs={epochs}, zxids={zxids}")
     winner = elect(run, down)
 
-    given, table = _situation(votes, down, rng.edition)
+    given, table = _situation(votes, down)
     return Problem(
         run,
         given=given,
@@ -72,7 +70,7 @@ def who_wins(rng: ProblemRandom) -> Problem:
 
 def _draw_votes(rng: ProblemRandom) -> list[_Vote]:
     """Draw the disks of five servers, two in an old epoch and three in the next."""
-    old_epoch = rng.randint(1, 8) if rng.edition >= 3 else 1
+    old_epoch = rng.randint(1, 8)
     new_epoch = old_epoch + 1
     epochs = rng.sample([old_epoch] * 2 + [new_epoch] * 3, 5)
     # The new epoch inherited this many transactions. A server that is still in the old
@@ -97,21 +95,9 @@ def _what_decides(running: list[_Vote]) -> str:
     return "id" if rivals[-1].zxid == best.zxid else "zxid"
 
 
-def _situation(votes: list[_Vote], down: list[str], edition: int) -> tuple[str, Table]:
+def _situation(votes: list[_Vote], down: list[str]) -> tuple[str, Table]:
     """The sentence and the table that tell the student what is on the disks."""
-    rows: list[tuple[str, ...]]
-    # A seed must always give the same sheet, so the first edition keeps its layout.
-    if edition <= 1:
-        given = tr(
-            "An ensemble has five servers, of which the following stay down: {down}. "
-            "The others start at the same time.",
-            down=listed(sorted(down)),
-        )
-        rows = [(tr("Server"), "currentEpoch", tr("Last zxid"))]
-        rows += [(vote.server, vote.epoch, vote.zxid) for vote in votes]
-        return given, rows
-
-    # Later editions print several of these problems side by side. So the sentence must
+    # A sheet prints several of these problems side by side. So the sentence must
     # fit them all, and each problem gets a single column.
     given = tr(
         "The table shows the currentEpoch and the last zxid of five servers. All the "
@@ -161,3 +147,60 @@ def _mistakes(
     best_running = max(running).server
     mistakes[tr("A majority of the running servers is enough.")] = [best_running]
     return mistakes
+
+
+# -- an ensemble whose members start one by one ----------------------------------------
+
+
+@balanced("the zxid decides", "the id decides", "a better server is late", cases=5)
+def start_one_by_one(rng: ProblemRandom) -> Problem:
+    """Who leads after these servers have started?"""
+    counters = rng.sample(range(10, 100), 3)  # so few that some zxids are equal
+    votes = [_Vote("1", f"1.{rng.choice(counters)}", node) for node in SERVERS]
+    zxids = "+".join(vote.zxid for vote in votes)
+    run = Run("election", f"servers=5, epochs=1+1+1+1+1, zxids={zxids}")
+    run.do(*(f"crash {server}" for server in SERVERS))
+    run.skip_to_here()
+    rng.shuffle(votes)
+    for vote in votes:
+        run.do(f"recover {vote.server}")
+        has_majority = len(run.world.processes) >= 3
+        run.wait(10 if has_majority else 0.1)  # A minority would only repeat its votes.
+        run.note(
+            tr(
+                "{node} starts and recovers its log up to zxid {zxid}.",
+                node=vote.server,
+                zxid=vote.zxid,
+            )
+        )
+    [leader] = [server for server in SERVERS if run[server].state.name == "LEADING"]
+
+    majority = [vote.server for vote in votes[:3]]
+    best_of_all = max(votes).server
+    branch = f"the {_what_decides(votes[:3])} decides"
+    return Problem(
+        run,
+        given=tr(
+            "All five members of an ensemble are down, and they have the same "
+            "currentEpoch. An operator starts them one by one, and waits long enough "
+            "for an election after each step. No messages between running servers are "
+            "lost."
+        ),
+        table=run.table,
+        question=tr("Which server is the leader after the last step?"),
+        reason=tr(
+            "The first majority consists of {servers}. They compare their zxids and "
+            "then their IDs, and elect {node}. A server that starts later follows the "
+            "existing leader, whatever its own zxid is.",
+            servers=listed(majority),
+            node=leader,
+        ),
+        right=[leader],
+        options=SERVERS,
+        mistakes={
+            tr("The first server to start becomes the leader."): [majority[0]],
+            tr("A server with a better vote takes over when it starts."): [best_of_all],
+            tr("The highest ID in the first majority always wins."): [max(majority)],
+        },
+        branches=[branch if leader == best_of_all else "a better server is late"],
+    )

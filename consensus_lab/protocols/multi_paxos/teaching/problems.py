@@ -2,9 +2,6 @@
 
 A problem plays a random run in which three servers lead in turn, and most proposals are
 lost. The student sees the promises that the third gets, and must say what it proposes.
-
-A seed must always give the same sheet, so the order of the random draws is fixed. The
-`edition` of the generator says which release's sheets are wanted.
 """
 
 from collections import Counter
@@ -20,7 +17,6 @@ from consensus_lab.protocols.multi_paxos.messages import (
     Accepted,
     Ballot,
     Request,
-    State,
 )
 from consensus_lab.protocols.paxos.teaching.problems import VALUES
 from consensus_lab.sim import Deliver
@@ -40,16 +36,11 @@ Entry = tuple[int, str]
 def fill_the_slots(rng: ProblemRandom) -> Problem | None:
     """What does the new leader propose?"""
     run = Run("multi-paxos", CAST)
-    leaders = sorted(rng.sample(SERVERS, 3)) if rng.edition >= 3 else SERVERS[:3]
+    leaders = sorted(rng.sample(SERVERS, 3))
     new_leader = leaders[-1]
-    if rng.edition == 1:  # It reproduces the sheets of release 0.4.0.
-        promises = _take_over(run, rng)
-        slots = range(1, 5)
-        most_proposals = 4
-    else:
-        promises = _take_over_from_rivals(run, rng, leaders)
-        slots = range(1, 8 if rng.edition >= 3 else 7)
-        most_proposals = len(slots) - 1
+    promises = _take_over_from_rivals(run, rng, leaders)
+    slots = range(1, 8)
+    most_proposals = len(slots) - 1
     if not promises:
         return None  # A server failed to become leader, so another run is drawn.
     reports = {}
@@ -90,49 +81,6 @@ def fill_the_slots(rng: ProblemRandom) -> Problem | None:
 # -- the run ---------------------------------------------------------------------------
 
 
-def _take_over(run: Run, rng: ProblemRandom) -> list[Deliver]:
-    """Let s1, s2 and s3 lead in turn. Most proposals of s1 and s2 are lost.
-
-    Returns the promises that s3 gets, or an empty list if a server fails to lead.
-    """
-    values = rng.sample([*VALUES, "pink"], 5)
-    # s1 starts phase 1 by itself. Its Prepares leave once its disk has written.
-    run.do("sync s1")
-    if not _lead_briefly(run, rng, "s1", values[:3]):
-        return []
-    run.do("crash s1", "fire s2 LeaderSilent")
-    if not _lead_briefly(run, rng, "s2", values[3:]):
-        return []
-    run.do("fire s3 LeaderSilent")
-    run.skip_to_here()  # A replay shows all steps so far as one picture.
-    promises = _collect_promises(run, "s3", _two_random_prepares(run, rng, "s3"))
-    return promises if run["s3"].state is State.LEADING else []
-
-
-def _lead_briefly(
-    run: Run, rng: ProblemRandom, leader: Address, values: list[str]
-) -> bool:
-    """Let a candidate lead and propose the values. Returns False if it cannot lead."""
-    _collect_promises(run, leader, _two_random_prepares(run, rng, leader))
-    _submit(run, leader, values)
-    if run[leader].state is not State.LEADING:
-        return False
-    # Deliver about one in five of these messages, and lose the rest.
-    run.do(*[move for move in _phase_2_messages(run, leader) if rng.random() < 0.2])
-    run.lose_all()
-    return True
-
-
-def _two_random_prepares(
-    run: Run, rng: ProblemRandom, candidate: Address
-) -> list[Deliver]:
-    """Pick two Prepares to deliver. With the candidate, that is three of five."""
-    to_others = [
-        move for move in run.arrivals(sender=candidate) if move.to != candidate
-    ]
-    return rng.sample(to_others, 2)
-
-
 def _take_over_from_rivals(
     run: Run, rng: ProblemRandom, leaders: Sequence[Address]
 ) -> list[Deliver]:
@@ -144,19 +92,13 @@ def _take_over_from_rivals(
     """
     first, second, third = leaders
     bystanders = [server for server in SERVERS if server not in (first, second)]
-    words = [*VALUES, "pink", "white", "black", "brown"]
-    if rng.edition >= 3:
-        values = rng.sample([*words, "gray", "gold"], 10)
-        stale, *others = rng.sample(bystanders, 3)
-        first_values, second_values = values[:4], values[4:]
-        # The second leader's proposals may reach anyone. Otherwise the higher vote
-        # would always be the rarer one, and never stand in the first row.
-        second_receivers = [first, stale, *others]
-    else:
-        values = rng.sample(words, 8)
-        stale, *others = rng.sample(bystanders, 3)
-        first_values, second_values = values[: rng.randint(2, 3)], values[3:]
-        second_receivers = others
+    words = [*VALUES, "pink", "white", "black", "brown", "gray", "gold"]
+    values = rng.sample(words, 10)
+    stale, *others = rng.sample(bystanders, 3)
+    first_values, second_values = values[:4], values[4:]
+    # The second leader's proposals may reach anyone. Otherwise the higher vote
+    # would always be the rarer one, and never stand in the first row.
+    second_receivers = [first, stale, *others]
 
     # s1 starts phase 1 by itself. Its Prepares leave once its disk has written.
     run.do("sync s1")
@@ -170,8 +112,7 @@ def _take_over_from_rivals(
     run.do(f"fire {second} LeaderSilent")
     _collect_promises(run, second, _prepares(second, others))
     _submit(run, second, second_values)
-    chance = 0.33 if rng.edition >= 3 else 0.55
-    _deliver_some_proposals(run, rng, second, second_receivers, chance)
+    _deliver_some_proposals(run, rng, second, second_receivers, chance=0.33)
 
     run.do(f"fire {third} LeaderSilent")
     run.skip_to_here()  # A replay shows all steps so far as one picture.

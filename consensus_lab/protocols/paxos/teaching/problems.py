@@ -4,9 +4,6 @@ Each kind of problem is a function that plays a random run of the real protocol,
 reads the question and its answer from that run. It returns None if the run makes a poor
 problem, and is then called again. A problem also lists `mistakes`: common
 misconceptions, each with the answer that it leads to.
-
-A seed must always give the same sheet, so the order of the random draws is fixed. The
-`edition` of the generator says which release's sheets are wanted.
 """
 
 from collections import Counter
@@ -23,9 +20,7 @@ from consensus_lab.problems.problem import (
     Run,
     asks_for_schedule,
     balanced,
-    in_cases,
     listed,
-    since_edition_2,
     step_name,
     ticked,
 )
@@ -59,8 +54,6 @@ def _vote_text(vote: Accept | None) -> str:
 
 def _draw_ballots(rng: ProblemRandom, highest_number: int = 4) -> list[Ballot]:
     """Draw a ballot for each of p1, p2 and p3, and return the lowest first."""
-    if rng.edition < 3:
-        return [Ballot(1, proposer) for proposer in PROPOSERS]
     lowest = rng.randint(1, highest_number - 1)
     return sorted(Ballot(lowest + rng.randint(0, 1), node) for node in PROPOSERS)
 
@@ -129,7 +122,6 @@ def _play_three_ballots(
 
 
 @balanced("its own value", "one voted value", "several voted values", cases=4)
-@in_cases
 def may_propose(rng: ProblemRandom) -> Problem | None:
     """Which values may this proposer propose?"""
     values = rng.sample(VALUES, 4)
@@ -137,22 +129,20 @@ def may_propose(rng: ProblemRandom) -> Problem | None:
     run = _play_before_p4(rng, values)
     latest_votes = {acceptor: run[acceptor].accepted for acceptor in ACCEPTORS}
     # If p4 could hear from all acceptors, counting the words would give the answer.
-    unheard = rng.choice(ACCEPTORS) if rng.edition >= 3 else ""
+    unheard = rng.choice(ACCEPTORS)
     heard = {node: vote for node, vote in latest_votes.items() if node != unheard}
     voted_values = {vote.value for vote in heard.values() if vote}
-    if len(voted_values) < (1 if rng.edition >= 3 else 2):
+    if not voted_values:
         return None
     run.skip_to_here()  # A replay shows all steps so far as one picture.
-    _begin_ballot(run, Ballot(4 if rng.edition >= 3 else 1, "p4"))
+    _begin_ballot(run, Ballot(4, "p4"))
     possible = _possible_proposals(run, list(heard))
 
     table = [(tr("Acceptor"), tr("Latest vote (ballot)"))]
     table += [(acceptor, _vote_text(vote)) for acceptor, vote in latest_votes.items()]
-    if unheard:
-        table.append((tr("Node that is down"), unheard))
-    if rng.edition > 1:
-        # Newer sheets print several cases under one text, so the table has the value.
-        table.append((tr("p4 wants"), own_value))
+    table.append((tr("Node that is down"), unheard))
+    # A sheet prints several cases under one text, so the table has the value.
+    table.append((tr("p4 wants"), own_value))
     question = tr(
         "p4 acts on the first three promises that it receives, and the promises can "
         "arrive in any order. Which values might it propose?"
@@ -163,7 +153,7 @@ def may_propose(rng: ProblemRandom) -> Problem | None:
     )
     return Problem(
         run,
-        given=_situation_of_p4(own_value, rng.edition),
+        given=_situation_of_p4(),
         table=table,
         question=question,
         reason=_explain_proposals(possible, voted_values),
@@ -175,18 +165,7 @@ def may_propose(rng: ProblemRandom) -> Problem | None:
     )
 
 
-def _situation_of_p4(own_value: str, edition: int) -> str:
-    if edition == 1:
-        return tr(
-            "In a run of Paxos, p4 wants {value} to be chosen. All five acceptors "
-            "promise its ballot, 1.p4.",
-            value=own_value,
-        )
-    if edition == 2:
-        return tr(
-            "In Paxos, five acceptors with these latest votes promise 1.p4, "
-            "and 1.p1 < 1.p2 < 1.p3 < 1.p4."
-        )
+def _situation_of_p4() -> str:
     return tr(
         "The table shows the latest vote of each of five Paxos acceptors. One "
         "acceptor is down, and the other four promise ballot 4.p4. Ballots are "
@@ -195,9 +174,7 @@ def _situation_of_p4(own_value: str, edition: int) -> str:
 
 
 def _play_before_p4(rng: ProblemRandom, values: list[str]) -> Run:
-    """Play the three ballots before that of p4, as the edition draws them."""
-    if rng.edition < 3:
-        return _play_three_ballots(rng, values, has_rivals=rng.edition == 2)
+    """Play the three ballots before that of p4."""
     # With few votes, a majority may have none, so that p4 can propose its own value.
     few_votes = rng.choice(((1, 1, 0), (1, 1, 0), (1, 0, 1), (1, 1, 1)))
     vote_counts = few_votes if rng.random() < 0.4 else ()
@@ -282,14 +259,13 @@ def _mistaken_proposals(latest_votes: list[Accept | None], own_value: str) -> Mi
 
 
 @balanced("not chosen", "chosen in the last ballot", "chosen earlier", cases=4)
-@in_cases
 def is_it_chosen(rng: ProblemRandom) -> Problem | None:
     """Is a value chosen?"""
     run = _play_before_the_count(rng)
     votes = invariants.votes_by_acceptor(run.world)
     chosen = invariants.chosen(run.world)
     voters = [acceptor for acceptor in ACCEPTORS if votes[acceptor]]
-    if len(voters) < 4 and (rng.edition >= 3 or not chosen):
+    if len(voters) < 4:
         return None  # The number of voters would give the answer away.
 
     table = [(tr("Acceptor"), tr("All votes (ballot)"))]
@@ -297,13 +273,10 @@ def is_it_chosen(rng: ProblemRandom) -> Problem | None:
     for acceptor in ACCEPTORS:
         table.append((acceptor, listed(_vote_text(vote) for vote in votes[acceptor])))
         vote_counts.update(votes[acceptor])
-    if rng.edition > 1:
-        given = tr(
-            "A run of Paxos has five acceptors. The table lists every vote that they "
-            "have cast, with its ballot in parentheses."
-        )
-    else:
-        given = tr("A run of Paxos has five acceptors.")
+    given = tr(
+        "A run of Paxos has five acceptors. The table lists every vote that they "
+        "have cast, with its ballot in parentheses."
+    )
     if chosen:
         right_value = chosen[0].value
         reason = tr(
@@ -332,8 +305,6 @@ def is_it_chosen(rng: ProblemRandom) -> Problem | None:
 
 def _play_before_the_count(rng: ProblemRandom) -> Run:
     values = rng.sample(VALUES[:3], 3)
-    if rng.edition < 3:
-        return _play_three_ballots(rng, values)
     # There are five or six votes in all, whether or not one ballot has three of them.
     without_majority = [(1, 2, 2), (2, 2, 1), (2, 2, 2), (2, 2, 2)]
     with_majority = [(1, 3, 1), (1, 1, 3), (2, 3, 1), (2, 1, 3), (1, 3, 2), (1, 2, 3)]
@@ -388,7 +359,7 @@ MESSAGES_OF_TWO_BALLOTS = 18
 
 
 STEPS_OF_A_CASE = 10
-"""From edition 3 on, all runs are cut to one length, which so tells nothing."""
+"""All runs are cut to one length, so that the length gives nothing away."""
 
 
 class _BrokenRule(NamedTuple):
@@ -405,8 +376,7 @@ def broken_rule(rng: ProblemRandom) -> Problem | None:
     variant = rng.choice(("NoPromiseCheck", "PromiseEveryone", "OwnValue", "OwnValue"))
     role = "proposer" if variant == "OwnValue" else "acceptor"
     cast = f"learners=1, {role}={WRONG_VARIANTS}:{variant}"
-    if rng.edition >= 3:
-        cast += f", values={'+'.join(rng.sample(VALUES, 2))}"
+    cast += f", values={'+'.join(rng.sample(VALUES, 2))}"
     # Only the invariants in RULES are checked.
     run = Run("paxos", cast, claims=", ".join(RULES))
     run.do("submit p1 Propose", "submit p2 Propose")
@@ -414,7 +384,7 @@ def broken_rule(rng: ProblemRandom) -> Problem | None:
     broken: _BrokenRule | None = None
     for _ in range(MESSAGES_OF_TWO_BALLOTS):
         delivery = _pick_delivery(run, rng)
-        is_long_enough = rng.edition >= 3 and len(listed_steps) == STEPS_OF_A_CASE
+        is_long_enough = len(listed_steps) == STEPS_OF_A_CASE
         if delivery is None or is_long_enough:
             break
         reaction = _deliver(run, delivery)
@@ -425,8 +395,6 @@ def broken_rule(rng: ProblemRandom) -> Problem | None:
     if broken is None or broken.step < 4:
         return None  # The bug did not show, or so early that it is too easy to find.
     problem = _ask_for_broken_rule(run, broken, listed_steps)
-    if rng.edition < 3:
-        return problem
     # Each case must show a proposal of p2 and a late step for p1, whether or not they
     # are wrong. Otherwise their mere presence would point to the bug.
     proposers = [step.message.ballot.proposer for step in listed_steps]
@@ -616,7 +584,6 @@ class Phase(NamedTuple):
 
 
 @balanced("keeps its value", "adopts a value")  # what the second proposer does
-@since_edition_2
 @asks_for_schedule
 def order_the_phases(rng: ProblemRandom) -> Problem | None:
     """Which schedule leads to these votes?"""
@@ -648,7 +615,7 @@ def order_the_phases(rng: ProblemRandom) -> Problem | None:
         problem = Problem(
             run,
             given=_situation_of_phases(values, ballots),
-            table=table_of_steps(phases, tr("Step") if rng.edition == 2 else ""),
+            table=table_of_steps(phases),
             question=question,
             reason=_explain_schedule(run, right[0], phases),
             right=right,
@@ -656,9 +623,8 @@ def order_the_phases(rng: ProblemRandom) -> Problem | None:
             outcomes=outcomes_of(ending_of, if_forbidden),
             branches=["keeps its value" if keeps_value else "adopts a value"],
         )
-        # A problem is easy if a misconception gives a right answer, too. The old sheets
-        # of edition 1 did not reject those.
-        is_hard_enough = rng.edition == 1 or not problem.is_easy
+        # A problem is easy if a misconception gives a right answer, too.
+        is_hard_enough = rng.is_warm_up or not problem.is_easy
         if is_hard_enough and len(right) <= MOST_RIGHT_SCHEDULES:
             return problem
     return None

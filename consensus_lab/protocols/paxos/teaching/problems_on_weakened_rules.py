@@ -16,7 +16,6 @@ from consensus_lab.problems.problem import (
     Run,
     asks_for_schedule,
     balanced,
-    since_edition_3,
 )
 from consensus_lab.problems.schedules import (
     play_every_schedule,
@@ -112,14 +111,12 @@ def _draw_steps(rng: ProblemRandom) -> tuple[Step, ...]:
         Phase("p2", "Prepare", second_majority),
         Phase("p2", "Accept", second_majority),
     ]
-    is_warm_up = rng.edition == 1
-    if not is_warm_up:
+    if not rng.is_warm_up:
         steps.append(Phase("p1", "Accept", second_majority))
     return (*steps, *(Restart(acceptor) for acceptor in ACCEPTORS))
 
 
 @balanced(*ACCEPTOR_BY_LOSS)
-@since_edition_3
 @asks_for_schedule
 def break_the_rule(rng: ProblemRandom) -> Problem:
     """Which run breaks this weakened Paxos?"""

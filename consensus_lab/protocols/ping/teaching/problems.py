@@ -9,9 +9,7 @@ from consensus_lab.problems.problem import (
     Run,
     balanced,
     listed,
-    since_edition_2,
     step_name,
-    uneven,
 )
 from consensus_lab.protocols.ping.messages import Unknown
 
@@ -44,17 +42,7 @@ def _scripts_by_fate() -> dict[str, list[str]]:
 
 def _describe_fate(rng: ProblemRandom, fate: str) -> str:
     """Say what happens to a call, for the problem's table."""
-    if rng.edition < 3:
-        sentences = {
-            "in time": tr("The request and the reply both arrive in time."),
-            "lost request": tr("The request is lost."),
-            "lost reply": tr("The reply is lost."),
-            "late request": tr("The request arrives after the timeout."),
-            "late reply": tr("The reply arrives after the timeout."),
-        }
-        return sentences[fate]
-
-    # Later editions give only the delays, so the student must work out what is late.
+    # The table gives only the delays, so the student must work out what is late.
     # All fates use the same three numbers, so that their size gives nothing away.
     short, medium = sorted(rng.sample(range(1, 5), 2))
     long = rng.randint(short + medium + 1, 9)
@@ -110,13 +98,11 @@ def _timeout_mistakes(
 
 
 @balanced(*_scripts_by_fate(), cases=4)
-@uneven  # Chance favors some answers, so the generator evens them out.
 def three_outcomes(rng: ProblemRandom) -> Problem:
     """What does a timeout hide?"""
     scripts = _scripts_by_fate()
     fates = list(scripts)
-    if rng.edition >= 3:
-        fates.append("in time")  # Otherwise four of five calls would end as "unknown".
+    fates.append("in time")  # Otherwise four of five calls would end as "unknown".
     fate_by_seat = {seat: rng.choice(fates) for seat in _REQUESTED_SEATS}
 
     run = Run("ping", "requests=none")
@@ -192,14 +178,13 @@ def _request_seat(run: Run, seat: str) -> None:
 
 
 @balanced("the first restart", "a restart in between", "the last restart", cases=4)
-@since_edition_2  # Problem sheets of the first edition do not have this kind.
 def where_it_began(rng: ProblemRandom) -> Problem | None:
     """In which step did the failure begin?"""
     # The run checks only the invariant ONCE: no seat is booked twice.
     run = Run("ping", _BUGGY_CAST, claims="ONCE")
     restart_steps: list[int] = []
     forgotten_in_step: dict[str, int] = {}  # by seat
-    restart_chance = 0.5 if rng.edition >= 3 else 0.35
+    restart_chance = 0.5
     while not run.violations and len(run.events) < _MAX_STEPS:
         if rng.random() < restart_chance:
             booked_before = set(run["server"].booked)
@@ -244,10 +229,6 @@ def _ask_where_it_began(
             -1
         ],
     }
-    problem = Problem(run, given, run.table, question, reason, [str(faulty_step)])
-    if rng.edition < 3:  # The student writes the number of the step.
-        mistakes = {belief: [str(step)] for belief, step in blamed_steps.items()}
-        return problem._replace(mistakes=mistakes)
 
     if len(restart_steps) < 3:
         return None  # too easy to guess
@@ -255,7 +236,12 @@ def _ask_where_it_began(
         restart_steps[0]: "the first restart",
         restart_steps[-1]: "the last restart",
     }
-    return problem._replace(
+    return Problem(
+        run,
+        given=given,
+        table=run.table,
+        question=question,
+        reason=reason,
         right=[step_name(faulty_step)],
         options=[step_name(step) for step in range(1, last_step + 1)],
         mistakes={belief: [step_name(step)] for belief, step in blamed_steps.items()},

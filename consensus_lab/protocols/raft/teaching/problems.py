@@ -22,9 +22,7 @@ from consensus_lab.problems.problem import (
     Run,
     Table,
     balanced,
-    in_cases,
     listed,
-    since_edition_2,
     ticked,
 )
 from consensus_lab.protocols.raft.messages import (
@@ -132,22 +130,19 @@ def _draw_logs(rng: ProblemRandom, terms: int) -> list[str]:
 def _draw_cluster(rng: ProblemRandom) -> tuple[dict[str, str], list[str]]:
     """Draw the log of each server, and the servers that stay down."""
     logs = _draw_logs(rng, terms=3)
-    down = []
-    if rng.edition >= 3:
-        offset = rng.randint(1, 6)
-        logs = [_later_by(log, offset) for log in logs]
-        # If all servers ran, the three best logs would always be the answer.
-        down = rng.sample(SERVERS, rng.choice((0, 0, 1, 1, 2)))
+    offset = rng.randint(1, 6)
+    logs = [_later_by(log, offset) for log in logs]
+    # If all servers ran, the three best logs would always be the answer.
+    down = rng.sample(SERVERS, rng.choice((0, 0, 1, 1, 2)))
     return dict(zip(SERVERS, logs, strict=True)), down
 
 
 @balanced("the last term decides", "the length decides", "logs are equal", cases=3)
-@since_edition_2  # the sheets of edition 1 lack this kind of problem
 def who_can_win(rng: ProblemRandom) -> Problem | None:
     """Who can win the next election?"""
     logs, down = _draw_cluster(rng)
     last_terms = {log[-1] for log in logs.values()}
-    fewest_different_logs = 4 if rng.edition >= 3 else 5
+    fewest_different_logs = 4
     if len(set(logs.values())) < fewest_different_logs or len(last_terms) < 2:
         return None  # The logs are too much alike to make a good problem.
     run = start_run(list(logs.values()))
@@ -250,11 +245,9 @@ def _election_mistakes(logs: dict[str, str]) -> dict[str, list[str]]:
 
 
 @balanced("an earlier term", "a part of its own term", "the whole log", cases=4)
-@since_edition_2  # the sheets of edition 1 lack this kind of problem
-@in_cases
 def what_is_committed(rng: ProblemRandom) -> Problem:
     """What may this leader commit?"""
-    leader = rng.choice(SERVERS) if rng.edition >= 3 else "s1"
+    leader = rng.choice(SERVERS)
     # A log is a string with the term of each entry. The leader begins with this one.
     inherited_log = "1" * rng.randint(1, 2) + "2" * rng.randint(1, 2)
     run = _replicate_partly(rng, leader, inherited_log)
@@ -263,25 +256,16 @@ def what_is_committed(rng: ProblemRandom) -> Problem:
     commit_index = run[leader].commit_index
 
     table = _table_of_logs(logs)
-    if rng.edition >= 3:
-        situation = tr(
-            "The table shows the logs of five Raft servers. The leader's commit index "
-            "was 0 when it was elected."
-        )
-        question = tr(
-            "The leader has learned which of its entries each follower stores. What "
-            "is its commit index now?"
-        )
-        term = run[leader].current_term
-        table.append(("Leader", tr("{node} in term {term}", node=leader, term=term)))
-    else:
-        situation = tr(
-            "s1 is the leader in term 4. Its commit index was 0 when it was elected."
-        )
-        question = tr(
-            "s1 has learned which of its entries each follower stores. What is its "
-            "commit index now?"
-        )
+    situation = tr(
+        "The table shows the logs of five Raft servers. The leader's commit index "
+        "was 0 when it was elected."
+    )
+    question = tr(
+        "The leader has learned which of its entries each follower stores. What "
+        "is its commit index now?"
+    )
+    term = run[leader].current_term
+    table.append(("Leader", tr("{node} in term {term}", node=leader, term=term)))
     extremes = {0: "an earlier term", last_index: "the whole log"}
     return Problem(
         run,
@@ -327,8 +311,8 @@ def _explain_commit(logs: dict[str, str], leader: str, commit_index: int) -> str
 def _replicate_partly(rng: ProblemRandom, leader: str, inherited_log: str) -> Run:
     """Let a server win an election, and copy some new entries to some followers.
 
-    The `inherited_log` of that server has the terms 1 and 2, as in "1122". From edition
-    3 on, the run moves all logs into later terms.
+    The `inherited_log` of that server has the terms 1 and 2, as in "1122". The run
+    moves all logs into later terms.
     """
     new_entry_count = rng.randint(1, 3)
     # One follower has entries of term 3, and one may have more of term 2 than the
@@ -345,7 +329,7 @@ def _replicate_partly(rng: ProblemRandom, leader: str, inherited_log: str) -> Ru
     logs = dict(zip(followers, rng.sample(unshuffled_logs, 4), strict=True))
     logs[leader] = inherited_log
 
-    offset = rng.randint(0, 5) if rng.edition >= 3 else 0
+    offset = rng.randint(0, 5)
     run = start_run([_later_by(logs[server], offset) for server in SERVERS])
     run.do(f"fire {leader} ElectionTimeout")
     voters = [server for server in followers if inherited_log.startswith(logs[server])]
@@ -508,7 +492,6 @@ def _branch_of_log(s1_log: str, log: str) -> str:
 @balanced(
     "a prefix", "they diverge", "against Log Matching", "a term begins twice", cases=2
 )
-@since_edition_2  # the sheets of edition 1 lack this kind of problem
 def which_logs_can_occur(rng: ProblemRandom) -> Problem | None:
     """Which logs can occur beside this one?"""
     s1_log = "1" + "".join(sorted(rng.choices("1234", k=3)))
@@ -516,7 +499,7 @@ def which_logs_can_occur(rng: ProblemRandom) -> Problem | None:
     if len({s1_log, *logs}) < 6 or len(set(s1_log)) < 3:
         return None  # Two logs are equal, or s1 has too few different terms.
     branches = {_branch_of_log(s1_log, log) for log in logs}
-    if rng.edition >= 3 and branches <= {"a prefix", "they diverge"}:
+    if branches <= {"a prefix", "they diverge"}:
         return None  # All five logs can occur, so there is nothing to find.
     return _ask_which_logs(s1_log, logs)._replace(branches=branches)
 
@@ -621,22 +604,13 @@ def _follower_state(log: str, commit_index: int) -> str:
 
 
 @balanced("it refuses", "an entry conflicts", "nothing conflicts", cases=4)
-@since_edition_2  # the sheets of edition 1 lack this kind of problem
-@in_cases
 def what_the_follower_does(rng: ProblemRandom) -> Problem:
     """What does a follower do with this AppendEntries?"""
-    if rng.edition >= 3:
-        log, leader_log, request = _draw_logs_and_request(rng)
-        situation = tr(
-            "Follower s2 has commit index 0. It receives the following AppendEntries "
-            "request from the leader of a new term."
-        )
-    else:
-        log, leader_log, request = _draw_logs_and_request_in_term_4(rng)
-        situation = tr(
-            "Follower s2 is in term 4 and has commit index 0. It receives the "
-            "following AppendEntries request, which is also from term 4."
-        )
+    log, leader_log, request = _draw_logs_and_request(rng)
+    situation = tr(
+        "Follower s2 has commit index 0. It receives the following AppendEntries "
+        "request from the leader of a new term."
+    )
 
     # Only s2 runs Raft. s1 is a stand-in, which sends whatever is submitted to it.
     run = start_run([leader_log, log, leader_log], ", alone=s2")
@@ -707,23 +681,6 @@ def _draw_logs_and_request(rng: ProblemRandom) -> tuple[str, str, AppendEntries]
         entries,
         rng.randint(previous_index + 1, length),
     )
-    return log, leader_log, request
-
-
-def _draw_logs_and_request_in_term_4(
-    rng: ProblemRandom,
-) -> tuple[str, str, AppendEntries]:
-    """The same for edition 2, in which the leader always has the terms 3 and 4."""
-    prefix = "1" * rng.randint(1, 2) + "2" * rng.randint(0, 1)
-    log = prefix + prefix[-1] * rng.randint(2, 3)
-    leader_log = prefix + "3" * rng.randint(1, 2) + "44"
-
-    # If prevLogIndex is just beyond the prefix, the follower must reject the request.
-    previous_index = rng.randint(1, len(prefix) + 1)
-    entries = _entries_after(leader_log, previous_index, rng.randint(0, 2))
-    previous_term = int(leader_log[previous_index - 1])
-    leader_commit = rng.choice((0, len(leader_log), len(leader_log)))
-    request = AppendEntries(4, previous_index, previous_term, entries, leader_commit)
     return log, leader_log, request
 
 

@@ -12,7 +12,6 @@ from consensus_lab.problems.problem import (
     asks_for_schedule,
     balanced,
     listed,
-    since_edition_3,
 )
 from consensus_lab.problems.schedules import (
     MOST_RIGHT_SCHEDULES,
@@ -107,7 +106,6 @@ def _draw_steps(rng: ProblemRandom) -> list[Step]:
 
 
 @balanced("granted", "has voted", "log is behind", "term is over")
-@since_edition_3
 @asks_for_schedule
 def order_the_election(rng: ProblemRandom) -> Problem | None:
     """Which schedule leads to these terms and votes?"""
@@ -119,11 +117,10 @@ def order_the_election(rng: ProblemRandom) -> Problem | None:
     ending_of = _endings(run, steps)
     mistakes = _mistakes(steps)
     [one_at_a_time] = mistakes.values()
-    is_warm_up = rng.edition == 1
     endings = []  # The runs are costly, so look among all their endings for good ones.
     for ending, schedules in schedules_by_ending(ending_of).items():
         is_hard = set(schedules).isdisjoint(one_at_a_time)
-        if len(schedules) <= MOST_RIGHT_SCHEDULES and (is_hard or is_warm_up):
+        if len(schedules) <= MOST_RIGHT_SCHEDULES and (is_hard or rng.is_warm_up):
             endings.append((ending, schedules))
     if not endings:
         return None

@@ -8,9 +8,7 @@ from consensus_lab.problems.problem import (
     Problem,
     Run,
     balanced,
-    in_cases,
     listed,
-    since_edition_3,
     ticked,
 )
 from consensus_lab.protocols.replicated_commit.messages import COORDINATOR, Locked
@@ -26,9 +24,7 @@ Crashed = dict[str, list[str]]
 NOBODY, SOME, ALL = "nobody decides", "a shard stays locked", "all decide"
 
 
-@since_edition_3
 @balanced(NOBODY, SOME, ALL, cases=3)
-@in_cases
 def which_groups_decide(rng: Random) -> Problem:
     """Which groups reach a decision?"""
     run = Run("replicated-commit", "clients=1")

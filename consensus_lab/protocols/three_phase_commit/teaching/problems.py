@@ -6,54 +6,13 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.problems.problem import Problem, ProblemRandom, balanced, ticked
 from consensus_lab.protocols.two_phase_commit.teaching.problems import (
     PARTICIPANTS,
-    interrupted_run,
     play_race,
-    states_of,
-    time_out_alone,
 )
-
-_SKIP_CHANCE = 0.7
-"""How often a problem is thrown away if all participants abort, which is common."""
 
 
 @balanced("has not voted", "has voted Yes", "has PreCommit", cases=3)
-def after_the_timeout(rng: ProblemRandom) -> Problem | None:
+def after_the_timeout(rng: ProblemRandom) -> Problem:
     """What do the timeouts of three-phase commit decide?"""
-    if rng.edition >= 3:
-        return _after_a_race(rng)
-    # Play a transaction until a broadcast has reached only some participants.
-    run, table = interrupted_run(rng, "three-phase-commit", variant="skeen")
-    mistakes = _mistakes(states_of(run))
-    # Go on with the run: the coordinator crashes, and each participant times out.
-    reason = time_out_alone(run)
-
-    has_aborted = {node: state == "ABORT" for node, state in states_of(run).items()}
-    if all(has_aborted.values()) and rng.random() < _SKIP_CHANCE:
-        return None
-    # Each participant is an option, and the student must tick those that have aborted.
-    right, options, may_tick_several = ticked(has_aborted)
-    given = tr(
-        "During three-phase commit, the coordinator crashes. Each participant decides "
-        "on its own when it times out."
-    )
-    question = tr(
-        "No further messages arrive. Which participants end up in the aborted state?"
-    )
-    return Problem(
-        run,
-        given=given,
-        table=table,
-        question=question,
-        reason=reason,
-        right=right,
-        options=options,
-        several=may_tick_several,
-        mistakes=mistakes,
-    )
-
-
-def _after_a_race(rng: ProblemRandom) -> Problem:
-    """The form of the problem in which PreCommit races with the timers."""
     is_unanimous = rng.random() < 0.8
     race = play_race(rng, "three-phase-commit", "skeen", is_unanimous=is_unanimous)
     has_aborted = {node: race.run[node].state.name == "ABORT" for node in PARTICIPANTS}

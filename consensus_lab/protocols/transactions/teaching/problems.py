@@ -11,13 +11,11 @@ from consensus_lab.problems.problem import (
     Run,
     Table,
     balanced,
-    in_cases,
     listed,
     step_name,
     ticked,
-    uneven,
 )
-from consensus_lab.protocols.transactions.client import PROGRAMS, Client
+from consensus_lab.protocols.transactions.client import Client
 from consensus_lab.protocols.transactions.messages import (
     Commit,
     Read,
@@ -49,10 +47,6 @@ class ProgrammableClient(Client):
 
 def _start_run(rng: ProblemRandom, level: str) -> Run:
     """Begin a run in which both clients have their programs."""
-    if rng.edition < 3:
-        work = rng.choice(list(PROGRAMS))
-        return Run("transactions", f"level={level}, work={work}", claims="all")
-
     # A student could learn the four usual programs by heart, so these are random.
     cast = f"level={level}, client={__name__}:ProgrammableClient"
     run = Run("transactions", cast, claims="all")
@@ -217,48 +211,27 @@ def _locking_rule(level: str) -> str:
     return rules[level]
 
 
-def _present(run: Run, level: str, edition: int) -> tuple[str, Table]:
-    """Return the text that introduces the problem, and the table of its statements.
-
-    `edition` is the version of the problem sheets. Edition 1 prints a single case, with
-    only the hints that it needs.
-    """
+def _present(run: Run, level: str) -> tuple[str, Table]:
+    """Return the text that introduces the problem, and the table of its statements."""
     level_name = tr(level.replace("-", " "))
-    hints = {
-        "ReadAll": tr("ReadAll reads all accounts."),
-        "eve": tr("Writing to eve creates a new account."),
-    }
-    if edition == 1:
-        introduction = tr(
-            "A store holds two accounts, ann and bob, and uses locks to provide the "
-            "isolation level “{level}”. Statements arrive in the order shown.",
-            level=level_name,
-        )
-        sentences = [introduction]
-        for word, hint in hints.items():
-            if any(word in event for event in run.events):
-                sentences.append(hint)
-        return " ".join(sentences), run.table
-
-    # Later editions print several cases side by side under one text. So that text has
-    # all the hints, and each case names its level in its table.
+    # A sheet prints several cases side by side under one text. So that text has all
+    # the hints, and each case names its level in its table.
     introduction = tr(
         "A store holds two accounts, ann and bob, and uses locks to isolate "
         "transactions. Statements arrive in the order shown."
     )
     headings, *steps = run.table
     table = [headings, (tr("Level"), level_name), *steps]
-    sentences = [introduction, *hints.values()]
-    if edition >= 3:
-        sentences.append(
-            tr("A statement doesn't acquire any locks while it is waiting.")
-        )
+    sentences = [
+        introduction,
+        tr("ReadAll reads all accounts."),
+        tr("Writing to eve creates a new account."),
+        tr("A statement doesn't acquire any locks while it is waiting."),
+    ]
     return " ".join(sentences), table
 
 
 @balanced("nothing waits", "a read waits", "a write waits", cases=3)
-@uneven  # chance favors one answer, so the generator evens the answers out
-@in_cases  # a sheet shows three of these problems side by side
 def who_waits(rng: ProblemRandom) -> Problem | None:
     """Which statements wait for a lock?"""
     level = rng.choice(_LEVELS)
@@ -269,22 +242,18 @@ def who_waits(rng: ProblemRandom) -> Problem | None:
         statement.explanation for statement in statements if statement.explanation
     ]
     if not explanations:
-        # A seed must always give the same sheet, so an old edition of the sheets keeps
-        # its old rules.
-        if rng.edition > 1:
-            return None  # too easy: the transactions never meet
-        explanations = [tr("t1 and t2 never use the same account at the same time.")]
+        return None  # too easy: the transactions never meet
     reason = " ".join([*explanations, _locking_rule(level)])
 
     is_right = {}  # by option
     for statement in statements:
-        # A commit never waits, so only edition 1 offers it as an option.
-        if statement.verb != "Commit" or rng.edition == 1:
+        # A commit never waits, so it is not an option.
+        if statement.verb != "Commit":
             is_right[statement.step] = statement.waits
     is_right[tr("none of them")] = not any(statement.waits for statement in statements)
     right, options, may_tick_several = ticked(is_right)
 
-    given, table = _present(run, level, rng.edition)
+    given, table = _present(run, level)
     question = tr("Which statements must wait?")
     return Problem(
         run,

@@ -15,12 +15,9 @@ from consensus_lab.problems.problem import (
     Run,
     Table,
     balanced,
-    in_cases,
     listed,
-    since_edition_3,
     step_name,
     ticked,
-    uneven,
 )
 
 PARTICIPANTS = ("p1", "p2", "p3", "p4")
@@ -29,37 +26,20 @@ _NO_VOTE = "—"
 # -- an interrupted transaction --------------------------------------------------------
 
 
-def interrupted_run(
-    rng: ProblemRandom, protocol: str, variant: str, *, aborts: bool = False
-) -> tuple[Run, Table]:
-    """Play a transaction until a broadcast has reached only some of the participants.
-
-    With `aborts`, that broadcast is an Abort, after a No or a lost request. Return the
-    run, and a table of what each participant has received and how it has voted.
-    """
-    chance_of_no = 0.6 if aborts else 0.3
-    unwilling = rng.choice(PARTICIPANTS) if rng.random() < chance_of_no else ""
-    cast = f"participants=4, variant={variant}, unwilling={unwilling}"
-    run = Run(protocol, cast, claims="AC1")
+def _interrupted_run(rng: ProblemRandom) -> Run:
+    """Play a transaction until a broadcast has reached only some participants."""
+    unwilling = rng.choice(PARTICIPANTS) if rng.random() < 0.3 else ""
+    cast = f"participants=4, variant=cooperative, unwilling={unwilling}"
+    run = Run("two-phase-commit", cast, claims="AC1")
     run.do("submit coordinator Begin")
-    if aborts:
-        # Without a participant that votes no, one of the four requests must be lost.
-        asked_count = rng.randint(3, 4) if unwilling else 3
-        _deliver_only(run, rng, asked_count)
-        run.do("fire coordinator VotesOverdue")
-    else:
-        # A round delivers all messages in flight. With 0 rounds, the requests for votes
-        # are interrupted. With 2, the coordinator has all votes, and the broadcast that
-        # follows them is interrupted.
-        complete_rounds = rng.choice((0, 2, 2))
-        for _ in range(complete_rounds):
-            run.do(*run.arrivals())
+    # A round delivers all messages in flight. With 0 rounds, the requests for votes
+    # are interrupted. With 2, the coordinator has all votes, and the broadcast that
+    # follows them is interrupted.
+    complete_rounds = rng.choice((0, 2, 2))
+    for _ in range(complete_rounds):
+        run.do(*run.arrivals())
     _deliver_only(run, rng, rng.randint(1, 3))
-
-    table = [(tr("Participant"), tr("Has received"), tr("Has voted"))]
-    for node, vote in _votes_of(run).items():
-        table.append((node, listed(_received_by(run, node)), vote))
-    return run, table
+    return run
 
 
 def _deliver_only(run: Run, rng: ProblemRandom, count: int) -> None:
@@ -216,29 +196,6 @@ def play_race(
 # -- may a participant decide alone? ---------------------------------------------------
 
 
-def time_out_alone(run: Run) -> str:
-    """Crash the coordinator, cut all links, and fire each participant's timer.
-
-    Return a text that says what each participant does, and why.
-    """
-    states_before = states_of(run)
-    informed = _informed(run)
-    run.do("crash coordinator", "partition " + " | ".join(run.cast.addresses))
-    run.skip_to_here()  # A replay shows all steps so far as one picture.
-    timeouts = [move for move in run.world.moves() if move.verb == "fire"]
-    run.do(*timeouts)
-
-    sentences = []
-    for node, state in states_of(run).items():
-        if node in informed:
-            sentences.append(
-                tr("{node} has received the coordinator's decision.", node=node)
-            )
-        else:
-            sentences.append(_explain_timeout(node, states_before[node], state))
-    return " ".join(sentences)
-
-
 def _explain_timeout(node: str, state_before: str, state_after: str) -> str:
     """Say why a participant that has heard no decision ends up in `state_after`."""
     explanations = {
@@ -260,8 +217,9 @@ def _explain_timeout(node: str, state_before: str, state_after: str) -> str:
     return explanations[state_before, state_after]
 
 
-def _decide_after_a_race(rng: ProblemRandom) -> Problem:
-    """The form of `decide_alone` in which the order of events matters, too."""
+@balanced("has not voted", "votes No", "is told", "is in doubt", cases=3)
+def decide_alone(rng: ProblemRandom) -> Problem:
+    """May this participant decide alone?"""
     is_unanimous = rng.random() < 0.25
     race = play_race(
         rng, "two-phase-commit", "presumed-nothing", is_unanimous=is_unanimous
@@ -322,44 +280,6 @@ def _mistakes_about_deciding(
         tr("A participant may always abort when it times out."): PARTICIPANTS,
         tr("Every participant that has voted Yes is blocked."): without_yes,
     }
-
-
-@balanced("has not voted", "votes No", "is told", "is in doubt", cases=3)
-def decide_alone(rng: ProblemRandom) -> Problem:
-    """May this participant decide alone?"""
-    if rng.edition >= 3:
-        return _decide_after_a_race(rng)
-    aborts = rng.edition > 1  # Edition 1 reproduces the first released sheets.
-    run, table = interrupted_run(
-        rng, "two-phase-commit", "presumed-nothing", aborts=aborts
-    )
-    states = states_of(run)
-    decided = [node for node, state in states.items() if state in ("COMMIT", "ABORT")]
-    without_yes = [node for node, vote in _votes_of(run).items() if vote != "Yes"]
-    mistakes = _mistakes_about_deciding(_informed(run), decided, without_yes)
-
-    reason = time_out_alone(run)
-    decisions = dict(run.world.decisions)
-    # `ticked` makes a multiple-choice question from each option's truth value.
-    right, options, may_tick_several = ticked(
-        {node: node in decisions for node in PARTICIPANTS}
-    )
-    given = tr(
-        "During two-phase commit, the coordinator crashes and all network links fail, "
-        "so no further messages arrive."
-    )
-    question = tr("Which participants have already decided or may decide on their own?")
-    return Problem(
-        run,
-        given=given,
-        table=table,
-        question=question,
-        reason=reason,
-        right=right,
-        options=options,
-        several=may_tick_several,
-        mistakes=mistakes,
-    )
 
 
 # -- can the other participants help? --------------------------------------------------
@@ -437,7 +357,7 @@ def _explain_help(run: Run, asker: str, reachable: list[str], crashed: str) -> s
     )
 
 
-def _table_of_one_case(run: Run, asker: str, crashed: str, edition: int) -> Table:
+def _table_of_one_case(run: Run, asker: str, crashed: str) -> Table:
     """Describe each participant in a single cell, so that cases fit side by side."""
     states = states_of(run)
     informed = _informed(run)
@@ -449,31 +369,14 @@ def _table_of_one_case(run: Run, asker: str, crashed: str, edition: int) -> Tabl
             facts = [tr("voted {vote}", vote=vote)]
         if node in informed:
             facts.append(tr("received {message}", message=states[node].capitalize()))
-        if node == asker and edition == 2:
-            facts.append(tr("it asks"))
-        if node == crashed and edition == 2:
-            facts.append(tr("currently down"))
         table.append((node, listed(facts)))
-    if edition >= 3:  # Rows of their own keep a long cell from giving a hint.
-        table += [(tr("Node that is down"), crashed), (tr("Node that asks"), asker)]
+    # Rows of their own keep a long cell from giving a hint.
+    table += [(tr("Node that is down"), crashed), (tr("Node that asks"), asker)]
     return table
 
 
-def _texts_about_peers(asker: str, crashed: str, edition: int) -> tuple[str, str]:
+def _texts_about_peers() -> tuple[str, str]:
     """Return the situation and the question."""
-    if edition == 1:
-        given = tr(
-            "During two-phase commit, the coordinator and {node} crash, and all "
-            "messages in flight are lost.",
-            node=crashed,
-        )
-        question = tr(
-            "{node} asks the other participants for the decision (cooperative "
-            "termination). What does it do next?",
-            node=asker,
-        )
-        return given, question
-
     # Several cases share this text, so only the table names the nodes.
     given = tr(
         "During two-phase commit, the coordinator and one participant crash, and all "
@@ -487,23 +390,20 @@ def _texts_about_peers(asker: str, crashed: str, edition: int) -> tuple[str, str
 
 
 @balanced("COMMIT", "ABORT", "READY after a commit", "READY before a commit", cases=5)
-@uneven  # Chance favors one answer, which a sheet must even out.
-@in_cases  # A sheet shows three such problems side by side.
 def ask_the_peers(rng: ProblemRandom) -> Problem | None:
     """Can the other participants help?"""
-    run, table = interrupted_run(rng, "two-phase-commit", "cooperative")
+    run = _interrupted_run(rng)
     asker, crashed, *reachable = rng.sample(PARTICIPANTS, 4)
     reachable.sort()
     if states_of(run)[asker] != "READY":
         return None  # only a participant in doubt needs to ask
     states = list(states_of(run).values())
     # If several peers can help, it hardly matters which of them is down.
-    if rng.edition >= 3 and states.count("READY") < 3 and rng.random() < 0.97:
+    if states.count("READY") < 3 and rng.random() < 0.97:
         return None
 
-    given, question = _texts_about_peers(asker, crashed, rng.edition)
-    if rng.edition > 1:
-        table = _table_of_one_case(run, asker, crashed, rng.edition)
+    given, question = _texts_about_peers()
+    table = _table_of_one_case(run, asker, crashed)
     reason = _explain_help(run, asker, reachable, crashed)
     mistakes = _mistakes_about_peers(run, reachable)
 
@@ -613,7 +513,6 @@ def _explain_cause(cause: _Event, number: int) -> str:
 
 
 @balanced("participant timeout", "participant restart", "coordinator restart", cases=5)
-@since_edition_3
 def why_no_commit(rng: ProblemRandom) -> Problem:
     """Why does this transaction not commit?"""
     events = _draw_events(rng)

@@ -10,7 +10,6 @@ from consensus_lab.problems.problem import (
     ProblemRandom,
     Run,
     balanced,
-    in_cases,
     listed,
     ticked,
 )
@@ -33,7 +32,6 @@ SYNC_MODES = ("DIFF", "TRUNC", "SNAP")
 
 
 @balanced(*SYNC_MODES, cases=4)
-@in_cases
 def diff_trunc_snap(rng: ProblemRandom) -> Problem | None:
     """DIFF, TRUNC or SNAP?"""
     run, window_size = _draw_follower_and_leader(rng)
@@ -52,16 +50,6 @@ def diff_trunc_snap(rng: ProblemRandom) -> Problem | None:
     window = leader_log[-window_size:]
     reason = _why_this_mode(mode, follower_log, window, changed)
     mistakes = _mistaken_modes(mode, follower_log, leader_log)
-    if rng.edition == 1:  # the sheets of release 0.4.0, which a seed must still give
-        return _with_entries_to_tick(
-            run,
-            follower_log,
-            leader_log,
-            window_size,
-            right={mode, *changed},
-            reason=reason,
-            mistaken_modes=mistakes,
-        )
     return Problem(
         run,
         given=tr(
@@ -88,10 +76,9 @@ def _draw_follower_and_leader(rng: ProblemRandom) -> tuple[Run, int]:
 
     The window is the end of the leader's log, which it can send as a DIFF. A log such
     as "1.3/2.2" has 1.1 to 1.3, and then 2.1 and 2.2. n2 and n3 have the same log. The
-    log of n1 ends in epoch 1 or 2, where it may be shorter or longer than theirs. From
-    edition 3 on, the two epochs may be any later ones.
+    log of n1 ends in either epoch, where it may be shorter or longer than theirs.
     """
-    old = rng.randint(1, 6) if rng.edition >= 3 else 1
+    old = rng.randint(1, 6)
     new = old + 1
     old_count = rng.randint(3, 5)  # the leader's transactions of the old epoch
     new_count = rng.randint(2, 4)  # and those of the new one
@@ -172,104 +159,7 @@ def _mistaken_modes(mode: str, follower_log: Log, leader_log: Log) -> dict[str, 
     return answers
 
 
-def _with_entries_to_tick(
-    run: Run,
-    follower_log: Log,
-    leader_log: Log,
-    window_size: int,
-    right: set[str],
-    reason: str,
-    mistaken_modes: Mapping[str, str],
-) -> Problem:
-    """The old form of the problem: tick the mode and the entries sent or cut off."""
-    given = tr(
-        "n3 is the leader of a new epoch. A DIFF can include only the last {count} "
-        "entries of its log, which are called its window.",
-        count=window_size,
-    )
-    table = [
-        (tr("Server"), tr("Log")),
-        ("n3", listed(leader_log)),
-        ("n1", listed(follower_log)),
-    ]
-    question = tr(
-        "How does n3 synchronize n1? If you choose DIFF, also select the entries that "
-        "are sent. If you choose TRUNC, also select the entries that are removed."
-    )
-    options = (*SYNC_MODES, *sorted({*follower_log, *leader_log}))
-    is_right = {option: option in right for option in options}
-    right_options, all_options, may_tick_several = ticked(is_right)
-    entries_to_tick = {
-        "DIFF": sorted(set(leader_log) - set(follower_log)),
-        "TRUNC": sorted(set(follower_log) - set(leader_log)),
-        "SNAP": [],
-    }
-    # For each misconception, all that a student who holds it would tick.
-    mistakes = {
-        belief: [mode, *entries_to_tick[mode]]
-        for belief, mode in mistaken_modes.items()
-    }
-    return Problem(
-        run,
-        given=given,
-        table=table,
-        question=question,
-        reason=reason,
-        right=right_options,
-        options=all_options,
-        several=may_tick_several,
-        mistakes=mistakes,
-    )
-
-
 # -- which log survives a crash of all servers -----------------------------------------
-
-
-@balanced("the longest log survives", "it may survive", "it is lost", cases=4)
-def possible_logs(rng: ProblemRandom) -> Problem:
-    """Which of these logs can occur?"""
-    if rng.edition >= 3:
-        return _possible_last_zxids(rng)
-    # Draw the length of each server's log. The old sheets of edition 1 had a smaller
-    # choice, and their seeds must still give the same problems.
-    if rng.edition == 1:
-        lengths = rng.sample([1, 1, 2, 2, 3, 3, 4, 5], 5)
-    else:
-        lengths = rng.sample([1, 1, 2, 2, 3, 3, 4, 4, 5, 5, 6], 5)
-    log_lengths = dict(zip(SERVERS, lengths, strict=True))
-    run, quorum_by_log = _try_every_quorum(log_lengths, SERVERS)
-
-    # The options are all prefixes of the longest log, and one log with a gap.
-    longest = _log_of_length(max(lengths))
-    missing_zxid = rng.choice(longest[:-1])
-    logs = [_log_of_length(length) for length in range(1, len(longest) + 1)]
-    logs.append([zxid for zxid in longest if zxid != missing_zxid])
-    can_occur = {_bracketed(log): " ".join(log) in quorum_by_log for log in logs}
-
-    given = tr(
-        "All five servers of a ZAB ensemble crash in epoch 1. Any three of them then "
-        "restart, elect a leader, and begin epoch 2."
-    )
-    table = [(tr("Server"), tr("Last zxid"))]
-    table += [(server, f"1.{length}") for server, length in log_lengths.items()]
-    question = tr("Which logs could epoch 2 begin with?")
-    examples = [f"{quorum} → [{log}]" for log, quorum in sorted(quorum_by_log.items())]
-    reason = _explain_logs(examples)
-    mistakes = {}
-    for belief, wrong_lengths in _mistaken_lengths(lengths, lengths).items():
-        mistakes[belief] = [_bracketed(_log_of_length(each)) for each in wrong_lengths]
-    right, options, may_tick_several = ticked(can_occur)
-    return Problem(
-        run,
-        given=given,
-        table=table,
-        question=question,
-        reason=reason,
-        right=right,
-        options=options,
-        several=may_tick_several,
-        mistakes=mistakes,
-    )
 
 
 def _draw_crashed_servers(rng: ProblemRandom) -> tuple[dict[str, int], list[str]]:
@@ -295,8 +185,9 @@ def _draw_crashed_servers(rng: ProblemRandom) -> tuple[dict[str, int], list[str]
             return log_lengths, down
 
 
-def _possible_last_zxids(rng: ProblemRandom) -> Problem:
-    """The form of the problem in which some servers stay down."""
+@balanced("the longest log survives", "it may survive", "it is lost", cases=4)
+def possible_logs(rng: ProblemRandom) -> Problem:
+    """Which of these logs can occur?"""
     log_lengths, down = _draw_crashed_servers(rng)
     lengths = list(log_lengths.values())
     running = [server for server in SERVERS if server not in down]
@@ -345,15 +236,6 @@ def _explain_logs(examples: list[str]) -> str:
         "keeps all of its entries. For example: {found}.",
         found=listed(examples, "; "),
     )
-
-
-def _log_of_length(length: int) -> Log:
-    """A log that has this many transactions of epoch 1."""
-    return [f"1.{counter}" for counter in range(1, length + 1)]
-
-
-def _bracketed(log: Log) -> str:
-    return f"[{' '.join(log)}]"
 
 
 def _try_every_quorum(
@@ -412,8 +294,8 @@ def stale_read(rng: ProblemRandom) -> Problem:
     # B writes four times. After B's first write, A does one thing at some point.
     action_of_a = rng.choice(("A writes", "A syncs", "A reads"))
     later_actions = ["B writes"] * 3 + [action_of_a]
-    if rng.edition >= 3:  # These look like the actions of A, but do not help A.
-        later_actions.append(rng.choice(("B syncs", "B reads")))
+    # These look like the actions of A, but do not help A.
+    later_actions.append(rng.choice(("B syncs", "B reads")))
     actions = ["B writes", *rng.sample(later_actions, len(later_actions))]
     totals = [0]  # every value that the counter has had
     for number, action in enumerate(actions, start=1):

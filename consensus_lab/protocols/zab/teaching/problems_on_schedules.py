@@ -14,7 +14,6 @@ from consensus_lab.problems.problem import (
     asks_for_schedule,
     balanced,
     listed,
-    since_edition_3,
 )
 from consensus_lab.problems.schedules import (
     outcomes_of,
@@ -107,7 +106,6 @@ def _ending_if_longest_log_leads(first_logs: Logs, epochs: Sequence[Epoch]) -> s
 
 
 @balanced("an entry is lost", "all entries survive")
-@since_edition_3
 @asks_for_schedule
 def order_the_epochs(rng: ProblemRandom) -> Problem:
     """Which order of epochs leads to these logs?"""
@@ -131,8 +129,7 @@ def order_the_epochs(rng: ProblemRandom) -> Problem:
     # The runs are costly, so look among all their endings for a hard one.
     endings = list(schedules_by_ending(ending_of).items())
     rng.shuffle(endings)
-    is_warm_up = rng.edition == 1
-    if not is_warm_up:
+    if not rng.is_warm_up:
         endings.sort(key=lambda item: item[0] in expected_schedules)
     ending, right = endings[0]
     example = played[right[0]]

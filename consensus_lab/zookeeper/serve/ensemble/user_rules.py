@@ -20,12 +20,12 @@ from typing import Any
 
 from consensus_lab.kernel import Context
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.old_versions.quorum_peer import STILL_CALLED, OldNames
 from consensus_lab.protocols.election.elector import Elector
 from consensus_lab.protocols.election.messages import Welcome, Zxid
 from consensus_lab.protocols.election.peer import Peer as ElectionPeer
 from consensus_lab.protocols.zab.messages import Connected
 from consensus_lab.protocols.zab.peer import Peer
-from consensus_lab.zookeeper.quorum.old_names import STILL_CALLED, OldNames
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 
 LIBRARY = ("consensus_lab.protocols", "consensus_lab.kernel", "consensus_lab.zookeeper")

@@ -26,18 +26,11 @@ from types import ModuleType
 from typing import Any
 
 from consensus_lab.language.sentences import language
+from consensus_lab.old_versions.archives import simulator_in
 from consensus_lab.scenarios import time_limit
-from consensus_lab.site.sources import SOURCES
 
-SIMULATORS = SOURCES / "simulators"
-"""The folder of the archives. It is among the site's sources, which the wheel includes and a student's kit does not."""
 STYLE = "board.css"
 """The file in an archive that has the style sheet for the pictures of that release."""
-
-
-def simulator_file(release: str) -> Path:
-    """Return the path of a release's archive. A browser has the file only after the page has fetched it."""
-    return SIMULATORS / f"{release}.tar.xz"
 
 
 def sentences_file(language_code: str) -> str:
@@ -45,23 +38,44 @@ def sentences_file(language_code: str) -> str:
     return f"sentences.{language_code}.json"
 
 
-class ArchivedSimulator:
-    """The package `consensus_lab` of an earlier release. It is imported beside today's, to open old links."""
+class ArchivedPackage:
+    """The package `consensus_lab` of an earlier release, which is imported beside today's."""
 
-    def __init__(self, folder: Path, language_code: str) -> None:
-        """Import the release from `folder`, which has its unpacked archive, and set it to the reader's language."""
-        self.style = (folder / STYLE).read_text("utf-8")
+    def __init__(self, folder: Path) -> None:
+        """`folder` has the unpacked archive of the release."""
+        self.folder = folder
         # The release begins with none of our modules and none of our import hooks, and its folder comes first on the
         # path.
         foreign_finders = [finder for finder in sys.meta_path if not _is_ours(type(finder).__module__)]
         self._imports = Imports(modules={}, finders=foreign_finders, path=[str(folder), *sys.path])
+
+    def translations(self, language_code: str) -> dict[str, str]:
+        """Return the release's translations into a language, by their English sentences."""
+        file = self.folder / sentences_file(language_code)
+        return dict(json.loads(file.read_bytes())) if file.is_file() else {}
+
+    @contextmanager
+    def _replacing_todays_package(self) -> Iterator[None]:
+        """Make ``import consensus_lab`` find this release until the end of the block."""
+        todays_imports = self._imports.swap_in()
+        try:
+            yield
+        finally:
+            # Keep what was swapped out, because the release may have imported more modules meanwhile.
+            self._imports = todays_imports.swap_in()
+
+
+class ArchivedSimulator(ArchivedPackage):
+    """An earlier release that answers the page's questions about an old link."""
+
+    def __init__(self, folder: Path, language_code: str) -> None:
+        """Import the release from `folder`, and set it to the reader's language."""
+        super().__init__(folder)
+        self.style = (folder / STYLE).read_text("utf-8")
         with self._replacing_todays_package():
             self._answer = import_module("consensus_lab.site.browser.questions").answer
-            sentences = folder / sentences_file(language_code)
-            if sentences.is_file():
-                import_module("consensus_lab.language.sentences").speak(  # installs the translations
-                    json.loads(sentences.read_bytes()), language_code
-                )
+            if translations := self.translations(language_code):
+                import_module("consensus_lab.language.sentences").speak(translations, language_code)
             if time_limit.web_worker is not None:  # We are running in a browser.
                 # Use the release's own time limit. Today's limit would not recognize that release's classes, so it
                 # could not stop a rule that loops forever.
@@ -75,16 +89,6 @@ class ArchivedSimulator:
         with self._replacing_todays_package():
             answer = self._answer(json.dumps(question), lambda progress: on_progress(json.loads(progress)))
         return json.loads(answer)
-
-    @contextmanager
-    def _replacing_todays_package(self) -> Iterator[None]:
-        """Make ``import consensus_lab`` find this release until the end of the block."""
-        todays_imports = self._imports.swap_in()
-        try:
-            yield
-        finally:
-            # Keep what was swapped out, because the release may have imported more modules meanwhile.
-            self._imports = todays_imports.swap_in()
 
 
 @dataclass(frozen=True)
@@ -119,16 +123,17 @@ def archived_simulator(release: str) -> ArchivedSimulator:
 
 @cache
 def _loaded(release: str, language_code: str) -> ArchivedSimulator:
-    """Unpack the archive of a release into a temporary folder, and import its simulator from there."""
-    import tarfile  # here, because most pages never need it
+    return ArchivedSimulator(unpacked(release), language_code)
 
+
+@cache
+def unpacked(release: str) -> Path:
+    """Unpack the simulator of a release into a temporary folder, which lasts until this process ends."""
     # The package needs real files: it lists its folders of stories, and shows the source of its rules.
     folder = Path(tempfile.mkdtemp(prefix=f"consensus-lab-{release}-"))
     atexit.register(shutil.rmtree, folder, ignore_errors=True)
-    with tarfile.open(simulator_file(release), "r|xz") as archive:
-        for member in archive:
-            if content := archive.extractfile(member):
-                file = folder / member.name
-                file.parent.mkdir(parents=True, exist_ok=True)
-                file.write_bytes(content.read())
-    return ArchivedSimulator(folder, language_code)
+    for path, content in simulator_in(release).items():
+        file = folder / path
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_bytes(content)
+    return folder
