@@ -44,8 +44,8 @@ def screen(slide):
     ("story", "at", "shown", "absent"),
     [
         ("paxos/highest-wins", 12, ["[voted blue]", "gave up red", "1.p1"], "…"),
-        ("election/later-epoch-wins", 2, ["n2's epoch is later than mine", "1: older"], "…"),
-        ("election/longer-log-wins", 1, ["1.9: newer", "1.4: older"], "…"),
+        ("election/later-epoch-wins", 2, ["n2's epoch is later than mine", "1 (older)"], "…"),
+        ("election/longer-log-wins", 1, ["1.9 (newer)", "1.4 (older)"], "…"),
         ("election/finalize-wait", 3, ["waits for better votes"], "★"),
         ("election/two-leaders", 6, ["vote n3"], "vote n1"),
         ("election/late-joiner", 9, ["LEADER", "round 3"], "n1, n2"),

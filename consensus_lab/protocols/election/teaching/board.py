@@ -3,7 +3,7 @@ many votes have reached it.
 
 A row shows the server's own epoch, zxid and id, which do not change during an election.
 When the server compares them with another vote, the first field that differs decides.
-That field is highlighted, and says how it compares, as in ``1.4: older``.
+That field is highlighted, and says how it compares, as in ``1.4 (older)``.
 
 ZAB draws its elections with this board, too. The votes and tallies are in `standings`,
 and the sentences under the board in `words`. A story can introduce the topics
@@ -28,6 +28,7 @@ from consensus_lab.presentation.picture import (
     Standing,
     Tally,
     Thought,
+    Tone,
     remembered,
     tone_number,
 )
@@ -37,6 +38,7 @@ from consensus_lab.protocols.election.messages import (
     UNTRUSTED,
     Closed,
     Follow,
+    Notification,
     State,
     Vote,
     Welcome,
@@ -48,7 +50,7 @@ from consensus_lab.protocols.election.teaching.standings import (
     vote_facts,
     vote_tally,
 )
-from consensus_lab.protocols.election.teaching.words import captions
+from consensus_lab.protocols.election.teaching.words import captions, thoughts
 from consensus_lab.protocols.election.teaching.words.thoughts import (
     FLAW,
     thought_of,
@@ -61,9 +63,10 @@ from consensus_lab.protocols.reading import running
 if TYPE_CHECKING:
     from consensus_lab.sim import World
 
-# `consensus_lab.board.style` looks for these three names beside `board`.
+# `consensus_lab.board.style` looks for these names beside `board`.
 phase = captions.phase
 say = captions.say
+reaction = thoughts.reaction
 WORDING = Wording(of_results=captions.results)
 
 # The keys of the columns, from left to right.
@@ -71,6 +74,8 @@ GROUP, WEIGHT, ACCEPTED, EPOCH, ZXID, ID = range(6)
 TOPICS = {EPOCH: "epoch", ZXID: "zxid", ID: "id"}
 OWN_VOTE = "own-vote"
 """The topic of a tally that has counted nothing but its server's own vote."""
+OLD_VOTES = frozenset({Notification.__name__})
+"""A vote that lingers in flight may contradict the one beside its sender."""
 
 Row = dict[int, Chip]
 """The cells of one server, by the key of their column."""
@@ -116,6 +121,7 @@ def board(view: View) -> Board:
         or _thought_of_a_winner(view),
         on_arrows=_hidden_arrows(view),
         details=frozenset({OWN_VOTE, FLAW}),
+        lingering=OLD_VOTES,
     )
 
 
@@ -299,7 +305,7 @@ def _is_comparing(view: View, peer: Elector) -> bool:
 
 
 def _comparison(peer: Elector, initial_vote: Vote) -> Row:
-    """The cell with the comparison that decided a vote, such as ``1.4: older``."""
+    """The cell with the comparison that decided a vote, such as ``1.4 (older)``."""
     vote = peer.proposal
     if NOBODY in (vote, initial_vote) or initial_vote.candidate in peer.weightless:
         return {}
@@ -334,15 +340,17 @@ def _deciding_field(vote: Vote, rival: Vote) -> Row:
     rival_texts = _field_texts(rival)
     for column, text in _field_texts(vote).items():
         if text != rival_texts[column]:
-            words = _compared(column, text, is_better)
-            return {column: Chip(words, "green" if is_better else "amber", "hollow")}
+            # As an aside, it can go away without making the value look new.
+            aside = _compared(column, is_better)
+            tone: Tone = "green" if is_better else "amber"
+            return {column: Chip(f"{text} {aside}", tone, "hollow", aside=aside)}
     return {}
 
 
-def _compared(column: int, value: str, is_better: bool) -> str:
+def _compared(column: int, is_better: bool) -> str:
     if column == ID:
-        return tr("{id}: higher" if is_better else "{id}: lower", id=value)
-    return tr("{value}: newer" if is_better else "{value}: older", value=value)
+        return tr("(higher)") if is_better else tr("(lower)")
+    return tr("(newer)") if is_better else tr("(older)")
 
 
 # -- the note under the rows -----------------------------------------------------------

@@ -53,18 +53,18 @@ from consensus_lab.protocols.zab.teaching.standings import (
     phases_of,
     standing_of,
 )
-from consensus_lab.protocols.zab.teaching.words import alarms, captions
+from consensus_lab.protocols.zab.teaching.words import alarms, captions, thoughts
 from consensus_lab.protocols.zab.teaching.words.captions import RECENT
 from consensus_lab.protocols.zab.teaching.words.messages import promise_token
-from consensus_lab.protocols.zab.teaching.words.thoughts import thought_in
 from consensus_lab.protocols.zab.variants import ReconfigPeer
 
 if TYPE_CHECKING:
     from consensus_lab.sim import World
 
-# `consensus_lab.board.style` looks for these four names beside `BOARDS`.
+# `consensus_lab.board.style` looks for these names beside `BOARDS`.
 phase = captions.phase
 say = captions.say
+reaction = thoughts.reaction
 plain_witness = alarms.plain_witness
 WORDING = Wording(of_results=captions.results, of_record=captions.record_name)
 
@@ -231,6 +231,11 @@ def _logs(
     labels = _arrow_labels(peers)
     # Real servers have no messages with these names, which belong to the simulator.
     simulated_names = {"WriteRequest", "Response"} & labels.keys()
+    reworded = _reworded_promises(view, leader) if leader else {}
+    for me, peer in peers.items():
+        # A recorded write is answered with its own description, which is no result.
+        if isinstance(peer.history.application, Actions):
+            reworded[me, m.Response.__name__] = (Chip(tr("done"), "green"), tr("Done."))
     logs = Board(
         badges={me: _badge(peer, peers) for me, peer in peers.items()},
         body=grid,
@@ -239,9 +244,10 @@ def _logs(
         on_arrows=labels,
         standings=standings,
         phases=phases_of(view),
-        thought=thought_in(view),
+        thought=thoughts.thought_in(view),
         details=frozenset({"window", RIVALS, *simulated_names}),
-        reworded=_reworded_promises(view, leader) if leader else {},
+        lingering=election.OLD_VOTES,
+        reworded=reworded,
     )
     truncation = _truncation(view)
     return _with_truncation(logs, grid, rows, *truncation) if truncation else logs

@@ -24,9 +24,9 @@ def deciding(story, server):
 
 
 def test_only_the_first_field_that_differs_stands_out():
-    assert deck("three-servers-start").scene(1).board.body.cells["n1", ID].text == "1: lower"
-    assert deciding("longer-log-wins", "n3") == [(ZXID, "1.4: older")]
-    assert deciding("later-epoch-wins", "n3") == [(EPOCH, "1: older")]
+    assert deck("three-servers-start").scene(1).board.body.cells["n1", ID].text == "1 (lower)"
+    assert deciding("longer-log-wins", "n3") == [(ZXID, "1.4 (older)")]
+    assert deciding("later-epoch-wins", "n3") == [(EPOCH, "1 (older)")]
 
 
 def test_a_server_that_joins_a_leader_has_compared_nothing():
@@ -96,6 +96,8 @@ def test_no_frame_leaves_out_a_follower_that_has_joined():
         ("joins-only-its-own-round", 5, "n1", "ignore answers from other rounds"),
         ("nobody-answers", 3, "n2", "don't reply"),
         ("largest-id-wins", 1, "n1", "I go by the id"),
+        ("vote-of-an-earlier-round", 6, "n3", "I join that round"),
+        ("leader-lost", 4, "n2", "comes too late"),
         ("leader-lost", 6, "n2", "I give up on n3"),
         ("two-leaders", 6, "n3", "a better candidate may still turn up"),
     ],
@@ -113,3 +115,4 @@ def test_the_weights_of_a_tally_match_its_dots():
 
 def test_no_comparison_stands_out_once_the_candidate_has_a_quorum():
     assert deciding("three-servers-start", "n1") == []
+    assert not any(chip.new for chip in deck("weights").scene(3).board.body.cells.values())

@@ -247,6 +247,9 @@ def test_a_commit_is_said_to_have_a_quorum_of_acks_only_if_it_has_one(variant, s
     ("story", "at", "words"),
     [
         ("write-order", 6, "Too few servers follow me"),
+        ("compares-the-logs", 11, "whose log is ahead of mine"),
+        ("keeps-what-it-should-truncate", 5, "but I keep them"),
+        ("normal", 11, "I count myself"),
         ("rollover", 3, "no write numbers left"),
         ("snapshot-that-cannot-be-cut", 8, "can't delete writes from a snapshot"),
         ("snapshot-that-cannot-be-cut", 9, "Please send me a snapshot"),

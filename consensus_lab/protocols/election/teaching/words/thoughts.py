@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.facts import Arrival
 from consensus_lab.presentation.picture import Thought
 from consensus_lab.protocols.election.elector import SHORTEST_TIMEOUT, Elector
 from consensus_lab.protocols.election.messages import (
@@ -67,33 +68,31 @@ def thought_of_ignoring(view: View) -> Thought | None:
 
     Such a message leaves no trace in the server, so the network tells us the moment.
     """
-    return _ignores_old_vote(view) or _ignores_old_welcome(view) or _flaw(view)
+    return _ignores_old_welcome(view) or _flaw(view)
 
 
-def _ignores_old_vote(view: View) -> Thought | None:
-    """A server answers an old vote with its own, which it otherwise sends to all."""
-    votes = _in_flight(view, Notification)
-    if not votes:
+def reaction(step: Arrival) -> str | None:
+    """What a server thinks of a vote from another round, or after its election."""
+    heard, old, new = step.message, step.old, step.new
+    if not isinstance(heard, Notification) or not isinstance(old, Elector):
         return None
-    *earlier, reply = votes
-    peers = running(view, Elector)
-    peer, other = peers.get(reply.sender), peers.get(reply.to)
-    if peer is None or other is None or {peer.state, other.state} != {State.LOOKING}:
+    if heard.state is not State.LOOKING or step.sender not in old.quorum.members:
         return None
-    is_repeated = any(
-        (sent.link, sent.message) == (reply.link, reply.message) for sent in earlier
-    )
-    is_alone = all(sent.step != reply.step for sent in earlier)
-    is_ignored = (
-        other.logical_clock < peer.logical_clock and reply.to not in peer.recvset
-    )
-    if not (is_repeated and is_alone and is_ignored):
-        return None
-    text = tr(
-        "I am in round {number}, so I ignore votes from earlier rounds.",
-        number=peer.logical_clock,
-    )
-    return Thought(reply.sender, text, topic="round")
+    if old.state is State.LEADING:
+        return tr("I am already the leader, so this vote comes too late.")
+    if old.state is not State.LOOKING:
+        return tr("I already have a leader, so this vote comes too late.")
+    number = new.logical_clock
+    if number > old.logical_clock:
+        return tr(
+            "This vote is from round {number}, so I join that round.", number=number
+        )
+    if heard.election_epoch < number and new.recvset == old.recvset:
+        return tr(
+            "I am in round {number}, so I ignore votes from earlier rounds.",
+            number=number,
+        )
+    return None
 
 
 def _ignores_old_welcome(view: View) -> Thought | None:

@@ -23,6 +23,9 @@ from consensus_lab.protocols.zab.application import (
     Total,
 )
 
+LONGEST_RESULT = 12
+"""A result with more characters than this does not fit on a token."""
+
 # -- connections and timers ------------------------------------------------------------
 
 shown(
@@ -330,9 +333,8 @@ def _response_label(response: m.Response) -> str:
 
 
 def _has_short_result(response: m.Response) -> bool:
-    """A recorded write is answered with its description, which is too long to show."""
     result = response.result
-    return isinstance(result, int) or (isinstance(result, str) and " " not in result)
+    return isinstance(result, int | str) and len(str(result)) <= LONGEST_RESULT
 
 
 def _response_token(response: m.Response) -> Chip:

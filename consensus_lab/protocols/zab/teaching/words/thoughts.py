@@ -6,6 +6,7 @@ from collections.abc import Mapping
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.facts import Arrival
 from consensus_lab.presentation.picture import Thought
 from consensus_lab.protocols.election.teaching.standings import vote_tally
 from consensus_lab.protocols.election.teaching.words.thoughts import (
@@ -14,22 +15,65 @@ from consensus_lab.protocols.election.teaching.words.thoughts import (
     unconfirmed_report,
 )
 from consensus_lab.protocols.reading import running
-from consensus_lab.protocols.zab.messages import ReadRequest
+from consensus_lab.protocols.zab.messages import (
+    ACK,
+    TRUNC,
+    ReadRequest,
+    ZabState,
+)
 from consensus_lab.protocols.zab.peer import Peer
+from consensus_lab.protocols.zab.teaching.logs import lacking_writes
 from consensus_lab.protocols.zab.teaching.standings import has_only_elected
 
 Peers = Mapping[Address, Peer]
+
+
+def reaction(step: Arrival) -> str | None:
+    """What a server thinks of its own ACK, or of an order that it does not obey."""
+    peer = step.new
+    if not isinstance(peer, Peer):
+        return None
+    match step.message:
+        case ACK(zxid) if step.sender == step.to and zxid in step.old.outstanding:
+            return tr(
+                "Write {zxid} is on my own disk, so I count myself.", zxid=str(zxid)
+            )
+        case TRUNC(zxid) if (
+            peer.leader == step.sender and zxid < peer.history.last_logged
+        ):
+            return tr(
+                "I am told to delete the writes after {zxid}, but I keep them.",
+                zxid=str(zxid),
+            )
+    return None
 
 
 def thought_in(view: View) -> Thought | None:
     """The one thought of a board."""
     peers = running(view, Peer)
     return (
-        _why_it_gives_up(view, peers)
+        _why_it_rejects(view, peers)
+        or _why_it_gives_up(view, peers)
         or _thought_of_a_winner(peers)
         or _thought_of_a_voter(peers)
         or _why_it_waits(peers)
     )
+
+
+def _why_it_rejects(view: View, peers: Peers) -> Thought | None:
+    """Why a new leader has lost a server that had accepted its epoch."""
+    for me, leader in peers.items():
+        is_counting = leader.epoch_chosen and leader.zab_state is ZabState.DISCOVERY
+        if not is_counting or type(leader) is not Peer:  # A subclass may reject nobody.
+            continue
+        lacking = lacking_writes(view, leader)
+        for peer in peers.values():
+            has_left = peer.accepted_epoch == leader.epoch and peer.leader is None
+            if has_left and peer.history.last_logged in lacking:
+                return Thought(
+                    me, tr("I reject any server whose log is ahead of mine.")
+                )
+    return None
 
 
 def _why_it_gives_up(view: View, peers: Peers) -> Thought | None:
