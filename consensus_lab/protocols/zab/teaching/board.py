@@ -246,7 +246,7 @@ def _logs(
         phases=phases_of(view),
         thought=thoughts.thought_in(view),
         details=frozenset({"window", RIVALS, *simulated_names}),
-        lingering=election.OLD_VOTES,
+        lingering=election.OLD_VOTES | {m.Closed.__name__},
         reworded=reworded,
     )
     truncation = _truncation(view)

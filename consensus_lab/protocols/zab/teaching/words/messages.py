@@ -77,7 +77,8 @@ shown(
 
 def _leaderinfo_speech(info: m.LEADERINFO) -> str:
     return tr(
-        "My epoch is {epoch}. Promise to ignore older leaders.", epoch=info.zxid.epoch
+        "I propose epoch {epoch}. Promise to ignore older leaders.",
+        epoch=info.zxid.epoch,
     )
 
 
