@@ -42,12 +42,12 @@ def test_a_box_has_settled_only_in_the_round_in_which_it_becomes_solid():
 
 
 def test_a_cell_that_was_only_hidden_from_a_proposer_is_not_new():
-    deck = deck_of(load_scenario("paxos/storm").perform())
-    assert deck.scene(38).board.body.title == "what p2 knows"
-    cells = deck.scene(39).board.body.cells
+    deck = deck_of(load_scenario("paxos/value-adopted").perform())
+    assert deck.scene(9).board.body.title == "what p2 knows"
+    cells = deck.scene(10).board.body.cells
     assert {(row, ballot.proposer, chip.text) for (row, ballot), chip in cells.items() if chip.new} == {
         ("a1", "p2", "red"),
-        ("a3", "p2", "red"),
+        ("a2", "p2", "red"),
     }
 
 

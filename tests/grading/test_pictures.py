@@ -80,8 +80,16 @@ def test_the_lower_picture_keeps_every_mark_and_every_change(early_vote):
 
 def test_the_picture_of_a_proposer_has_the_promise_and_the_last_vote_of_each_acceptor(tmp_path):
     drawn = picture("03", "the first instead of max(told", tmp_path)
-    assert row(drawn.yours, "a1") == [("promised 2.p1", "plain"), ("voted blue in 1.p1", "hollow")]
-    assert row(drawn.yours, "a2") == [("promised 2.p1", "plain"), ("voted red in 1.p2", "hollow")]
+    assert row(drawn.yours, "a1") == [
+        ("promised 2.p1", "plain"),
+        ("last vote", "plain"),
+        ("blue in ballot 1.p1", "hollow"),
+    ]
+    assert row(drawn.yours, "a2") == [
+        ("promised 2.p1", "plain"),
+        ("last vote", "plain"),
+        ("red in ballot 1.p2", "hollow"),
+    ]
     assert "promises" not in drawn.labels
 
 
