@@ -257,6 +257,8 @@ def _no_quorum(world: World, goals: Sequence[Invariant]) -> list[str]:
         nodes_without_quorum = [
             node for node, quorums in quorums_by_node.items() if node in side and not _is_reached(quorums, side)
         ]
+        if _has_quorum_of_other_members(side, nodes_without_quorum, quorums_by_node):
+            continue
         if nodes_without_quorum and (goals or affected.intersection(nodes_without_quorum)):
             quorums = chain.from_iterable(quorums_by_node[node] for node in nodes_without_quorum)
             return [
@@ -264,6 +266,15 @@ def _no_quorum(world: World, goals: Sequence[Invariant]) -> list[str]:
                 tr("Nothing new can get a quorum there without a repair."),
             ]
     return []
+
+
+def _has_quorum_of_other_members(
+    side: Side, lacking: Sequence[Address], quorums_by_node: dict[Address, list[Quorum]]
+) -> bool:
+    """During a change of membership, a side may be a quorum for some of its nodes, although it is none for others."""
+    their_members = {quorum.members for node in lacking for quorum in quorums_by_node[node]}
+    quorums = chain.from_iterable(quorums_by_node.get(node, ()) for node in side)
+    return _is_reached((quorum for quorum in quorums if quorum.members not in their_members), side)
 
 
 def _groups_without_majority(world: World) -> list[str]:

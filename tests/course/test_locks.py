@@ -3,7 +3,7 @@
 import pytest
 
 from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.zookeeper.teaching.board.reading import ZooKeeperWorld, server_of
+from consensus_lab.zookeeper.teaching.observed.reading import ZooKeeperWorld, server_of
 from consensus_lab.zookeeper.teaching.widgets.recipes import events_in, line_of_clients, lock_line
 from tests.course.recipe_pages import LANGUAGES, assert_says, printed_by_example
 

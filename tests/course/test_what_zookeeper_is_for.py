@@ -2,7 +2,7 @@
 
 import pytest
 
-from consensus_lab.zookeeper.teaching.board.reading import server_of
+from consensus_lab.zookeeper.teaching.observed.reading import server_of
 from consensus_lab.zookeeper.teaching.widgets.ensemble import OBSERVERS, after_a_write, servers_with_the_write
 from consensus_lab.zookeeper.teaching.widgets.recipes import workers_after
 from tests.course.printed_examples import check_examples

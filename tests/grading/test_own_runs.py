@@ -27,7 +27,7 @@ from consensus_lab.steps.own_rules import own_board, own_boards, own_command, pa
 from consensus_lab.tui.app import SteppingApp
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.screens.failure import FailureScreen
-from consensus_lab.zookeeper.teaching.board.reading import server_of
+from consensus_lab.zookeeper.teaching.observed.reading import server_of
 from tests.grading.failures import wrong_rules
 
 pytestmark = pytest.mark.long

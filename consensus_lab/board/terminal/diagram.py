@@ -75,7 +75,7 @@ class DiagramPlan:
         reserved = self.strip_height + below
         if reserved + sum(heights) + sum(gaps) + count <= room:
             gaps = [gap + 1 for gap in gaps]
-        while reserved + sum(heights) + sum(gaps) > room and max(heights) > 4:
+        while reserved + sum(heights) + sum(gaps) > room and max(heights) > 3:
             heights[heights.index(max(heights))] -= 1
 
         spare = max(room - reserved - sum(heights) - sum(gaps), 0)

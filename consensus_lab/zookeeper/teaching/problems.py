@@ -23,9 +23,9 @@ from consensus_lab.problems.problem import (
 )
 from consensus_lab.zookeeper.client import ZooKeeper, enter
 from consensus_lab.zookeeper.recipes.locks import ReadLock, WriteLock
-from consensus_lab.zookeeper.teaching.board.watches import NAMES
 from consensus_lab.zookeeper.teaching.simulation.messages import Event, Refused, Reply
 from consensus_lab.zookeeper.teaching.simulation.wire import frame_of_request
+from consensus_lab.zookeeper.teaching.words.messages import NAMES
 
 PATH = re.compile(r"/[\w/-]*")
 VERSION = re.compile(r"version=(-?\d)")

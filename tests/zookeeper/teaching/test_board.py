@@ -12,7 +12,7 @@ from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.zookeeper.client.send_thread import SendThread
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.teaching.board import BOARDS
-from consensus_lab.zookeeper.teaching.board.reading import server_of
+from consensus_lab.zookeeper.teaching.observed.reading import server_of
 from consensus_lab.zookeeper.teaching.simulation import cast
 
 STORIES = [story for story in scenario_files() if story.startswith("zookeeper/")]

@@ -12,7 +12,7 @@ from consensus_lab.site.sources import BuildFailed
 from consensus_lab.site.widgets.figures import positions_of
 from consensus_lab.tui.request.figure import Figure, FigureApp, Setting
 from consensus_lab.zookeeper.commands import INSIDE_FIGURES, command
-from consensus_lab.zookeeper.teaching.board.reading import ZooKeeperWorld
+from consensus_lab.zookeeper.teaching.observed.reading import ZooKeeperWorld
 from consensus_lab.zookeeper.teaching.requests.journeys import example
 from consensus_lab.zookeeper.teaching.widgets import disk
 from consensus_lab.zookeeper.teaching.widgets.chains import three_chains

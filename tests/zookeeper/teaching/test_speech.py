@@ -22,7 +22,10 @@ def test_every_request_has_a_token_and_speech(kind):
 @pytest.mark.parametrize(
     ("message", "said"),
     [
-        (m.Exists("/lock/c1__lock__0000000003", watch=True), "Does /lock/…003 exist? Tell me when that changes."),
+        (
+            m.Exists("/lock/c1__lock__0000000003", watch=True),
+            "Does /lock/c1__lock__…003 exist? Tell me when that changes.",
+        ),
         (m.SetData("/a", b"x", version=2), "Write 'x' to /a, if it has version 2."),
         (m.Reply(("OK", "BADVERSION")), "I did none of it: the version does not match."),
         (m.Reply(("a", "b")), "Here is the list: a, b"),
@@ -43,3 +46,12 @@ def test_the_holder_of_a_lock_stands_out_and_the_others_know_their_places():
 def test_a_holder_whose_session_has_ended_is_drawn_as_a_failure():
     tones = [board.standings["c1"].tone for board in boards_of("fencing") if board.standings["c1"].rank == "leader"]
     assert (tones[0], tones[-1]) == ("green", "red")
+
+
+def test_a_client_says_why_it_becomes_the_master_and_why_it_stops():
+    deck = deck_of(load_scenario("zookeeper/master-lost").perform())
+    bubbles = [deck.scene(at).bubble for at in range(deck.last + 1)]
+    thoughts = [
+        (bubble.speaker, bubble.text.partition(", so ")[2]) for bubble in bubbles if bubble and bubble.is_thought
+    ]
+    assert thoughts == [("c1", "I am the master."), ("c1", "I stop acting as master."), ("c2", "I am the master.")]

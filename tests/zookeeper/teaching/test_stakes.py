@@ -6,9 +6,9 @@ import pytest
 
 from consensus_lab.board.deck import deck_of
 from consensus_lab.scenarios.scenario import from_text, load_scenario
-from consensus_lab.zookeeper.teaching.board.answers import answered_calls
-from consensus_lab.zookeeper.teaching.board.reading import ZooKeeperWorld
 from consensus_lab.zookeeper.teaching.board.stakes import stakes_of
+from consensus_lab.zookeeper.teaching.observed.answers import answered_calls
+from consensus_lab.zookeeper.teaching.observed.reading import ZooKeeperWorld
 
 
 @cache

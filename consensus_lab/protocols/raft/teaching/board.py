@@ -33,12 +33,13 @@ from consensus_lab.protocols.raft.invariants import leaders
 from consensus_lab.protocols.raft.reads import ReadIndexServer
 from consensus_lab.protocols.raft.server import Server
 from consensus_lab.protocols.raft.surroundings import compacted, entries_of
+from consensus_lab.protocols.raft.teaching import stakes
 from consensus_lab.protocols.raft.teaching.stakes import (
     committed_entries,
     repair_facts,
     with_stakes,
 )
-from consensus_lab.protocols.raft.teaching.words import captions
+from consensus_lab.protocols.raft.teaching.words import captions, thoughts
 from consensus_lab.protocols.raft.teaching.words.messages import (
     name_of_entry,
     short_name,
@@ -59,7 +60,15 @@ MATCH = (1, 1)
 TIMER = (1, 2)
 
 DETAILS = frozenset(
-    {"next", "match", "commit-index", "past-vote", "past-copies", "repairs"}
+    {
+        "next",
+        "match",
+        "commit-index",
+        "past-vote",
+        "past-copies",
+        "repairs",
+        "snapshots",
+    }
 )
 """The topics that a free board shows only on request.
 
@@ -123,7 +132,7 @@ def board(
         _note(servers, leader) if leader else Chip(),
         legend,
         standings=standings,
-        thought=_doubt_about_old_entry(leader) if leader else None,
+        thought=_thought(leader) if leader else None,
         details=details,
     )
 
@@ -145,6 +154,8 @@ def phase(message: object) -> str | None:
 
 BOARDS = {"state": board, "logs": logs}
 WORDING = captions.WORDING
+reaction = thoughts.reaction
+plain_witness = stakes.plain_witness
 say = WORDING.say  # the text of a whole round, for a user's board to build on
 
 
@@ -485,6 +496,14 @@ def _confirmations_in_words(tally: Tally, what: str, verdict: str) -> str:
     return tr("{what}: {count}", what=what, count=words) if what else words
 
 
+def _thought(leader: Server) -> Thought | None:
+    index = compacted(leader)
+    if index and index == leader.last_log_index:
+        text = "To save space, a snapshot replaces my log up to index {index}."
+        return Thought(leader.me, tr(text, index=index), topic="snapshots")
+    return _doubt_about_old_entry(leader)
+
+
 def _doubt_about_old_entry(leader: Server) -> Thought | None:
     """Why a leader does not commit its last entry, although a majority has it."""
     index = leader.last_log_index
@@ -511,10 +530,7 @@ def _note(servers: list[Server], leader: Server) -> Chip:
         and server.last_log_index < leader.match_index.get(server.me, 0)
     )
     if forgetful:
-        text = (
-            "{who} {who:has|have} lost entries that {who:it|they} had confirmed. "
-            "Raft does not tolerate that."
-        )
-        return Chip(tr(text, who=forgetful), "red")
+        text = "{leader} counts on entries that {who} {who:does|do} not have."
+        return Chip(tr(text, leader=leader.me, who=forgetful), "red")
     text = "{who} sends entries from next on, and knows of copies up to match"
     return Chip(tr(text, who=leader.me), "grey")

@@ -8,9 +8,11 @@ from consensus_lab.kernel import View
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Chip
 from consensus_lab.protocols.raft import messages as m
+from consensus_lab.protocols.raft.invariants import announced, leaders
 from consensus_lab.protocols.raft.server import Server
 from consensus_lab.protocols.raft.surroundings import entries_of
 from consensus_lab.protocols.raft.teaching.words.messages import short_name
+from consensus_lab.protocols.replicated_log.invariants import Deliveries
 
 
 def committed_entries(view: View) -> dict[int, m.Entry]:
@@ -47,9 +49,45 @@ def with_stakes(
 def _conflicting(box: Chip, name: str, committed_name: str) -> Chip:
     """Mark a box that stands in the place of a committed entry."""
     if name and committed_name and name != committed_name:
-        text = tr("{own} not {other}", own=name, other=committed_name)
+        text = tr("{own} (lacks {other})", own=name, other=committed_name)
         return box._replace(text=text, tone="red")
     return box._replace(tone="red", label=tr("conflict"), label_topic="")
+
+
+def plain_witness(view: View, invariant_name: str) -> str:
+    """Say how an invariant is violated, and name entries as their boxes do."""
+    if invariant_name == "LeaderCompleteness":
+        return _lost_entry(view)
+    if invariant_name == "StateMachineSafety":
+        return _disagreement(view)
+    return ""
+
+
+def _lost_entry(view: View) -> str:
+    for leader, election in leaders(view):
+        terms = dict(enumerate(election.terms, election.compacted + 1))
+        for committer, commit in announced(view, m.Committed):
+            is_owed = commit.term < election.term and commit.index > election.compacted
+            if not is_owed or terms.get(commit.index) == commit.entry.term:
+                continue
+            name = short_name(commit.entry, commit.index)
+            if name:
+                text = "{leader} was elected without {what}, which was committed"
+                return tr(text, leader=leader, what=name)
+            text = "{leader} was elected without {other}'s committed entry {index}"
+            return tr(text, leader=leader, other=committer, index=commit.index)
+    return ""
+
+
+def _disagreement(view: View) -> str:
+    conflict = Deliveries(view.decisions).conflict
+    if conflict is None:
+        return ""
+    index, first, second = conflict
+    if first.server == second.server:
+        return ""
+    text = "{one} and {other} applied different entries at index {index}"
+    return tr(text, one=first.server, other=second.server, index=index)
 
 
 def repair_facts(server: Server, leader: Server) -> Iterator[Chip]:

@@ -1,9 +1,8 @@
 """The boards of ZooKeeper, and the sentences below them.
 
-Each board shows one part of the real server or the real client, and works for every run with one server. `reading`,
-`received_calls` and `locks` look up what the boards need in a simulated world. `words.captions` makes the sentence
-of a round, mostly from the events that the server and the clients have reported, and `words.messages` says what each
-message means. An ensemble has its own board, `ensemble`.
+Each board shows one part of the real server or the real client, and works for every run with one server.
+`words.captions` makes the sentence of a round, mostly from the events that the server and the clients have reported,
+and `words.messages` says what each message means. An ensemble has its own board, `ensemble`.
 """
 
 from consensus_lab.zookeeper.teaching.board.buckets import sessions_or_buckets_board
@@ -11,6 +10,7 @@ from consensus_lab.zookeeper.teaching.board.client import client_board
 from consensus_lab.zookeeper.teaching.board.disk import files_board
 from consensus_lab.zookeeper.teaching.board.packet_bytes import packet_board
 from consensus_lab.zookeeper.teaching.board.server import processors_board
+from consensus_lab.zookeeper.teaching.board.stakes import plain_witness
 from consensus_lab.zookeeper.teaching.board.tree import tree_board
 from consensus_lab.zookeeper.teaching.board.watches import watches_board
 from consensus_lab.zookeeper.teaching.words import messages as speech
@@ -26,4 +26,4 @@ BOARDS = {
     "watches": watches_board,
 }
 
-__all__ = ["BOARDS", "WORDING", "phase", "say", "speech"]
+__all__ = ["BOARDS", "WORDING", "phase", "plain_witness", "say", "speech"]

@@ -7,8 +7,8 @@ from math import ceil
 from consensus_lab.kernel import View
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Board, Chip, Diagram, Occupant, Standing, Station, Timeline, tone_number
-from consensus_lab.zookeeper.teaching.board.reading import ZooKeeperWorld, configured_server, connection_chip
 from consensus_lab.zookeeper.teaching.board.sessions import sessions_board
+from consensus_lab.zookeeper.teaching.observed.reading import ZooKeeperWorld, configured_server, connection_chip
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from consensus_lab.zookeeper.teaching.simulation.live_server import NOBODY

@@ -6,7 +6,7 @@ from consensus_lab.kernel import View
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Board, Chip, Diagram, Occupant, Pipe, Station
 from consensus_lab.zookeeper.client.states import EventType, KeeperState
-from consensus_lab.zookeeper.teaching.board.reading import Client, ZooKeeperWorld, connection_chip, operation_name
+from consensus_lab.zookeeper.teaching.observed.reading import Client, ZooKeeperWorld, connection_chip, operation_name
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from consensus_lab.zookeeper.teaching.simulation.events import StateChanged

@@ -18,7 +18,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Board, Brace, Chip, Column, Grid, tone_number
 from consensus_lab.zookeeper.core.txn_log_format import zxid_of
 from consensus_lab.zookeeper.core.txns import decode_txn
-from consensus_lab.zookeeper.teaching.board.reading import ZooKeeperWorld, configured_server, operation_name, quoted
+from consensus_lab.zookeeper.teaching.observed.reading import ZooKeeperWorld, configured_server, operation_name, quoted
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from consensus_lab.zookeeper.teaching.simulation.messages import Logged, Saved
 from consensus_lab.zookeeper.wire.opcodes import OpCode

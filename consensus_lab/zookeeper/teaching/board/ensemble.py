@@ -18,7 +18,7 @@ from consensus_lab.protocols.zab.messages import REVALIDATE, Tick
 from consensus_lab.protocols.zab.teaching import board as zab
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.quorum.messages import Requests
-from consensus_lab.zookeeper.teaching.board.reading import client_names, connection_chip, quoted
+from consensus_lab.zookeeper.teaching.observed.reading import client_names, connection_chip, quoted
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.client_process import ZooKeeperClient
 from consensus_lab.zookeeper.teaching.simulation.ensemble import connection_number

@@ -13,7 +13,7 @@ from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Board, Bytes, Field, Tone
 from consensus_lab.zookeeper.client.states import EVENT_TYPES, KeeperState
-from consensus_lab.zookeeper.teaching.board.reading import ZooKeeperWorld, operation_name, quoted
+from consensus_lab.zookeeper.teaching.observed.reading import ZooKeeperWorld, operation_name, quoted
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation import wire
 from consensus_lab.zookeeper.teaching.simulation.events import StateChanged

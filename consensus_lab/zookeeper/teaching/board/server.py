@@ -8,8 +8,8 @@ from consensus_lab.kernel import View
 from consensus_lab.language.sentences import counted, tr
 from consensus_lab.presentation.picture import Board, Chip, Diagram, Occupant, Pipe, Station
 from consensus_lab.zookeeper.core.txns import decode_txn
-from consensus_lab.zookeeper.teaching.board.reading import RECENT, ZooKeeperWorld, operation_name, saved_by_server
-from consensus_lab.zookeeper.teaching.board.received_calls import ReceivedCall, calls_in
+from consensus_lab.zookeeper.teaching.observed.reading import RECENT, ZooKeeperWorld, operation_name, saved_by_server
+from consensus_lab.zookeeper.teaching.observed.received_calls import ReceivedCall, calls_in
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from consensus_lab.zookeeper.teaching.simulation.wire import request_record

@@ -12,10 +12,10 @@ from math import ceil
 
 from consensus_lab.kernel import View
 from consensus_lab.language.sentences import counted, tr
-from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Standing, not_on_disk
+from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Standing, Thought, not_on_disk
 from consensus_lab.zookeeper.client.states import KeeperState
-from consensus_lab.zookeeper.teaching.board.reading import Client, ZooKeeperWorld, connection_chip, saved_by_server
 from consensus_lab.zookeeper.teaching.board.stakes import stake
+from consensus_lab.zookeeper.teaching.observed.reading import Client, ZooKeeperWorld, connection_chip, saved_by_server
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from consensus_lab.zookeeper.teaching.simulation.events import Cause, StateChanged
@@ -58,7 +58,9 @@ def sessions_board(view: View) -> Board:
     badges = {client.name: connection_chip(client.state) for client in world.clients}
     badges[SERVER] = Chip(tr("at {seconds} s", seconds=f"{world.now:.1f}"))
     grid = Grid(tuple(client.name for client in world.clients), columns, cells)
-    return Board(badges, grid, _note(world, deadlines), standings=standings)
+    thoughts = [*map(_thought_about_expiry, world.clients), *map(thought_about_silence, world.clients)]
+    thought = next(filter(None, thoughts), None)
+    return Board(badges, grid, _note(world, deadlines), standings=standings, thought=thought)
 
 
 def deadlines_of(world: ZooKeeperWorld) -> Deadlines:
@@ -90,6 +92,19 @@ def silence_noticed_by(client: Client) -> list[Chip]:
             if isinstance(event, StateChanged):
                 return [Chip(tr("zk is silent"), "amber")] if event.cause is Cause.SILENCE else []
     return []
+
+
+def thought_about_silence(client: Client) -> Thought | None:
+    if not silence_noticed_by(client):
+        return None
+    return Thought(client.name, tr("zk has been silent for too long, so I try a new connection."))
+
+
+def _thought_about_expiry(client: Client) -> Thought | None:
+    server = client.world.server_process
+    if server is None or server.expires_at_will or not _is_unaware_of_expiry(client):
+        return None
+    return Thought(SERVER, tr("I heard nothing from {node} for too long, so its session is over.", node=client.name))
 
 
 def _is_unaware_of_expiry(client: Client) -> bool:

@@ -8,13 +8,14 @@ from __future__ import annotations
 from collections import Counter
 from itertools import pairwise
 
+from consensus_lab.kernel import View
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Chip
 from consensus_lab.zookeeper.client.states import EventType
-from consensus_lab.zookeeper.teaching.board import locks
-from consensus_lab.zookeeper.teaching.board.answers import Copy, answered_calls, copies_in, current_copy
-from consensus_lab.zookeeper.teaching.board.reading import Client
-from consensus_lab.zookeeper.teaching.board.received_calls import calls_in
+from consensus_lab.zookeeper.teaching.observed import locks
+from consensus_lab.zookeeper.teaching.observed.answers import Copy, answered_calls, copies_in, current_copy
+from consensus_lab.zookeeper.teaching.observed.reading import Client
+from consensus_lab.zookeeper.teaching.observed.received_calls import calls_in
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.events import CallsLost, WatchesRestored, WatchFired
 
@@ -34,6 +35,11 @@ def stakes_of(client: Client) -> list[Chip]:
     if client.has_recipe:
         return _unconfirmed_node(client) or _herd_effect(client)
     return _unconfirmed_node(client) or _lost_update(client) or _stale_copy(client) or _lost_race(client)
+
+
+def plain_witness(view: View, invariant_name: str) -> str:
+    """Describe a stale write without the numbers of the locks, which a story has not shown yet."""
+    return tr("an old holder of the lock overwrote newer data") if invariant_name == "FENCED" else ""
 
 
 # -- data --------------------------------------------------------------------------------------------------------------

@@ -8,12 +8,15 @@ from math import ceil
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Board, Chip, Item, Path, Standing, Tree, Watch, not_on_disk
+from consensus_lab.presentation.picture import Board, Chip, Item, Path, Standing, Thought, Tree, Watch, not_on_disk
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS
-from consensus_lab.zookeeper.teaching.board import locks
-from consensus_lab.zookeeper.teaching.board.answers import answered_calls, current_copy
-from consensus_lab.zookeeper.teaching.board.reading import (
+from consensus_lab.zookeeper.recipes.queues import Queue
+from consensus_lab.zookeeper.teaching.board.sessions import deadlines_of, silence_noticed_by, thought_about_silence
+from consensus_lab.zookeeper.teaching.board.stakes import STALE, WAKE_UPS, stake, stakes_of
+from consensus_lab.zookeeper.teaching.observed import locks
+from consensus_lab.zookeeper.teaching.observed.answers import answered_calls, current_copy
+from consensus_lab.zookeeper.teaching.observed.reading import (
     Client,
     ZooKeeperWorld,
     connection_chip,
@@ -21,16 +24,22 @@ from consensus_lab.zookeeper.teaching.board.reading import (
     reason,
     saved_by_server,
 )
-from consensus_lab.zookeeper.teaching.board.sessions import deadlines_of, silence_noticed_by
-from consensus_lab.zookeeper.teaching.board.stakes import STALE, WAKE_UPS, stake, stakes_of
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER, STORE
 from consensus_lab.zookeeper.teaching.simulation.events import CallsLost, WatchFired
 from consensus_lab.zookeeper.teaching.simulation.live_server import ServerView, Znode
 from consensus_lab.zookeeper.teaching.simulation.store_process import Store
-from consensus_lab.zookeeper.teaching.words.messages import is_list, is_receipt, unnumbered_write
+from consensus_lab.zookeeper.teaching.words.messages import (
+    QUEUE_ENTRY,
+    drawn_path,
+    is_list,
+    is_receipt,
+    unnumbered_write,
+)
 from consensus_lab.zookeeper.wire.paths import SPECIAL, parent_of
 
+UNUSED = "unused"
+"""The topic of the znodes that a run's recipe never touches."""
 MOST_NODES = 48
 """The number of znodes that are shown."""
 LONGEST_LIST = 12
@@ -66,7 +75,8 @@ def tree_board(view: View) -> Board:
         _legend(world, items),
         on_arrows=arrow_labels,
         standings=standings,
-        details=frozenset({"session", STALE, WAKE_UPS}),
+        details=frozenset({"session", STALE, UNUSED, WAKE_UPS}),
+        thought=_thought(world),
         reworded=reworded,
     )
 
@@ -116,6 +126,7 @@ def _key(path: str) -> Path:
 
 def _name(path: str) -> str:
     """The label of a node. A child of the root keeps its slash, and any other node shows only its last name."""
+    path = drawn_path(path)
     return path if path.count("/") == 1 else path.rpartition("/")[2]
 
 
@@ -128,12 +139,10 @@ def _item(world: ZooKeeperWorld, node: Znode) -> Item:
         chip = Chip(_name(node.path), "red", "hollow")
     else:
         chip = Chip(_name(node.path), "teal" if owner else "ink", "hollow")
+    if _is_unused_folder(world, node):
+        chip = chip._replace(topic=UNUSED)
 
-    details = []
-    if is_receipt(node.path):
-        details.append(tr("proof it was done"))
-    elif node.data:
-        details.append(quoted(node.data))
+    details = _content_in_words(node)
     # Version 0 is worth showing only if a client has just tried to write the node.
     if node.version or _has_recent_set_data(world, node.path):
         details.append(tr("version {version}", version=node.version))
@@ -150,6 +159,23 @@ def _item(world: ZooKeeperWorld, node: Znode) -> Item:
     elif owner:
         drawn_owner = owner
     return Item(chip, tr(", ").join(details), drawn_owner)
+
+
+def _content_in_words(node: Znode) -> list[str]:
+    """A node's data, or what the node means in its recipe, in a list of at most one."""
+    if is_receipt(node.path):
+        return [tr("proof it was done")]
+    if not QUEUE_ENTRY.search(node.path):
+        return [quoted(node.data)] if node.data else []
+    is_mark = parent_of(node.path).endswith("/taken")
+    return [tr("reserves that job") if is_mark else tr("job named {data}", data=quoted(node.data))]
+
+
+def _is_unused_folder(world: ZooKeeperWorld, node: Znode) -> bool:
+    """A run of the plain queue begins with two folders that only the locking queue needs."""
+    is_plain_queue = world.cast.parameters.get("recipe") is Queue
+    is_empty = not node.data and all(parent_of(other.path) != node.path for other in world.server.nodes)
+    return is_plain_queue and is_empty and node.path in ("/queue/entries", "/queue/taken")
 
 
 def _is_node_of_holder(client: Client, node: Znode) -> bool:
@@ -466,6 +492,34 @@ def _store_facts(world: ZooKeeperWorld, store: Store) -> tuple[Chip, ...]:
     if store.overwritten:
         return (stake(tr("newer data is lost")),)
     return (Chip(tr("rejects the write"), "red"),) if _is_store_rejecting(world) else ()
+
+
+def _thought(world: ZooKeeperWorld) -> Thought | None:
+    """Why a client has just taken a lock, or else why one has given up its connection."""
+    clients = [client for client in world.clients if client.is_up]
+    for client in filter(_has_just_found_itself_first, clients):
+        held_locks = locks.held_by(client)
+        if locks.is_election(held_locks):
+            return Thought(client.name, tr("My node has the lowest number in the list, so I am the master."))
+        if held_locks:
+            return Thought(client.name, tr("My node has the lowest number in the list, so the lock is mine."))
+    for client in filter(silence_noticed_by, clients):
+        if _has_stepped_down(client):
+            return Thought(client.name, tr("zk has been silent for too long, so I stop acting as master."))
+        return thought_about_silence(client)
+    return None
+
+
+def _has_just_found_itself_first(client: Client) -> bool:
+    """Whether a client's last answer is a list in which its node comes first, and the server is still listing."""
+    requests = [entry.received.message for entry in client.world.server_history(most=1)]
+    if not any(isinstance(request, m.GetChildren) for request in requests):
+        return False
+    match answered_calls(client)[-1:]:
+        case [(m.GetChildren(path=lock), m.Reply(names))] if names and not any(locks.READER in name for name in names):
+            first = min(map(str, names), key=lambda name: name[-DIGITS:])
+            return _place_in_line(client) == 1 and f"{lock}/{first}" in client.ephemeral_paths()
+    return False
 
 
 # -- the note below the tree -------------------------------------------------------------------------------------------

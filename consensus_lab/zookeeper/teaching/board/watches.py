@@ -5,22 +5,20 @@ from __future__ import annotations
 from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Board, Chip, Item, Path, Standing, Tree
-from consensus_lab.zookeeper.client.states import EVENT_TYPES, KeeperState
-from consensus_lab.zookeeper.teaching.board.reading import Client, ZooKeeperWorld, connection_chip, quoted
-from consensus_lab.zookeeper.teaching.board.received_calls import calls_in
+from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.teaching.board.stakes import missed_nodes
+from consensus_lab.zookeeper.teaching.observed.reading import Client, ZooKeeperWorld, connection_chip, quoted
+from consensus_lab.zookeeper.teaching.observed.received_calls import calls_in
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from consensus_lab.zookeeper.teaching.simulation.events import WatchFired
 from consensus_lab.zookeeper.teaching.simulation.live_client import split_watch
 from consensus_lab.zookeeper.teaching.simulation.live_server import ServerView
-from consensus_lab.zookeeper.wire.opcodes import EventType
+from consensus_lab.zookeeper.teaching.words.messages import NAMES
 
 LATEST_WRITES = 5
 LATEST_EVENTS = 3
 LONGEST_TABLE = 12
-NAMES = {event_type.name: EventType(number).name for number, event_type in EVENT_TYPES.items()}
-"""Apache's name for each type of notification, by our client's name for it. For example, CREATED is NodeCreated."""
 
 Lines = list[tuple[str, Item]]
 """The lines below one heading. Each has a key, by which it is sorted and recognized in the next round."""
@@ -95,7 +93,7 @@ def _server_table(server: ServerView) -> Lines:
     """The path of each watch that the server remembers, and the client that it will notify."""
     lines = []
     for path, client in server.data_watches[:LONGEST_TABLE]:
-        item = Item(Chip(path, "teal", "hollow"), tr("data: tell {node}", node=client))
+        item = Item(Chip(path, "teal", "hollow"), tr("on a change, tell {node}", node=client))
         lines.append((f"{path} data {client}", item))
     for path, client in server.child_watches[:LONGEST_TABLE]:
         item = Item(Chip(path, "teal", "hollow"), tr("children: tell {node}", node=client))

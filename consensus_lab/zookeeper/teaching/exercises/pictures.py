@@ -18,13 +18,13 @@ from consensus_lab.narrator.lines import Line, Weight
 from consensus_lab.presentation.comparison import Action, Comparison
 from consensus_lab.presentation.picture import Chip
 from consensus_lab.sim import Deliver, Submit, World
-from consensus_lab.zookeeper.teaching.board.reading import server_of
 from consensus_lab.zookeeper.teaching.exercises.recipes import demands
 from consensus_lab.zookeeper.teaching.exercises.recipes.game import Game
 from consensus_lab.zookeeper.teaching.exercises.recipes.run import RecipeCall
 from consensus_lab.zookeeper.teaching.exercises.recipes.workers.promises import DoesEachTask
 from consensus_lab.zookeeper.teaching.exercises.recipes.workers.retelling import weighed_for_picture
 from consensus_lab.zookeeper.teaching.exercises.zookeeper_run import brief, lines_of
+from consensus_lab.zookeeper.teaching.observed.reading import server_of
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from consensus_lab.zookeeper.teaching.simulation.live_server import ServerView, Znode
 from consensus_lab.zookeeper.teaching.simulation.messages import ANY_VERSION, Call, CheckVersion, Ended, Multi, SetData

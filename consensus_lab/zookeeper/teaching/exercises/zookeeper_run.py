@@ -18,8 +18,8 @@ from consensus_lab.narrator.events import happening, lost_in
 from consensus_lab.narrator.lines import Line, Weight, up_to_the_end
 from consensus_lab.sim import Deliver, Fire, Reset, Submit, Sync, World, WorldStep
 from consensus_lab.sim.moves import OfEnvelope
-from consensus_lab.zookeeper.teaching.board.reading import client_names, error_of, quoted, reason, server_of
-from consensus_lab.zookeeper.teaching.board.rounds import Round
+from consensus_lab.zookeeper.teaching.observed.reading import client_names, error_of, quoted, reason, server_of
+from consensus_lab.zookeeper.teaching.observed.rounds import Round
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from consensus_lab.zookeeper.teaching.simulation.client_process import ZooKeeperClient

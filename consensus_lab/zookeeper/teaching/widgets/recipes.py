@@ -18,8 +18,8 @@ from consensus_lab.zookeeper.recipes import locks
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS
 from consensus_lab.zookeeper.recipes.queues import NODES, LockingQueue, Queue
 from consensus_lab.zookeeper.teaching.board import BOARDS
-from consensus_lab.zookeeper.teaching.board.reading import ZooKeeperWorld, client_names, server_of
 from consensus_lab.zookeeper.teaching.board.tree import tree_board
+from consensus_lab.zookeeper.teaching.observed.reading import ZooKeeperWorld, client_names, server_of
 from consensus_lab.zookeeper.teaching.simulation import cast
 from consensus_lab.zookeeper.teaching.simulation.client_process import ZooKeeperClient
 from consensus_lab.zookeeper.teaching.simulation.messages import Create, GetData, Multi, SetData

@@ -12,7 +12,7 @@ from consensus_lab.presentation.picture import Board, Chip, Column, Grid
 from consensus_lab.site.widgets import Panel, Shown, widget
 from consensus_lab.site.widgets.runs import played
 from consensus_lab.zookeeper.client import KazooState, KeeperState, NodeExistsError, ZooKeeper
-from consensus_lab.zookeeper.teaching.board.reading import ZooKeeperWorld
+from consensus_lab.zookeeper.teaching.observed.reading import ZooKeeperWorld
 from consensus_lab.zookeeper.teaching.simulation.client_process import ZooKeeperClient
 
 NODE = "/web-1"

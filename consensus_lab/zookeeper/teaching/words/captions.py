@@ -12,13 +12,13 @@ from consensus_lab.kernel import CLIENT, Address, Disconnected, View
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import RESULT, USUAL, Event, Fact, Names, Wording, fact, told
 from consensus_lab.presentation.picture import QUIET
-from consensus_lab.zookeeper.teaching.board.reading import quoted, sorted_names
-from consensus_lab.zookeeper.teaching.board.rounds import Round
-from consensus_lab.zookeeper.teaching.board.watches import NAMES
+from consensus_lab.zookeeper.teaching.observed.reading import quoted, sorted_names
+from consensus_lab.zookeeper.teaching.observed.rounds import Round
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER, STORE
 from consensus_lab.zookeeper.teaching.simulation.events import ClientEvent
 from consensus_lab.zookeeper.teaching.words.client_captions import ClientNews, client_clauses, failed_call_clauses
+from consensus_lab.zookeeper.teaching.words.messages import NAMES
 from consensus_lab.zookeeper.teaching.words.request_captions import CallsOfRound, request_clauses
 from consensus_lab.zookeeper.teaching.words.server_captions import server_clauses, timeout_clauses
 

@@ -9,9 +9,9 @@ from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import Names
 from consensus_lab.zookeeper.client.states import KeeperState
-from consensus_lab.zookeeper.teaching.board import locks
-from consensus_lab.zookeeper.teaching.board.reading import Client, sorted_names
-from consensus_lab.zookeeper.teaching.board.rounds import Round
+from consensus_lab.zookeeper.teaching.observed import locks
+from consensus_lab.zookeeper.teaching.observed.reading import Client, sorted_names
+from consensus_lab.zookeeper.teaching.observed.rounds import Round
 from consensus_lab.zookeeper.teaching.simulation.events import (
     CallNeverSent,
     CallQueued,

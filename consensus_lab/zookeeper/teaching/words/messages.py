@@ -5,23 +5,30 @@ Importing this module attaches both to the classes of the messages.
 
 from __future__ import annotations
 
+import re
+
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.labels import shown
 from consensus_lab.presentation.picture import Chip
+from consensus_lab.zookeeper.client.states import EVENT_TYPES
 from consensus_lab.zookeeper.quorum.messages import Requests
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS
-from consensus_lab.zookeeper.teaching.board.locks import CONTENDER
-from consensus_lab.zookeeper.teaching.board.reading import error_of, quoted, reason
+from consensus_lab.zookeeper.teaching.observed.locks import CONTENDER
+from consensus_lab.zookeeper.teaching.observed.reading import error_of, quoted, reason
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.wire.errors import Code
-from consensus_lab.zookeeper.wire.opcodes import AddWatchMode, CreateMode
+from consensus_lab.zookeeper.wire.opcodes import AddWatchMode, CreateMode, EventType
 
+NAMES = {event_type.name: EventType(number).name for number, event_type in EVENT_TYPES.items()}
+"""Apache's name for each type of notification, by our client's name for it. For example, CREATED is NodeCreated."""
 MOST_NAMES = 3
 """A bubble counts the names in a longer list instead of reading them out."""
 MOST_STEPS = 3
 """A bubble counts the steps of a longer Multi instead of reading them out."""
 LONGEST_NAME = 12
 """A longer name of a node is shortened if it ends with a sequence number."""
+QUEUE_ENTRY = re.compile(r"(?<![^/])entry-\d{3}-\d{10}$")
+"""The last name in the path of a queue's element. It has a priority and a sequence number."""
 LONGEST_DATA = 8
 """A token has room for data of this many bytes."""
 
@@ -33,6 +40,16 @@ def short_path(path: str) -> str:
     if len(name) <= LONGEST_NAME or not number.isdigit():
         return path
     return f"{parent}{slash}…{int(number):03}"
+
+
+def drawn_path(path: str) -> str:
+    """A path as the tree draws it. The long names in locks and queues lose their middle: ``/lock/c1__lock__…003``."""
+    number = path[-DIGITS:]
+    if QUEUE_ENTRY.search(path):
+        return f"{path[:-DIGITS].removesuffix('100-')}…{int(number):03}"  # 100 is the default priority
+    if CONTENDER.search(path) and number.isdecimal():
+        return f"{path[:-DIGITS]}…{int(number):03}"
+    return path
 
 
 def is_receipt(path: str) -> bool:
@@ -54,7 +71,7 @@ def _connect_speech(request: m.Connect) -> str:
 
 
 def _create_speech(request: m.Create) -> str:
-    path = short_path(request.path)
+    path = drawn_path(request.path)
     match request.mode:
         case CreateMode.EPHEMERAL:
             return tr("Create {path}, for as long as my session lasts.", path=path)
@@ -70,7 +87,7 @@ def _parent(path: str) -> str:
 
 
 def _delete_speech(request: m.Delete) -> str:
-    path = short_path(request.path)
+    path = drawn_path(request.path)
     if request.version == m.ANY_VERSION:
         return tr("Delete {path}.", path=path)
     return tr("Delete {path}, if it has version {version}.", path=path, version=request.version)
@@ -83,7 +100,7 @@ def _set_data_token(request: m.SetData) -> Chip:
 
 
 def _set_data_speech(request: m.SetData) -> str:
-    path = short_path(request.path)
+    path = drawn_path(request.path)
     data = quoted(request.data)
     if request.version == m.ANY_VERSION:
         return tr("Write {data} to {path}.", data=data, path=path)
@@ -101,7 +118,7 @@ def _read_token(request: m.Read) -> Chip:
 
 
 def _read_speech(request: m.Read) -> str:
-    path = short_path(request.path)
+    path = drawn_path(request.path)
     if isinstance(request, m.Exists):
         question = tr("Does {path} exist?", path=path)
     elif isinstance(request, m.GetChildren):
@@ -126,7 +143,7 @@ def _multi_speech(request: m.Multi) -> str:
 
 
 def _step_of_multi(write: m.Create | m.Delete | m.SetData | m.CheckVersion) -> str:
-    path = short_path(write.path)
+    path = drawn_path(write.path)
     match write:
         case m.Create() if is_receipt(write.path):
             return tr("leave a receipt")
@@ -241,11 +258,11 @@ def _reply_speech(reply: m.Reply) -> str:
         case (bytes() as data, m.Stat(version)):
             return tr("The node holds {data}, version {version}.", data=quoted(data), version=version)
         case str() as path if path.startswith("/"):
-            return tr("Done: {path}", path=short_path(path))
+            return tr("Done: {path}", path=drawn_path(path))
         case ():
             return tr("The list is empty.")
         case (str() as name,) if CONTENDER.search(name) and "/" not in name:
-            return tr("When you asked, only {name} was in line.", name=name)
+            return tr("When you asked, only {name} was in line.", name=drawn_path(name))
         case tuple() as names if all(isinstance(name, str) and "/" not in name for name in names):
             if len(names) > MOST_NAMES:
                 return tr("The list has {count} names.", count=len(names))
@@ -253,15 +270,20 @@ def _reply_speech(reply: m.Reply) -> str:
     return tr("Done.")
 
 
+def _event_token(event: m.Event) -> Chip:
+    is_about_children = event.type is EVENT_TYPES[EventType.NodeChildrenChanged]
+    return Chip(tr("list changed") if is_about_children else tr("wake up"), "amber")
+
+
 def _event_speech(event: m.Event) -> str:
-    change = tr(m.CHANGES[event.type], path=short_path(event.path))
+    change = tr(m.CHANGES[event.type], path=drawn_path(event.path))
     return tr("Your watch fires: {change}.", change=change)
 
 
 shown(m.Connected, token=_connected_token, speech=_connected_speech, is_always_drawn=True)
 shown(m.Reply, token=_reply_token, speech=_reply_speech, is_always_drawn=property(_tells_something))
 shown(m.Refused, token=_refusal_token, speech=_refusal_speech, is_always_drawn=True)
-shown(m.Event, token=lambda _: Chip(tr("wake up"), "amber"), speech=_event_speech, is_always_drawn=True)
+shown(m.Event, token=_event_token, speech=_event_speech, is_always_drawn=True)
 shown(m.Pong, token=lambda _: Chip(tr("ok")), speech=lambda _: tr("I hear you."))
 shown(m.HungUp, token=lambda _: Chip(tr("bye")), speech=lambda _: tr("I am closing our connection."))
 

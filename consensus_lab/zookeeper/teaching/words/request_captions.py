@@ -10,9 +10,9 @@ from collections.abc import Hashable, Iterator, Sequence
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import Names
-from consensus_lab.zookeeper.teaching.board.reading import RECENT, quoted, reason, sorted_names
-from consensus_lab.zookeeper.teaching.board.received_calls import ReceivedCall, calls_in
-from consensus_lab.zookeeper.teaching.board.rounds import Round
+from consensus_lab.zookeeper.teaching.observed.reading import RECENT, quoted, reason, sorted_names
+from consensus_lab.zookeeper.teaching.observed.received_calls import ReceivedCall, calls_in
+from consensus_lab.zookeeper.teaching.observed.rounds import Round
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from consensus_lab.zookeeper.wire.paths import parent_of

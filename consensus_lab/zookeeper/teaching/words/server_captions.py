@@ -12,8 +12,8 @@ from collections.abc import Iterator, Sequence
 from consensus_lab.kernel import Address, Disconnected
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import Names
-from consensus_lab.zookeeper.teaching.board.reading import sorted_names
-from consensus_lab.zookeeper.teaching.board.rounds import Round
+from consensus_lab.zookeeper.teaching.observed.reading import sorted_names
+from consensus_lab.zookeeper.teaching.observed.rounds import Round
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from consensus_lab.zookeeper.teaching.simulation.events import (

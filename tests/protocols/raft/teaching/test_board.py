@@ -228,9 +228,9 @@ def test_a_message_of_a_former_leader_is_told_as_such():
 
 def test_the_board_says_why_a_follower_with_a_lost_disk_stays_empty():
     deck = asked(WRITE, 4, "crash s1")
-    assert "lost" not in deck.scene(deck.last).board.note.text
+    assert "counts on" not in deck.scene(deck.last).board.note.text
     asked("wipe s1", "recover s1", 5, deck=deck)
-    assert "s1 has lost entries that it had confirmed" in deck.scene(deck.last).board.note.text
+    assert "counts on entries that s1 does not have" in deck.scene(deck.last).board.note.text
 
 
 def two_candidates():

@@ -30,7 +30,7 @@ def name_of_entry(entry: m.Entry, index: int) -> str:
     if entry.members:
         return tr("members")
     if entry.command is None:
-        return tr("empty")
+        return tr("start")
     is_initial = entry.command == f"{entry.term}.{index}".encode()
     return "" if is_initial else name_of(entry.command)
 
@@ -65,7 +65,7 @@ def _vote_request_speech(request: m.RequestVote) -> str:
 
 def _vote_speech(reply: m.RequestVoteReply) -> str:
     if reply.vote_granted:
-        return tr("You have my vote. I am in term {term}.", term=reply.term)
+        return tr("You have my vote for term {term}.", term=reply.term)
     return tr("You don't get my vote.")
 
 
@@ -148,7 +148,7 @@ def _entries_speech(request: m.AppendEntries) -> str:
         return tr("The members are now {members}.", members=" ".join(entry.members))
     if entry.command is None and entry.term == request.term:
         return tr(
-            "I start my term with an empty entry. Store it at index {index}.",
+            "Store an empty entry at index {index}, to mark the start of my term.",
             index=first,
         )
     if entry.command is None:

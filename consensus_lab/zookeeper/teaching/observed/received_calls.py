@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from consensus_lab.kernel import Address
-from consensus_lab.zookeeper.teaching.board.reading import error_of
+from consensus_lab.zookeeper.teaching.observed.reading import error_of
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.live_server import ServerEntry
 

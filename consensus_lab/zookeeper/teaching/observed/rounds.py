@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from consensus_lab.kernel import Address, View
 from consensus_lab.presentation.facts import Arrival, Delivery, Names
 from consensus_lab.zookeeper.client.states import KeeperState
-from consensus_lab.zookeeper.teaching.board.reading import Client, ZooKeeperWorld, sorted_names
+from consensus_lab.zookeeper.teaching.observed.reading import Client, ZooKeeperWorld, sorted_names
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from consensus_lab.zookeeper.teaching.simulation.events import ClientEvent, ServerEvent
 from consensus_lab.zookeeper.teaching.simulation.live_client import ClientEntry

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import NamedTuple
 
 from consensus_lab.zookeeper.client.states import KeeperState
-from consensus_lab.zookeeper.teaching.board.reading import Client, error_of
+from consensus_lab.zookeeper.teaching.observed.reading import Client, error_of
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 
 

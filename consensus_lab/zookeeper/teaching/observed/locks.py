@@ -15,7 +15,7 @@ from collections.abc import Iterable
 
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS
-from consensus_lab.zookeeper.teaching.board.reading import Client
+from consensus_lab.zookeeper.teaching.observed.reading import Client
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import STORE
 from consensus_lab.zookeeper.teaching.simulation.events import SessionExpired

@@ -1,0 +1,1 @@
+"""Looks up in a simulated world what the boards and their words need: clients, calls, locks and rounds."""

@@ -1,0 +1,29 @@
+"""A server says why it acts, and the lines below the picture agree with it."""
+
+import pytest
+
+from consensus_lab.board.deck import deck_of
+from consensus_lab.scenarios.scenario import load_scenario
+
+
+@pytest.mark.parametrize(
+    ("story", "at", "thinker", "words"),
+    [
+        ("election-restriction", 5, "s2", "s5's log is less up to date"),
+        ("disruptive-server", 6, "s5", "s1's term 1 is older"),
+        ("snapshot", 4, "s1", "a snapshot replaces my log up to index 3"),
+        ("check-quorum", 4, "s1", "No majority has answered"),
+        ("leader-stays", 4, "s1", "but I go on leading"),
+    ],
+)
+def test_a_server_gives_its_reason(story, at, thinker, words):
+    bubble = deck_of(load_scenario(f"raft/{story}").perform()).scene(at).bubble
+    assert (bubble.speaker, bubble.is_thought) == (thinker, True)
+    assert words in bubble.text
+
+
+def test_a_side_with_a_majority_of_its_new_members_is_not_called_stuck():
+    deck = deck_of(load_scenario("raft/membership-fix").perform())
+    scene = deck.slide(deck.last).scene
+    assert [verdict.has_quorum for verdict in scene.verdicts] == [True, True]
+    assert not scene.stuck
