@@ -52,7 +52,8 @@ for code in set(languages()) - {ENGLISH}:
     in_browser = sentences_in(code)
     result[code] = {}
     for english, text in translations(code).items():
-        is_label = len(english.split()) <= 2  # A generator may compute a label instead of quoting it.
+        # A generator may compute a label, and `translated` takes a violation apart into short phrases.
+        is_label = len(english.split()) <= 6
         if in_browser.get(english) != text and (english in in_browser or english in quoted or is_label):
             result[code][english] = text
 json.dump(result, sys.stdout, sort_keys=True)

@@ -470,14 +470,14 @@ def order_the_calls(rng: ProblemRandom) -> Problem | None:
         return None
     # A student who swaps a few calls at random should not hit a right order.
     example = "".join(_LETTERS[number - 1] for number in linearization)
-    if _is_nearly_sorted(example):
+    if _is_nearly_sorted(example) and not rng.is_warm_up:
         return None
 
     allowed_orders = list(filter(_keeps_real_time, permutations(calls)))
     right = [_spell(order, calls) for order in allowed_orders if _explains_reads(order)]
     if len(right) > MOST_RIGHT_SCHEDULES:
         return None
-    if any(_is_nearly_sorted(order) for order in right):
+    if any(_is_nearly_sorted(order) for order in right) and not rng.is_warm_up:
         return None
 
     by_beginning = _spell(calls, calls)

@@ -28,7 +28,7 @@ from consensus_lab.protocols.zab.messages import Connected
 from consensus_lab.protocols.zab.peer import Peer
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 
-LIBRARY = ("consensus_lab.protocols", "consensus_lab.kernel", "consensus_lab.zookeeper")
+LIBRARY = ("consensus_lab.protocols", "consensus_lab.kernel", "consensus_lab.zookeeper", "consensus_lab.old_versions")
 """The packages whose classes are not a user's."""
 
 MADE_BY_PYTHON = frozenset({
