@@ -32,7 +32,8 @@ def with_reaction(scene: Scene, steps: Sequence[tuple[World, WorldStep]], start:
     latest = {(arrival.sender, arrival.to, type(arrival.message)): arrival for arrival in arrivals}
     for arrival in latest.values():
         if arrival.sender == arrival.to:
-            is_main = has_one_actor and all(arrow.fate not in RECEIVED for arrow in arrows)
+            is_only_sender = {arrow.sender for arrow in arrows} == {arrival.to}
+            is_main = (has_one_actor or is_only_sender) and all(arrow.fate not in RECEIVED for arrow in arrows)
         else:
             is_main = _is_main_message(arrival, arrows)
         text = reaction(arrival) if is_main else None
