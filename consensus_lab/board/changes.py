@@ -83,8 +83,15 @@ def with_events(scene: Scene, before: World, noticed: Mapping[Address, str]) -> 
         if not event and not has_messages and _has_written(card, before):
             event = tr("saved to disk")
         cards.append(card._replace(event=event))
-    is_repaired = bool(before.network.cuts) and not scene.cuts
-    return replace(scene, cards=tuple(cards), event=tr("The network heals.") if is_repaired else "")
+    return replace(scene, cards=tuple(cards), event=_repair_in_words(scene, before))
+
+
+def _repair_in_words(scene: Scene, before: World) -> str:
+    """Say that the network, or a part of it, works again. Empty if nothing is repaired, or more is cut."""
+    cuts_before = {link for link, _ in before.network.cuts}
+    if not scene.cuts < cuts_before:
+        return ""
+    return tr("The network heals in part.") if scene.cuts else tr("The network heals.")
 
 
 def rows_with_saved_boxes(old: Board, new: Board) -> set[str]:

@@ -35,7 +35,7 @@ def without_leftovers(scene: Scene, *, is_narrated: bool) -> Scene:
 
 
 def _is_rest_of_wave(older: Arrow, wave: Sequence[Arrow]) -> bool:
-    alike = [arrow for arrow in wave if arrow.kind is older.kind]
+    alike = [arrow for arrow in wave if arrow.kind is older.kind and arrow.token.text == older.token.text]
     return any(arrow.to == older.to or (arrow.sender, arrow.label) == (older.sender, older.label) for arrow in alike)
 
 
