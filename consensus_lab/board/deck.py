@@ -668,7 +668,13 @@ class Deck:
 
     def headline(self, at: int) -> str:
         """The most important facts of a round's sentence, in one row of a small terminal wherever possible."""
-        return self._caption(at).headline
+        headline = self._caption(at).headline
+        # A partition of real servers has no round of its own, and a small window has no room for the narration.
+        before = self._splits_after(at - 1)
+        after = self._splits_after(at) if at == self.last else []
+        if after:
+            return joined([headline, _split_headline(after[-1])])
+        return joined([_split_headline(before[-1]), headline]) if before else headline
 
     def _caption(self, at: int) -> Caption:
         if at == 0:
@@ -754,6 +760,10 @@ def story_narration_of(performance: Performance) -> StoryNarration:
 
 def deck_of(performance: Performance) -> Deck:
     return Deck(performance.start, performance.trace, story_narration_of(performance))
+
+
+def _split_headline(narration: str) -> str:
+    return translated(narration) if narration == scenes.split_caption(()) else tr("The network splits.")
 
 
 def _broken_connections(steps: Sequence[WorldStep]) -> list[tuple[Address, Address]]:

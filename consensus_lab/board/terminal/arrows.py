@@ -69,6 +69,8 @@ def draw_messages(canvas: Canvas, stage: WiringSpace, scene: Scene, travel: floa
     if not stage.tears:
         _route_cuts(router, scene)
     _route_faint(router, scene, faint)
+    if faint and not _shows_whole(router, faint) and (stage.tears or not scene.drawn_cuts):
+        router = _with_stubs_last(canvas, stage, scene, arrows, faint) or router
 
     tokens = {}
     wires = [wire for net in router.nets for wire in net]
@@ -137,6 +139,26 @@ def _routed(canvas: Canvas, stage: WiringSpace, scene: Scene, arrows: list[Arrow
         router = Router(canvas, stage)
         attempts.append((router, _route_stubs(router, arrows, at_sender)))
     return min(attempts, key=lambda attempt: (len(attempt[1]), len(attempt[0].nets)))
+
+
+def _shows_whole(router: Router, arrows: list[Arrow]) -> bool:
+    """Whether each of these arrows has a way, with room for its whole token."""
+    whole = [wire.arrow for net in router.nets for wire in net if wire.token == token_text(wire.arrow)]
+    return all(arrow in whole for arrow in arrows)
+
+
+def _with_stubs_last(
+    canvas: Canvas, stage: WiringSpace, scene: Scene, bright: list[Arrow], faint: list[Arrow]
+) -> Router | None:
+    """Lay the faint trunks first, so that they go around a line from outside. None if that does not show all."""
+    if any(arrow.sender in stage.seats and arrow.to in stage.seats for arrow in bright):
+        return None
+    router = Router(canvas, stage)
+    _route_faint(router, scene, faint)
+    _route_stubs(router, bright, at_sender=False)
+    cells = [cell for net in router.nets for cell in {cell for wire in net for cell in wire.path}]
+    has_crossing = len(set(cells)) < len(cells)
+    return router if _shows_whole(router, [*bright, *faint]) and not has_crossing else None
 
 
 def _route_some(router: Router, scene: Scene, fans: list[Fan]) -> list[Arrow]:

@@ -12,6 +12,7 @@ in the end the cells scroll.
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from enum import IntEnum
 from typing import Any, NamedTuple
 
@@ -19,7 +20,7 @@ from consensus_lab.board.focus.words import MOST_LINES, SHORT_LINE
 from consensus_lab.board.slide import Arrow, Card, Frame, Scene, bars, in_order
 from consensus_lab.board.terminal.canvas import length_of
 from consensus_lab.board.terminal.feet import foot_lines
-from consensus_lab.board.terminal.nodes import as_written, box_width, natural_width, width_needed, with_role
+from consensus_lab.board.terminal.nodes import as_written, box_width, caption_of, leaner, natural_width, width_needed, with_role
 from consensus_lab.board.terminal.rows import Rows, Wing
 from consensus_lab.board.terminal.scrolling import Window, windows_of
 from consensus_lab.board.terminal.shapes import chip_width
@@ -33,6 +34,8 @@ FEWEST_FOR_WORDS = 9
 """Any node may crash or restart on a branch, and must then have room to say so."""
 USUAL_GUTTER = 18
 NARROW_CELL = 5
+STEADY_WORDS = 22
+"""The least width for the words of real servers. It holds "1 confirmed, needs 2", with a space on each side."""
 FEW_COLUMNS = 4
 """In a grid with no more columns than these, each one matters in every round."""
 
@@ -56,14 +59,18 @@ class Fit(NamedTuple):
     widest_words: int = 44  # a node whose words need more than this loses some
     has_inline_labels: bool = False  # the label of a flat cell stands before its text, and not below it
     has_head_labels: bool = True  # a column is wide enough for the label of its head
+    is_lean: bool = False  # there is room only for the words that matter in each round
 
 
 TIGHT = Fit(token=12, gauge=5, has_short_lines=True, word_rows=3, widest_words=28, has_head_labels=False)
+LEAN = TIGHT._replace(word_rows=MOST_LINES, is_lean=True)
 FITS = (
     Fit(token=22, gauge=12, has_inline_labels=True),
     Fit(token=16, gauge=7),
     Fit(token=14, gauge=5, has_short_lines=True),
     Fit(token=14, gauge=5, has_short_lines=True, word_rows=MOST_LINES),
+    Fit(token=14, gauge=5, has_short_lines=True, word_rows=MOST_LINES, is_lean=True),
+    LEAN,
     Fit(token=14, gauge=5, has_short_lines=True, word_rows=3),
     TIGHT,
     TIGHT._replace(widest_words=19),
@@ -74,9 +81,9 @@ FITS = (
 )
 CALM_FITS = 3
 """So many of the first fits break no line of a node's words."""
-FULL_FITS = 6
-"""So many of the first fits leave no word out."""
-READABLE_FITS = 9
+FULL_FITS = 8
+"""So many of the first fits leave out no word that matters."""
+READABLE_FITS = 11
 """The fits after these are only for a window in which nothing else can be shown."""
 
 
@@ -121,7 +128,7 @@ def _words_width(cards: Iterable[tuple[Card, int]], fit: Fit) -> int:
     for card, rows in cards:
         need = natural_width(card, rows)
         if fit.word_rows and need > widest:
-            need = min(need, width_needed(card, min(rows, fit.word_rows)))
+            need = min(need, width_needed(card, min(rows, fit.word_rows), may_run_on=fit.word_rows > MOST_LINES))
         widest = max(widest, need)
     return min(widest, fit.widest_words)
 
@@ -203,8 +210,19 @@ def _gutter_width(scene: Scene, wing: Wing, fit: Fit, overhang: int) -> int:
     return max(needs)
 
 
+def _lean(scene: Scene, frame: Frame) -> Scene:
+    """A scene of this frame with only those words beside its nodes that matter in its round."""
+    if scene.details:
+        return scene
+    index = next(index for index, other in enumerate(frame.scenes) if other is scene)
+    caption = caption_of(frame, index)
+    return replace(scene, cards=tuple(leaner(card, caption)[-1] for card in scene.cards))
+
+
 def _measured(frame: Frame, planned: Sequence[tuple[Scene, Rows]], fit: Fit, width: int) -> Columns:
     """The columns in one fit, without any that are spare."""
+    if fit.is_lean:
+        planned = [(_lean(scene, frame), rows) for scene, rows in planned]
     box = box_width([node for node in frame.nodes if node in frame.rows])
     cards = [
         (as_written(card, scene), rows.spacing.rows_for_words(card, scene))
@@ -256,7 +274,33 @@ def plan_columns(frame: Frame, planned: Sequence[tuple[Scene, Rows]], width: int
         if best.loss < (intolerable if number < READABLE_FITS else Loss.EVERYTHING):
             break
         best = min(best, _measured(frame, planned, fit, width), key=hidden_news)
+    if best.loss == Loss.SOME_COLUMNS:  # Some are hidden anyway, and a further one is not worth a third row of words.
+        lean = _measured(frame, planned, LEAN, width)
+        if lean.loss == best.loss and _fewest_in_sight(lean) >= min(_fewest_in_sight(best), FEW_COLUMNS):
+            best = lean
     return _scrolled(frame, _spread(best, unbroken, width), width)
+
+
+def _fewest_in_sight(columns: Columns) -> int:
+    return min(len(window.indexes) for window in columns.windows if window.hides_columns)
+
+
+def steady_columns(frame: Frame, width: int) -> Columns | None:
+    """The columns for the logs of real servers beside their tree. None for other pictures, or if there is no room.
+
+    Nobody knows what the servers will do next. So the nodes stay in place only if their room depends on no scene.
+    """
+    if not all(scene.board.beside and scene.board.phases and not scene.details for scene in frame.scenes):
+        return None
+    widths = Widths(0, USUAL_GUTTER, box_width(frame.nodes), STEADY_WORDS)
+    room = width - 2 * EDGE - sum(widths)
+    if room < 2 * NARROW_CELL:
+        return None
+    extra = max(0, min((room - FEW_COLUMNS * NARROW_CELL) // 3, 7))
+    widths = widths._replace(gutter=widths.gutter + extra, words=widths.words + extra)
+    columns = Columns(EDGE, widths, widths, TIGHT, frame.keys, _cell_widths(frame, TIGHT), _least_gap(frame))
+    columns = _scrolled(frame, columns, width)
+    return columns if columns.loss < Loss.EVERYTHING else None
 
 
 def hidden_news(columns: Columns) -> tuple[Loss, int]:

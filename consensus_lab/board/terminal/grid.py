@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from copy import copy
+from dataclasses import replace
 
 from consensus_lab.board.slide import Frame, Scene
 from consensus_lab.board.terminal.bands import draw_phases
@@ -17,12 +18,14 @@ from consensus_lab.board.terminal.columns import (
     Loss,
     hidden_news,
     plan_columns,
+    steady_columns,
     with_cells_of,
 )
 from consensus_lab.board.terminal.motion import Moment
 from consensus_lab.board.terminal.nodes import (
     as_written,
     box_width,
+    caption_of,
     draw_node,
     draw_words,
     is_in_two_groups,
@@ -54,7 +57,7 @@ class GridPlan:
         planner = RowPlanner(self.frame, self.width, height, heights, has_words_below)
         scenes = [scene for scene in self.frame.scenes if isinstance(scene.board.body, Grid)]
         planned = [(scene, planner.rows_for(scene, height)) for scene in scenes]
-        return planner, plan_columns(self.frame, planned, self.width)
+        return planner, steady_columns(self.frame, self.width) or plan_columns(self.frame, planned, self.width)
 
     @property
     def loss(self) -> Loss:
@@ -67,7 +70,7 @@ class GridPlan:
             return None
         plan = copy(self)
         plan.frame = frame
-        plan.columns = with_cells_of(frame, self.columns, self.width)
+        plan.columns = steady_columns(frame, self.width) or with_cells_of(frame, self.columns, self.width)
         return plan
 
     def is_as_good_as(self, fresh: GridPlan) -> bool:
@@ -77,6 +80,15 @@ class GridPlan:
         has_phases = own.shape.phases > 0 or other.shape.phases == 0
         has_columns = all(has >= needs for has, needs in zip(self.columns.widths, fresh.columns.least, strict=True))
         return has_rows and has_phases and has_columns and self.loss <= fresh.loss
+
+    def in_sight(self, index: int) -> Scene:
+        """The scene with this index, without the cells that have scrolled away."""
+        scene = self.frame.scenes[index]
+        grid = scene.board.body
+        assert isinstance(grid, Grid)
+        keys = [self.columns.keys[shown] for shown in self.columns.windows[index].indexes]
+        cells = {(row, key): chip for (row, key), chip in grid.cells.items() if key in keys}
+        return replace(scene, board=scene.board._replace(body=grid._replace(cells=cells)))
 
     def _rows_of(self, index: int, height: int) -> Rows:
         scenes = self.frame.scenes
@@ -91,8 +103,9 @@ class GridPlan:
             rows = _on_the_way(self._rows_of(index - 1, height), rows, moment.split)
         if scene.board.phases is not None and rows.phases:
             draw_phases(canvas, scene.board.phases, rows.phases)
-        seats = draw_wing(canvas, scene, rows.wing, range(columns.wing, columns.gutter), height)
-        seats |= _draw_lanes(canvas, scene, rows, columns, height)
+        caption = None if scene.details else caption_of(self.frame, index)
+        seats = draw_wing(canvas, scene, rows.wing, range(columns.wing, columns.gutter), height, caption)
+        seats |= _draw_lanes(canvas, scene, rows, columns, height, caption)
         cells = Cells(canvas, grid, rows, columns, columns.windows[index])
         cells.draw()
         bottom = max(rows.bottom, rows.feet.start + self.planner.most_feet)
@@ -120,7 +133,7 @@ def _above(room: Area, height: int) -> Area:
     return room._replace(height=min(room.height, max(height - room.top, 1)))
 
 
-def draw_wing(canvas: Canvas, scene: Scene, wing: Wing, columns: range, height: int) -> dict[Address, Seat]:
+def draw_wing(canvas: Canvas, scene: Scene, wing: Wing, columns: range, height: int, caption: str | None = None) -> dict[Address, Seat]:
     """Draw the nodes that have no lane in these columns."""
     width = box_width(list(wing.tops))
     seats = {}
@@ -135,12 +148,12 @@ def draw_wing(canvas: Canvas, scene: Scene, wing: Wing, columns: range, height: 
             room = _above(Area(EDGE, box.top, box.left - 1 - EDGE, wing.text_rows), height)
         draw_node(canvas, card, box, is_speaking=is_speaker(card, scene))
         if room.height > 0:
-            draw_words(canvas, with_role(as_written(card, scene)), box, room)
+            draw_words(canvas, with_role(as_written(card, scene)), box, room, caption)
         seats[card.name] = Seat(box, is_in_wing=True)
     return seats
 
 
-def _draw_lanes(canvas: Canvas, scene: Scene, rows: Rows, columns: Columns, height: int) -> dict[Address, Seat]:
+def _draw_lanes(canvas: Canvas, scene: Scene, rows: Rows, columns: Columns, height: int, caption: str | None) -> dict[Address, Seat]:
     grid = scene.board.body
     assert isinstance(grid, Grid)
     cards = {card.name: card for card in scene.cards}
@@ -156,6 +169,6 @@ def _draw_lanes(canvas: Canvas, scene: Scene, rows: Rows, columns: Columns, heig
         draw_node(canvas, card, box, is_in_two_groups(card, scene), is_speaker(card, scene))
         count = rows.spacing.rows_for_words(card, scene)
         room = Area(box.right + 1, middle - (count - 1) // 2, columns.widths.words - 2, count)
-        draw_words(canvas, as_written(card, scene), box, _above(room, height))
+        draw_words(canvas, as_written(card, scene), box, _above(room, height), caption)
         seats[lane] = Seat(box)
     return seats

@@ -5,12 +5,13 @@ The words are the lines of `focus.words`. Only where these are too wide are they
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from functools import lru_cache
 from typing import NamedTuple
 
 from consensus_lab.board.focus.words import MOST_LINES, SEPARATOR, lines_of
-from consensus_lab.board.slide import FAILURE, Card, Scene, tone_in
+from consensus_lab.board.slide import FAILURE, Card, Frame, Scene, tone_in
 from consensus_lab.board.terminal.canvas import Area, Canvas, Line, Span, Spot, colored, length_of
 from consensus_lab.board.terminal.shapes import dots, draw_box, inline, is_at_stake, labeled, tally_words
 from consensus_lab.board.text import WORD, width_of, wrapped
@@ -27,6 +28,7 @@ class Phrase(NamedTuple):
 
     spans: Line
     joiner: str = SEPARATOR
+    is_fragment: bool = False  # it is one word of a fact that is too wide for a row
 
 
 def is_in_two_groups(card: Card, scene: Scene) -> bool:
@@ -84,7 +86,7 @@ def _word_by_word(span: Span) -> list[Phrase]:
     phrases = []
     joiner = SEPARATOR
     for word in WORD.findall(span.text):
-        phrases.append(Phrase(colored(word.rstrip(), span.tone, span.bold), joiner))
+        phrases.append(Phrase(colored(word.rstrip(), span.tone, span.bold), joiner, is_fragment=True))
         joiner = " " if word.endswith(" ") else ""
     return phrases
 
@@ -97,19 +99,20 @@ def _phrases_of_tally(tally: Tally, width: int) -> list[Phrase]:
     return [*phrases, Phrase(dots(tally, has_names), " ")] if tally.members else phrases
 
 
-def _flowed(phrases: list[Phrase], width: int) -> list[Line]:
-    """Fill rows of this width with the phrases, in their order."""
+def _flowed(phrases: list[Phrase], width: int, may_run_on: bool) -> list[Line]:
+    """Fill rows of this width with the phrases. Unless they `may_run_on`, a fact that is broken begins a new row."""
     lines: list[Line] = []
     for phrase in phrases:
         joined = [*lines[-1], Span(phrase.joiner, "grey"), *phrase.spans] if lines else []
-        if joined and length_of(joined) <= width:
+        needs_new_row = phrase.is_fragment and phrase.joiner == SEPARATOR and not may_run_on
+        if joined and length_of(joined) <= width and not needs_new_row:
             lines[-1] = joined
         else:
             lines.append(phrase.spans)
     return lines
 
 
-def _arranged(card: Card, rows: int, width: int) -> list[Line] | None:
+def _arranged(card: Card, rows: int, width: int, may_run_on: bool = False) -> list[Line] | None:
     """All words of a node in so many rows of this width. None if they do not fit."""
     is_faded = card.is_bystander and card.status == "up"
     groups = []
@@ -118,19 +121,19 @@ def _arranged(card: Card, rows: int, width: int) -> list[Line] | None:
             groups.append(_phrases_of_tally(line, width))
         else:
             groups.append([phrase for chip in line for phrase in _phrases_of_chip(chip, width, is_faded)])
-    lines = [row for group in groups for row in _flowed(group, width)]
+    lines = [row for group in groups for row in _flowed(group, width, may_run_on)]
     if len(lines) > rows:
-        lines = _flowed([phrase for group in groups for phrase in group], width)
+        lines = _flowed([phrase for group in groups for phrase in group], width, may_run_on)
     return lines if len(lines) <= rows and all(length_of(row) <= width for row in lines) else None
 
 
 @lru_cache(maxsize=4096)
-def width_needed(card: Card, rows: int) -> int:
+def width_needed(card: Card, rows: int, may_run_on: bool = False) -> int:
     """The least width in which all words of a node fit in so many rows, but at most WIDEST_STATE."""
     narrow, wide = 0, WIDEST_STATE
     while narrow < wide:
         width = (narrow + wide) // 2
-        if _arranged(card, rows, width) is None:
+        if _arranged(card, rows, width, may_run_on) is None:
             narrow = width + 1
         else:
             wide = width
@@ -149,6 +152,28 @@ def _without_dots(card: Card) -> Card:
     if tally is None or not tally.text:
         return card
     return card._replace(standing=card.standing._replace(tally=tally._replace(members=())))
+
+
+def caption_of(frame: Frame, index: int) -> str:
+    """All that is said about the scene with this index."""
+    bubble = frame.scenes[index].bubble
+    texts = frame.texts[index] if frame.texts else ()
+    return " ".join([*texts, bubble.text if bubble else ""])
+
+
+def _is_needed(fact: Chip, caption: str) -> bool:
+    is_mentioned = re.search(rf"(?<!\w){re.escape(fact.text)}(?!\w)", caption, re.ASCII) is not None
+    return fact.new or is_at_stake(fact) or is_mentioned
+
+
+def leaner(card: Card, caption: str) -> list[Card]:
+    """A card, and then shorter ones that lack only a tally's dots, or facts that do not matter in this round."""
+    cards = [card, _without_dots(card)]
+    for fact in reversed(card.standing.facts):
+        if not _is_needed(fact, caption):
+            card = _with_facts(card, [other for other in card.standing.facts if other != fact])
+            cards += [card, _without_dots(card)]
+    return cards
 
 
 def _briefer(card: Card) -> Iterator[Card]:
@@ -171,12 +196,18 @@ def _briefer(card: Card) -> Iterator[Card]:
     yield _with_facts(card, [])._replace(event="")
 
 
-def state_lines(card: Card, rows: int, width: int) -> list[Line]:
-    """The fullest wording of a node's state that fits. Two lines take a third row only if they would lose words."""
+def state_lines(card: Card, rows: int, width: int, caption: str | None = None) -> list[Line]:
+    """The fullest wording of a node's state that fits.
+
+    Two lines take a third row only if they would lose words that matter. Without a `caption`, all words do.
+    """
     usual_rows = min(rows, max(len(lines_of(card)), MOST_LINES))
-    attempts = [(card, usual_rows), (_without_dots(card), usual_rows), *((shown, rows) for shown in _briefer(card))]
-    for shown, most_rows in attempts:
-        lines = _arranged(shown, most_rows, width)
+    lean = [card, _without_dots(card)] if caption is None else leaner(card, caption)
+    attempts = [(shown, most_rows, False) for most_rows in (usual_rows, rows) for shown in lean]
+    attempts += [(shown, rows, True) for shown in lean]
+    attempts += [(shown, rows, may_run_on) for shown in _briefer(card) for may_run_on in (False, True)]
+    for shown, most_rows, may_run_on in attempts:
+        lines = _arranged(shown, most_rows, width, may_run_on)
         if lines is not None:
             return lines
     if width < 1 or rows < 1:
@@ -233,9 +264,9 @@ def is_speaker(card: Card, scene: Scene) -> bool:
     return scene.bubble is not None and scene.bubble.speaker == card.name
 
 
-def draw_words(canvas: Canvas, card: Card, box: Area, room: Area) -> None:
+def draw_words(canvas: Canvas, card: Card, box: Area, room: Area, caption: str | None) -> None:
     """A node's words in their room, which is below its box or on one side of it. They stay close to the box."""
-    lines = state_lines(card, room.height, room.width)
+    lines = state_lines(card, room.height, room.width, caption)
     top = max(room.top, min(box.middle, room.bottom - len(lines)))
     for y, line in enumerate(lines, top):
         is_at_left = room.right <= box.left

@@ -24,7 +24,7 @@ from consensus_lab.board.terminal.remarks import paragraph, remarks_of
 from consensus_lab.board.terminal.rows import Tear, is_torn
 from consensus_lab.board.terminal.shapes import draw_label
 from consensus_lab.board.terminal.speech import MOST_ROWS, speech_lines
-from consensus_lab.board.terminal.tree import TreePlan, draw_outline
+from consensus_lab.board.terminal.tree import TreePlan, draw_outline, outline_width
 from consensus_lab.board.terminal.wires import WiringSpace
 from consensus_lab.board.text import wrapped
 from consensus_lab.language.sentences import language, tr
@@ -135,8 +135,8 @@ def _seated_layout(frame: Frame, size: Size) -> Layout:
 
 def _layout_of_open_run(frame: Frame, story: Frame, size: Size) -> Layout:
     """A run that cannot be measured in advance has an empty `story`, which remembers its seats while they suffice."""
-    key = ("terminal seats", size, language())
     fresh = _layout(frame, size, seats={})
+    key = ("terminal seats", size, fresh.body_width, language())
     if key in story.layouts:
         plans = {kind: _kept_or_fresh(story.layouts[key].get(kind), plan) for kind, plan in fresh.plans.items()}
         if any(plans[kind] is not plan for kind, plan in fresh.plans.items()):
@@ -193,8 +193,7 @@ def _measured(whole: Frame, noted: list[tuple[Scene, str]], size: Size, seats: M
     speeches = [speech_lines(scene, width) for scene in whole.scenes]
     heights = [max(height - len(lines) - len(speech), 1) for lines, speech in zip(remarks, speeches, strict=True)]
     frame = Frame(tuple(scene for scene, _ in noted), whole.texts)
-    has_outline = any(scene.board.beside for scene in frame.scenes)
-    body_width = width - width * 3 // 10 if has_outline else width
+    body_width = width - outline_width(frame, width)
     kinds = {type(scene.board.body) for scene in frame.scenes}
     plans: dict[type, Plan] = {}
     for kind in kinds:
@@ -271,7 +270,9 @@ def _still(layout: Layout, index: int, width: int, height: int) -> Still:
         speech = _speech_below(scene, body, room)
     _write_speech(canvas, speech)
     texts = texts[: max(room - len(canvas.rows), 0)]
-    explain_signs(canvas, scene, body.lines, room - len(texts))
+    plan = layout.plans[type(scene.board.body)]
+    in_sight = plan.in_sight(index) if isinstance(plan, GridPlan) and plan.loss < Loss.EVERYTHING else scene
+    explain_signs(canvas, in_sight, body.lines, room - len(texts))
     _add_below(canvas, [*texts, *remarks], height)
     return Still(canvas, body_height, speech)
 

@@ -31,6 +31,10 @@ FEWEST_BESIDE = 6
 """The least room for the words beside an item, which are shortened if they need more."""
 WALL = 2
 """The columns that the wall and the space behind it take."""
+NARROW_OUTLINE = 17
+SMALL_OUTLINE = 6
+"""In an outline with no more items than these, each has room for a second line."""
+WIDE_WINDOW = 90
 
 
 class TreePlan:
@@ -254,6 +258,22 @@ def _full_texts(tree: Tree, area: Area) -> dict[Path, tuple[str, ...]]:
             if 1 < len(lines) <= area.height // 2:
                 texts[path] = lines
     return texts
+
+
+def outline_width(frame: Frame, width: int) -> int:
+    """The columns for the tree beside the body of a picture. In a small window, a small tree leaves some to the body."""
+    trees = [scene.board.beside for scene in frame.scenes if scene.board.beside]
+    if not trees:
+        return 0
+    usual = width * 3 // 10
+    narrow = Area(0, 0, NARROW_OUTLINE, 0)
+    is_small = all(
+        len(tree.items) <= SMALL_OUTLINE
+        and _outline_column(path, narrow) + max(width_of(item.chip.text), width_of(item.detail) + 1) <= narrow.right
+        for tree in trees
+        for path, item in tree.items.items()
+    )
+    return min(usual, narrow.width) if is_small and width < WIDE_WINDOW else usual
 
 
 def draw_outline(canvas: Canvas, tree: Tree, area: Area) -> None:

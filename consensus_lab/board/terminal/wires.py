@@ -176,8 +176,9 @@ class Router:
         for cell, shape in shapes.items():
             self._used[cell] = "" if cell in self._used else shape
         for wire in wires:
-            for text, at in ((wire.token, wire.token_at), (wire.name, wire.name_at)):
-                if text and at is not None:
+            x, y = wire.name_at  # No trunk may stand between a name and its line.
+            for text, at in ((wire.token, wire.token_at), (f" {wire.name} ", (x - 1, y))):
+                if text.strip() and at is not None:
                     self._used |= {(at[0] + step, at[1]): "" for step in range(width_of(text))}
 
     # -- fans ----------------------------------------------------------------------------------------------------------

@@ -256,7 +256,17 @@ def logs_board(changes: Changes, view: View) -> Board:
 def tree_board(changes: Changes, view: View, trees: Sequence[Found] = ()) -> Board:
     """The logs, and beside them the tree."""
     tree = committed_tree(changes, trees, view)
-    return logs_board(changes, view)._replace(beside=_drawn(tree, may_forget=tree.is_crowded))
+    return _with_narrow_boxes(logs_board(changes, view))._replace(beside=_drawn(tree, may_forget=tree.is_crowded))
+
+
+def _with_narrow_boxes(board: Board) -> Board:
+    """Leave words such as "committed" to the legend. A box with such a label takes the room of two writes."""
+    assert isinstance(board.body, Grid)
+    explained = {entry.text for entry in board.legend}
+    cells = {
+        place: chip._replace(label="") if chip.label in explained else chip for place, chip in board.body.cells.items()
+    }
+    return board._replace(body=board.body._replace(cells=cells))
 
 
 def board_of(badges: Mapping[str, Chip], tree: KnownTree) -> Board:
