@@ -87,6 +87,7 @@ class StoryNarration(NamedTuple):
     branches_add_topics: bool = True  # whether a branch also shows the topics that change in it
     is_live: bool = False  # whether real servers are still adding steps
     is_checked: Callable[[], bool] | None = None  # whether their follower has checked all steps, and found no violation
+    asides: tuple[type, ...] = ()  # the classes of messages that give way to all others in their round
 
     def up_to(self, shared: int | None, left: int | None = None) -> StoryNarration:
         """The part of the narration that still applies if the viewer leaves the story after its first `shared` steps.
@@ -454,6 +455,8 @@ class Deck:
             scene = replace(scene, apart=self._first_side_of_last_partition(cursor))
         # Real servers are partitioned outside the simulator.
         scene = scenes.with_split(scene, self.telling.splits, cursor, is_present=at == self.last)
+        if self.telling.splits:
+            scene = replace(scene, arrows=tuple(_held_if_cut(arrow, scene) for arrow in scene.arrows))
         if alarm:
             return replace(scene, brief_alarm=self._alarm(at, world, is_brief=True))
         return replace(scene, stuck=self.stuck(at, scene.sides))
@@ -583,7 +586,12 @@ class Deck:
             interrupted += scenes.lost_with_connection(before, step)
         if interrupted:
             return tuple(interrupted)
-        arrows = scenes.arrows_of(shown_steps, self._steps_of(round_), world)
+        asides = self.telling.asides
+        main_steps = [step for step in shown_steps if not isinstance(content_of(step.choice), asides)]
+        arrows = scenes.arrows_of(main_steps or shown_steps, self._steps_of(round_), world)
+        main_arrows = [arrow for arrow in arrows if arrow.kind not in asides]
+        if main_arrows:
+            arrows = (*main_arrows, *(arrow._replace(speech="") for arrow in arrows if arrow.kind in asides))
         return scenes.with_mishaps(scenes.with_counts(arrows, shown_steps, world), steps_with_worlds)
 
     def _arrows_of_fold(self, round_: Round, shown: list[WorldStep], kind: str, world: World) -> tuple[Arrow, ...]:
@@ -760,6 +768,12 @@ def story_narration_of(performance: Performance) -> StoryNarration:
 
 def deck_of(performance: Performance) -> Deck:
     return Deck(performance.start, performance.trace, story_narration_of(performance))
+
+
+def _held_if_cut(arrow: Arrow, scene: Scene) -> Arrow:
+    """The simulator does not know that a partition of real servers stops a message."""
+    is_stopped = arrow.fate == "flying" and (arrow.sender, arrow.to) in scene.cuts
+    return arrow._replace(fate="held") if is_stopped else arrow
 
 
 def _split_headline(narration: str) -> str:

@@ -20,7 +20,15 @@ from consensus_lab.board.focus.words import MOST_LINES, SHORT_LINE
 from consensus_lab.board.slide import Arrow, Card, Frame, Scene, bars, in_order
 from consensus_lab.board.terminal.canvas import length_of
 from consensus_lab.board.terminal.feet import foot_lines
-from consensus_lab.board.terminal.nodes import as_written, box_width, caption_of, leaner, natural_width, width_needed, with_role
+from consensus_lab.board.terminal.nodes import (
+    as_written,
+    box_width,
+    caption_of,
+    leaner,
+    natural_width,
+    width_needed,
+    with_role,
+)
 from consensus_lab.board.terminal.rows import Rows, Wing
 from consensus_lab.board.terminal.scrolling import Window, windows_of
 from consensus_lab.board.terminal.shapes import chip_width
@@ -210,7 +218,7 @@ def _gutter_width(scene: Scene, wing: Wing, fit: Fit, overhang: int) -> int:
     return max(needs)
 
 
-def _lean(scene: Scene, frame: Frame) -> Scene:
+def with_lean_cards(scene: Scene, frame: Frame) -> Scene:
     """A scene of this frame with only those words beside its nodes that matter in its round."""
     if scene.details:
         return scene
@@ -222,7 +230,7 @@ def _lean(scene: Scene, frame: Frame) -> Scene:
 def _measured(frame: Frame, planned: Sequence[tuple[Scene, Rows]], fit: Fit, width: int) -> Columns:
     """The columns in one fit, without any that are spare."""
     if fit.is_lean:
-        planned = [(_lean(scene, frame), rows) for scene, rows in planned]
+        planned = [(with_lean_cards(scene, frame), rows) for scene, rows in planned]
     box = box_width([node for node in frame.nodes if node in frame.rows])
     cards = [
         (as_written(card, scene), rows.spacing.rows_for_words(card, scene))

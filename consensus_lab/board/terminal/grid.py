@@ -103,7 +103,7 @@ class GridPlan:
             rows = _on_the_way(self._rows_of(index - 1, height), rows, moment.split)
         if scene.board.phases is not None and rows.phases:
             draw_phases(canvas, scene.board.phases, rows.phases)
-        caption = None if scene.details else caption_of(self.frame, index)
+        caption = caption_of(self.frame, index)
         seats = draw_wing(canvas, scene, rows.wing, range(columns.wing, columns.gutter), height, caption)
         seats |= _draw_lanes(canvas, scene, rows, columns, height, caption)
         cells = Cells(canvas, grid, rows, columns, columns.windows[index])
@@ -133,7 +133,9 @@ def _above(room: Area, height: int) -> Area:
     return room._replace(height=min(room.height, max(height - room.top, 1)))
 
 
-def draw_wing(canvas: Canvas, scene: Scene, wing: Wing, columns: range, height: int, caption: str | None = None) -> dict[Address, Seat]:
+def draw_wing(
+    canvas: Canvas, scene: Scene, wing: Wing, columns: range, height: int, caption: str | None
+) -> dict[Address, Seat]:
     """Draw the nodes that have no lane in these columns."""
     width = box_width(list(wing.tops))
     seats = {}
@@ -153,7 +155,9 @@ def draw_wing(canvas: Canvas, scene: Scene, wing: Wing, columns: range, height: 
     return seats
 
 
-def _draw_lanes(canvas: Canvas, scene: Scene, rows: Rows, columns: Columns, height: int, caption: str | None) -> dict[Address, Seat]:
+def _draw_lanes(
+    canvas: Canvas, scene: Scene, rows: Rows, columns: Columns, height: int, caption: str | None
+) -> dict[Address, Seat]:
     grid = scene.board.body
     assert isinstance(grid, Grid)
     cards = {card.name: card for card in scene.cards}

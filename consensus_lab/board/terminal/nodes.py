@@ -154,8 +154,10 @@ def _without_dots(card: Card) -> Card:
     return card._replace(standing=card.standing._replace(tally=tally._replace(members=())))
 
 
-def caption_of(frame: Frame, index: int) -> str:
-    """All that is said about the scene with this index."""
+def caption_of(frame: Frame, index: int) -> str | None:
+    """All that is said about the scene with this index. None if it has details, so that all its words matter."""
+    if frame.scenes[index].details:
+        return None
     bubble = frame.scenes[index].bubble
     texts = frame.texts[index] if frame.texts else ()
     return " ".join([*texts, bubble.text if bubble else ""])
@@ -166,14 +168,22 @@ def _is_needed(fact: Chip, caption: str) -> bool:
     return fact.new or is_at_stake(fact) or is_mentioned
 
 
-def leaner(card: Card, caption: str) -> list[Card]:
+def leaner(card: Card, caption: str | None) -> list[Card]:
     """A card, and then shorter ones that lack only a tally's dots, or facts that do not matter in this round."""
     cards = [card, _without_dots(card)]
     for fact in reversed(card.standing.facts):
-        if not _is_needed(fact, caption):
+        if caption is not None and not _is_needed(fact, caption):
             card = _with_facts(card, [other for other in card.standing.facts if other != fact])
             cards += [card, _without_dots(card)]
     return cards
+
+
+def _without_old_badge(card: Card, caption: str | None) -> list[Card]:
+    """The card without its badge, if that does not matter in this round and the card has something else to say."""
+    if caption is None or card.status != "up" or card.standing.rank == "contender" or _is_needed(card.badge, caption):
+        return []
+    shorter = card._replace(badge=Chip())
+    return [shorter] if lines_of(shorter) else []
 
 
 def _briefer(card: Card) -> Iterator[Card]:
@@ -202,9 +212,9 @@ def state_lines(card: Card, rows: int, width: int, caption: str | None = None) -
     Two lines take a third row only if they would lose words that matter. Without a `caption`, all words do.
     """
     usual_rows = min(rows, max(len(lines_of(card)), MOST_LINES))
-    lean = [card, _without_dots(card)] if caption is None else leaner(card, caption)
-    attempts = [(shown, most_rows, False) for most_rows in (usual_rows, rows) for shown in lean]
-    attempts += [(shown, rows, True) for shown in lean]
+    lean = leaner(card, caption)
+    attempts = [(shown, usual_rows, False) for shown in (*lean, *_without_old_badge(lean[-1], caption))]
+    attempts += [(shown, rows, may_run_on) for may_run_on in (False, True) for shown in lean]
     attempts += [(shown, rows, may_run_on) for shown in _briefer(card) for may_run_on in (False, True)]
     for shown, most_rows, may_run_on in attempts:
         lines = _arranged(shown, most_rows, width, may_run_on)

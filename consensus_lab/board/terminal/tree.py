@@ -12,11 +12,20 @@ from itertools import product
 
 from consensus_lab.board.slide import FAILURE, Frame, Scene
 from consensus_lab.board.terminal.canvas import Area, Canvas, Line, Span, length_of
-from consensus_lab.board.terminal.columns import EDGE, FITS, USUAL_GUTTER, Fit, Loss, run_width, wing_width
+from consensus_lab.board.terminal.columns import (
+    EDGE,
+    FITS,
+    USUAL_GUTTER,
+    Fit,
+    Loss,
+    run_width,
+    wing_width,
+    with_lean_cards,
+)
 from consensus_lab.board.terminal.fitting import FEWEST_ITEMS, pruned
 from consensus_lab.board.terminal.grid import draw_wing
 from consensus_lab.board.terminal.motion import Moment
-from consensus_lab.board.terminal.nodes import WIDEST_STATE, as_written, box_width, draw_node, state_lines
+from consensus_lab.board.terminal.nodes import WIDEST_STATE, as_written, box_width, caption_of, draw_node, state_lines
 from consensus_lab.board.terminal.rows import Spacing, Wing, wing_of
 from consensus_lab.board.terminal.shapes import draw_chip, labeled
 from consensus_lab.board.terminal.wires import WiringSpace
@@ -100,7 +109,8 @@ class TreePlan:
         """The widths of the wing and of the gutter. A line also runs above the words that stand below its box."""
         if not self.clients:
             return 0, 0
-        for_wing = wing_width([(scene, wing) for scene in self.frame.scenes], fit)
+        scenes = [with_lean_cards(scene, self.frame) if fit.is_lean else scene for scene in self.frame.scenes]
+        for_wing = wing_width([(scene, wing) for scene in scenes], fit)
         run = run_width((arrow for scene in self.frame.scenes for arrow in scene.arrows), fit.token)
         if not self.host:  # A line then has the name of its other end.
             return for_wing, run + 4
@@ -134,7 +144,7 @@ class TreePlan:
         wing = self.wing
         if any(top + wing.size > height for top in wing.tops.values()):
             wing = wing_of(self.clients, range(height), height // 2, wing.has_words_below)
-        seats = draw_wing(canvas, scene, wing, self.wing_columns, height)
+        seats = draw_wing(canvas, scene, wing, self.wing_columns, height, caption_of(self.frame, index))
 
         paths = self.paths if len(self.paths) < min(height, self.height) else sorted(tree.items)
         fitting = (each for each in SPACINGS[SPACINGS.index(self.spacing) :] if each.height_of(len(paths)) < height)
@@ -261,7 +271,7 @@ def _full_texts(tree: Tree, area: Area) -> dict[Path, tuple[str, ...]]:
 
 
 def outline_width(frame: Frame, width: int) -> int:
-    """The columns for the tree beside the body of a picture. In a small window, a small tree leaves some to the body."""
+    """The columns for the tree beside a picture's body. In a small window, a small tree leaves some to the body."""
     trees = [scene.board.beside for scene in frame.scenes if scene.board.beside]
     if not trees:
         return 0

@@ -27,6 +27,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.net import right_of_way
 from consensus_lab.presentation import facts
 from consensus_lab.presentation.picture import Board
+from consensus_lab.protocols.zab.messages import Closed
 from consensus_lab.sim import World, WorldStep
 from consensus_lab.sim.moves import Skipped
 from consensus_lab.sim.network import Envelope
@@ -192,6 +193,7 @@ class Window(LiveSession):
             splits=self._splits,
             say=followed.say,
             is_live=True,
+            asides=(Closed,),
             is_checked=lambda: not followed.has_violation,
         )
 

@@ -37,7 +37,10 @@ def with_rejected_boxes(logs: Board, view: View, error_of: ErrorOf) -> Board:
 
 
 def with_rejecting_answers(board: Board, view: View, error_of: ErrorOf) -> Board:
-    """Let each server say no if its last answer is about a rejected write. A round draws only that answer."""
+    """Let each server say no if its last answer is about a rejected write. A round draws only that answer.
+
+    Other answers say just "done". A recording has no results, so the stand-ins answer with the write's description.
+    """
     answers = getattr(view, "answers", ())  # Only a simulated world has them.
     last_errors: dict[str, str] = {}
     for answer in islice(reversed(answers), MOST_ANSWERS):
@@ -47,6 +50,8 @@ def with_rejecting_answers(board: Board, view: View, error_of: ErrorOf) -> Board
     for node, error in last_errors.items():
         if error:
             reworded[node, Response.__name__] = (Chip(tr("rejected"), "red"), _speech(error))
+        else:
+            reworded[node, Response.__name__] = (Chip(tr("done"), "green"), tr("Done."))
     return board._replace(reworded=reworded)
 
 
