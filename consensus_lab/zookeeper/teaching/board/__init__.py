@@ -13,7 +13,7 @@ from consensus_lab.zookeeper.teaching.board.server import processors_board
 from consensus_lab.zookeeper.teaching.board.stakes import plain_witness
 from consensus_lab.zookeeper.teaching.board.tree import tree_board
 from consensus_lab.zookeeper.teaching.board.watches import watches_board
-from consensus_lab.zookeeper.teaching.words import messages as speech
+from consensus_lab.zookeeper.teaching.words import messages
 from consensus_lab.zookeeper.teaching.words.captions import WORDING, phase, say
 
 BOARDS = {
@@ -26,4 +26,4 @@ BOARDS = {
     "watches": watches_board,
 }
 
-__all__ = ["BOARDS", "WORDING", "phase", "plain_witness", "say", "speech"]
+__all__ = ["BOARDS", "WORDING", "messages", "phase", "plain_witness", "say"]
