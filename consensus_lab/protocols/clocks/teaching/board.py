@@ -111,7 +111,7 @@ def _entry(view: View, stamped: Stamped, *, is_waiting: bool) -> Chip:
         chip = _chip(view, tr("{command} waits", command=command), stamped, "hollow")
     else:
         chip = _chip(view, command, stamped, "solid")
-    stamp = tr("{origin} at time {time}", time=stamped.time, origin=stamped.origin)
+    stamp = tr("{origin}, time {time}", time=stamped.time, origin=stamped.origin)
     return chip._replace(label=stamp, label_topic="stamp")
 
 

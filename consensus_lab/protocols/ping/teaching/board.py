@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from consensus_lab.kernel import View
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.facts import Arrival
 from consensus_lab.presentation.picture import (
     Board,
     Chip,
@@ -23,6 +24,8 @@ from consensus_lab.protocols.ping.invariants import SERVER
 from consensus_lab.protocols.ping.messages import (
     AnswerOverdue,
     Booked,
+    Done,
+    Request,
     Unknown,
 )
 from consensus_lab.protocols.ping.server import Server
@@ -103,6 +106,20 @@ def _seat_chip(view: View, server: Server, seat: str) -> Chip:
     if seat in server.seats:
         return Chip(tr("free"), "grey")
     return Chip(tr("no such seat"), "grey")
+
+
+def reaction(step: Arrival) -> str | None:
+    """Explain why a request or a reply changes nothing."""
+    if step.old != step.new:
+        return None
+    match step.message:
+        case Request(seat) if step.effects == tuple(step.sends(Done)):
+            if step.effects and Booked(seat) in step.before.journal(SERVER):
+                return tr("I have already booked {seat}, so I only reply.", seat=seat)
+        case Done(seat) if not step.effects:
+            if dict(step.before.decisions).get(step.to) == Unknown(seat):
+                return tr("This reply is too late: I have already given up.")
+    return None
 
 
 WORDING = captions.WORDING

@@ -44,7 +44,7 @@ from consensus_lab.protocols.two_phase_commit.teaching.coordinators import tally
 from consensus_lab.protocols.two_phase_commit.teaching.lanes import DATA
 from consensus_lab.protocols.two_phase_commit.teaching.split import at_stake, split_in
 
-__all__ = ["ALONE", "WORDING", "board", "phase", "plain_witness"]
+__all__ = ["ALONE", "WORDING", "board", "phase", "plain_witness", "reaction"]
 
 ALONE = "alone"
 """The topic of what a participant would do if it heard nothing more."""
@@ -118,9 +118,9 @@ def _with_role(badge: Chip, participant: Participant) -> Chip:
     """Say in a participant's badge that it is a candidate or a backup."""
     match _part_of(participant):
         case m.Part.CANDIDATE:
-            return Chip(tr("candidate for backup"))
+            return Chip(tr("candidate"))
         case m.Part.BACKUP:
-            return Chip(tr("backup, {bank}", bank=badge.text))
+            return Chip(tr("{bank}, backup", bank=badge.text))
     return badge
 
 
@@ -168,7 +168,7 @@ def _tally_of_confirmations(asked: Set[Address], confirmed: Set[Address]) -> Tal
 
 
 def _tally_of_quorum(quorum: Quorum, confirmed: Set[Address]) -> Tally:
-    amount = tr("{count} confirmed", count=len(confirmed))
+    amount = tr("{count} got it", count=len(confirmed))
     return tally(amount, quorum, confirmed)._replace(about=_CONFIRMING)
 
 
@@ -335,3 +335,4 @@ def plain_witness(view: View, invariant_name: str) -> str:
 
 # Messages are grouped into pictures in the same way as for two-phase commit.
 phase = two_phase.phase
+reaction = two_phase.reaction

@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from consensus_lab.kernel import CLIENT, Address, Process, View
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.facts import (
+    Arrival,
     with_articles,
 )
 from consensus_lab.presentation.picture import Board, Chip, Phases, Standing, remembered
@@ -53,7 +54,16 @@ from consensus_lab.protocols.two_phase_commit.variants import (
     PresumedAbortCoordinator,
 )
 
-__all__ = ["PHASES", "VOTES", "WORDING", "board", "phase", "plain_witness", "say"]
+__all__ = [
+    "PHASES",
+    "VOTES",
+    "WORDING",
+    "board",
+    "phase",
+    "plain_witness",
+    "reaction",
+    "say",
+]
 
 VOTES = frozenset({"Yes", "No"})
 """The names of the answers that end the first phase."""
@@ -162,6 +172,21 @@ def _note_on_crashed_coordinator(
     else:
         text = tr("{node} has no decision on disk.", node=node)
     return Chip(with_articles(text))  # turns "coordinator" into "the coordinator"
+
+
+def reaction(step: Arrival) -> str | None:
+    """Explain a decision that is repeated, and a message that comes after one."""
+    name = type(step.message).__name__  # Three-phase commit has classes of its own.
+    if name == "AcksOverdue" and step.sends(Commit, Abort):
+        return tr("Not all have confirmed my decision, so I send it again.")
+    verdict = dict(step.before.decisions).get(step.to)
+    if verdict is None or step.old != step.new:
+        return None
+    if step.message == verdict:
+        return tr("I already know this decision, so nothing changes.")
+    if name in ("VoteRequest", "CanCommit") and isinstance(verdict, Abort):
+        return tr("I am asked too late: I have already aborted.")
+    return None
 
 
 def phase(message: object) -> str | None:

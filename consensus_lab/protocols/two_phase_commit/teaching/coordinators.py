@@ -114,7 +114,7 @@ def _on_disk(view: View, me: Address) -> Chip:
     if decisions:
         return _verdict_chip(decisions[0], tr("disk:"))
     if any(type(record).__name__ == "PreCommit" for record in view.journal(me)):
-        return Chip(tr("all voted yes"), "green", "hollow", label=tr("disk:"))
+        return Chip(tr("all yes"), "green", "hollow", label=tr("disk:"))
     return Chip(tr("no decision"), "grey")
 
 

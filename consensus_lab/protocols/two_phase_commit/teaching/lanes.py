@@ -151,10 +151,10 @@ def _outcome_chip(
             return None
         case "PRECOMMIT":
             # A `fleeting` chip is not shown as lost when the decision replaces it.
-            chip = Chip(tr("all voted yes"), "green", "hollow", fleeting=True)
+            chip = Chip(tr("all yes"), "green", "hollow", fleeting=True)
             chip = chip._replace(label=tr("precommit"), label_topic=PHASES)
         case "PREABORT":
-            chip = Chip(tr("favors abort"), "red", "hollow", fleeting=True)
+            chip = Chip(tr("for abort"), "red", "hollow", fleeting=True)
             chip = chip._replace(label=tr("preabort"), label_topic=PHASES)
         case "COMMIT":
             chip = Chip(tr("commit"), "green", "solid")

@@ -125,7 +125,7 @@ def test_a_coordinator_blames_a_missing_vote_only_after_a_timeout():
     timeout = board_after(f"{one_yes}; fire coordinator VotesOverdue; sync coordinator")
     refusal = board_after(f"{one_yes}; deliver p2 -> coordinator No; sync coordinator", unwilling=["p2"])
     assert timeout.thought.text == "A vote is still missing, so I abort."
-    assert refusal.thought is None
+    assert refusal.thought[:2] == ("p2", "I cannot do my part of the transfer. I abort.")
 
 
 def test_a_participant_explains_only_an_abort_of_its_own():

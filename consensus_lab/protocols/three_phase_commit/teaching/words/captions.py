@@ -93,8 +93,8 @@ def _describe_message(step: Arrival) -> Iterator[Fact]:
             yield from _describe_preabort(step)
         case m.StateReport(state=state):
             words = {
-                m.State.PRECOMMIT: tr("all voted yes"),
-                m.State.PREABORT: tr("favors abort"),
+                m.State.PRECOMMIT: tr("all yes"),
+                m.State.PREABORT: tr("for abort"),
             }
             word = words.get(state, tr("in doubt"))
             yield step.fact(
