@@ -26,7 +26,10 @@ ARCHIVE_OF_EDITION = {1: "0.6.0", 2: "0.6.0", 3: "0.6.0"}
 Release 0.6.0 prints the same sheets as 0.4.0 and 0.5.0 did, and its answer keys explain more.
 """
 SHEET_SENTENCES = "sheet_sentences.json"
-"""The file in an archive with the translations that the command had, where the browser had others or none."""
+"""The file in an archive with the translations that the command had.
+
+The browser's catalog lacks some of them, and has another order, which decides between two templates that both fit.
+"""
 WORDING = "consensus_lab/old_versions/problem_wording.toml"
 """The file in the archive of 0.6.0 that restores the English of editions 1 and 2."""
 
@@ -41,7 +44,7 @@ class ArchivedEdition(ArchivedPackage):
         super().__init__(unpacked(release))
         self.edition = edition
         of_command = json.loads((self.folder / SHEET_SENTENCES).read_bytes())
-        self.sentences: dict[str, str] = self.translations(language_code) | of_command.get(language_code, {})
+        self.sentences: dict[str, str] = of_command.get(language_code, {})
         if language_code == ENGLISH and edition <= 2:
             entries = tomllib.loads((self.folder / WORDING).read_text("utf-8"))["sentence"]
             self.sentences = {entry["current"]: entry["released"] for entry in entries}

@@ -48,15 +48,15 @@ quoted = set()
 for file in [*package.rglob("problems*.py"), *package.glob("problems/*.py")]:
     quoted |= {node.value for node in ast.walk(ast.parse(file.read_bytes())) if isinstance(node, ast.Constant)}
 result = {}
-for code in set(languages()) - {ENGLISH}:
+for code in sorted(set(languages()) - {ENGLISH}):
     in_browser = sentences_in(code)
     result[code] = {}
     for english, text in translations(code).items():
         # A generator may compute a label, and `translated` takes a violation apart into short phrases.
         is_label = len(english.split()) <= 6
-        if in_browser.get(english) != text and (english in in_browser or english in quoted or is_label):
+        if english in in_browser or english in quoted or is_label:
             result[code][english] = text
-json.dump(result, sys.stdout, sort_keys=True)
+sys.stdout.buffer.write(json.dumps(result, ensure_ascii=False).encode())
 """
 """Prints the file `SHEET_SENTENCES`, also with the release on its path."""
 
