@@ -39,7 +39,7 @@ ENGINES = {
     """,
     Role.LEFT_OUT: """
         board.terminal board.printed board.lectures board.costs board.rules_card board.stills board.svg.still
-        board.tour old_versions.lecture_anchors
+        board.tour old_versions.lecture_anchors old_versions.pictures
         board.svg.still_table
         check.engine.numpy_search check.engine.hash_tables check.engine.parallel
         check.lint.targets check.lint.trial check.lint.second_interpreter
@@ -48,7 +48,7 @@ ENGINES = {
 }
 """The modules and packages of each role, below `consensus_lab`. Whatever no entry covers is left out."""
 
-DRAWING_CODE = ("board.py", "board/", "sentences.py", "standings.py", "wording.py")
+DRAWING_CODE = ("board.py", "board/", "observed/", "standings.py", "words/")
 """The places in a subject's folder `teaching` that have the code for its board and for the sentences on it."""
 
 
