@@ -27,8 +27,8 @@ The modules, from the bottom up:
   to try next.
 
 Besides these, `fuzz` tries random runs of large casts, and `linearizability` judges what clients saw. `lint` finds
-rules that cannot be searched or replayed, and `reachable` returns the whole graph of a small cast. `trials` and
-`trial_plans` try a learner's edited rules with scripts, random runs and searches.
+rules that cannot be searched or replayed, and `reachable` returns the whole graph of a small cast. `trials` tries
+a learner's edited rules with scripts, random runs and searches.
 """
 
 from consensus_lab.check.engine.bounds import Bound, Budget

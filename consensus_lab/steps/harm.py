@@ -16,8 +16,8 @@ from pathlib import Path
 from types import ModuleType
 from typing import NamedTuple
 
-from consensus_lab.check.trial_plans import trials_for
 from consensus_lab.check.trials import RAISES, EditTrial, ExhaustiveTrial, TrialOutcome
+from consensus_lab.check.trials.plans import trials_for
 from consensus_lab.grading.difference_from_library import first_difference, own_classes
 from consensus_lab.grading.findings import Finding, Refuted, title
 from consensus_lab.grading.grade import grade

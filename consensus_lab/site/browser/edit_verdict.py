@@ -1,7 +1,7 @@
 """Judges the rules that a reader has edited in the browser.
 
 The edit must pass a series of trials. A trial is one test: a scripted run, a batch of random runs, or a search of every
-schedule within a bound. `check.trial_plans` lists them. Some of the searches together form the proof.
+schedule within a bound. `check.trials.plans` lists them. Some of the searches together form the proof.
 
 The verdict is red if a run violates an invariant. It blames the edit only if the original rules pass the same trial,
 because many figures show a protocol that is wrong on purpose. The verdict is green only if all of this holds:
@@ -26,7 +26,6 @@ from typing import NamedTuple
 from consensus_lab.board.style import role_of
 from consensus_lab.check import Ruling, Verdict
 from consensus_lab.check.fuzz.shortening import Player
-from consensus_lab.check.trial_plans import trials_for
 from consensus_lab.check.trials import (
     RAISES,
     EditTrial,
@@ -38,6 +37,7 @@ from consensus_lab.check.trials import (
     invariants_of,
     judging,
 )
+from consensus_lab.check.trials.plans import trials_for
 from consensus_lab.check.unused_rules import RAN
 from consensus_lab.kernel import CLIENT, Cast, Effect, Force, Node, Note, Process, Send, Start
 from consensus_lab.kernel.context import TimeLimit

@@ -13,8 +13,8 @@ from typing import Any, NamedTuple
 
 from consensus_lab.check import Ruling, Verdict
 from consensus_lab.check.claims import Always
-from consensus_lab.check.trial_plans import trials_for
 from consensus_lab.check.trials import ExhaustiveTrial, OnProgress
+from consensus_lab.check.trials.plans import trials_for
 from consensus_lab.check.verdict import EVERY_CLAIM
 from consensus_lab.check.wrong_variants import bank
 from consensus_lab.kernel import Cast, Invariant, Links

@@ -18,7 +18,7 @@ from functools import cache
 from consensus_lab.check import Ruling, explore
 from consensus_lab.check.claims import Always
 from consensus_lab.check.fuzz import Campaign, menu_of
-from consensus_lab.check.trial_plans import variant_of
+from consensus_lab.check.trials.plans import variant_of
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.scenarios.catalogue import make_cast, protocols
 from consensus_lab.scenarios.descriptor import descriptor

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from consensus_lab.check import trial_plans
 from consensus_lab.check.fuzz.simulation import Run
+from consensus_lab.check.trials import plans
 from consensus_lab.scenarios.catalogue import protocols
 from consensus_lab.scenarios.descriptor import BoundedSearch, built_in
 from consensus_lab.site.browser.live_story import as_written
@@ -46,7 +46,7 @@ def test_a_search_without_the_rule_or_with_few_states_is_no_proof(monkeypatch, b
     usual = built_in()["two-phase-commit"]
     plan = replace(usual.edits, events=100, random=("",), proof=(BoundedSearch(bound),))
     monkeypatch.setitem(built_in(), usual.name, replace(usual, edits=plan))
-    monkeypatch.setattr(trial_plans, "_planned", trial_plans._planned.__wrapped__)
+    monkeypatch.setattr(plans, "_planned", plans._planned.__wrapped__)
     found = verdict_on(edit(COMMITS, rule))
     assert found.ruling == "not falsified"
     assert reason in found.details[0]
@@ -166,7 +166,7 @@ def test_a_sample_of_wrong_edits_is_never_green(protocol):
 
 @pytest.mark.parametrize("story", ["normal", "figure-8", "stale-leader", "pre-vote"])
 def test_each_variant_of_raft_has_trials_and_none_of_them_proves(story):
-    trials = list(trial_plans.trials_for(as_written(f"raft/{story}")[0].scenario, ()))
+    trials = list(plans.trials_for(as_written(f"raft/{story}")[0].scenario, ()))
     assert trials
     assert not any(getattr(trial, "proves", False) for trial in trials)
 

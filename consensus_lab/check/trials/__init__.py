@@ -1,6 +1,7 @@
 """Three ways to try a reader's rules on one cast: a known schedule, random runs, and every schedule within a bound.
 
 Each has a budget of work and not of time, so a slow phone comes to the same verdict as a fast laptop.
+The module `plans` chooses the trials for an edit.
 """
 
 from __future__ import annotations
