@@ -1,4 +1,4 @@
-"""The one place that turns steps into words: for the board, the step view, checker, fuzzer, grader and browser.
+"""Turns the steps of any protocol into words, for the board, the step view, checker, fuzzer, grader and browser.
 
 | what is told | by | example |
 |---|---|---|
@@ -17,4 +17,7 @@ none knows a protocol. A protocol can bring words of its own in three ways: a me
 
 Only captions use a `Wording`. It says what a step means if the rules are right: "n3 has a quorum of ACKs, and commits".
 A report is about rules that are wrong, so it says no more than what they did.
+
+Two kinds of report are worded elsewhere. `grading.pictures` writes the panels of a failing exercise, and a subject may
+describe its failing runs itself, with the function that its descriptor names as `failure_report`.
 """

@@ -45,24 +45,27 @@ def test_every_path_that_it_names_exists(document):
     assert [path for section in read(document).split("\n## ") for path in missing_paths(section)] == []
 
 
-def test_every_method_that_the_architecture_names_stands_in_a_file_with_its_class():
+def test_every_method_or_field_that_a_guide_names_stands_in_a_file_with_its_class():
     sources = [read(file) for file in PACKAGE.rglob("*.py")]
     named = set(re.findall(r"`([A-Z][a-z]\w*)\.(\w+)", "".join(map(read, GUIDES))))
     assert named
-    for owner, method in sorted(named):
-        with_method = [source for source in sources if f"def {method}(" in source]
-        assert any(re.search(rf"^class {owner}\b", source, re.MULTILINE) for source in with_method), (owner, method)
+    for owner, member in sorted(named):
+        with_member = [source for source in sources if f"def {member}(" in source or f"\n    {member}: " in source]
+        assert any(re.search(rf"^class {owner}\b", source, re.MULTILINE) for source in with_member), (owner, member)
 
 
-def leads_somewhere(link: str, folder: Path) -> bool:
+def leads_somewhere(link: str, document: Path) -> bool:
     file, _, anchor = link.partition("#")
-    return (folder / file).is_file() and (not anchor or anchor in [name for _, name in headings(read(folder / file))])
+    target = document.parent / file if file else document
+    return target.is_file() and (not anchor or anchor in [name for _, name in headings(read(target))])
 
 
-@pytest.mark.parametrize("document", [README, *GUIDES], ids=lambda path: path.relative_to(REPO).as_posix())
+@pytest.mark.parametrize(
+    "document", [README, CONTRIBUTING, *GUIDES], ids=lambda path: path.relative_to(REPO).as_posix()
+)
 def test_every_link_leads_to_a_file_and_to_a_heading_in_it(document):
     """The build of the site checks the links of its pages."""
-    assert [link for link in LINK.findall(read(document)) if not leads_somewhere(link, document.parent)] == []
+    assert [link for link in LINK.findall(read(document)) if not leads_somewhere(link, document)] == []
 
 
 def test_the_architecture_links_to_the_guide_of_each_package():
