@@ -50,8 +50,9 @@ def test_every_method_or_field_that_a_guide_names_stands_in_a_file_with_its_clas
     named = set(re.findall(r"`([A-Z][a-z]\w*)\.(\w+)", "".join(map(read, GUIDES))))
     assert named
     for owner, member in sorted(named):
-        with_member = [source for source in sources if f"def {member}(" in source or f"\n    {member}: " in source]
-        assert any(re.search(rf"^class {owner}\b", source, re.MULTILINE) for source in with_member), (owner, member)
+        with_class = [source for source in sources if re.search(rf"\nclass {owner}\b", source)]
+        is_defined = any(f"def {member}(" in source or f"\n    {member}: " in source for source in with_class)
+        assert is_defined, (owner, member)
 
 
 def leads_somewhere(link: str, document: Path) -> bool:
