@@ -6,7 +6,8 @@ import pytest
 
 from consensus_lab.board.slide import Bubble, Card, Frame, Scene, Slide
 from consensus_lab.board.terminal.canvas import Area
-from consensus_lab.presentation.picture import Board, Chip, Column, Grid
+from consensus_lab.board.terminal.nodes import state_lines
+from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Standing
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.tui.board.model import BoardModel
@@ -17,12 +18,35 @@ from tests.board.what_if.mixes import Mixes
 SIZES = [(80, 24), (100, 30), (160, 45)]
 STORIES = list(scenario_files())
 SHORT_STORIES = [story for story in STORIES if "storm" not in story]
+CRAMPED_STORIES = {
+    "paxos/ballots-mixed",
+    "paxos/storm",
+    "raft/figure-8",
+    "three-phase-commit/all-crash",
+    "three-phase-commit/backup-commits-at-once",
+    "three-phase-commit/backup-crashes",
+    "three-phase-commit/backup-finishes",
+    "three-phase-commit/coordinator-crashes-prepared",
+    "three-phase-commit/coordinator-recovers",
+    "three-phase-commit/counts-reports",
+    "three-phase-commit/course-pays-from-nothing",
+    "three-phase-commit/crash-while-telling",
+    "three-phase-commit/crashes-only",
+    "three-phase-commit/decides-after-a-restart",
+    "three-phase-commit/lock-keeps-the-money",
+    "three-phase-commit/quorum-blocks",
+    "zab/isolated-leader",
+    "zab/new-leader",
+    "zookeeper/cut-and-expired",
+}
+"""In the smallest window, these need a third row for words that matter, or they would have to hide a column."""
 
 
 class Viewer:
     """Looks at one picture after another in each size of window, and notes what is wrong."""
 
-    def __init__(self):
+    def __init__(self, story):
+        self.is_cramped = story in CRAMPED_STORIES
         self.last_seen = {}
         self.complaints = []
 
@@ -32,7 +56,7 @@ class Viewer:
             faults = unrest(self.last_seen.get(size, seen), seen)
             if model.in_the_story:
                 faults += stubs(seen)
-                if size != (80, 24):  # There, a long line may be broken so that no column has to be hidden.
+                if size != (80, 24) or not self.is_cramped:
                     faults += wordy(seen)
                 # A question may take the row of speech.
                 if seen.scene.bubble and seen.speech_row() is None and not model.asking:
@@ -45,7 +69,7 @@ class Viewer:
 def complaints_about_story(story):
     """Click through a story, with its questions and their answers."""
     model = BoardModel(of_performance(load_scenario(story).perform()))
-    viewer = Viewer()
+    viewer = Viewer(story)
     viewer.look(model)
     while model.at < model.deck.last:
         model.forward()
@@ -56,13 +80,17 @@ def complaints_about_story(story):
 class Branch(Mixes):
     """Leaves a story in a random round, with the random actions of the mixes."""
 
+    def __init__(self, story):
+        super().__init__(story)
+        self.story = story
+
     def of_mix(self):
         session = of_performance(self.performance)
         session.polls.clear()
         self.model = model = BoardModel(session)
         self.is_right = False  # no claim about the protocol is checked here
         model.go(self.dice.randint(0, model.deck.last))
-        viewer = Viewer()
+        viewer = Viewer(self.story)
         viewer.look(model)
         seated = {*model.slide.frame.nodes, *model.slide.frame.rows}
         for _ in range(2):
@@ -88,6 +116,30 @@ def test_every_round_of_a_random_branch_is_calm(seed):
     branch = Branch(SHORT_STORIES[seed * 53 % len(SHORT_STORIES)])
     branch.play(seed)
     assert not branch.failures, "\n\n".join(branch.failures)
+
+
+def words_beside(card, width, caption=""):
+    return ["".join(span.text for span in line).strip() for line in state_lines(card, 3, width, caption)]
+
+
+def test_a_fact_that_must_be_broken_begins_a_row():
+    standing = Standing(facts=(Chip("on disk: precommit", new=True),))
+    card = Card("c", "", Chip("✗ down"), status="down", standing=standing)
+    assert words_beside(card, width=15) == ["✗ down", "on disk:", "precommit"]
+
+
+@pytest.mark.parametrize(
+    ("fact", "caption", "is_kept"),
+    [
+        (Chip("term 2"), "", False),
+        (Chip("term 2"), "s1 is in term 2.", True),
+        (Chip("term 2", new=True), "", True),
+        (Chip("term 2", "red", "dashed"), "", True),
+    ],
+)
+def test_only_a_fact_that_matters_gets_a_third_row(fact, caption, is_kept):
+    card = Card("s1", "", Chip("follower", new=True), event="timer ran out", standing=Standing(facts=(fact,)))
+    assert ("term 2" in " ".join(words_beside(card, 13, caption))) == is_kept
 
 
 # -- each check can fail -----------------------------------------------------------------------------------------------

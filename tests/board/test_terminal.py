@@ -89,7 +89,18 @@ def test_with_details_the_log_stays_in_sight_and_the_columns_that_give_way_are_n
     slide = deck_of(load_scenario("raft/normal").perform()).slide(4, details=True)
     text = draw(slide, 80, 24).plain()
     assert re.search(r"\(no room for next, match, timer\) +log index +1\n", text)
-    assert text.count("▐empty") == 5
+    assert text.count("▐start") == 5
+
+
+def test_the_key_explains_no_box_that_has_scrolled_away():
+    def picture(writes):
+        cells = {("log", key): Chip(f"1.{key}", look="hollow" if key else "solid") for key in range(writes)}
+        grid = Grid(("log",), dict.fromkeys(range(writes), Column(Chip())), cells)
+        scene = Scene(Board({}, grid, legend=(Chip("committed", look="solid"),)), ())
+        return draw(Slide("", scene, Frame((scene,)), "", "", 0, 0, ()), 80, 24).plain()
+
+    assert "filled box: committed" in picture(writes=2)
+    assert "filled box" not in picture(writes=30)
 
 
 def test_a_brace_and_the_count_of_hidden_columns_need_no_line_below_the_picture():

@@ -43,7 +43,7 @@ FEWEST_FOR_WORDS = 9
 USUAL_GUTTER = 18
 NARROW_CELL = 5
 STEADY_WORDS = 22
-"""The least width for the words of real servers. It holds "1 confirmed, needs 2", with a space on each side."""
+"""The usual width for the words of real servers. It holds "1 confirmed, needs 2", with a space on each side."""
 FEW_COLUMNS = 4
 """In a grid with no more columns than these, each one matters in every round."""
 
@@ -302,10 +302,11 @@ def steady_columns(frame: Frame, width: int) -> Columns | None:
         return None
     widths = Widths(0, USUAL_GUTTER, box_width(frame.nodes), STEADY_WORDS)
     room = width - 2 * EDGE - sum(widths)
-    if room < 2 * NARROW_CELL:
+    if room < NARROW_CELL:
         return None
     extra = max(0, min((room - FEW_COLUMNS * NARROW_CELL) // 3, 7))
-    widths = widths._replace(gutter=widths.gutter + extra, words=widths.words + extra)
+    lacking = max(2 * (NARROW_CELL + 1) - room, 0)  # Beside a wide tree, the words give way to a second write.
+    widths = widths._replace(gutter=widths.gutter + extra, words=widths.words + extra - lacking)
     columns = Columns(EDGE, widths, widths, TIGHT, frame.keys, _cell_widths(frame, TIGHT), _least_gap(frame))
     columns = _scrolled(frame, columns, width)
     return columns if columns.loss < Loss.EVERYTHING else None

@@ -41,8 +41,6 @@ FEWEST_BESIDE = 6
 WALL = 2
 """The columns that the wall and the space behind it take."""
 NARROW_OUTLINE = 17
-SMALL_OUTLINE = 6
-"""In an outline with no more items than these, each has room for a second line."""
 WIDE_WINDOW = 90
 
 
@@ -276,14 +274,14 @@ def outline_width(frame: Frame, width: int) -> int:
     if not trees:
         return 0
     usual = width * 3 // 10
-    narrow = Area(0, 0, NARROW_OUTLINE, 0)
-    is_small = all(
-        len(tree.items) <= SMALL_OUTLINE
-        and _outline_column(path, narrow) + max(width_of(item.chip.text), width_of(item.detail) + 1) <= narrow.right
+    if width >= WIDE_WINDOW:
+        return usual
+    needs = [
+        _outline_column(path, Area(0, 0, usual, 0)) + width_of(f"{item.chip.text} {item.detail}")
         for tree in trees
         for path, item in tree.items.items()
-    )
-    return min(usual, narrow.width) if is_small and width < WIDE_WINDOW else usual
+    ]
+    return min(usual, max([NARROW_OUTLINE, *needs]))
 
 
 def draw_outline(canvas: Canvas, tree: Tree, area: Area) -> None:

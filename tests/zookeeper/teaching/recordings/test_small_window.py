@@ -12,6 +12,7 @@ import pytest
 from consensus_lab.board.terminal import draw
 from consensus_lab.zookeeper.teaching.recordings.feed import Feed
 from consensus_lab.zookeeper.teaching.recordings.following import Following
+from tests.zookeeper.teaching.recordings.busy import BusyEnsemble
 from tests.zookeeper.teaching.recordings.test_under_load import latest
 
 pytestmark = pytest.mark.long
@@ -64,6 +65,12 @@ def test_the_commits_go_around_the_answer_to_the_client(drawings):
     (picture,) = pictures_with("that 1.4 is committed", drawings)
     assert picture.count("[commit 1.4]") == 2
     assert re.search(r"client ◀━*\(done\)", picture)
+
+
+def test_two_writes_fit_beside_a_wide_tree(tmp_path):
+    BusyEnsemble(tmp_path).write(3, path="/a-znode-with-a-long-name")
+    model = latest(Feed(Following(tmp_path)))
+    assert draw(model.slide, 80, ROWS_ABOVE_THE_SHELL).plain().count("▐1.2▌▐1.3▌") == 3
 
 
 def test_no_answer_claims_a_result(drawings):
