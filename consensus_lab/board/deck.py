@@ -391,7 +391,7 @@ class Deck:
         # A viewer who has to predict or choose what happens next must see what is in flight.
         if details or question or self.rounds[at].on_branch:
             return scene
-        return without_leftovers(scene, is_narrated=bool(self.narration(at)))
+        return without_leftovers(scene, self.narration(at))
 
     def _stale_thought(self, at: int, details: bool) -> Thought | None:
         """The thought that is no news in the round `at`. A thought is drawn when the reader can first see it."""

@@ -478,8 +478,9 @@ def arrows_of(shown: Sequence[WorldStep], steps: Sequence[WorldStep], after: Wor
     elif all(arrow is None or arrow.fate == "lost" for arrow in arrows):
         # If we drew only the lost part of a broadcast, nobody else would seem to have been sent anything.
         broadcasts = {(arrow.sender, arrow.kind) for arrow in arrows if arrow is not None}
+        taken_links = {(arrow.sender, arrow.to) for arrow in arrows if arrow is not None}
         for sender, send in sent:
-            if (sender, type(send.message)) in broadcasts:
+            if (sender, type(send.message)) in broadcasts and (sender, send.to) not in taken_links:
                 arrows.append(_arrow_in_flight(sender, send, after))
     arrows += [_arrow(sender, CLIENT, send.message, "arrived") for sender, send in sent if send.to == CLIENT]
 

@@ -16,9 +16,8 @@ def focused(scene: Scene, texts: Sequence[str]) -> Scene:
 
     A picture with details keeps all of its arrows and words.
     """
-    if scene.details:
-        scene = with_surplus_explained(scene)
-    else:
+    scene = with_surplus_explained(scene)
+    if not scene.details:
         scene = with_one_event(scene)
         scene = with_few_words(scene, " ".join(texts))
     return without_lines_in_diagram(with_bystanders(scene, texts))

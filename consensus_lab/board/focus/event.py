@@ -20,15 +20,16 @@ def with_one_event(scene: Scene) -> Scene:
     return replace(scene, arrows=arrows, cards=_with_tallies_of_receivers(cards, bright))
 
 
-def without_leftovers(scene: Scene, *, is_narrated: bool) -> Scene:
+def without_leftovers(scene: Scene, narration: str) -> Scene:
     """Leave out the older messages that are still in flight, unless they help to understand this round.
 
-    They do if they are the rest of the round's own wave. They also do if all of them are of one class, and either the
-    round has no messages of its own or it has narration, which may speak of them.
+    They do if they are the rest of the round's own wave. So do messages of one class in a round that has none of its
+    own. The `narration` may speak of them, too, which we assume if it names their class or if there is only one.
     """
     bright = [arrow for arrow in scene.arrows if not arrow.is_faint]
-    older_kinds = {arrow.kind for arrow in scene.arrows if arrow.is_earlier}
-    if len(older_kinds) == 1 and (is_narrated or not bright):
+    names = [arrow.technical_name for arrow in scene.arrows if arrow.is_earlier]
+    is_narrated = bool(narration) and (len(names) == 1 or any(name in narration for name in names))
+    if len(set(names)) == 1 and (is_narrated or not bright):
         return scene
     arrows = [arrow for arrow in scene.arrows if not arrow.is_earlier or _is_rest_of_wave(arrow, bright)]
     return replace(scene, arrows=tuple(arrows))
@@ -70,8 +71,10 @@ def _belongs_to(main: Arrow | None, arrow: Arrow, scene: Scene) -> bool:
     """Whether an arrow is part of the event: a message like the `main` one, or its direct cause or effect."""
     if arrow.is_earlier or arrow.is_surplus or scene.is_lost_in_crash(arrow):
         return False
-    if main is None or arrow.kind is main.kind:
+    if main is None:
         return True
+    if arrow.kind is main.kind:
+        return arrow.fate == main.fate or arrow.sender == main.sender or arrow.to == main.to
     is_reaction = arrow.sender == main.to and (arrow.fate == "lost" or arrow.is_always_drawn)
     if is_reaction:
         return not _answers_something_else(main, arrow, scene)
@@ -110,7 +113,7 @@ def _without_other_tally(card: Card, arrows: Sequence[Arrow]) -> Card:
 
 
 def with_surplus_explained(scene: Scene) -> Scene:
-    """Say on its token why an answer is not counted. A picture with details needs that, as it has no faint arrows."""
+    """Say on its token why an answer is not counted."""
     arrows = []
     for arrow in scene.arrows:
         if arrow.is_surplus:

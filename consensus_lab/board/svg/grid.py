@@ -258,7 +258,9 @@ class Table:
         if grid.in_fact:  # a reader must not take one node's view for the truth
             title = text(grid.title, self.size.font, "amber", self.right - self.lanes_left, bold=True)
         lines = [self._limit_words(grid), self._brace(grid)]
-        if title.width <= title_room:
+        if title.width and not any(head.width for _, head in heads):  # The title takes the place of the heads.
+            heads.append((min(self.left, self.right - title.width), title))
+        elif title.width <= title_room:
             heads.append((self.lanes_left + title_room - title.width, title))
         else:
             lines.insert(0, title)

@@ -106,6 +106,10 @@ class Cells:
             title = self.grid.title
             if width_of(title) > LONGEST_TITLE:
                 self.labels.append(Label(max(right, width_of(title) + 1), self.rows.head - 1, title))
+            elif not counts and not any(column.head.text for column in self.grid.columns.values()):
+                # The title takes the place of the heads.
+                end = min(right + 1 + width_of(title), self.canvas.width - 2)
+                self.labels.append(Label(end, self.rows.head, title))
             else:
                 # With a single space between them, the title and the first head would read as one phrase.
                 touches_head = not self.canvas.is_unused(right, self.rows.head, 2)

@@ -80,7 +80,7 @@ def test_a_reply_that_has_no_round_of_its_own_is_as_bright_as_its_request():
 
 def test_an_older_message_stays_only_in_its_wave_or_beside_narration():
     scene = picture(arrow("b", "a", "Yes"), arrow("b", "c", "Store", is_earlier=True))
-    assert without_leftovers(scene, is_narrated=False).arrows == scene.arrows[:1]
-    assert without_leftovers(scene, is_narrated=True) == scene
+    assert without_leftovers(scene, "").arrows == scene.arrows[:1]
+    assert without_leftovers(scene, "A message is late.") == scene
     wave = picture(arrow("b", "a", "Yes"), arrow("c", "a", "Yes", is_earlier=True))
-    assert without_leftovers(wave, is_narrated=False) == wave
+    assert without_leftovers(wave, "") == wave
