@@ -58,7 +58,7 @@ def test_the_middle_panel_has_what_the_rule_did_in_its_order(early_vote):
 
 
 def test_the_first_panel_has_the_state_before_the_message(early_vote):
-    assert row(early_vote.before, "last vote") == [("no vote", "plain")]
+    assert row(early_vote.before, "last vote") == [("none", "plain")]
     *_, message, fact = early_vote.before.actions
     assert message[:3] == ("receives", "Accept(1.p1, red)", "p1")
     assert fact.text == "nothing has been promised yet"
