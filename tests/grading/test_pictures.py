@@ -201,7 +201,7 @@ def test_a_second_node_in_line_is_marked_where_it_is_created(tmp_path):
 
 def test_the_terminal_writes_a_new_value_before_the_old_one(early_vote):
     lines = ["".join(span.text for span in line) for line in draw_comparison(early_vote, 200)]
-    assert any("accepted Accept(1.p1, red) (was None)" in line for line in lines)
+    assert any(re.search(r"last vote .*red in ballot 1\.p1.* \(was none\)", line) for line in lines), "\n".join(lines)
 
 
 def test_the_path_shows_the_comparison_that_has_decided(tmp_path):
