@@ -55,10 +55,10 @@ def table(view: View) -> Grid:
     keys = column_keys(view)
     columns: dict[Ballot, Column] = {}
     cells: dict[tuple[str, Ballot], Chip] = {}
-    begun = all_ballots(view)
-    if begun and not keys:  # This stands where the first vote will most likely appear.
-        columns[begun[0]] = Column(Chip(tr("vote"), label=tr("last")))
-        cells = {(node, begun[0]): Chip(tr("none"), "grey") for node in acceptors}
+    if not keys:  # This stands where the first vote will most likely appear.
+        first = Ballot(1, min(addresses(view, Proposer), default=""))
+        columns[first] = Column(Chip(tr("vote"), label=tr("last")))
+        cells = {(node, first): Chip(tr("none"), "grey") for node in acceptors}
 
     chosen = invariants.chosen(view)
     # A vote that makes room for a later ballot is not deleted, and must not look so.
@@ -74,19 +74,28 @@ def table(view: View) -> Grid:
         tuple(acceptors),
         columns,
         cells,
-        title=_title(begun) if len(columns) == 1 else "",  # Columns show the order.
+        title=_title(keys, _current_ballots(view)),
         groups=_frames(view, keys),
     )
 
 
-def _title(begun: Sequence[Ballot]) -> str:
-    """Say how to read the first ballot, and later which ballot is higher."""
-    if not begun:
+def _current_ballots(view: View) -> set[Ballot]:
+    """The ballots that stand beside the nodes."""
+    promised = {acceptor.promised for acceptor in _acceptors(view).values()}
+    led = {each.ballot for each in running(view, Proposer).values() if each.leads}
+    return (promised | led) - {BOTTOM}
+
+
+def _title(in_columns: Collection[Ballot], beside_nodes: Collection[Ballot]) -> str:
+    """Say how to read a single ballot, or which of several is higher."""
+    shown = sorted({*in_columns, *beside_nodes})
+    columns_show_the_order = len(shown) == len(in_columns) > 1
+    if not shown or columns_show_the_order:
         return ""
-    if len(begun) > 1:
-        order = " < ".join(map(brief, begun[-MOST_COMPARED:]))
+    if len(shown) > 1:
+        order = " < ".join(map(brief, shown[-MOST_COMPARED:]))
         return tr("(ballot {order})", order=order)
-    number, who = begun[0]
+    number, who = shown[0]
     return tr("({number}.{who}: {who}'s ballot {number})", number=number, who=who)
 
 
@@ -202,9 +211,6 @@ def _vote_cell(
         return Chip(" + ".join(values), "amber", "hollow", label=tr("vote"))
     last = acceptor.accepted
     if last and last.ballot == ballot:
-        if votes and ballot < max(_ballots_of(view.journal(address))):
-            # Only with a wrong rule is the last vote not the rightmost one.
-            return vote_chip(votes[0].value)._replace(label=tr("last"))
         if votes:
             return vote_chip(votes[0].value)
         return not_on_disk(vote_chip(last.value))._replace(label=tr("vote"))
@@ -248,7 +254,9 @@ def _foot(view: View, ballot: Ballot, chosen: Sequence[Accept]) -> Chip:
             tr("✓ {values} are chosen", values=Names(map(brief, values))), "amber"
         )
     if values:
-        return Chip(tr("chosen"), tone_of(values[0], "violet"))
+        earlier_values = [vote.value for vote in chosen if vote.ballot < ballot]
+        text = tr("chosen again") if values[0] in earlier_values else tr("chosen")
+        return Chip(text, tone_of(values[0], "violet"))
     voters = list(voters_by_proposal(view, ballot).values())
     if len(voters) != 1:
         return Chip()  # Votes for different values do not add up.

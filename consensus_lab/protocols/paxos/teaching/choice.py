@@ -102,7 +102,7 @@ def _reason(choice: Choice) -> str:
         text = "If {who} also voted for {value}, it is chosen. So I propose {value}."
         who = choice.unheard
     else:
-        text = "Of my reports, {value} has the highest ballot, so I must propose it."
+        text = "The highest vote I heard of is {value}, from {who}. I propose it."
     return tr(text, who=Names(who), value=reported, other=proposed)
 
 

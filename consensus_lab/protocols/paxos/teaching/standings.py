@@ -20,7 +20,7 @@ from consensus_lab.protocols.paxos.proposer import Proposer
 from consensus_lab.protocols.paxos.teaching.ballots import tally
 
 FULL_TALLY = "full-tally"
-"""The topic of a tally that gives way to the news that a value was given up."""
+"""The topic of a full tally that gives way to later news."""
 
 
 def value_badge(process: Process) -> Chip | None:
@@ -37,7 +37,7 @@ def value_badge(process: Process) -> Chip | None:
         value = process.value
         text = tr("wants {value}", value=brief(value))
     else:
-        return Chip(tr("only finds out"), "grey") if process.leads else None
+        return Chip(tr("seeks the result"), "grey") if process.leads else None
     return Chip(text, tone_of(value, "violet"))
 
 
@@ -112,4 +112,7 @@ def _tally_of_votes(learner: Learner) -> Tally | None:
         return None  # This server has begun a ballot since, and counts promises.
     voters = learner.votes[proposal]
     amount = tr("{count} for {value}", count=len(voters), value=brief(proposal.value))
-    return _brief_tally(amount, quorum, voters)._replace(about=frozenset({"Accepted"}))
+    count = _brief_tally(amount, quorum, voters)
+    if any(vote.ballot > proposal.ballot for vote in learner.votes):
+        count = count._replace(topic=FULL_TALLY)  # It would seem to count those votes.
+    return count._replace(about=frozenset({"Accepted"}))

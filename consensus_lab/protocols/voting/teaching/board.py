@@ -62,7 +62,8 @@ def board(view: View) -> Board:
     newest = _newest_to_decide(proposers)
     if newest:
         asker = processes[newest]
-        thought = _reason_for_value(newest, asker)
+        if asker.ballot not in voted_ballots:
+            thought = _reason_for_value(newest, asker)
         if not groups:
             groups = _feared_majority(asker)
     title = tr("ballot") if ballots_matter else tr("proposal of")

@@ -117,3 +117,12 @@ def test_votes_that_linger_on_their_way_to_the_learners_are_drawn_only_with_deta
     before_the_choice = 11
     assert "Accepted" not in {arrow.name for arrow in deck.scene(before_the_choice).arrows}
     assert "Accepted" in {arrow.name for arrow in deck.scene(before_the_choice, details=True).arrows}
+
+
+def test_a_request_does_not_mark_the_missing_votes_as_new():
+    assert [chip.new for chip in boards("one-proposer")[1].body.cells.values()] == [False] * 3
+
+
+def test_a_later_majority_for_the_same_value_says_that_it_is_not_the_first():
+    columns = boards("learner-asks")[-1].body.columns.values()
+    assert [column.foot.text for column in columns] == ["chosen", "chosen again"]

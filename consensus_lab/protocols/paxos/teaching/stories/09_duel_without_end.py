@@ -31,6 +31,8 @@ def duel_without_end(stage: Stage) -> None:
     stage.take("submit p1 Propose")
     stage.run(until="a3.promised = Ballot(1, p1)")
     stage.take("submit p2 Propose(blue)")
+    stage.fold("The promises reach p1, which proposes red.")
+    stage.draw("Promise")
     stage.run(until="p1.state = PROPOSING")
     stage.run(steps=1)  # the third promise
     stage.say(

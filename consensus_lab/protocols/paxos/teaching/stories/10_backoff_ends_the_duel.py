@@ -29,6 +29,8 @@ def backoff_ends_the_duel(stage: Stage) -> None:
     stage.take("submit p1 Propose")
     stage.run(until="a3.promised = Ballot(1, p1)")
     stage.take("submit p2 Propose(blue)")
+    stage.fold("The promises reach p1, which proposes red.")
+    stage.draw("Promise")
     stage.run(until="p1.state = PROPOSING")
     stage.run(steps=1)  # the third promise
     stage.say(
@@ -46,6 +48,7 @@ def backoff_ends_the_duel(stage: Stage) -> None:
         "The proposers try more ballots, all for the chosen value, until both have "
         "learned it."
     )
+    stage.draw("Accept")
     stage.run(until="p1.state = DONE")
     stage.run(until="p2.state = DONE")
     stage.run(seconds=30)
