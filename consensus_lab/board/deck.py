@@ -26,6 +26,7 @@ from consensus_lab.board.changes import (
 from consensus_lab.board.focus import focused
 from consensus_lab.board.focus.event import without_leftovers
 from consensus_lab.board.focus.reactions import with_reaction
+from consensus_lab.board.groups import with_events_in_groups
 from consensus_lab.board.rounds import LATE, Sorter
 from consensus_lab.board.slide import Arrow, Frame, Scene, Slide
 from consensus_lab.board.style import elected_leaders, style_of
@@ -399,6 +400,7 @@ class Deck:
             return None
         earlier, thought = self._board(at - 1).thought, self._board(at).thought
         actors = {step.choice.actor for step in self._steps_of(self.rounds[at])}
+        actors |= {self.start.cast.group_of(actor) for actor in actors if actor}
         if thought is not None and thought != earlier and thought.node not in actors:
             return thought  # Its node has done nothing, so it would distract from those that have.
         return self._topics(at - 1, details).keep(earlier)
@@ -446,6 +448,7 @@ class Deck:
         scene = replace(scenes.with_goals(scene, self.telling.goals), variant=self.variant)
         if at:
             scene = with_events(scene, self.world(at - 1), self._noticed(at))
+            scene = with_events_in_groups(scene, self.world(at - 1), world, self._steps_of(self.rounds[at]))
             scene = with_phase_of_arrows(scene, self._board(at - 1))
             steps = [(self._recorded_world(number), self.steps[number]) for number in self.rounds[at].numbers]
             scene = with_reaction(scene, steps, self.world(at - 1), world)

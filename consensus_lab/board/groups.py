@@ -13,10 +13,11 @@ from itertools import permutations, product
 from consensus_lab.board.slide import Arrow, Card, Scene
 from consensus_lab.kernel import Address, Cast
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.events import is_heartbeat
 from consensus_lab.narrator.stuck import largest_side_of, split_of
 from consensus_lab.presentation.facts import Names
 from consensus_lab.presentation.picture import Board, Chip, Grid, Standing
-from consensus_lab.sim import World
+from consensus_lab.sim import Fire, World, WorldStep
 
 FATES = ("arrived", "refused", "flying", "held", "lost")
 """If several messages go from one group to another, the arrow has the first of these fates that any of them has."""
@@ -37,6 +38,40 @@ def with_groups(scene: Scene, world: World) -> Scene:
     cards += [_card_of_group(name, scene.board, world) for name in cast.groups]
     scene = replace(scene, cards=tuple(cards), arrows=_arrows_between_groups(scene.arrows, cast))
     return _with_cuts_between_groups(scene, cast)
+
+
+def with_events_in_groups(scene: Scene, before: World, after: World, steps: Sequence[WorldStep]) -> Scene:
+    """Say beside a group which of its servers have crashed, restarted or timed out in the round with these `steps`."""
+    cards = []
+    for card in scene.cards:
+        members = after.cast.groups.get(card.name)
+        if members:
+            event = _fault_among(members, before, after)
+            # A timeout must not take the line that says "no majority".
+            if not event and 2 * len(largest_side_of(after, members)) > len(members):
+                event = _timeout_among(members, scene, steps)
+            card = card._replace(event=event)
+        cards.append(card)
+    return replace(scene, cards=tuple(cards))
+
+
+def _fault_among(servers: Sequence[Address], before: World, after: World) -> str:
+    changed = [server for server in servers if before.machines[server].up != after.machines[server].up]
+    crashed = [server for server in changed if before.machines[server].up]
+    if crashed:
+        return tr("{who} crashed", who=" ".join(crashed))
+    return tr("{who} restarted", who=" ".join(changed)) if changed else ""
+
+
+def _timeout_among(servers: Sequence[Address], scene: Scene, steps: Sequence[WorldStep]) -> str:
+    """Name the server whose timeout begins a round, unless the round is about other timeouts or about messages."""
+    timeouts = [step.choice for step in steps if isinstance(step.choice, Fire)]
+    if len(timeouts) != 1 or any(arrow.fate == "arrived" for arrow in scene.arrows):
+        return ""
+    (timeout,) = timeouts
+    if timeout != steps[0].choice or timeout.node not in servers or is_heartbeat(timeout.timer):
+        return ""
+    return tr("{who} timed out", who=timeout.node)
 
 
 def _card_of_group(name: str, board: Board, world: World) -> Card:

@@ -14,11 +14,11 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import (
     QUIET,
     Board,
-    Brace,
     Chip,
     Column,
     Grid,
     Standing,
+    Thought,
     Tone,
 )
 from consensus_lab.protocols.replicated_commit.invariants import TOTAL
@@ -50,6 +50,11 @@ __all__ = ["WORDING", "board", "phase"]
 
 FORGOTTEN = "forgotten"
 """The topic of a committed transaction for which a shard has never locked."""
+LOCKS = "locks"
+"""The topic of the word "locked" beside a shard, for stories that hide its servers.
+
+The boxes of a shard's servers have the name of that shard as their topic.
+"""
 
 
 def phase(message: Any) -> str | None:
@@ -64,11 +69,13 @@ def board(view: View) -> Board:
     size = len(groups[COORDINATOR])
     cells = {}
     for group, servers in groups.items():
+        topic = "" if group == COORDINATOR else group
         for place, server in enumerate(servers):
-            cells[group, place] = _server_chip(view, group, server)
+            chip = _server_chip(view, group, server)
+            cells[group, place] = chip._replace(topic=topic)
     columns = {place: Column() for place in range(size)}
-    brace = Brace(0, size - 1, tr("its servers; ★ leads")) if size > 1 else None
-    grid = Grid(tuple(groups), columns, cells, brace)
+    title = tr("its servers; ★ leads") if size > 1 else ""
+    grid = Grid(tuple(groups), columns, cells, title=title)
 
     badges = {COORDINATOR: _leadership_chip(view)}
     for account, group in SHARDS.items():
@@ -82,14 +89,33 @@ def board(view: View) -> Board:
     )
     # These wait in flight while another round is shown, and would distract from it.
     lingering = frozenset({"Reply", "Commit", "Ack"})
+    if any(server not in view.processes for server in groups[COORDINATOR]):
+        lingering |= {"Locked"}
     return Board(
         badges,
         grid,
         legend=legend,
         standings=standings,
-        details=frozenset({"names", FORGOTTEN}),
+        thought=_reason_for_commit(view),
+        details=frozenset({"names", FORGOTTEN, LOCKS}),
         lingering=lingering,
     )
+
+
+def _reason_for_commit(view: View) -> Thought | None:
+    """Explain a commit after a crash in the coordinator, whose log has no arrows."""
+    replicas = replicas_of(view, COORDINATOR)
+    if len(replicas) == len(view.cast.groups[COORDINATOR]):
+        return None
+    for leader in leaders_of(view, COORDINATOR):
+        replica = replicas[leader]
+        assert isinstance(replica.machine, TransactionManager)
+        commit = Commit(f"T{replica.machine.begun}")
+        # A subclass may commit for other reasons.
+        if type(replica) is Replica and (leader, commit) in view.decisions:
+            sentence = "{server} leads, and our log has both yes votes. We commit."
+            return Thought(COORDINATOR, tr(sentence, server=leader))
+    return None
 
 
 def _leadership_chip(view: View) -> Chip:
@@ -103,7 +129,7 @@ def _leadership_chip(view: View) -> Chip:
 
 
 def _facts_of(view: View, group: str) -> tuple[Chip, ...]:
-    """Say what is wrong in a group: its servers disagree, or have lost a vote."""
+    """Say that a group's servers disagree, have lost a vote, or hold a lock."""
     servers = view.cast.groups[group]
     verdicts = {
         event
@@ -128,6 +154,8 @@ def _facts_of(view: View, group: str) -> tuple[Chip, ...]:
                 topic=FORGOTTEN,
             ),
         )
+    if replica.machine.lock is not None:
+        return (Chip(tr("locked"), "amber", topic=LOCKS),)
     return ()
 
 

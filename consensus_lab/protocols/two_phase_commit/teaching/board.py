@@ -91,8 +91,13 @@ def board(view: View, promise: type = Prepared) -> Board:
     for me in grid.rows:
         if me in relied_on and lacks_yes(view, me, processes[me], promise):
             standings[me] = Standing(facts=(at_stake(Chip(tr("no yes on disk"))),))
+        elif me not in view.processes and me in accounts_in(view):
+            # The word "down" replaces its badge, so a fact says whose bank it is.
+            standings[me] = Standing(facts=(badges[me]._replace(tone="grey"),))
     note = _note_on_crashed_coordinator(view, processes, grid.rows)
     phases = _phases(view) if takes_votes(view) else None
+    # With backups, each vote has three copies, whose lines would cross.
+    has_backups = any(me in BACKUPS for me in processes)
     return Board(
         badges,
         grid,
@@ -101,7 +106,7 @@ def board(view: View, promise: type = Prepared) -> Board:
         phases=phases,
         thought=reason_of_coordinator(view) or reason_of_participant(view, promise),
         details=frozenset({PHASES, VOTING}),
-        lingering=_LINGERING,
+        lingering=_LINGERING | VOTES if has_backups else _LINGERING,
         reworded=_reworded(view, grid.rows),
     )
 

@@ -132,7 +132,7 @@ def _decision(view: View, me: Address, coordinator: AnyCoordinator) -> Chip:
         # A coordinator may forget a transaction that has ended, but the board does not.
         return _verdict_chip(announced, tr("had decided"))
     if state == "PRECOMMIT":
-        chip = Chip(tr("all voted yes"), "green", "hollow")
+        chip = Chip(tr("all yes"), "green", "hollow")
         return not_on_disk(chip) if is_writing else chip
     if state == "RECOVERING":
         return Chip(tr("in doubt"), "grey", "dashed")

@@ -31,6 +31,7 @@ from consensus_lab.scenarios.script_runner import Stage
     variant="Broken: a leader answers before its group has logged the message",
 )
 def votes_too_soon(stage: Stage) -> None:
+    stage.show("p1, locks")
     stage.fold("c1 asks to move 30 from Ann to Bob, and the coordinator begins T1.")
     settle(stage)
     stage.take("submit c1 Call")

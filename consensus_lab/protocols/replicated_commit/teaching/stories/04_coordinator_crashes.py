@@ -22,6 +22,7 @@ from consensus_lab.scenarios.script_runner import Stage
     ),
 )
 def coordinator_crashes(stage: Stage) -> None:
+    stage.show("locks")
     stage.fold("c1 asks to move 30 from Ann to Bob, and the coordinator begins T1.")
     settle(stage)
     stage.take("submit c1 Call")
@@ -41,6 +42,7 @@ def coordinator_crashes(stage: Stage) -> None:
         "All they lack is a leader."
     )
     stage.fold("s2 is elected with s3's help, logs the votes, and commits.")
+    stage.draw("nothing")
     stage.take("fire s2 LeaderSilent")
     settle(stage)
     stage.say("The new leader has put both votes into the log, which commits T1.")

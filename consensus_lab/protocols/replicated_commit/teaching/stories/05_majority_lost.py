@@ -17,6 +17,7 @@ from consensus_lab.scenarios.script_runner import Stage
     ),
 )
 def majority_lost(stage: Stage) -> None:
+    stage.show("locks")
     stage.fold("c1 asks to move 30 from Ann to Bob, and the coordinator begins T1.")
     settle(stage)
     stage.take("submit c1 Call")
@@ -41,6 +42,7 @@ def majority_lost(stage: Stage) -> None:
     stage.expect("not s3 decided Commit(T1)")
     stage.take("recover s2")
     stage.fold("s3 is elected with s2's help, logs the votes, and commits.")
+    stage.draw("nothing")
     stage.take("fire s3 LeaderSilent")
     settle(stage)
     stage.say(
