@@ -49,6 +49,7 @@ from consensus_lab.protocols.election.teaching.standings import (
     tally_of,
     vote_facts,
     vote_tally,
+    votes_arrived,
 )
 from consensus_lab.protocols.election.teaching.words import captions, thoughts
 from consensus_lab.protocols.election.teaching.words.thoughts import (
@@ -97,6 +98,9 @@ def board(view: View) -> Board:
         if not _is_comparing(view, peers[me]):
             continue
         row = _comparison(peers[me], initial_votes[me])
+        is_best = initial_votes[me] == max(initial_votes.values())
+        if peers[me].candidate == me and not is_best:
+            continue  # "newer" would look wrong beside a row that is at least as new.
         for column, chip in row.items():
             cells[me, column] = chip
 
@@ -179,7 +183,7 @@ def _headings() -> dict[int, str]:
     return {
         GROUP: tr("group"),
         WEIGHT: tr("weight"),
-        ACCEPTED: tr("accepted"),
+        ACCEPTED: tr("only promised"),
         EPOCH: tr("epoch"),
         ZXID: tr("last write"),
         ID: "id",
@@ -250,6 +254,8 @@ def _tally(me: Address, peer: Elector) -> Tally | None:
     if connected == {me}:
         return vote_tally(me, peer)
     arrived = tr("{count} joined", count=len(connected))
+    if isinstance(peer.quorum, Hierarchical):  # A minority of servers may be enough.
+        arrived = votes_arrived(peer.quorum, set(connected))
     return tally_of(peer.quorum, connected, arrived, about=[Follow, Welcome, Closed])
 
 
@@ -264,7 +270,7 @@ def _disk_cells(initial_vote: Vote, accepted_epoch: int) -> Row:
         return {EPOCH: bar, ZXID: bar, ID: bar}
     row = {column: Chip(text) for column, text in _field_texts(initial_vote).items()}
     if accepted_epoch != initial_vote.peer_epoch:
-        row[ACCEPTED] = Chip(tr("{epoch} (ignored)", epoch=accepted_epoch), "grey")
+        row[ACCEPTED] = Chip(tr("epoch {number}", number=accepted_epoch), "grey")
     return row
 
 

@@ -76,7 +76,7 @@ def vote_tally(me: Address, peer: Elector) -> Tally | None:
     if vote == NOBODY:
         return None
     supporters = (_supporters(peer) & peer.quorum.members) - peer.weightless
-    arrived = _votes_arrived(peer.quorum, supporters)
+    arrived = votes_arrived(peer.quorum, supporters)
     if vote.candidate != me and isinstance(peer.quorum, Majority):
         arrived = tr("{count} for {node}", count=len(supporters), node=vote.candidate)
     elif vote.candidate != me:
@@ -102,7 +102,7 @@ def _supporters(peer: Elector) -> set[Address]:
     }
 
 
-def _votes_arrived(quorum: Quorum, voters: set[Address]) -> str:
+def votes_arrived(quorum: Quorum, voters: set[Address]) -> str:
     """A count in the unit that decides: groups, weight or votes."""
     if isinstance(quorum, Hierarchical):
         won = sum(group.reached(voters) for group in quorum.groups)

@@ -205,15 +205,7 @@ def _logs(
     rows = rows_of(view, peers, Positions(view, earlier_starts))
     has_room = EPOCH not in headings and len(peers) <= MOST_LABELED_ROWS
     cells = _log_cells(rows, may_label=has_room)
-    zxids = sorted({box.zxid for row in rows.values() for box in row.values()})
-    log_keys = sorted({key for _, key in cells})
-    columns = {key: Column(Chip(heading)) for key, heading in headings.items()}
-    columns |= dict.fromkeys(log_keys, Column())
-    title = _title(zxids)
-    if headings:  # The title stands at the left of all columns, so it can't name these.
-        title = _example(zxids)
-        for key in log_keys[:1]:
-            columns[key] = Column(Chip(tr("log")))
+    columns, title = _columns_and_title(rows, cells, headings)
 
     leaders = [peer for peer in peers.values() if peer.leads]
     leader = max(leaders, key=lambda peer: peer.epoch, default=None)
@@ -231,11 +223,6 @@ def _logs(
     labels = _arrow_labels(peers)
     # Real servers have no messages with these names, which belong to the simulator.
     simulated_names = {"WriteRequest", "Response"} & labels.keys()
-    reworded = _reworded_promises(view, leader) if leader else {}
-    for me, peer in peers.items():
-        # A recorded write is answered with its own description, which is no result.
-        if isinstance(peer.history.application, Actions):
-            reworded[me, m.Response.__name__] = (Chip(tr("done"), "green"), tr("Done."))
     logs = Board(
         badges={me: _badge(peer, peers) for me, peer in peers.items()},
         body=grid,
@@ -247,10 +234,37 @@ def _logs(
         thought=thoughts.thought_in(view),
         details=frozenset({"window", RIVALS, *simulated_names}),
         lingering=election.OLD_VOTES | {m.Closed.__name__},
-        reworded=reworded,
+        reworded=_reworded(view, peers, leader),
     )
     truncation = _truncation(view)
     return _with_truncation(logs, grid, rows, *truncation) if truncation else logs
+
+
+def _columns_and_title(
+    rows: Mapping[Address, Row], cells: Cells, headings: Mapping[ColumnKey, str]
+) -> tuple[dict[ColumnKey, Column], str]:
+    zxids = sorted({box.zxid for row in rows.values() for box in row.values()})
+    log_keys = sorted({key for _, key in cells})
+    columns = {key: Column(Chip(heading)) for key, heading in headings.items()}
+    columns |= dict.fromkeys(log_keys, Column())
+    title = _title(zxids)
+    if headings:  # The title stands at the left of all columns, so it can't name these.
+        title = _example(zxids)
+        for key in log_keys[:1]:
+            columns[key] = Column(Chip(tr("log")))
+    return columns, title
+
+
+def _reworded(
+    view: View, peers: Peers, leader: Peer | None
+) -> dict[tuple[Address, str], tuple[Chip, str]]:
+    """The tokens and speech that depend on more than the message itself."""
+    reworded = _reworded_promises(view, leader) if leader else {}
+    for me, peer in peers.items():
+        # A recorded write is answered with its own description, which is no result.
+        if isinstance(peer.history.application, Actions):
+            reworded[me, m.Response.__name__] = (Chip(tr("done"), "green"), tr("Done."))
+    return reworded
 
 
 def _reworded_promises(

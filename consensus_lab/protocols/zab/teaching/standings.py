@@ -54,8 +54,17 @@ def standing_of(view: View, me: Address, peer: Peer, with_epochs: bool) -> Stand
         tally = _leader_tally(view, me, peer)
     elif rank == "contender":
         tally = vote_tally(me, peer)
-    facts = (*vote_facts(me, peer), *_rivalry_facts(view, peer), *epochs)
+    facts = (*_vote_facts(me, peer), *_rivalry_facts(view, peer), *epochs)
     return Standing(rank, tone, facts, tally)
+
+
+def _vote_facts(me: Address, peer: Peer) -> tuple[Chip, ...]:
+    """For a server that has lost its role, the search is the news, not its vote."""
+    facts = vote_facts(me, peer)
+    is_alone = peer.candidate == me and peer.recvset.keys() <= {me}
+    if facts and is_alone and peer.logical_clock > 1:
+        return (Chip(tr("seeks a leader"), "amber"),)
+    return facts
 
 
 def _rivalry_facts(view: View, peer: Peer) -> tuple[Chip, ...]:
@@ -182,13 +191,29 @@ def phases_of(view: View) -> Phases | None:
         return None
     if has_only_elected(servers):
         return _strip(ZabState.ELECTION, elsewhere={})
+    phases = {name: _visible_phase(name, servers) for name in servers}
     current = _main_phase(view, servers)
     elsewhere = {
-        name: PHASES.index(server.zab_state)
-        for name, server in servers.items()
-        if server.zab_state is not current
+        name: PHASES.index(phase)
+        for name, phase in phases.items()
+        if phase is not current
     }
     return _strip(current, elsewhere)
+
+
+def _visible_phase(me: Address, servers: Mapping[Address, Peer]) -> ZabState:
+    """In a picture, synchronization begins when DIFF, TRUNC or SNAP arrives.
+
+    A server changes its own state earlier, while the arrows are still discovery's.
+    """
+    server = servers[me]
+    if server.zab_state is not ZabState.SYNCHRONIZATION:
+        return server.zab_state
+    learners = [peer for peer in servers.values() if peer.leader == me]
+    has_begun = any(
+        peer.sync_mode is not m.SyncMode.NONE for peer in [server, *learners]
+    )
+    return ZabState.SYNCHRONIZATION if has_begun else ZabState.DISCOVERY
 
 
 def has_only_elected(servers: Mapping[Address, Peer]) -> bool:
@@ -223,15 +248,15 @@ def _main_phase(view: View, servers: Mapping[Address, Peer]) -> ZabState:
     """The phase of the newest leader, or of a latecomer that it brings up to date."""
     leaders = [name for name, server in servers.items() if server.leads]
     if not leaders:
-        return min((server.zab_state for server in servers.values()), key=PHASES.index)
+        return min((_visible_phase(me, servers) for me in servers), key=PHASES.index)
     name = max(leaders, key=lambda name: servers[name].epoch)
     leader = servers[name]
     if leader.zab_state is not ZabState.BROADCAST:
-        return leader.zab_state
+        return _visible_phase(name, servers)
     looking = [me for me, peer in servers.items() if peer.state is m.State.LOOKING]
     if leader.quorum.reached(looking):  # they are replacing this leader
         return ZabState.ELECTION
     if leader.outstanding:
         return ZabState.BROADCAST
-    phases = [servers[learner].zab_state for learner in following(view, name)]
+    phases = [_visible_phase(learner, servers) for learner in following(view, name)]
     return min(phases, key=PHASES.index, default=ZabState.BROADCAST)

@@ -127,12 +127,12 @@ def test_a_line_shows_where_a_log_is_truncated_until_the_follower_is_up_to_date(
     assert board(deck("trunc").world(deck("trunc").last)).body.limit is None
 
 
-def test_the_strip_follows_the_leader_and_names_a_follower_that_is_ahead():
+def test_the_strip_follows_the_leader_and_does_not_run_ahead_of_the_arrows():
     told = deck("new-leader")
     strips = [board(told.world(at)).phases for at in range(3, told.last + 1)]
     phases = dict.fromkeys(strip.names[strip.current] for strip in strips)
     assert list(phases) == ["election", "discovery", "synchronization", "broadcast"]
-    assert (strips[2].current, strips[2].elsewhere) == (1, {"n1": 2})
+    assert (strips[2].current, strips[2].elsewhere) == (1, {})
 
 
 def test_the_strip_follows_a_latecomer_while_the_others_broadcast():
@@ -249,6 +249,8 @@ def test_a_commit_is_said_to_have_a_quorum_of_acks_only_if_it_has_one(variant, s
         ("write-order", 6, "Too few servers follow me"),
         ("compares-the-logs", 11, "whose log is ahead of mine"),
         ("keeps-what-it-should-truncate", 5, "but I keep them"),
+        ("leaves-out-a-proposal", 6, "which I never got"),
+        ("compares-the-logs", 6, "elect n4, so I follow it"),
         ("normal", 11, "I count myself"),
         ("rollover", 3, "no write numbers left"),
         ("snapshot-that-cannot-be-cut", 8, "can't delete writes from a snapshot"),

@@ -15,6 +15,15 @@ def plain_witness(view: View, invariant_name: str) -> str:
         return _on_too_few_disks(view)
     if invariant_name == "PrimaryIntegrity":
         return _unknown_to_the_leader(view)
+    if invariant_name == "ShouldNotBeTriggered":
+        return _unexpected_message(view)
+    return ""
+
+
+def _unexpected_message(view: View) -> str:
+    for me, peer in running(view, Peer).items():
+        if peer.alarm:
+            return tr("{node} got a message that it should never get", node=me)
     return ""
 
 

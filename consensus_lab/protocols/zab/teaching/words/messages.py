@@ -100,7 +100,7 @@ def promise_token(ack: m.ACKEPOCH) -> Chip:
 
 def _ackepoch_speech(ack: m.ACKEPOCH) -> str:
     if ack.current_epoch == -1:
-        return tr("I had accepted this epoch before. Do not count me.")
+        return tr("I accept your epoch, as I already did before.")
     if ack.zxid == m.ZERO:
         return tr("I accept you as leader. My log is empty.")
     if ack.zxid.counter == 0:  # it is no write, but the start of an epoch
@@ -119,7 +119,7 @@ shown(m.ACKEPOCH, token=promise_token, speech=_ackepoch_speech)
 shown(
     m.DIFF,
     token=lambda _: Chip(tr("keep log")),
-    speech=lambda _: tr("Keep your log. I will send whatever it lacks."),
+    speech=lambda _: tr("Keep your log, and add any writes that I send with this."),
 )
 shown(
     m.SNAP,

@@ -17,9 +17,11 @@ from consensus_lab.protocols.election.teaching.words.thoughts import (
 from consensus_lab.protocols.reading import running
 from consensus_lab.protocols.zab.messages import (
     ACK,
+    COMMIT,
     TRUNC,
     ReadRequest,
     ZabState,
+    Zxid,
 )
 from consensus_lab.protocols.zab.peer import Peer
 from consensus_lab.protocols.zab.teaching.logs import lacking_writes
@@ -38,6 +40,11 @@ def reaction(step: Arrival) -> str | None:
             return tr(
                 "Write {zxid} is on my own disk, so I count myself.", zxid=str(zxid)
             )
+        case COMMIT(zxid) if peer.alarm and _lacks(step.old, zxid):
+            return tr(
+                "I can't commit {zxid}, which I never got. I disconnect.",
+                zxid=str(zxid),
+            )
         case TRUNC(zxid) if (
             peer.leader == step.sender and zxid < peer.history.last_logged
         ):
@@ -48,12 +55,18 @@ def reaction(step: Arrival) -> str | None:
     return None
 
 
+def _lacks(peer: Peer, zxid: Zxid) -> bool:
+    is_queued = any(txn.zxid == zxid for txn in peer.not_logged)
+    return peer.history.last_logged < zxid and not is_queued
+
+
 def thought_in(view: View) -> Thought | None:
     """The one thought of a board."""
     peers = running(view, Peer)
     return (
         _why_it_rejects(view, peers)
         or _why_it_gives_up(view, peers)
+        or _why_it_joins_a_rival(peers)
         or _thought_of_a_winner(peers)
         or _thought_of_a_voter(peers)
         or _why_it_waits(peers)
@@ -101,6 +114,22 @@ def _why_it_gives_up(view: View, peers: Peers) -> Thought | None:
     if type(peer) is Peer and peer.current.candidate == me:
         return Thought(me, tr("Too few servers follow me, so I give up as leader."))
     return thought
+
+
+def _why_it_joins_a_rival(peers: Peers) -> Thought | None:
+    """Why a server picks one of two leaders, which was elected without its vote."""
+    leaders = {name: peer for name, peer in peers.items() if peer.leads}
+    if len(leaders) < 2:
+        return None
+    for name, leader in leaders.items():
+        for me, peer in peers.items():
+            is_latecomer = me not in leaders and me not in leader.recvset
+            if is_latecomer and peer.leader == name and not leader.epoch_chosen:
+                text = tr(
+                    "The votes that reached me elect {node}, so I follow it.", node=name
+                )
+                return Thought(me, text)
+    return None
 
 
 def _thought_of_a_winner(peers: Peers) -> Thought | None:
