@@ -199,9 +199,10 @@ def test_a_second_node_in_line_is_marked_where_it_is_created(tmp_path):
     assert write.endswith("…001 is created")
 
 
-def test_the_terminal_writes_a_new_value_before_the_old_one(early_vote):
-    lines = ["".join(span.text for span in line) for line in draw_comparison(early_vote, 200)]
-    assert any(re.search(r"last vote .*red in ballot 1\.p1.* \(was none\)", line) for line in lines), "\n".join(lines)
+def test_the_terminal_writes_a_new_value_before_the_old_one(tmp_path):
+    drawn = picture("01", "the coordinator commits at the first yes", tmp_path)
+    lines = ["".join(span.text for span in line) for line in draw_comparison(drawn, 200)]
+    assert any("state COMMIT (was WAIT)" in line for line in lines)
 
 
 def test_the_path_shows_the_comparison_that_has_decided(tmp_path):
