@@ -1,6 +1,7 @@
 """What the board of two copies shows."""
 
 from consensus_lab.board.deck import deck_of
+from consensus_lab.protocols.copies.teaching.board import board
 from consensus_lab.scenarios.scenario import load_scenario
 
 
@@ -9,7 +10,7 @@ def story(name):
 
 
 def tally(deck, at, node):
-    return next(card.standing.tally for card in deck.scene(at).cards if card.name == node)
+    return board(deck.world(at)).standings[node].tally
 
 
 def test_a_consistent_copy_counts_the_other_only_when_its_answer_has_arrived():

@@ -220,3 +220,10 @@ def test_a_master_is_never_called_a_leader(story):
     sentences = {deck.sentence(at) for at in range(deck.last + 1)}
     assert "master" in badges
     assert [words for words in badges | sentences if "lead" in words] == []
+
+
+@pytest.mark.parametrize("story", ["configuration", "commands"])
+def test_a_story_hides_receipts_even_before_they_are_on_disk(story):
+    deck = deck_of(performed(story))
+    assert any("receipt" in item.chip.text for item in BOARDS["tree"](deck.world(2)).body.items.values())
+    assert not [at for at in range(deck.last + 1) if "receipt" in draw(deck.slide(at), 80, 24, keys="q").plain()]

@@ -30,6 +30,8 @@ def test_every_request_has_a_token_and_speech(kind):
         (m.Reply(("OK", "BADVERSION")), "I did none of it: the version does not match."),
         (m.Reply(("a", "b")), "Here is the list: a, b"),
         (m.Reply((True, m.Stat(1))), "Done."),
+        (m.Multi((m.Delete("/a"), m.Create("/a.receipt-c1"))), "Delete /a."),
+        (m.Delete("/queue/taken/entry-100-0000000001"), "Remove the mark that says entry-…001 is taken."),
         (m.Connected(0), "Your session has expired."),
     ],
 )
@@ -40,7 +42,7 @@ def test_a_bubble_says_what_its_message_means(message, said):
 def test_the_holder_of_a_lock_stands_out_and_the_others_know_their_places():
     standings = boards_of("exclusive-lock")[3].standings
     assert [name for name, standing in standings.items() if standing.rank == "leader"] == ["c1"]
-    assert [standings[name].facts[0].text for name in ("c3", "c2")] == ["1 ahead in line", "2 ahead in line"]
+    assert [standings[name].facts[0].text for name in ("c3", "c2")] == ["second in line", "third in line"]
 
 
 def test_a_holder_whose_session_has_ended_is_drawn_as_a_failure():

@@ -72,7 +72,7 @@ def board(view: View) -> Board:
         else:  # An available copy waits for nobody, and that has its price.
             standings[me] = Standing(facts=tuple(_harms(view, copy)))
     grid = Grid(tuple(copies), columns, cells)
-    thought = _reason_to_give_up(view) or _reason_for_loss(view)
+    thought = _reason_for_answer(view) or _reason_for_loss(view)
     return Board(badges, grid, legend=legend, standings=standings, thought=thought)
 
 
@@ -121,16 +121,20 @@ def _reason_for_loss(view: View) -> Thought | None:
     return None
 
 
-def _reason_to_give_up(view: View) -> Thought | None:
-    """Why the latest answer was "unavailable", unless the copy was merely busy."""
+def _reason_for_answer(view: View) -> Thought | None:
+    """Why a consistent copy gave the latest answer, unless it was merely busy."""
     if not view.chronicle:
         return None
     node, answer = view.chronicle[-1]
     copy = view.processes.get(node)
-    if not isinstance(answer, m.Unavailable) or not isinstance(copy, ConsistentCopy):
+    if not isinstance(copy, ConsistentCopy) or copy.writing or copy.reading:
         return None
-    if copy.writing or copy.reading:
-        return None
+    if isinstance(answer, m.Written):
+        text = tr("The other copy got it too, so I tell my client it is saved.")
+        return Thought(node, text)
+    if isinstance(answer, m.Found):
+        text = tr("I have checked the other copy, so I answer my client's read.")
+        return Thought(node, text)
     return Thought(node, tr("Without the other copy's reply, I can't serve my client."))
 
 
@@ -140,21 +144,31 @@ def _standing(
     """Count the copies that have had their say in this copy's latest request."""
     if copy.writing or copy.reading:
         about = WRITING if copy.writing else READING
-        tally = Tally(
-            tr("needs both copies"), both, (copy.me,), 2, reached=False, about=about
-        )
+        tally = _tally(both, (copy.me,), about)
         return Standing("contender", tally=tally)
     if isinstance(last_answer, m.Written | m.Found):
         about = WRITING if isinstance(last_answer, m.Written) else READING
-        counted = (copy.me, copy.other)
-        tally = Tally(
-            tr("has both copies"), both, counted, 2, reached=True, about=about
-        )
-        return Standing(tally=tally)
+        return Standing(tally=_tally(both, (copy.me, copy.other), about))
     if isinstance(last_answer, m.Unavailable):
         reason = Chip(tr("no answer from {other}", other=copy.other), "amber")
         return Standing(facts=(reason,))
     return Standing()
+
+
+def _tally(
+    both: tuple[Address, ...], counted: tuple[Address, ...], about: frozenset[str]
+) -> Tally:
+    """The count is a detail, because the badge already says for whom a copy waits."""
+    is_full = len(counted) == len(both)
+    return Tally(
+        tr("copies heard"),
+        both,
+        counted,
+        2,
+        reached=is_full,
+        about=about,
+        topic="count",
+    )
 
 
 def _badge(copy: Copy) -> Chip:

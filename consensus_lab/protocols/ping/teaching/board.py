@@ -73,7 +73,7 @@ def _forgotten_bookings(view: View, server: Server) -> tuple[Chip, ...]:
     if SERVER not in view.processes:
         return ()
     return tuple(
-        Chip(tr("forgot {seat}", seat=seat), "red", "dashed")
+        Chip(tr("{seat} not in memory", seat=seat), "red", "dashed")
         for seat in sorted(server.seats)
         if seat not in server.booked and Booked(seat) in view.journal(SERVER)
     )

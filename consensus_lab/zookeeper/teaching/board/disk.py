@@ -49,7 +49,7 @@ def files_board(view: View) -> Board:
     rows = [tr("transaction"), tr("log file")]
     if configured_server(view).detail.snap_count:
         rows.append(tr("snapshot"))
-    columns = {txn.zxid: Column(Chip(f"zxid {txn.zxid}", "grey")) for txn in transactions}
+    columns = {txn.zxid: Column(Chip(tr("no. {zxid}", zxid=txn.zxid), "grey")) for txn in transactions}
 
     # A restart loads the newest snapshot, and replays the transactions on disk that come after it.
     to_replay = [txn.zxid for txn in transactions if txn.is_on_disk and txn.zxid > snapshot_zxid]

@@ -26,6 +26,8 @@ from consensus_lab.zookeeper.wire.opcodes import CreateMode, OpCode
 
 MOST_ENTRIES = 400
 """We look this far back in a client's history for a packet."""
+ALL_RIGHTS = 0b11111
+"""An entry of an access control list has one bit for each of the five rights."""
 
 LENGTH_TONE: Tone = "pink"
 HEADER_TONE: Tone = "violet"
@@ -126,7 +128,7 @@ def _fields(record: Any, tone: Tone = BODY_TONE) -> Iterator[Field]:
         data = archive.getvalue()
         if name == "acl" and value and len(value) == 1:
             entry_count = data[: LENGTH.size]  # a list begins with the number of its entries
-            yield Field(name, entry_count, tr("1 entry"), tone)
+            yield Field(name, entry_count, tr("1 access rule"), tone)
             yield from _fields(value[0], tone)
         elif isinstance(value, r.Id):  # the identity inside such an entry
             yield from _fields(value, tone)
@@ -139,6 +141,14 @@ def _meaning(record: object, name: str, value: Any) -> str:
     match record, name:
         case r.RequestHeader(), "type":
             return operation_name(OpCode(value))
+        case _, "xid" if value > 0:
+            return tr("request {number}", number=value)
+        case _, "xid" if value == -1:
+            return tr("-1: no request")
+        case r.ReplyHeader(), "zxid" if value > 0:
+            return tr("latest change: no. {number}", number=value)
+        case _, "perms" if value == ALL_RIGHTS:
+            return tr("all rights")
         case r.ReplyHeader(), "err":
             return Code(value).name
         case r.WatcherEvent(), "type":

@@ -115,8 +115,8 @@ def _verdict(client: str, record: m.Logged) -> Chip:
     """Whether a write has passed Prep's checks, and its zxid. A write that fails them gets one, too."""
     header = decode_txn(record.data).header
     if header.type == OpCode.error:
-        return Chip(f"{client}: {tr('fails, zxid {zxid}', zxid=header.zxid)}", "red")
-    return Chip(f"{client}: {tr('ok, zxid {zxid}', zxid=header.zxid)}")
+        return Chip(f"{client}: {tr('fails, gets no. {zxid}', zxid=header.zxid)}", "red")
+    return Chip(f"{client}: {tr('ok, gets no. {zxid}', zxid=header.zxid)}")
 
 
 def _answer_chip(call: ReceivedCall) -> Chip:

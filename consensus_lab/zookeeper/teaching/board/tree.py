@@ -40,6 +40,8 @@ from consensus_lab.zookeeper.wire.paths import SPECIAL, parent_of
 
 UNUSED = "unused"
 """The topic of the znodes that a run's recipe never touches."""
+RECEIPTS = "receipts"
+"""The topic of the znodes that only guard a write against a lost reply."""
 MOST_NODES = 48
 """The number of znodes that are shown."""
 LONGEST_LIST = 12
@@ -141,11 +143,10 @@ def _item(world: ZooKeeperWorld, node: Znode) -> Item:
         chip = Chip(_name(node.path), "teal" if owner else "ink", "hollow")
     if _is_unused_folder(world, node):
         chip = chip._replace(topic=UNUSED)
+    elif is_receipt(node.path):
+        chip = chip._replace(topic=RECEIPTS)
 
-    details = _content_in_words(node)
-    # Version 0 is worth showing only if a client has just tried to write the node.
-    if node.version or _has_recent_set_data(world, node.path):
-        details.append(tr("version {version}", version=node.version))
+    details = _content_in_words(world, node)
     if not node.is_open:  # its access control list does not allow everything to everybody
         details.append(tr("restricted"))
 
@@ -161,14 +162,18 @@ def _item(world: ZooKeeperWorld, node: Znode) -> Item:
     return Item(chip, tr(", ").join(details), drawn_owner)
 
 
-def _content_in_words(node: Znode) -> list[str]:
-    """A node's data, or what the node means in its recipe, in a list of at most one."""
-    if is_receipt(node.path):
-        return [tr("proof it was done")]
-    if not QUEUE_ENTRY.search(node.path):
-        return [quoted(node.data)] if node.data else []
-    is_mark = parent_of(node.path).endswith("/taken")
-    return [tr("reserves that job") if is_mark else tr("job named {data}", data=quoted(node.data))]
+def _content_in_words(world: ZooKeeperWorld, node: Znode) -> list[str]:
+    """A node's data and version, as far as they matter to its recipe."""
+    if QUEUE_ENTRY.search(node.path):
+        return []
+    text = node.data.decode(errors="replace")
+    if text.startswith("version-") and any(other.path == f"{node.path}/{text}" for other in world.server.nodes):
+        return [tr("points to {name}", name=text)]
+    words = [quoted(node.data)] if node.data else []
+    # Version 0 is worth showing only if a client has just tried to write the node.
+    if node.version or _has_recent_set_data(world, node.path):
+        words.append(tr("version {version}", version=node.version))
+    return words
 
 
 def _is_unused_folder(world: ZooKeeperWorld, node: Znode) -> bool:
@@ -218,6 +223,8 @@ def _mark_unsaved_changes(items: dict[Path, Item], in_memory: ServerView, on_dis
             items[key] = Item(not_on_disk(Chip(_name(path), look="hollow")), tr("removed"))
         elif contents[path] != saved_contents.get(path) and key in items:
             items[key] = items[key]._replace(chip=not_on_disk(items[key].chip))
+        if is_receipt(path) and key in items:
+            items[key] = items[key]._replace(chip=items[key].chip._replace(topic=RECEIPTS))
 
 
 def _add_other_watched_paths(items: dict[Path, Item], server: ServerView) -> None:
@@ -269,7 +276,7 @@ def _standing(client: Client) -> Standing:
     if not is_stale:
         facts += silence_noticed_by(client) + _fate_of_silent_session(client)
     if place and not held_sections:
-        facts.append(Chip(tr("first in line") if place == 1 else tr("{count} ahead in line", count=place - 1)))
+        facts.append(Chip(_place_in_words(place)))
     facts += _reason_of_refusal(client)
     if client.session and client.state is KeeperState.CONNECTED and not is_stale:
         facts.append(Chip(tr("session {session}", session=client.session), topic="session"))
@@ -330,6 +337,11 @@ def _place_in_line(client: Client) -> int:
     own_path = own_paths[0]
     line = [node.path for node in locks.line_of(parent_of(own_path), client.world.server)]
     return line.index(own_path) + 1
+
+
+def _place_in_words(place: int) -> str:
+    ordinals = {1: tr("first in line"), 2: tr("second in line"), 3: tr("third in line"), 4: tr("fourth in line")}
+    return ordinals.get(place) or tr("number {place} in line", place=place)
 
 
 def _client_badge(client: Client) -> Chip:

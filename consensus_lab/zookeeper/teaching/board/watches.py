@@ -41,7 +41,7 @@ def watches_board(view: View) -> Board:
     items: dict[Path, Item] = {}
     for number, (heading, lines) in enumerate(lines_by_heading):
         heading_key = str(number)
-        items[(heading_key,)] = Item(Chip(heading), "" if lines else tr("empty"))
+        items[(heading_key,)] = Item(Chip(heading), "" if lines else tr("(nothing)"))
         for line_key, item in lines:
             items[heading_key, line_key] = item
     standings = {client.name: Standing(facts=tuple(missed_nodes(client)))}

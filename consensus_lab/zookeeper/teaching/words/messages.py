@@ -24,7 +24,7 @@ NAMES = {event_type.name: EventType(number).name for number, event_type in EVENT
 MOST_NAMES = 3
 """A bubble counts the names in a longer list instead of reading them out."""
 MOST_STEPS = 3
-"""A bubble counts the steps of a longer Multi instead of reading them out."""
+"""A bubble does not read out the steps of a longer Multi."""
 LONGEST_NAME = 12
 """A longer name of a node is shortened if it ends with a sequence number."""
 QUEUE_ENTRY = re.compile(r"(?<![^/])entry-\d{3}-\d{10}$")
@@ -57,6 +57,11 @@ def is_receipt(path: str) -> bool:
     return ".receipt-" in path
 
 
+def _is_mark(path: str) -> bool:
+    """Whether this node marks an element of a queue as taken."""
+    return bool(QUEUE_ENTRY.search(path)) and _parent(path).endswith("/taken")
+
+
 # -- requests ----------------------------------------------------------------------------------------------------------
 
 
@@ -73,6 +78,8 @@ def _connect_speech(request: m.Connect) -> str:
 def _create_speech(request: m.Create) -> str:
     path = drawn_path(request.path)
     match request.mode:
+        case CreateMode.EPHEMERAL if _is_mark(request.path):
+            return tr("Mark {name} as taken, for as long as my session lasts.", name=path.rpartition("/")[2])
         case CreateMode.EPHEMERAL:
             return tr("Create {path}, for as long as my session lasts.", path=path)
         case CreateMode.PERSISTENT_SEQUENTIAL:
@@ -86,8 +93,14 @@ def _parent(path: str) -> str:
     return path.rpartition("/")[0] or "/"
 
 
+def _delete_token(request: m.Delete) -> Chip:
+    return Chip(tr("tidy up") if is_receipt(request.path) else tr("delete"), look="hollow")
+
+
 def _delete_speech(request: m.Delete) -> str:
     path = drawn_path(request.path)
+    if _is_mark(request.path):
+        return tr("Remove the mark that says {name} is taken.", name=path.rpartition("/")[2])
     if request.version == m.ANY_VERSION:
         return tr("Delete {path}.", path=path)
     return tr("Delete {path}, if it has version {version}.", path=path, version=request.version)
@@ -128,16 +141,35 @@ def _read_speech(request: m.Read) -> str:
     return tr("{question} Tell me when that changes.", question=question) if request.watch else question
 
 
+def _write_with_receipt(request: m.Multi) -> object:
+    """If a Multi only adds a receipt to one write, that write is what the reader should see. Otherwise None."""
+    match request.writes:
+        case (write, m.Create(path=path)) if is_receipt(path):
+            return write
+    return None
+
+
 def _multi_token(request: m.Multi) -> Chip:
-    """If a Multi only adds a receipt to one Create, that Create is what the reader should see."""
-    others = [write for write in request.writes if not is_receipt(write.path)]
-    is_create_with_receipt = len(request.writes) == 2 and [type(write) for write in others] == [m.Create]
-    return Chip(tr("create") if is_create_with_receipt else tr("all or none"), look="hollow")
+    match _write_with_receipt(request):
+        case m.Create():
+            return Chip(tr("create"), look="hollow")
+        case m.Delete() as delete:
+            return _delete_token(delete)
+        case m.SetData() as set_data:
+            return _set_data_token(set_data)
+    return Chip(tr("all or none"), look="hollow")
 
 
 def _multi_speech(request: m.Multi) -> str:
+    match _write_with_receipt(request):
+        case m.Create() as create:
+            return _create_speech(create)
+        case m.Delete() as delete:
+            return _delete_speech(delete)
+        case m.SetData() as set_data:
+            return _set_data_speech(set_data)
     if not 0 < len(request.writes) <= MOST_STEPS:
-        return tr("Do these {count} steps together, or none of them.", count=len(request.writes))
+        return tr("Make all these changes together, or none of them.")
     steps = [_step_of_multi(write) for write in request.writes]
     return tr("All or nothing: {steps}.", steps=tr(", ").join(steps))
 
@@ -166,7 +198,7 @@ def _add_watch_speech(request: m.AddWatch) -> str:
 
 shown(m.Connect, token=_connect_token, speech=_connect_speech)
 shown(m.Create, token=lambda _: Chip(tr("create"), look="hollow"), speech=_create_speech)
-shown(m.Delete, token=lambda _: Chip(tr("delete"), look="hollow"), speech=_delete_speech)
+shown(m.Delete, token=_delete_token, speech=_delete_speech)
 shown(m.SetData, token=_set_data_token, speech=_set_data_speech)
 shown(m.Read, token=_read_token, speech=_read_speech)
 shown(m.Sync, token=lambda _: Chip("sync"), speech=lambda _: tr("Please catch up with your leader."))

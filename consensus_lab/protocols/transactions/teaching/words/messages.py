@@ -69,12 +69,12 @@ shown(
 shown(
     m.Commit,
     token=lambda _: Chip(tr("commit"), "green"),
-    speech=lambda _: tr("I am done. Make my writes final."),
+    speech=lambda _: tr("I am done. Make my work final, and free my locks."),
 )
 shown(
     m.Rollback,
     token=lambda _: Chip(tr("undo"), "amber"),
-    speech=lambda _: tr("I give up. Forget my writes."),
+    speech=lambda _: tr("I give up. Forget my writes, and free my locks."),
 )
 shown(m.Found, token=_found_token, speech=_found_speech)
 shown(
