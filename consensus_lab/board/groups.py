@@ -64,9 +64,9 @@ def _fault_among(servers: Sequence[Address], before: World, after: World) -> str
 
 
 def _timeout_among(servers: Sequence[Address], scene: Scene, steps: Sequence[WorldStep]) -> str:
-    """Name the server whose timeout begins a round, unless the round is about other timeouts or about messages."""
+    """Name the server whose timeout begins a round, unless other timeouts, a thought or messages explain it."""
     timeouts = [step.choice for step in steps if isinstance(step.choice, Fire)]
-    if len(timeouts) != 1 or any(arrow.fate == "arrived" for arrow in scene.arrows):
+    if len(timeouts) != 1 or scene.board.thought or any(arrow.fate == "arrived" for arrow in scene.arrows):
         return ""
     (timeout,) = timeouts
     if timeout != steps[0].choice or timeout.node not in servers or is_heartbeat(timeout.timer):

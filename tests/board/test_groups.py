@@ -74,7 +74,11 @@ def test_only_a_server_that_acts_and_has_a_majority_is_said_to_work_on_its_log(f
     assert Deck(world, [timeout]).sentence(1).startswith(sentence)
 
 
-def test_a_group_says_what_has_just_happened_to_its_servers():
-    deck = deck_of(load_scenario("replicated-commit/majority-lost").perform())
+@pytest.mark.parametrize(
+    ("story", "expected"),
+    [("majority-lost", ["s1 s2 crashed", "s2 restarted"]), ("timeout-beside-log", ["s3 timed out"])],
+)
+def test_a_group_says_what_has_just_happened_to_its_servers(story, expected):
+    deck = deck_of(load_scenario(f"replicated-commit/{story}").perform())
     events = [card.event for at in range(deck.last + 1) for card in deck.scene(at).cards if card.event]
-    assert events == ["s1 s2 crashed", "s2 restarted", "s3 timed out"]
+    assert events == expected

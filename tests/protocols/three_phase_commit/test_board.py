@@ -57,6 +57,4 @@ def test_the_strip_goes_through_the_three_phases_in_order():
 
 
 def test_a_backup_keeps_the_name_of_its_bank():
-    drawn = scenes("backup-crashes")[8].board
-    assert drawn.badges["p1"].text == "backup"
-    assert [fact.text for fact in drawn.standings["p1"].facts] == ["Ann's bank"]
+    assert scenes("backup-crashes")[8].board.badges["p1"].text == "Ann's bank, backup"

@@ -93,10 +93,6 @@ def board(view: View) -> Board:
         if isinstance(process, Participant):
             badges[node] = _with_role(badges[node], process)
             standings.setdefault(node, _standing_of(process))
-            if badges[node] != basic_board.badges[node]:
-                # As a fact, the bank's name gives way where room is short.
-                facts = (*standings[node].facts, basic_board.badges[node])
-                standings[node] = standings[node]._replace(facts=facts)
         elif isinstance(process, Coordinator) and _counts_preacks(process):
             standings[node] = standings[node]._replace(tally=_tally_of_preacks(process))
     return basic_board._replace(
@@ -124,7 +120,7 @@ def _with_role(badge: Chip, participant: Participant) -> Chip:
         case m.Part.CANDIDATE:
             return Chip(tr("candidate"))
         case m.Part.BACKUP:
-            return Chip(tr("backup"))
+            return Chip(tr("{bank}, backup", bank=badge.text))
     return badge
 
 
