@@ -108,4 +108,7 @@ def _card_as_known(card: Card, moment: Moment) -> Card:
         return card._replace(event=tr("timer ran out"))
     if isinstance(moment.choice, Recover):
         return card._replace(event=tr("just restarted"))
+    tally = card.standing.tally
+    if tally and tally.reached:  # It was full before the message came, but would seem to say that this one is enough.
+        return card._replace(standing=card.standing._replace(tally=None))
     return card

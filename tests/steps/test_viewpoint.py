@@ -43,3 +43,8 @@ def test_a_run_that_the_node_cannot_tell_from_the_story_has_the_same_picture(nam
     picks = [Pick(moment.past[index].choice, moment.past[index].now) for index in causal_past(moment)]
     other_run = replace(moment, past=steps_of(Player(moment.start.cast).exactly(picks)))
     assert slide_of(other_run).scene == slide_of(moment).scene
+
+
+def test_the_votes_of_an_election_do_not_seem_to_count_the_reports_of_epochs():
+    scene = slide_of(moment_of(load_turn("zab/epoch-reported"))).scene
+    assert not any(card.standing.tally for card in scene.cards)

@@ -45,7 +45,7 @@ def notes_of(scene: Scene, size: Size, *, has_bar: bool) -> Piece:
 
 def alarm_in(scene: Scene) -> str:
     """The words of the alarm. All of them stand only among the details."""
-    if not scene.details and scene.brief_alarm:
+    if scene.alarm and scene.brief_alarm and not scene.details:
         return scene.brief_alarm
     return scene.alarm
 

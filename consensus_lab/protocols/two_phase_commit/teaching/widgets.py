@@ -57,8 +57,10 @@ def after_losing(cast: Cast, moment: int, fault: str = CRASH) -> Shown:
     if performance.failure:
         raise BuildFailed(f"a widget's run failed: {performance.failure}")
     deck = deck_of(performance)  # the pictures of the run, one for each round
-    # The picture shows only the final state, and nothing about the last round.
-    scene = replace(deck.scene(deck.last), arrows=(), timer="", alarm="")
+    # The picture shows only the final state, without the last messages and events.
+    scene = deck.scene(deck.last)
+    cards = tuple(card._replace(event="", is_bystander=False) for card in scene.cards)
+    scene = replace(scene, cards=cards, arrows=(), bubble=None, timer="", alarm="")
     return Shown(scene, _describe_outcome(performance))
 
 

@@ -88,8 +88,14 @@ def commit_rule(panel: Panel) -> Shown:
     disk_count = panel.buttons("disks", tr("The leader waits for"), rules)
     fault = panel.buttons("fault", tr("What goes wrong"), faults)
     world = after_a_write(disk_count, fault)
-    board_without_note = clients(world)._replace(note=Chip())
-    scene = scene_of(well_formed(board_without_note), world, arrows=())
+    board = clients(world)
+    # A tally counts toward a majority, whichever rule the reader has chosen.
+    standings = {
+        node: standing._replace(tally=None)
+        for node, standing in board.standings.items()
+    }
+    board = board._replace(standings=standings, note=Chip(), phases=None, thought=None)
+    scene = scene_of(well_formed(board), world, arrows=())
     return Shown(scene, _fate_of_the_write(world))
 
 

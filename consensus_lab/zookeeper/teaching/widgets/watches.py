@@ -91,7 +91,12 @@ def which_events(panel: Panel) -> Shown:
 
     world = after_changes(watch, change, away)
     events = events_of(watch, change, away)
-    received = tr("c1 gets {events}.", events=Names(events)) if events else tr("c1 gets no event.")
+    if not events:
+        received = tr("c1 gets no event.")
+    elif away:
+        received = tr("Nobody is told at first, but c1 gets {events} when it reconnects.", events=Names(events))
+    else:
+        received = tr("c1 gets {events}.", events=Names(events))
     if _watching_client(world).view.watches:
         sentence = tr("{told} Its watch is still set.", told=received)
     else:
