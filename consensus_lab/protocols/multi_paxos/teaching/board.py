@@ -163,7 +163,7 @@ def _grid(view: View, servers: dict[Address, Server], voters: Voters) -> Grid:
         # Newest first, so that searching it for a recent record ends quickly.
         on_disk = tuple(reversed(view.journal(address)))
         for slot in slots:
-            chip = _cell(server, slot, on_disk, slot in contested_slots)
+            chip = _cell(server, slot, on_disk, slot in contested_slots, slot in chosen)
             if chip.text:
                 cells[address, slot] = chip
     return Grid(tuple(servers), columns, cells, title=tr("log slot"))
@@ -186,7 +186,11 @@ def _last_slot(server: Server) -> int:
 
 
 def _cell(
-    server: Server, slot: int, on_disk: Sequence[object], is_contested: bool
+    server: Server,
+    slot: int,
+    on_disk: Sequence[object],
+    is_contested: bool,
+    is_chosen: bool,
 ) -> Chip:
     """What a server has in a slot: its snapshot, a decision, a vote, or nothing.
 
@@ -205,6 +209,9 @@ def _cell(
         is_hole = slot < _last_slot(server)
         return Chip(tr("hole"), "red", "dashed") if is_hole else Chip()
 
+    if is_chosen and decision is None:
+        # An unwritten vote must not hide an earlier one that has helped to choose.
+        vote = _stored_vote_like(vote, on_disk) or vote
     chip = command_chip(vote.command, "solid" if decision else "hollow", vote.ballot)
     if decision is None and vote not in on_disk:
         if not is_contested:  # In the border, the pencil doesn't widen the column.
@@ -214,6 +221,14 @@ def _cell(
         return chip._replace(label=brief(vote.ballot), label_topic="vote-ballots")
     label = tr("ballot {ballot}", ballot=brief(vote.ballot))
     return chip._replace(label=label, label_topic="ballot")
+
+
+def _stored_vote_like(vote: m.Accept, on_disk: Sequence[object]) -> m.Accept | None:
+    """The newest vote on disk in the same slot, if it is for the same command."""
+    for record in on_disk:
+        if isinstance(record, m.Accept) and record.slot == vote.slot:
+            return record if record.command == vote.command else None
+    return None
 
 
 # -- what stands beside a node ---------------------------------------------------------
@@ -384,9 +399,9 @@ def _promise_tally(address: Address, server: Server) -> Tally:
     tally = _tally(address, server, server.promises)
     count = len(tally.counted)
     what = tr("1 promise") if count == 1 else tr("{count} promises", count=count)
-    if not count:
+    if set(tally.counted) <= {address}:  # Its ballot says more than its own promise.
         tally = tally._replace(topic="empty-tally")
-    return _with_text(tally, what, "Prepare", "Promise", "Nack")
+    return _with_text(tally, what, "Promise", "Nack")
 
 
 def _vote_tally(
@@ -396,7 +411,7 @@ def _vote_tally(
     count = len(tally.counted)
     votes = tr("1 vote") if count == 1 else tr("{count} votes", count=count)
     text = tr("slot {slot}: {votes}", slot=slot, votes=votes)
-    return _with_text(tally, text, "Accept", "Accepted")
+    return _with_text(tally, text, "Accepted")
 
 
 def _tally_of_leader(
@@ -427,7 +442,7 @@ def _read_tally(address: Address, leader: ReadIndexServer) -> Tally:
     rounds = leader.heard  # the latest round that each server has confirmed
     tally = _tally(address, leader, [who for who in rounds if rounds[who] >= awaited])
     text = tr("confirmed by {count}", count=len(tally.counted))
-    return _with_text(tally, text, "Request", "Confirm", "Confirmed")
+    return _with_text(tally, text, "Confirmed")
 
 
 def _is_reading(view: View, address: Address, leader: ReadIndexServer) -> bool:

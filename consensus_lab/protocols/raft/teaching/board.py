@@ -76,11 +76,11 @@ The others are timer, term, vote, log, copies, committed, entry-terms, old-entri
 members and value.
 """
 
-# The messages that each kind of tally is about.
-VOTING = frozenset({"RequestVote", "RequestVoteReply", "PreVote", "PreVoteReply"})
-COMMANDS = frozenset({"Submit", "Confirmation", "AddServer", "RemoveServer"})
-COPYING = COMMANDS | {"AppendEntries", "AppendEntriesReply"}
-READING = frozenset({"Read", "ReadReply", "ConfirmLeader", "ConfirmLeaderReply"})
+# The messages that each kind of tally is about. The requests are not among them,
+# because a count would seem to contradict the receivers that have not replied yet.
+VOTING = frozenset({"RequestVoteReply", "PreVoteReply"})
+COPYING = frozenset({"AppendEntriesReply"})
+READING = frozenset({"ConfirmLeaderReply"})
 
 
 def board(
@@ -115,14 +115,8 @@ def board(
         boxes[server.me] = with_stakes(log, server, committed)
     grid = _with_commits(_grid(boxes, leader, variables), committed)
     if is_narrow:
-        grid = grid._replace(title=tr("(t = term) index"))
+        grid = grid._replace(title=tr("log (t4 = term 4)"))
 
-    legend: tuple[Chip, ...] = (
-        Chip(tr("stored"), look="hollow"),
-        Chip(tr("known to be committed"), look="solid"),
-    )
-    if has_unwritten_box:  # The box of a missing entry is dashed, too.
-        legend = (Chip(tr("not on disk"), look="dashed"), *legend)
     # While all entries are of one term, their terms tell nothing.
     terms = {entry.term for server in servers for entry in server.log}
     details = DETAILS if len(terms) > 1 else DETAILS | {"entry-terms"}
@@ -130,7 +124,7 @@ def board(
         badges,
         grid,
         _note(servers, leader) if leader else Chip(),
-        legend,
+        _legend(has_unwritten_box),
         standings=standings,
         thought=_thought(leader) if leader else None,
         details=details,
@@ -199,6 +193,14 @@ def _grid(
     rows = tuple(boxes)
     grid = Grid(rows, columns, cells, countdown=countdown, title=tr("log index"))
     return grid._replace(asides=variables)
+
+
+def _legend(has_unwritten_box: bool) -> tuple[Chip, ...]:
+    stored = Chip(tr("stored"), look="hollow")
+    committed = Chip(tr("known to be committed"), look="solid")
+    if has_unwritten_box:  # The box of a missing entry is dashed, too.
+        return Chip(tr("not on disk"), look="dashed"), stored, committed
+    return stored, committed
 
 
 def _with_commits(grid: Grid, committed: Iterable[int]) -> Grid:

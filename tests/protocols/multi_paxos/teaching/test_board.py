@@ -21,9 +21,20 @@ def tally(deck, at, node):
     return next(card.standing.tally for card in deck.scene(at).cards if card.name == node)
 
 
+def texts_of_tallies(deck):
+    return [deck.scene(at, details=True).board.standings["s1"].tally.text for at in (1, 2, 5, 6)]
+
+
+def test_an_unwritten_vote_does_not_hide_the_majority_that_has_chosen_a_slot():
+    grid = story("primary-order").scene(7).board.body
+    assert grid.columns[2].foot.text == "chosen"
+    assert [grid.cells[server, 2].look for server in ("s1", "s2")] == ["hollow", "hollow"]
+
+
 def test_the_tallies_stay_when_the_promises_elect_and_when_the_votes_choose():
     deck = story("normal")
-    assert [tally(deck, at, "s1").text for at in (1, 2, 5, 6)] == [
+    assert [at for at in (1, 2, 5, 6) if tally(deck, at, "s1")] == [2, 6]  # These rounds draw a reply.
+    assert texts_of_tallies(deck) == [
         "1 promise",
         "2 promises",
         "slot 1: 1 vote",
@@ -34,7 +45,7 @@ def test_the_tallies_stay_when_the_promises_elect_and_when_the_votes_choose():
 def test_a_chinese_tally_has_no_english_words():
     with speaking("zh"):
         deck = story("normal")
-        texts = [tally(deck, at, "s1").text for at in (1, 2, 5, 6)]
+        texts = texts_of_tallies(deck)
     assert [text for text in texts if re.search("[a-z]", text)] == []
 
 

@@ -41,6 +41,10 @@ def tally(deck, at, node):
     return card(deck, at, node).standing.tally
 
 
+def detailed_tally(deck, at, node):
+    return deck.scene(at, details=True).board.standings[node].tally
+
+
 def free(rounds, *parameters, nodes=None):
     return gone_on(branch_at(deck_of(free_board("raft", nodes, parameters).perform()), 0), rounds)
 
@@ -85,14 +89,16 @@ def test_the_first_figure_shows_no_idea_before_its_narration_does():
 def test_a_tally_counts_the_votes_that_have_arrived_and_stays_when_they_elect():
     deck = story("normal")
     assert all("voted for s1" in facts(deck, 2, voter) for voter in ("s2", "s3", "s4", "s5"))
-    assert (tally(deck, 2, "s1").counted, tally(deck, 2, "s1").reached) == (("s1",), False)
+    assert tally(deck, 2, "s1") is None  # It would seem to contradict the four voters.
+    assert (detailed_tally(deck, 2, "s1").counted, detailed_tally(deck, 2, "s1").reached) == (("s1",), False)
     assert (tally(deck, 3, "s1").counted, tally(deck, 3, "s1").reached) == (("s1", "s2", "s4"), True)
     assert [card(deck, at, "s1").standing.rank for at in (0, 1, 3)] == ["member", "contender", "leader"]
 
 
 def test_the_client_waits_until_a_majority_of_copies_is_confirmed():
     deck = story("normal")
-    texts = [(tally(deck, at, "s1").text, deck.scene(at).board.badges["client"].text) for at in (6, 7, 8)]
+    assert [at for at in (6, 7, 8) if tally(deck, at, "s1")] == [7, 8]  # These rounds draw an OK.
+    texts = [(detailed_tally(deck, at, "s1").text, deck.scene(at).board.badges["client"].text) for at in (6, 7, 8)]
     assert texts == [
         ("A: 1 OK, needs 3", "waits for A"),
         ("A: 2 OKs, needs 3", "waits for A"),
@@ -108,9 +114,9 @@ def test_the_viewer_sees_a_commit_of_which_no_running_server_knows():
 
 def test_a_majority_for_an_entry_of_an_old_term_is_no_success():
     deck = story("figure-8")
-    assert (len(tally(deck, 6, "s1").counted), tally(deck, 6, "s1").reached) == (3, False)
-    assert "not from my term" in deck.scene(6).bubble.text
-    entries = column(deck, 6, (LOG, 2))
+    assert (len(tally(deck, 8, "s1").counted), tally(deck, 8, "s1").reached) == (3, False)
+    assert "not from my term" in deck.scene(8).bubble.text
+    entries = column(deck, 8, (LOG, 2))
     assert [(entries[me].text, entries[me].label) for me in ("s1", "s5")] == [("A", "term 2"), ("B", "term 3")]
     assert entries["s1"].tone != entries["s5"].tone
 
@@ -137,7 +143,7 @@ def test_each_server_counts_among_its_own_members():
 
 def test_a_read_has_a_tally_of_its_own_which_stays_when_it_is_answered():
     deck = story("stale-leader")
-    assert tally(deck, 5, "s1").text == "read: 1 OK, needs 2"
+    assert detailed_tally(deck, 5, "s1").text == "read: 1 OK, needs 2"
     assert tally(deck, deck.last, "s2").text == "read: 2 OKs, enough"
 
 
@@ -242,7 +248,7 @@ def two_candidates():
 
 def test_a_win_is_told_although_the_winner_steps_down_in_the_same_round():
     deck = asked("sync s4", "sync s5", "fire s3 ElectionTimeout", "sync s3", deck=two_candidates())
-    assert {tally(deck, deck.last, node).text for node in ("s1", "s2", "s3")} == {"1 vote, needs 3"}
+    assert {detailed_tally(deck, deck.last, node).text for node in ("s1", "s2", "s3")} == {"1 vote, needs 3"}
     asked("deliver s2 -> s3 RequestVote", deck=deck)
     world, steps = deck.world(deck.last), []
     for voter in ("s4", "s5", "s3"):
@@ -262,7 +268,7 @@ def test_no_refusal_is_left_out_when_all_stand():
 
 
 def test_a_run_without_the_no_op_says_so():
-    deck = branch("raft/figure-8", 6, "crash s1", "recover s5", rounds=20)
+    deck = branch("raft/figure-8", 8, "crash s1", "recover s5", rounds=20)
     assert "No empty entry is appended, so older entries wait for a new command." in said(deck)
     deck = deck_of(load_scenario("raft/figure-7").perform())
     assert deck.scene(1).variant == "Simplified Raft: a new leader appends no empty entry"

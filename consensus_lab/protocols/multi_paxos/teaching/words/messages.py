@@ -72,9 +72,9 @@ def _request_speech(request: Request) -> str:
             return tr("What is {key}?", key=key)
 
 
-def _reply_speech(reply: Reply) -> str:
-    # The result of a Put is the old value, so the words must fit that, too.
-    return tr("Your request number {number} is done.", number=reply.number)
+def _reply_speech(_: Reply) -> str:
+    # A reply doesn't name its operation, and the result of a Put is the old value.
+    return tr("Your request is done.")
 
 
 def _redirect_speech(redirect: Redirect) -> str:
@@ -91,7 +91,7 @@ shown(
 shown(
     Reply,
     on_arrow=lambda _: "Reply",
-    token=lambda _: Chip(tr("done"), "green"),
+    token=lambda _: Chip(tr("reply"), "green"),
     speech=_reply_speech,
 )
 shown(
