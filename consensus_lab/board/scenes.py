@@ -557,6 +557,8 @@ def questions_before(wave: Sequence[WorldStep], steps: Sequence[WorldStep], afte
     if len(wave) != 1 or not isinstance(wave[0].choice, Deliver):
         return ()
     answer = wave[0].choice
+    if is_heartbeat(answer.message):  # Its cause would take the bubble from it.
+        return ()
     for step in reversed(steps):
         question = step.choice
         if not isinstance(question, Deliver) or (question.to, question.sender) != (answer.sender, answer.to):

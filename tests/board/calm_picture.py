@@ -132,6 +132,8 @@ def wordy(seen):
     body = seen.scene.board.body
     for node, box in seen.boxes.items() if isinstance(body, Grid | Tree) else ():
         beside, below = seen.rows[box.top : box.top + 3], seen.rows[box.bottom : box.bottom + 3]
+        if seen.scene.bubble:  # The row for speech may follow a node's words.
+            below = [row for row in below if seen.scene.bubble.text not in row]
         if node in getattr(body, "rows", ()):
             places = [[row[box.right + 1 : box.right + 3] for row in beside if box.height > 1]]
         else:

@@ -14,7 +14,7 @@ from consensus_lab.board.svg.shapes import Box, Size, rectangle
 from consensus_lab.board.svg.symbols import boxed, disc, icon, marked
 from consensus_lab.board.svg.ways import curve
 from consensus_lab.language.sentences import language, tr
-from consensus_lab.presentation.picture import Chip
+from consensus_lab.presentation.picture import PENCIL, Chip
 
 SAMPLE_WIDTH = 30
 SAMPLE_HEIGHT = 16
@@ -62,6 +62,10 @@ def key_of(scene: Scene, size: Size, *, has_marks: bool) -> Piece:
     """The last lines of a picture: what its marks mean, and how its protocol differs from the real one."""
     legend = scene.board.legend if scene.details else legend_of_cells(scene.board)
     legend = [_in_tone_of_cells(entry, scene) for entry in legend]
+    unwritten = tr("not on disk yet")
+    facts = [fact.text for card in scene.cards for fact in card.standing.facts]
+    if any(PENCIL in fact and unwritten not in fact for fact in facts):
+        legend.append(Chip(f"{PENCIL} {unwritten}", "amber"))
     fates = {arrow.fate for arrow in scene.arrows if not arrow.is_faint}
     names: list[str] = [fate for fate in FATES_IN_KEY if fate in fates]
     if any(chip.gauge is not None for card in scene.cards for chip in card.standing.facts):

@@ -467,8 +467,8 @@ def _last_answer_badge(client: Client) -> Chip:
         return Chip(tr("has read {data}", data=quoted(copy.data)) if copy.data else tr("has read: empty"))
     if isinstance(request, m.Delete):
         return Chip(tr("deleted the node"))
-    if isinstance(request, m.Exists):
-        return _waiting_badge(client) if request.watch else Chip(tr("found the node"))
+    if isinstance(request, m.Exists) and request.watch:
+        return _waiting_badge(client)
     return Chip()
 
 

@@ -39,7 +39,9 @@ def _on_request(step: Arrival) -> str | None:
         return tr(text, **names)
     proposed = [proposal.command for proposal in step.old.proposals.values()]
     if step.sends(m.Accept) and request in proposed:
-        return tr("{who} asks for {request} again, and I give it another slot.", **names)
+        return tr(
+            "{who} asks for {request} again, and I give it another slot.", **names
+        )
     return None
 
 
