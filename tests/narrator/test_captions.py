@@ -42,4 +42,5 @@ def test_the_count_does_not_contradict_five_equal_votes():
     deck = free("election", 12, servers="5")
     scene = deck.scene(deck.last)
     assert [card.standing.facts[0].text for card in scene.cards[:4]] == ["led by n5"] * 4
-    assert [card.standing.tally.reached for card in scene.cards if card.standing.tally] == [True]
+    detailed = deck.scene(deck.last, details=True)
+    assert [card.standing.tally.reached for card in detailed.cards if card.standing.tally] == [True]

@@ -67,6 +67,12 @@ class _History:
 # -- CAP -------------------------------------------------------------------------------
 
 
+def _preference_row(preference: str) -> tuple[str, str]:
+    if preference == "consistency":
+        return tr("The copies prefer"), tr("consistency (CP)")
+    return tr("The copies prefer"), tr("availability (AP)")
+
+
 @balanced("rejected", "stale", "fresh in a partition", "connected", cases=5)
 def read_in_a_partition(rng: ProblemRandom) -> Problem | None:
     """What does a partition do to this read?"""
@@ -88,11 +94,6 @@ def read_in_a_partition(rng: ProblemRandom) -> Problem | None:
     latest = [write.value for write in writes if write.is_confirmed][-1]
     shared = [write.value for write in writes if not write.is_in_partition][-1]
     branch, reason = _explain_read(copy, value, latest, is_partitioned=is_partitioned)
-    chosen = (
-        tr("consistency (CP)")
-        if preference == "consistency"
-        else tr("availability (AP)")
-    )
     headings, *steps = history.run.table
     return Problem(
         history.run,
@@ -102,7 +103,7 @@ def read_in_a_partition(rng: ProblemRandom) -> Problem | None:
             "first. Unless there is a partition, all messages arrive before the next "
             "step."
         ),
-        table=[headings, (tr("The copies prefer"), chosen), *steps],
+        table=[headings, _preference_row(preference), *steps],
         question=tr("What does the client that reads receive?"),
         reason=reason,
         right=[answer],
@@ -194,6 +195,7 @@ def which_write_survives(rng: ProblemRandom) -> Problem | None:
     branch = "the latest write" if survivor == latest else "a higher number"
     if left.number == right.number:
         branch = "the name breaks a tie"
+    latest_wins = tr("Eventually consistent copies converge on the most recent write.")
     never = tr("the copies never agree")
     return Problem(
         history.run,
@@ -220,9 +222,7 @@ def which_write_survives(rng: ProblemRandom) -> Problem | None:
         right=[survivor],
         options=[*history.values, never],
         mistakes={
-            tr("Eventually consistent copies converge on the most recent write."): [
-                latest
-            ],
+            latest_wins: [latest],
             tr("Conflicting writes are rolled back when a partition ends."): [shared],
             tr("A copy never gives up a write that it has confirmed."): [never],
         },

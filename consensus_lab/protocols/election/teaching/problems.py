@@ -166,13 +166,8 @@ def start_one_by_one(rng: ProblemRandom) -> Problem:
         run.do(f"recover {vote.server}")
         has_majority = len(run.world.processes) >= 3
         run.wait(10 if has_majority else 0.1)  # A minority would only repeat its votes.
-        run.note(
-            tr(
-                "{node} starts and recovers its log up to zxid {zxid}.",
-                node=vote.server,
-                zxid=vote.zxid,
-            )
-        )
+        text = "{node} starts and recovers its log up to zxid {zxid}."
+        run.note(tr(text, node=vote.server, zxid=vote.zxid))
     [leader] = [server for server in SERVERS if run[server].state.name == "LEADING"]
 
     majority = [vote.server for vote in votes[:3]]

@@ -14,11 +14,12 @@ from consensus_lab.site.widgets import Panel, Shown, widget
 from consensus_lab.site.widgets.runs import played
 from consensus_lab.zookeeper.client import EventType, KeeperState, WatchedEvent, operations
 from consensus_lab.zookeeper.client.cnxn import AuthInfo
-from consensus_lab.zookeeper.teaching.board.watches import NAMES, watches_board
+from consensus_lab.zookeeper.teaching.board.watches import watches_board
 from consensus_lab.zookeeper.teaching.in_memory import NOW, InMemory
 from consensus_lab.zookeeper.teaching.observed.reading import Client, ZooKeeperWorld
 from consensus_lab.zookeeper.teaching.simulation.messages import Event
 from consensus_lab.zookeeper.teaching.widgets.server_calls import create, session
+from consensus_lab.zookeeper.teaching.words.messages import NAMES
 
 # -- events about nodes ------------------------------------------------------------------------------------------------
 
