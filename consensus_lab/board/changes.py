@@ -83,12 +83,13 @@ def with_events(scene: Scene, before: World, noticed: Mapping[Address, str]) -> 
         if not event and not has_messages and _has_written(card, before):
             event = tr("saved to disk")
         cards.append(card._replace(event=event))
-    return replace(scene, cards=tuple(cards), event=_repair_in_words(scene, before))
-
-
-def _repair_in_words(scene: Scene, before: World) -> str:
-    """Say that the network, or a part of it, works again. Empty if nothing is repaired, or more is cut."""
     cuts_before = {link for link, _ in before.network.cuts}
+    has_old_cuts = bool(cuts_before) and scene.cuts == cuts_before
+    return replace(scene, cards=tuple(cards), event=_repair_in_words(scene, cuts_before), has_old_cuts=has_old_cuts)
+
+
+def _repair_in_words(scene: Scene, cuts_before: set[tuple[Address, Address]]) -> str:
+    """Say that the network, or a part of it, works again. Empty if nothing is repaired, or more is cut."""
     if not scene.cuts < cuts_before:
         return ""
     return tr("The network heals in part.") if scene.cuts else tr("The network heals.")

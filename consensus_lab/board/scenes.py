@@ -48,6 +48,8 @@ MOST_EARLIER_BESIDE_OTHERS = 4
 """The same for a round that has messages of its own, from which the earlier ones must not distract."""
 MOST_CLIENTS = 3
 """If more clients than this make requests in a fold, only its last wave is drawn."""
+MOST_OLD_CUTS = 2
+"""If more links than this stay cut, only the details list them again."""
 STARS = ("★", "☆")
 """A badge that begins with one of these marks a node that leads, or believes that it does."""
 NUMBERED_LABEL = re.compile(r"[A-Z]+ (?P<entry_id>\d+\.\d+)")
@@ -289,6 +291,8 @@ def cuts_in_words(scene: Scene) -> str:
     if scene.sides:
         sides = [" ".join(side) for side in scene.sides]
         return tr("✂ The network is split: {sides}", sides="  │  ".join(sides))
+    if scene.has_old_cuts and len(scene.cuts) > MOST_OLD_CUTS and not scene.details:
+        return tr("✂ Some links are still cut.")
     if scene.cuts:
         return tr("✂ Cut: {links}", links=links_in_words(scene.cuts))
     return ""

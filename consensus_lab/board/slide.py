@@ -105,6 +105,7 @@ class Scene:
     details: bool = False  # the reader has asked for details, so the note and the legend are drawn, too
     brief_alarm: str = ""  # `alarm` for a small picture: what has gone wrong, without the names of invariants
     event: str = ""  # says that the network was repaired in this round
+    has_old_cuts: bool = False  # the same links were cut in the round before, so they are no news
 
     @property
     def drawn_cuts(self) -> list[tuple[Address, Address]]:

@@ -30,7 +30,7 @@ def notes_of(scene: Scene, size: Size, *, has_bar: bool) -> Piece:
         count = len(scene.arrows)
         notes.append(Chip(tr("Each sender sends to all other nodes on the bar: {count} messages", count=count), "grey"))
     notes.append(Chip(scene.event, "green", new=True))
-    notes.append(Chip("" if scene.sides else cuts_in_words(scene), "red"))
+    notes.append(Chip("" if scene.sides else cuts_in_words(scene), "grey" if scene.has_old_cuts else "red"))
     notes += [Chip(scene.stuck, "red"), Chip(timer_in_words(scene), "amber")]
     lines = []
     for chip in notes:

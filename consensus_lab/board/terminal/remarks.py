@@ -25,7 +25,8 @@ def remarks_of(scene: Scene, footnotes: str, width: int, room: int, is_torn: boo
 
     If the picture `is_torn`, it shows a partition by itself, and needs no words for it.
     """
-    warnings = [] if is_torn else paragraph(cuts_in_words(scene), width, FAILURE, bold=True)
+    tone_of_cuts = "grey" if scene.has_old_cuts else FAILURE
+    warnings = [] if is_torn else paragraph(cuts_in_words(scene), width, tone_of_cuts, bold=not scene.has_old_cuts)
     if scene.event:
         warnings.append(centered([Span(f" ✓ {scene.event} ", "green", bold=True, filled=True)], width))
     is_brief = scene.alarm and scene.brief_alarm and not scene.details

@@ -51,7 +51,8 @@ def edge(characters: str, width: int, tone: str, label: str = "") -> Line:
     """The top or the bottom of a box, with a label in its middle."""
     left, line, right = tuple(characters)
     spare = width - 2 - width_of(label)
-    return [Span(left + line * (spare // 2), tone), Span(label, tone), Span(line * (spare - spare // 2) + right, tone)]
+    tab = Span(label, tone, filled=line == "▄")  # A plain label would cut a notch into a filled box.
+    return [Span(left + line * (spare // 2), tone), tab, Span(line * (spare - spare // 2) + right, tone)]
 
 
 def draw_box(canvas: Canvas, area: Area, look: str, tone: str, content: Line, label: str = "") -> None:
