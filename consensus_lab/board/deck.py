@@ -24,7 +24,7 @@ from consensus_lab.board.changes import (
     with_restarted_nodes,
 )
 from consensus_lab.board.focus import focused
-from consensus_lab.board.focus.event import without_leftovers
+from consensus_lab.board.focus.event import without_false_arrivals, without_leftovers
 from consensus_lab.board.focus.reactions import with_reaction
 from consensus_lab.board.groups import with_events_in_groups
 from consensus_lab.board.rounds import LATE, Sorter
@@ -390,9 +390,10 @@ class Deck:
             texts += [question.question, *question.answers]
         scene = focused(scene, texts)
         # A viewer who has to predict or choose what happens next must see what is in flight.
-        if details or question or self.rounds[at].on_branch:
+        if details or self.rounds[at].on_branch:
             return scene
-        return without_leftovers(scene, self.narration(at))
+        scene = without_false_arrivals(scene)
+        return scene if question else without_leftovers(scene, self.narration(at))
 
     def _stale_thought(self, at: int, details: bool) -> Thought | None:
         """The thought that is no news in the round `at`. A thought is drawn when the reader can first see it."""

@@ -16,20 +16,38 @@ def with_one_event(scene: Scene) -> Scene:
     main = _main_arrow(scene)
     arrows = tuple(arrow._replace(is_faint=not _belongs_to(main, arrow, scene)) for arrow in scene.arrows)
     bright = [arrow for arrow in arrows if not arrow.is_faint]
+    arrows = tuple(arrow for arrow in arrows if not (arrow.is_faint and _is_answered(arrow, bright)))
     cards = [_without_other_tally(card, bright) for card in scene.cards]
     return replace(scene, arrows=arrows, cards=_with_tallies_of_receivers(cards, bright))
+
+
+def _is_answered(aside: Arrow, bright: Sequence[Arrow]) -> bool:
+    """Whether a message has only led to a bright one, whose line it would cross. A mere reply needs its request."""
+    answers = [arrow for arrow in bright if (arrow.sender, arrow.to) == (aside.to, aside.sender)]
+    is_mere_cause = aside.is_routine and aside.fate == "arrived" and not aside.is_always_drawn
+    return is_mere_cause and any(not answer.is_always_drawn for answer in answers)
+
+
+def without_false_arrivals(scene: Scene) -> Scene:
+    """Leave out an older message if a different one reaches its receiver. On their common line, both seem to arrive."""
+    arrived = [arrow for arrow in scene.arrows if arrow.fate == "arrived"]
+    receivers = {arrow.to for arrow in arrived}
+    hidden = [arrow for arrow in scene.arrows if arrow.is_earlier and arrow.to in receivers]
+    arrows = [arrow for arrow in scene.arrows if arrow not in hidden or _is_rest_of_wave(arrow, arrived)]
+    return replace(scene, arrows=tuple(arrows))
 
 
 def without_leftovers(scene: Scene, narration: str) -> Scene:
     """Leave out the older messages that are still in flight, unless they help to understand this round.
 
     They do if they are the rest of the round's own wave. So do messages of one class in a round that has none of its
-    own. The `narration` may speak of them, too, which we assume if it names their class or if there is only one.
+    own. The `narration` may speak of them, too, which we assume if it names their class or the sender of the only one.
     """
     bright = [arrow for arrow in scene.arrows if not arrow.is_faint]
-    names = [arrow.technical_name for arrow in scene.arrows if arrow.is_earlier]
-    is_narrated = bool(narration) and (len(names) == 1 or any(name in narration for name in names))
-    if len(set(names)) == 1 and (is_narrated or not bright):
+    older = [arrow for arrow in scene.arrows if arrow.is_earlier]
+    names = {arrow.technical_name for arrow in older}
+    is_narrated = any(name in narration for name in names) or (len(older) == 1 and older[0].sender in narration)
+    if len(names) == 1 and (is_narrated or not bright):
         return scene
     arrows = [arrow for arrow in scene.arrows if not arrow.is_earlier or _is_rest_of_wave(arrow, bright)]
     return replace(scene, arrows=tuple(arrows))

@@ -1,7 +1,7 @@
 """A picture is about one event, and has two lines beside each node."""
 
 from consensus_lab.board.focus import focused
-from consensus_lab.board.focus.event import without_leftovers
+from consensus_lab.board.focus.event import without_false_arrivals, without_leftovers
 from consensus_lab.board.focus.words import lines_of
 from consensus_lab.board.slide import Arrow, Bubble, Card, Scene
 from consensus_lab.kernel import CLIENT
@@ -81,6 +81,17 @@ def test_a_reply_that_has_no_round_of_its_own_is_as_bright_as_its_request():
 def test_an_older_message_stays_only_in_its_wave_or_beside_narration():
     scene = picture(arrow("b", "a", "Yes"), arrow("b", "c", "Store", is_earlier=True))
     assert without_leftovers(scene, "").arrows == scene.arrows[:1]
-    assert without_leftovers(scene, "A message is late.") == scene
+    assert without_leftovers(scene, "b's message is late.") == scene
     wave = picture(arrow("b", "a", "Yes"), arrow("c", "a", "Yes", is_earlier=True))
     assert without_leftovers(wave, "") == wave
+
+
+def test_an_older_message_does_not_seem_to_arrive_with_another():
+    older = arrow("c", "a", "No", is_earlier=True)._replace(fate="flying")
+    scene = picture(arrow("b", "a", "Yes"), older)
+    assert without_false_arrivals(scene).arrows == scene.arrows[:1]
+
+
+def test_the_routine_cause_of_a_message_does_not_cross_it():
+    scene = picture(arrow("a", "b", "Done"), arrow("b", "a", "Yes", is_routine=True))
+    assert [each.name for each in scene.arrows] == ["Done"]
