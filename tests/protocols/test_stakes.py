@@ -40,3 +40,9 @@ def test_what_is_at_stake_turns_red_in_its_round(story, first_round, words):
 def test_a_run_without_harm_has_nothing_red(story):
     deck = deck_of(load_scenario(story).perform())
     assert not any(red_words(deck.scene(at)) for at in range(deck.last + 1))
+
+
+def test_the_store_says_why_a_write_waits_and_why_it_goes_on():
+    deck = deck_of(load_scenario("transactions/deadlock").perform())
+    assert "t1 must wait" in deck.scene(7).board.thought.text
+    assert "I run t2's waiting write" in deck.scene(10).board.thought.text

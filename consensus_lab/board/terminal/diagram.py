@@ -131,7 +131,8 @@ class DiagramPlan:
         box = Area(left, NODE_HEIGHT * row, box_width([card.name]), 1)
         draw_node(canvas, card, box)
         badge = card.badge if card.badge.text else Chip(card.role, "grey")
-        remarks = [Chip(card.event, "amber")] if card.event else card.standing.facts
+        has_news = card.event and card.status != "down"  # The badge already reports a crash.
+        remarks = [Chip(card.event, "amber")] if has_news else card.standing.facts
         if width_of(badge.text) > room - box.width - 2:
             remarks = [badge]
             badge = Chip()

@@ -32,7 +32,7 @@ def clients_after(*lines):
         ("herd-effect", 3, dict.fromkeys(("c1", "c2", "c4"), "1 needless wake-up")),
         ("one-node-as-a-lock", 5, {"c2": "woke for nothing"}),
         ("lost-update", 3, {"c2": "its copy is outdated"}),
-        ("lost-update", 4, {"c1": "its update is lost"}),
+        ("lost-update", 4, {"c1": "overwritten by c2"}),
         ("missed-notification", 3, {"c1": "missed the change"}),
         ("come-and-gone", 4, {}),  # the story is about to ask for it
         ("come-and-gone", 6, {"c1": "missed /ready"}),
@@ -60,6 +60,11 @@ def test_the_needless_wake_ups_are_those_that_the_better_lock_saves():
     counts = [int(text.split()[0]) for text in drawn_stakes("herd-effect", herd.last).values()]
     assert sum(counts) == with_herd - without == 7
     assert {card.standing.facts[0].text for card in line.slide(line.last).scene.cards} == {"no needless wake-up"}
+
+
+def test_a_lost_update_shows_the_read_that_caused_it():
+    _, second = deck("lost-update").slide(5).scene.cards
+    assert second.standing.facts[0].text == "had read the old '10'"
 
 
 def test_two_clients_believe_that_they_hold_the_lock():

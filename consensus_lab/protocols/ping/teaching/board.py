@@ -62,6 +62,8 @@ def board(view: View) -> Board:
     countdown = (TIMER, AnswerOverdue(caller.waiting_for))
     grid = Grid(("caller", SERVER), columns, cells, countdown=countdown)
     standings = {SERVER: Standing(facts=_forgotten_bookings(view, server))}
+    if standings[SERVER].facts:
+        badges[SERVER] = Chip()  # leaves room for an event, such as the restart
     doubt = _doubt_of_caller(view)
     if doubt and not caller.waiting_for:
         standings["caller"] = Standing(facts=(Chip(tr("gave up"), "amber"),))
@@ -73,7 +75,7 @@ def _forgotten_bookings(view: View, server: Server) -> tuple[Chip, ...]:
     if SERVER not in view.processes:
         return ()
     return tuple(
-        Chip(tr("{seat} not in memory", seat=seat), "red", "dashed")
+        Chip(tr("bug: thinks {seat} is free", seat=seat), "red", "dashed")
         for seat in sorted(server.seats)
         if seat not in server.booked and Booked(seat) in view.journal(SERVER)
     )

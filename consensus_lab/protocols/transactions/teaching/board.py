@@ -12,6 +12,7 @@ from itertools import permutations
 
 from consensus_lab.kernel import Address, Process, View
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.facts import Arrival
 from consensus_lab.presentation.picture import (
     Board,
     Chip,
@@ -82,8 +83,8 @@ def board(view: View) -> Board:
     columns = {
         _column_of(account): Column(Chip(owner_of(account))) for account in accounts
     }
-    columns[SEEN] = Column(Chip(tr("has read"), "grey"), topic="reads")
-    grid = Grid(tuple(processes), columns, cells, title=tr("balance of"))
+    columns[SEEN] = Column(Chip(tr("value read"), "grey"), topic="reads")
+    grid = Grid(tuple(processes), columns, cells, title=tr("balances:"))
     return Board(badges, grid, standings=standings, lingering=LINGERING)
 
 
@@ -219,6 +220,24 @@ def _purpose(client: Process) -> Chip | None:
         case _:
             return None
     return Chip(text, "grey")
+
+
+def reaction(step: Arrival) -> str | None:
+    """Explain why the store holds a statement back, or runs one that has waited."""
+    if not isinstance(step.old, Store) or not isinstance(step.new, Store):
+        return None
+    waited, waiting = dict(step.old.waiting), dict(step.new.waiting)
+    if step.sender in waiting and step.sender not in waited:
+        return tr("The other one holds a lock, so {who} must wait.", who=step.sender)
+    for client, statement in waited.items():
+        is_released = client != step.sender and client not in waiting
+        if is_released and isinstance(statement, m.Write):
+            return tr(
+                "{other}'s locks are free now, so I run {who}'s waiting write.",
+                other=step.sender,
+                who=client,
+            )
+    return None
 
 
 def plain_witness(view: View, invariant_name: str) -> str:

@@ -36,6 +36,8 @@ def buckets_board(view: View) -> Board:
             standings[client.name] = Standing(facts=(Chip(tr("session ended"), "red"),))
         elif any(world.server.is_open(session) for session in sessions[:-1]):  # the client has restarted
             standings[client.name] = Standing(facts=(Chip(tr("old session is alive"), "amber"),))
+        elif not client.is_up and any(map(world.server.is_open, sessions)):
+            standings[client.name] = Standing(facts=(Chip(tr("session lives on"), "amber"),))
     badges = {client.name: connection_chip(client.state) for client in world.clients}
     return Board({**badges, SERVER: Chip()}, _time_line(world), standings=standings)
 
@@ -58,7 +60,7 @@ def _time_line(world: ZooKeeperWorld) -> Diagram:
         time = f"{offset + tick * TICK_SECONDS:.0f}"
         is_emptied = tick <= now and world.is_running(SERVER)
         stations[str(tick)] = Station(time, column, 0, occupants, is_absent=is_emptied)
-    title = tr("A session expires when the time, in seconds, reaches its bucket.")
+    title = tr("Sessions by the second in which they expire. Messages postpone that.")
     if not world.is_running(SERVER):
         title = tr("No session expires while the server is not running.")
     label = tr("now: {seconds} s", seconds=f"{world.now:.1f}")
@@ -67,4 +69,6 @@ def _time_line(world: ZooKeeperWorld) -> Diagram:
 
 
 def _occupant(world: ZooKeeperWorld, session: int) -> Occupant:
-    return Occupant(Chip(world.server.client_of(session), tone_number(session), "solid"), f"session {session}")
+    client = world.server.client_of(session)
+    chip = Chip(client, tone_number(session), "solid") if client in world.up else Chip(client, "red", "hollow")
+    return Occupant(chip, f"session {session}")

@@ -14,7 +14,7 @@ from consensus_lab.presentation.picture import Chip
 from consensus_lab.zookeeper.client.states import EventType
 from consensus_lab.zookeeper.teaching.observed import locks
 from consensus_lab.zookeeper.teaching.observed.answers import Copy, answered_calls, copies_in, current_copy
-from consensus_lab.zookeeper.teaching.observed.reading import Client
+from consensus_lab.zookeeper.teaching.observed.reading import Client, quoted
 from consensus_lab.zookeeper.teaching.observed.received_calls import calls_in
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.events import CallsLost, WatchesRestored, WatchFired
@@ -56,7 +56,16 @@ def _lost_update(client: Client) -> list[Chip]:
         for earlier, later in pairwise(copies):
             is_update = later.is_written and not earlier.is_written
             if is_update and earlier.stat.version < own.stat.version < later.stat.version:
-                return [stake(tr("its update is lost"))]
+                return [stake(tr("overwritten by {node}", node=other.name))]
+    return []
+
+
+def outdated_basis(client: Client) -> list[Chip]:
+    """What a client had read before its last write, if another write has come in between."""
+    match copies_in(answered_calls(client))[-2:]:
+        case [read, written] if written.is_written and not read.is_written and _is_same_node(read, written):
+            if read.data and written.stat.version > read.stat.version + 1:
+                return [Chip(tr("had read the old {data}", data=quoted(read.data)), "amber", topic=STALE)]
     return []
 
 

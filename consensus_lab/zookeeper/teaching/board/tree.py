@@ -13,7 +13,7 @@ from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS
 from consensus_lab.zookeeper.recipes.queues import Queue
 from consensus_lab.zookeeper.teaching.board.sessions import deadlines_of, silence_noticed_by, thought_about_silence
-from consensus_lab.zookeeper.teaching.board.stakes import STALE, WAKE_UPS, stake, stakes_of
+from consensus_lab.zookeeper.teaching.board.stakes import STALE, WAKE_UPS, outdated_basis, stake, stakes_of
 from consensus_lab.zookeeper.teaching.observed import locks
 from consensus_lab.zookeeper.teaching.observed.answers import answered_calls, current_copy
 from consensus_lab.zookeeper.teaching.observed.reading import (
@@ -277,7 +277,7 @@ def _standing(client: Client) -> Standing:
         facts += silence_noticed_by(client) + _fate_of_silent_session(client)
     if place and not held_sections:
         facts.append(Chip(_place_in_words(place)))
-    facts += _reason_of_refusal(client)
+    facts += _reason_of_refusal(client) or outdated_basis(client)
     if client.session and client.state is KeeperState.CONNECTED and not is_stale:
         facts.append(Chip(tr("session {session}", session=client.session), topic="session"))
     if held_sections and locks.is_lock(held_sections[0]):

@@ -31,17 +31,20 @@ def watches_board(view: View) -> Board:
     """
     world = ZooKeeperWorld(view)
     client = _latest_watcher(world)
-    lines_by_heading = (
+    lines_by_heading = [
         (tr("watches that {node} keeps", node=client.name), _client_table(client)),
         (tr("watches that zk keeps"), _server_table(world.server)),
-        (tr("latest writes"), _writes(world)[-LATEST_WRITES:]),
-        (tr("{node} was told", node=client.name), _notifications(client)[-LATEST_EVENTS:]),
-    )
+    ]
+    writes = _writes(world)[-LATEST_WRITES:]
+    notifications = _notifications(client)[-LATEST_EVENTS:]
+    if writes or notifications:
+        lines_by_heading.append((tr("latest writes"), writes))
+        lines_by_heading.append((tr("events received by {node}", node=client.name), notifications))
     # The lists are drawn as a tree, with the headings at its top level.
     items: dict[Path, Item] = {}
     for number, (heading, lines) in enumerate(lines_by_heading):
         heading_key = str(number)
-        items[(heading_key,)] = Item(Chip(heading), "" if lines else tr("(nothing)"))
+        items[(heading_key,)] = Item(Chip(heading), "" if lines else tr("(now none)"))
         for line_key, item in lines:
             items[heading_key, line_key] = item
     standings = {client.name: Standing(facts=tuple(missed_nodes(client)))}
@@ -73,19 +76,24 @@ def _badges(world: ZooKeeperWorld, watcher: Client) -> dict[Address, Chip]:
     return badges
 
 
+def _watch_chip(path: str) -> Chip:
+    """An entry of a table. A bare path would look like the znode itself."""
+    return Chip(tr("watch on {path}", path=path), "teal", "hollow")
+
+
 def _client_table(client: Client) -> Lines:
     """The path and the kind of each watch that the client remembers."""
     words_by_kind = {
-        "data": tr("data watch"),
-        "exist": tr("exists watch"),
-        "child": tr("child watch"),
+        "data": tr("for its data"),
+        "exist": tr("for its creation"),
+        "child": tr("for its children"),
         "persistent": tr("persistent watch"),
-        "persistent_recursive": tr("recursive watch"),
+        "persistent_recursive": tr("and all below it"),
     }
     lines = []  # each has a key for sorting, and the item to draw
     for watch in client.view.watches[:LONGEST_TABLE]:
         path, kind = split_watch(watch)
-        lines.append((watch, Item(Chip(path, "teal", "hollow"), words_by_kind[kind])))
+        lines.append((watch, Item(_watch_chip(path), words_by_kind[kind])))
     return lines
 
 
@@ -93,10 +101,10 @@ def _server_table(server: ServerView) -> Lines:
     """The path of each watch that the server remembers, and the client that it will notify."""
     lines = []
     for path, client in server.data_watches[:LONGEST_TABLE]:
-        item = Item(Chip(path, "teal", "hollow"), tr("on a change, tell {node}", node=client))
+        item = Item(_watch_chip(path), tr("set by {node}", node=client))
         lines.append((f"{path} data {client}", item))
     for path, client in server.child_watches[:LONGEST_TABLE]:
-        item = Item(Chip(path, "teal", "hollow"), tr("children: tell {node}", node=client))
+        item = Item(_watch_chip(path), tr("children, for {node}", node=client))
         # The key is never shown. It has the word "names", so that a path's child watches sort after its data watches.
         lines.append((f"{path} names {client}", item))
     return lines
