@@ -123,7 +123,7 @@ def unexplained(slide, picture):
     yield from (sign for sign in set(picture.translate(TO_THE_RIGHT)) if "←" <= sign < "⺀" and sign not in signs)
     looks = {chip.look for chip in slide.scene.board.legend}
     for chip in chips_of(slide.scene) if looks else ():
-        speaks_for_itself = chip.label or is_at_stake(chip) or chip.text.startswith((PENCIL, tr("not a voter")))
+        speaks_for_itself = chip.label or is_at_stake(chip) or chip.text.startswith(PENCIL)
         if chip.look not in {*looks, "gone"} and not speaks_for_itself:
             yield chip
 

@@ -88,10 +88,10 @@ def board(view: View) -> Board:
     initial_votes = {me: peer.initial_vote() for me, peer in peers.items()}
     cells = {}
     for me, peer in peers.items():
+        if initial_votes[me] == NOBODY:
+            continue  # An observer does not stand for election.
         row = _disk_cells(initial_votes[me], peer.accepted_epoch)
-        is_voter = initial_votes[me] != NOBODY  # An observer votes for nobody.
-        if is_voter:
-            row |= _quorum_cells(me, peer.quorum)
+        row |= _quorum_cells(me, peer.quorum)
         for column, chip in row.items():
             cells[me, column] = chip
     for me in view.processes:
@@ -209,7 +209,7 @@ def badge(me: Address, peer: Elector) -> Chip:
     if vote_facts(me, peer):
         return role(peer)._replace(topic="looking")
     if peer.state is State.LOOKING and me not in peer.quorum.members:
-        return Chip(tr("seeks a leader"), "amber")
+        return Chip(tr("observer"))
     return role(peer)
 
 
@@ -219,6 +219,8 @@ def badge(me: Address, peer: Elector) -> Chip:
 def _standing(me: Address, peer: Elector, with_rounds: bool) -> Standing:
     """A running server's vote or leader, its round, and what it has counted."""
     facts = list(vote_facts(me, peer))
+    if peer.state is State.LOOKING and me not in peer.quorum.members:
+        facts.append(Chip(tr("seeks a leader"), "amber"))
     if peer.finalizing:  # it has counted a quorum, and waits for a better vote
         facts.append(Chip(tr("waits for better votes"), topic="wait"))
     if peer.state is State.LEADING:
@@ -264,10 +266,6 @@ def _tally(me: Address, peer: Elector) -> Tally | None:
 
 def _disk_cells(initial_vote: Vote, accepted_epoch: int) -> Row:
     """The epoch, zxid and id with which a server stands for election."""
-    if initial_vote == NOBODY:
-        # Equal neighbors are joined, so the three cells become one bar.
-        bar = Chip(tr("not a voter"), "grey", "dashed", joins=True)
-        return {EPOCH: bar, ZXID: bar, ID: bar}
     row = {column: Chip(text) for column, text in _field_texts(initial_vote).items()}
     if accepted_epoch != initial_vote.peer_epoch:
         row[ACCEPTED] = Chip(tr("epoch {number}", number=accepted_epoch), "grey")

@@ -60,6 +60,11 @@ def standing_of(view: View, me: Address, peer: Peer, with_epochs: bool) -> Stand
 
 def _vote_facts(me: Address, peer: Peer) -> tuple[Chip, ...]:
     """For a server that has lost its role, the search is the news, not its vote."""
+    if me not in peer.quorum.members:
+        if peer.state is m.State.LOOKING:
+            return (Chip(tr("seeks a leader"), "amber"),)
+        if peer.state is m.State.FOLLOWING:  # A reconfiguration has removed it.
+            return (Chip(tr("not a voter")),)
     facts = vote_facts(me, peer)
     is_alone = peer.candidate == me and peer.recvset.keys() <= {me}
     if facts and is_alone and peer.logical_clock > 1:

@@ -116,3 +116,10 @@ def test_the_weights_of_a_tally_match_its_dots():
 def test_no_comparison_stands_out_once_the_candidate_has_a_quorum():
     assert deciding("three-servers-start", "n1") == []
     assert not any(chip.new for chip in deck("weights").scene(3).board.body.cells.values())
+
+
+def test_an_observer_is_labeled_from_the_start_and_has_nothing_to_compare():
+    start = board(deck("observer").world(0))
+    assert start.badges["n4"].text == "observer"
+    assert [fact.text for fact in start.standings["n4"].facts] == ["seeks a leader"]
+    assert "n4" not in {server for server, _ in start.body.cells}

@@ -100,7 +100,7 @@ def promise_token(ack: m.ACKEPOCH) -> Chip:
 
 def _ackepoch_speech(ack: m.ACKEPOCH) -> str:
     if ack.current_epoch == -1:
-        return tr("I accept your epoch, as I already did before.")
+        return tr("I accepted this epoch before, so this is no new promise.")
     if ack.zxid == m.ZERO:
         return tr("I accept you as leader. My log is empty.")
     if ack.zxid.counter == 0:  # it is no write, but the start of an epoch
