@@ -166,7 +166,7 @@ def long(view: View) -> Board:
 
 
 def replies(view: View) -> Board:
-    """Like `clients`, for a story that asks how many ACKs a leader should wait for."""
+    """Like `clients`, for a story in which a count would distract or give a hint."""
     return _without_tallies(clients(view))
 
 
