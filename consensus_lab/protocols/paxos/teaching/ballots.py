@@ -87,15 +87,15 @@ def _current_ballots(view: View) -> set[Ballot]:
 
 
 def _title(in_columns: Collection[Ballot], beside_nodes: Collection[Ballot]) -> str:
-    """Say how to read a single ballot, or which of several is higher."""
+    """Say how to read a ballot, or which of several is higher."""
     shown = sorted({*in_columns, *beside_nodes})
     columns_show_the_order = len(shown) == len(in_columns) > 1
-    if not shown or columns_show_the_order:
+    if not shown:
         return ""
-    if len(shown) > 1:
+    if len(shown) > 1 and not columns_show_the_order:
         order = " < ".join(map(brief, shown[-MOST_COMPARED:]))
         return tr("(ballot {order})", order=order)
-    number, who = shown[0]
+    number, who = shown[-1]
     return tr("({number}.{who}: {who}'s ballot {number})", number=number, who=who)
 
 
@@ -189,9 +189,13 @@ def _promise_of(view: View, address: Address, acceptor: Acceptor) -> Chip:
     return chip if promised in on_disk else not_on_disk(chip)
 
 
-def _has_promised_before_a_crash(view: View, address: Address) -> bool:
+def _has_crashed(view: View, address: Address) -> bool:
     machine = getattr(view, "machines", {}).get(address)  # only in a simulated world
-    if machine is None or (machine.up and not machine.since):
+    return machine is not None and (not machine.up or bool(machine.since))
+
+
+def _has_promised_before_a_crash(view: View, address: Address) -> bool:
+    if not _has_crashed(view, address):
         return False
     proposers = running(view, Proposer).values()
     return any(address in proposer.promises for proposer in proposers)
@@ -213,11 +217,30 @@ def _vote_cell(
     if last and last.ballot == ballot:
         if votes:
             return vote_chip(votes[0].value)
-        return not_on_disk(vote_chip(last.value))._replace(label=tr("vote"))
+        return _unwritten_vote(view, address, last)
     if not votes:
-        return None
+        is_lost = _has_crashed(view, address) and _is_counted(view, address, ballot)
+        return Chip(tr("forgot"), "red", "dashed") if is_lost else None
     older = vote_chip(votes[0].value)
     return older if votes[0] in chosen else older._replace(tone="grey")
+
+
+def _unwritten_vote(view: View, address: Address, vote: Accept) -> Chip:
+    """A vote that is only in memory. A wrong rule does not even begin to write it."""
+    chip = vote_chip(vote.value)
+    machine = getattr(view, "machines", {}).get(address)  # only in a simulated world
+    if machine is not None and not machine.unwritten:
+        return chip._replace(look="dashed", label=tr("unsaved"))
+    return not_on_disk(chip)._replace(label=tr("vote"))
+
+
+def _is_counted(view: View, address: Address, ballot: Ballot) -> bool:
+    """Whether a learner has counted a vote of this acceptor in this ballot."""
+    for learner in running(view, Learner).values():
+        counted = [vote for vote, voters in learner.votes.items() if address in voters]
+        if ballot in _ballots_of(counted):
+            return True
+    return False
 
 
 def vote_chip(value: object) -> Chip:
@@ -260,6 +283,8 @@ def _foot(view: View, ballot: Ballot, chosen: Sequence[Accept]) -> Chip:
     voters = list(voters_by_proposal(view, ballot).values())
     if len(voters) != 1:
         return Chip()  # Votes for different values do not add up.
+    if len(_ballots_on_disk(view)) > 1:
+        return Chip(tr("not enough"), "grey")  # Several counts would seem to add up.
     return Chip(_share(voters[0], accept_quorum_of(view)), "grey")
 
 

@@ -209,6 +209,18 @@ def phase(message: object) -> str | None:
     return f"{type(message).__name__} {brief(ballot)}"
 
 
+def plain_witness(view: View, name: str) -> str | None:
+    """Say in everyday words that a node has learned a value which is not chosen."""
+    if name != "Learned":
+        return None
+    chosen_values = [proposal.value for proposal in invariants.chosen(view)]
+    for decision in view.decisions:
+        if decision.value not in chosen_values:
+            text = "{who} wrongly believes that {value} is safely chosen"
+            return tr(text, who=decision.node, value=brief(decision.value))
+    return None
+
+
 # The board looks up `WORDING` by this name. A user's own board may build on `say`,
 # which returns the sentences for a whole round.
 WORDING = captions.WORDING

@@ -51,7 +51,7 @@ def standing_of(process: Process) -> Standing:
                 "contender", "violet", facts, _tally_of_promises(process)
             )
         elif process.state is State.DEFERRING:
-            standing = Standing(facts=(Chip(tr("passed it on"), "grey"),))
+            standing = Standing(facts=(Chip(tr("forwarded it"), "grey"),))
     if isinstance(process, Learner):
         standing = standing._replace(tally=_tally_of_votes(process) or standing.tally)
     return standing

@@ -126,3 +126,15 @@ def test_a_request_does_not_mark_the_missing_votes_as_new():
 def test_a_later_majority_for_the_same_value_says_that_it_is_not_the_first():
     columns = boards("learner-asks")[-1].body.columns.values()
     assert [column.foot.text for column in columns] == ["chosen", "chosen again"]
+
+
+def test_a_vote_that_is_never_written_is_unsaved_and_then_forgotten():
+    cells = boards("vote-forgotten")[7].body.cells
+    assert (cells["a1", FIRST].label, cells["a1", FIRST].text) == ("unsaved", "red")
+    assert cells["a2", FIRST].text == "forgot"
+
+
+def test_votes_in_different_ballots_do_not_seem_to_add_up():
+    table = boards("four-ballots")[3].body
+    assert table.title == "(2.p1: p1's ballot 2)"
+    assert [column.foot.text for column in table.columns.values()] == ["not enough"] * 3

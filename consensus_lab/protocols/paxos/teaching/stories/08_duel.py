@@ -55,7 +55,7 @@ def duel(stage: Stage) -> None:
         "From here on, each proposer waits for a random time. p1 gets through, and p2 "
         "then finds red."
     )
-    stage.draw("Accept")
+    stage.draw("Accepted")
     stage.run(until="l1 decided")
     stage.run(seconds=30)
     stage.expect("p2.chosen = red")

@@ -48,7 +48,7 @@ def backoff_ends_the_duel(stage: Stage) -> None:
         "The proposers try more ballots, all for the chosen value, until both have "
         "learned it."
     )
-    stage.draw("Accept")
+    stage.draw("Decided")
     stage.run(until="p1.state = DONE")
     stage.run(until="p2.state = DONE")
     stage.run(seconds=30)

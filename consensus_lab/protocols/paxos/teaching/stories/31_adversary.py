@@ -46,7 +46,7 @@ def adversary(stage: Stage) -> None:
     stage.fold(
         "From here on, the steps are picked at random, and a value is soon chosen."
     )
-    stage.draw("Accept")
+    stage.draw("Accepted")
     stage.picker = random_picker
     stage.run(until="l1 decided")
     stage.run(seconds=30)
