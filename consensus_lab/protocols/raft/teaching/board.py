@@ -203,12 +203,21 @@ def _legend(has_unwritten_box: bool) -> tuple[Chip, ...]:
     return stored, committed
 
 
-def _with_commits(grid: Grid, committed: Iterable[int]) -> Grid:
+def _with_commits(grid: Grid, committed: dict[int, m.Entry]) -> Grid:
     """Mark how far any leader has committed. A server's box may still be hollow."""
     in_some_log = [index for index in committed if (LOG, index) in grid.columns]
     if not in_some_log:
         return grid
-    last = (LOG, max(in_some_log))
+    last_index = max(in_some_log)
+    last = (LOG, last_index)
+    name = short_name(committed[last_index], last_index)
+    boxes = [box for (_, column), box in grid.cells.items() if column == last]
+    is_known = any(box.look == "solid" for box in boxes)
+    is_contested = any(box.tone == "red" for box in boxes)
+    if name and (is_contested or not is_known):
+        # The bare word would seem to contradict these boxes.
+        text = tr("{what} was committed", what=name)
+        return grid._replace(brace=Brace(last, last, text, "committed"))
     return grid._replace(brace=Brace((LOG, 1), last, tr("committed"), "committed"))
 
 

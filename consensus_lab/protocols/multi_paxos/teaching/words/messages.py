@@ -104,8 +104,8 @@ shown(
 
 
 def _prepare_speech(prepare: Prepare) -> str:
-    text = "Let me lead. Reject ballots below {ballot} (my ballot {number})."
-    return tr(text, number=prepare.ballot.number, ballot=brief(prepare.ballot))
+    text = "Let me lead, and reject older leaders. My ballot is {ballot}."
+    return tr(text, ballot=brief(prepare.ballot))
 
 
 def _promise_speech(promise: Promise) -> str:
@@ -184,6 +184,11 @@ def _commit_speech(commit: Commit) -> str:
 shown(Commit, on_arrow=_commit_label, token=_commit_token, speech=_commit_speech)
 
 
+def _decisions_speech(decisions: Decisions) -> str:
+    text = "Here are the chosen commands, starting at slot {slot}."
+    return tr(text, slot=decisions.from_slot)
+
+
 def _decisions_token(decisions: Decisions) -> Chip:
     if len(decisions.commands) == 1:
         return command_chip(decisions.commands[0], "solid")
@@ -198,7 +203,7 @@ shown(
 shown(
     Decisions,
     token=_decisions_token,
-    speech=lambda sent: tr("This was chosen from slot {slot} on.", slot=sent.from_slot),
+    speech=_decisions_speech,
 )
 shown(
     Snapshot,
