@@ -206,11 +206,16 @@ def role(peer: Elector) -> Chip:
 
 def badge(me: Address, peer: Elector) -> Chip:
     """A server's role. Beside a vote, which is plainer, "looking" is a topic."""
-    if vote_facts(me, peer):
+    if vote_facts(me, peer) or observer_facts(me, peer):
         return role(peer)._replace(topic="looking")
-    if peer.state is State.LOOKING and me not in peer.quorum.members:
-        return Chip(tr("observer"))
     return role(peer)
+
+
+def observer_facts(me: Address, peer: Elector) -> tuple[Chip, ...]:
+    """What stands beside a looking observer, in place of a vote."""
+    if peer.state is not State.LOOKING or me in peer.quorum.members:
+        return ()
+    return (Chip(tr("observer")), Chip(tr("seeks a leader"), "amber"))
 
 
 # -- what stands beside a server -------------------------------------------------------
@@ -218,9 +223,7 @@ def badge(me: Address, peer: Elector) -> Chip:
 
 def _standing(me: Address, peer: Elector, with_rounds: bool) -> Standing:
     """A running server's vote or leader, its round, and what it has counted."""
-    facts = list(vote_facts(me, peer))
-    if peer.state is State.LOOKING and me not in peer.quorum.members:
-        facts.append(Chip(tr("seeks a leader"), "amber"))
+    facts = [*vote_facts(me, peer), *observer_facts(me, peer)]
     if peer.finalizing:  # it has counted a quorum, and waits for a better vote
         facts.append(Chip(tr("waits for better votes"), topic="wait"))
     if peer.state is State.LEADING:

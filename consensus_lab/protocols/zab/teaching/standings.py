@@ -16,7 +16,7 @@ from consensus_lab.presentation.picture import (
     not_on_disk,
     tone_number,
 )
-from consensus_lab.protocols.election.teaching.board import following
+from consensus_lab.protocols.election.teaching.board import following, observer_facts
 from consensus_lab.protocols.election.teaching.standings import (
     rank_of,
     tally_of,
@@ -61,10 +61,9 @@ def standing_of(view: View, me: Address, peer: Peer, with_epochs: bool) -> Stand
 def _vote_facts(me: Address, peer: Peer) -> tuple[Chip, ...]:
     """For a server that has lost its role, the search is the news, not its vote."""
     if me not in peer.quorum.members:
-        if peer.state is m.State.LOOKING:
-            return (Chip(tr("seeks a leader"), "amber"),)
         if peer.state is m.State.FOLLOWING:  # A reconfiguration has removed it.
             return (Chip(tr("not a voter")),)
+        return observer_facts(me, peer)
     facts = vote_facts(me, peer)
     is_alone = peer.candidate == me and peer.recvset.keys() <= {me}
     if facts and is_alone and peer.logical_clock > 1:

@@ -120,6 +120,6 @@ def test_no_comparison_stands_out_once_the_candidate_has_a_quorum():
 
 def test_an_observer_is_labeled_from_the_start_and_has_nothing_to_compare():
     start = board(deck("observer").world(0))
-    assert start.badges["n4"].text == "observer"
-    assert [fact.text for fact in start.standings["n4"].facts] == ["seeks a leader"]
+    assert start.badges["n4"].text == "looking"
+    assert [fact.text for fact in start.standings["n4"].facts] == ["observer", "seeks a leader"]
     assert "n4" not in {server for server, _ in start.body.cells}
