@@ -25,7 +25,8 @@ def verdicts_of(world: World, sides: Sequence[Sequence[Address]]) -> tuple[SideV
     quorums_by_node = needed_quorums(world)
     all_quorums = _distinct(chain.from_iterable(quorums_by_node.values())) or _initial_quorums(world)
     if not all_quorums:
-        needs_everyone = nearest_descriptor(world.cast).needs_everyone
+        # Once a decision is made, it holds on each side that hears of it.
+        needs_everyone = nearest_descriptor(world.cast).needs_everyone and not world.decisions
         return tuple(_unanimous_verdict(world, side) for side in sides) if needs_everyone else ()
 
     members_differ = len({quorum.members for quorum in all_quorums}) > 1 and not world.cast.groups

@@ -339,6 +339,11 @@ def test_each_side_is_judged_by_the_protocols_own_quorums(protocol, cast, script
     assert [verdict.has_quorum for verdict in verdicts] == [": a " in text for text in expected]
 
 
+def test_no_side_needs_everyone_after_the_decision():
+    deck = deck_of(load_scenario("two-phase-commit/commit-lost-by-partition").perform())
+    assert {scene.verdicts for scene in scenes(deck) if scene.sides} == {()}
+
+
 def test_a_protocol_whose_needs_are_unknown_gets_no_verdict():
     assert verdicts_of(told("").start, (("a",), ("b", "c"))) == ()
 

@@ -156,6 +156,7 @@ class Table:
         self._footers: dict[int, Piece] = {}
         boxes = () if columns.axis else columns.bars  # a time axis has no places that wait to be filled
         self._boxed = {first for first, count, chip in boxes if chip.look != "plain" and not chip.joins}
+        self._rows_with_cells = {name for grid in frame.grids for name, _ in grid.cells}
         tallest = max(
             (self._words(chip, first, first + count).height for first, count, chip in columns.bars), default=0
         )
@@ -213,6 +214,8 @@ class Table:
         gap = self.style.gap
         top = y - self.cell_height / 2
         empty = {index for index in self._visible(grid) if index in self._boxed}
+        if name not in self._rows_with_cells and not any(each.head.text for each in grid.columns.values()):
+            empty.clear()  # Nothing will fill these places, and no head says what is missing.
         for start, count, chip in bars(grid.cells, name, self.columns.keys):
             first = max(start, window.start)
             end = min(start + count, window.stop)

@@ -58,3 +58,7 @@ def test_the_strip_goes_through_the_three_phases_in_order():
 
 def test_a_backup_keeps_the_name_of_its_bank():
     assert scenes("backup-crashes")[8].board.badges["p1"].text == "Ann's bank, backup"
+
+
+def test_no_count_distracts_from_a_backups_proposal():
+    assert not any(card.standing.tally for card in scenes("quorum-partition")[7].cards)

@@ -96,7 +96,7 @@ def board(view: View) -> Board:
         grid,
         legend=legend,
         standings=standings,
-        thought=_reason_for_commit(view),
+        thought=_reason_for_commit(view) or _reason_for_waiting(view),
         details=frozenset({"names", FORGOTTEN, LOCKS}),
         lingering=lingering,
     )
@@ -116,6 +116,18 @@ def _reason_for_commit(view: View) -> Thought | None:
             sentence = "{server} leads, and our log has both yes votes. We commit."
             return Thought(COORDINATOR, tr(sentence, server=leader))
     return None
+
+
+def _reason_for_waiting(view: View) -> Thought | None:
+    """Explain why the last running server of the coordinator cannot lead it."""
+    replicas = replicas_of(view, COORDINATOR)
+    if len(replicas) != 1 or len(view.cast.groups[COORDINATOR]) == 1:
+        return None
+    [(server, replica)] = replicas.items()
+    if not is_candidate(replica):
+        return None
+    sentence = "{server} needs a majority to lead, but nobody answers."
+    return Thought(COORDINATOR, tr(sentence, server=server))
 
 
 def _leadership_chip(view: View) -> Chip:
@@ -215,7 +227,7 @@ def _manager_chip(view: View, replica: Replica, manager: TransactionManager) -> 
     for entry in replica.heard:
         is_vote = isinstance(entry.content, Locked) and entry.content.tx == tx
         if is_vote and entry.sender not in attempt.coordinator.votes:
-            return _about(tx, Chip(tr("heard yes"), "amber", "dashed"))
+            return _about(tx, Chip(tr("undecided"), "amber", "dashed"))
     return _about(tx, Chip(tr("waits"), "ink", "hollow"))
 
 

@@ -12,10 +12,11 @@ from itertools import chain
 from consensus_lab.kernel import Address, Decision, View
 from consensus_lab.kernel.quorum import Quorum
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.facts import Names, called
+from consensus_lab.presentation.facts import Arrival, Names, called
 from consensus_lab.presentation.picture import (
     Board,
     Chip,
+    Column,
     Grid,
     Phases,
     Standing,
@@ -41,13 +42,15 @@ from consensus_lab.protocols.three_phase_commit.termination import (
 from consensus_lab.protocols.three_phase_commit.variants import LateLockParticipant
 from consensus_lab.protocols.two_phase_commit.teaching import board as two_phase
 from consensus_lab.protocols.two_phase_commit.teaching.coordinators import tally_of_all
-from consensus_lab.protocols.two_phase_commit.teaching.lanes import DATA
+from consensus_lab.protocols.two_phase_commit.teaching.lanes import DATA, OUTCOME
 from consensus_lab.protocols.two_phase_commit.teaching.split import at_stake, split_in
 
 __all__ = ["ALONE", "WORDING", "board", "phase", "plain_witness", "reaction"]
 
 ALONE = "alone"
 """The topic of what a participant would do if it heard nothing more."""
+COUNTS = "counts"
+"""The topic of a tally that has no reply yet, or that a backup has overtaken."""
 
 # The names of the messages that each tally is about.
 _CONFIRMING = frozenset({"PreCommit", "PreAck", "PreAbort", "PreAbortAck"})
@@ -94,10 +97,11 @@ def board(view: View) -> Board:
             badges[node] = _with_role(badges[node], process)
             standings.setdefault(node, _standing_of(process))
         elif isinstance(process, Coordinator) and _counts_preacks(process):
-            standings[node] = standings[node]._replace(tally=_tally_of_preacks(process))
+            count = _tally_of_preacks(view, process)
+            standings[node] = standings[node]._replace(tally=count)
     return basic_board._replace(
         badges=badges,
-        body=grid._replace(cells=cells),
+        body=_with_status_head(view, grid._replace(cells=cells)),
         standings=standings,
         phases=_phases(view),
         thought=_reason_for_deciding(view)
@@ -106,6 +110,14 @@ def board(view: View) -> Board:
         or basic_board.thought,
         lingering=basic_board.lingering | _LINGERING,
     )
+
+
+def _with_status_head(view: View, grid: Grid) -> Grid:
+    """Rename the last column, because the states of the second phase are no outcome."""
+    if split_in(view).nodes:
+        return grid  # Its head says that the nodes disagree.
+    status = Column(Chip(tr("status"), "grey"))
+    return grid._replace(columns={**grid.columns, OUTCOME: status})
 
 
 def _part_of(participant: Participant) -> m.Part:
@@ -127,11 +139,11 @@ def _with_role(badge: Chip, participant: Participant) -> Chip:
 def _standing_of(participant: Participant) -> Standing:
     """Mark a candidate or a backup. Say what a timeout does to the rest."""
     if isinstance(participant, TerminatingParticipant) and participant.leads:
-        return Standing("leader", "violet", tally=_tally_of_backup(participant))
+        return _standing_of_backup(participant, _tally_of_backup(participant))
     if isinstance(participant, QuorumParticipant) and participant.leads:
         if _has_opposed_reports(participant):
             return Standing("leader", "violet", (at_stake(Chip(tr("too few agree"))),))
-        return Standing("leader", "violet", tally=_tally_toward_quorum(participant))
+        return _standing_of_backup(participant, _tally_toward_quorum(participant))
     if _part_of(participant) is m.Part.CANDIDATE:
         return Standing("contender", "violet")
     if participant.state is m.State.RECOVERING:
@@ -146,6 +158,14 @@ def _standing_of(participant: Participant) -> Standing:
     return Standing()
 
 
+def _standing_of_backup(backup: Participant, count: Tally) -> Standing:
+    """A backup's tally is a detail until another participant has replied."""
+    own_answers = 1 if isinstance(backup, QuorumParticipant) else 0
+    if len(count.counted) <= own_answers:
+        count = count._replace(topic=COUNTS)
+    return Standing("leader", "violet", tally=count)
+
+
 def _counts_preacks(coordinator: Coordinator) -> bool:
     """Whether a coordinator's tally counts the confirmations of PreCommit."""
     if coordinator.state is m.State.PRECOMMIT:
@@ -156,10 +176,17 @@ def _counts_preacks(coordinator: Coordinator) -> bool:
     return coordinator.prepared == coordinator.participants and not coordinator.informed
 
 
-def _tally_of_preacks(coordinator: Coordinator) -> Tally:
-    if isinstance(coordinator, QuorumCoordinator):
-        return _tally_of_quorum(coordinator.commit_quorum, coordinator.prepared)
-    return _tally_of_confirmations(coordinator.participants, coordinator.prepared)
+def _tally_of_preacks(view: View, coordinator: Coordinator) -> Tally:
+    if not isinstance(coordinator, QuorumCoordinator):
+        return _tally_of_confirmations(coordinator.participants, coordinator.prepared)
+    count = _tally_of_quorum(coordinator.commit_quorum, coordinator.prepared)
+    has_backup = any(
+        isinstance(process, Participant) and process.leads
+        for process in view.processes.values()
+    )
+    if not count.reached and (has_backup or view.decisions):
+        return count._replace(topic=COUNTS)
+    return count
 
 
 def _tally_of_confirmations(asked: Set[Address], confirmed: Set[Address]) -> Tally:
@@ -168,7 +195,7 @@ def _tally_of_confirmations(asked: Set[Address], confirmed: Set[Address]) -> Tal
 
 
 def _tally_of_quorum(quorum: Quorum, confirmed: Set[Address]) -> Tally:
-    amount = tr("{count} got it", count=len(confirmed))
+    amount = tr("{count} ready", count=len(confirmed))
     return tally(amount, quorum, confirmed)._replace(about=_CONFIRMING)
 
 
@@ -333,6 +360,13 @@ def plain_witness(view: View, invariant_name: str) -> str:
     )
 
 
+def reaction(step: Arrival) -> str | None:
+    """Explain a withdrawal that fails, and all that two-phase commit explains."""
+    is_refused = isinstance(step.message, m.Withdraw) and not step.effects
+    if is_refused and isinstance(step.old, Participant) and step.old.lock:
+        return tr("The account is locked, so I pay out nothing.")
+    return two_phase.reaction(step)
+
+
 # Messages are grouped into pictures in the same way as for two-phase commit.
 phase = two_phase.phase
-reaction = two_phase.reaction

@@ -14,12 +14,14 @@ from consensus_lab.presentation.facts import (
     with_articles,
 )
 from consensus_lab.presentation.picture import Board, Chip, Phases, Standing, remembered
-from consensus_lab.protocols.reading import records
+from consensus_lab.protocols.reading import field_of, records
 from consensus_lab.protocols.two_phase_commit.cast import BACKUPS
+from consensus_lab.protocols.two_phase_commit.coordinator import Coordinator
 from consensus_lab.protocols.two_phase_commit.messages import (
     Abort,
     Commit,
     Prepared,
+    State,
 )
 from consensus_lab.protocols.two_phase_commit.teaching.coordinators import (
     reason_of_coordinator,
@@ -180,11 +182,13 @@ def _note_on_crashed_coordinator(
 
 
 def reaction(step: Arrival) -> str | None:
-    """Explain a decision that is repeated, and a message that comes after one."""
+    """Explain a repeated or presumed decision, and a message that comes after one."""
     name = type(step.message).__name__  # Three-phase commit has classes of its own.
     if name == "AcksOverdue" and step.sends(Commit, Abort):
         return tr("Not all have confirmed my decision, so I send it again.")
     verdict = dict(step.before.decisions).get(step.to)
+    if verdict is None and name == "DecisionRequest" and _presumes_abort(step):
+        return tr("I have no record of this transfer, so my answer is abort.")
     if verdict is None or step.old != step.new:
         return None
     if step.message == verdict:
@@ -192,6 +196,13 @@ def reaction(step: Arrival) -> str | None:
     if name in ("VoteRequest", "CanCommit") and isinstance(verdict, Abort):
         return tr("I am asked too late: I have already aborted.")
     return None
+
+
+def _presumes_abort(step: Arrival) -> bool:
+    """Whether a coordinator that knows nothing of the transaction answers abort."""
+    if type(step.old) not in (Coordinator, PresumedAbortCoordinator):
+        return False  # A subclass may have other reasons.
+    return field_of(step.before, step.to, "state") is State.INIT
 
 
 def phase(message: object) -> str | None:

@@ -154,7 +154,7 @@ def _outcome_chip(
             chip = Chip(tr("all yes"), "green", "hollow", fleeting=True)
             chip = chip._replace(label=tr("precommit"), label_topic=PHASES)
         case "PREABORT":
-            chip = Chip(tr("for abort"), "red", "hollow", fleeting=True)
+            chip = Chip(tr("wants abort"), "red", "hollow", fleeting=True)
             chip = chip._replace(label=tr("preabort"), label_topic=PHASES)
         case "COMMIT":
             chip = Chip(tr("commit"), "green", "solid")

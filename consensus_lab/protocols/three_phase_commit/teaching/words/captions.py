@@ -94,7 +94,7 @@ def _describe_message(step: Arrival) -> Iterator[Fact]:
         case m.StateReport(state=state):
             words = {
                 m.State.PRECOMMIT: tr("all yes"),
-                m.State.PREABORT: tr("for abort"),
+                m.State.PREABORT: tr("wants abort"),
             }
             word = words.get(state, tr("in doubt"))
             yield step.fact(

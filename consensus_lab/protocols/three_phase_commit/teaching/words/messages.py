@@ -66,7 +66,7 @@ shown(
 )
 shown(
     m.PreAbort,
-    token=lambda _: Chip(tr("for abort"), "red", "hollow"),
+    token=lambda _: Chip(tr("wants abort"), "red", "hollow"),
     speech=lambda _: tr("Prepare to abort: promise not to support a commit."),
 )
 shown(
@@ -80,7 +80,7 @@ def _report_token(report: m.StateReport) -> Chip:
     if report.state is m.State.PRECOMMIT:
         return Chip(tr("all yes"), "green", "hollow")
     if report.state is m.State.PREABORT:
-        return Chip(tr("for abort"), "red", "hollow")
+        return Chip(tr("wants abort"), "red", "hollow")
     return Chip(tr("in doubt"), "grey", "dashed")
 
 
