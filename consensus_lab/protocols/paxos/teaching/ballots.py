@@ -283,9 +283,11 @@ def _foot(view: View, ballot: Ballot, chosen: Sequence[Accept]) -> Chip:
     voters = list(voters_by_proposal(view, ballot).values())
     if len(voters) != 1:
         return Chip()  # Votes for different values do not add up.
-    if len(_ballots_on_disk(view)) > 1:
-        return Chip(tr("not enough"), "grey")  # Several counts would seem to add up.
-    return Chip(_share(voters[0], accept_quorum_of(view)), "grey")
+    quorum = accept_quorum_of(view)
+    if isinstance(quorum, Majority) and len(_ballots_on_disk(view)) > 1:
+        # The counts of several ballots would seem to add up.
+        return Chip(tr("need {needed}", needed=quorum.needed), "grey")
+    return Chip(_share(voters[0], quorum), "grey")
 
 
 def _share(some: Collection[Address], quorum: Quorum) -> str:

@@ -137,4 +137,4 @@ def test_a_vote_that_is_never_written_is_unsaved_and_then_forgotten():
 def test_votes_in_different_ballots_do_not_seem_to_add_up():
     table = boards("four-ballots")[3].body
     assert table.title == "(2.p1: p1's ballot 2)"
-    assert [column.foot.text for column in table.columns.values()] == ["not enough"] * 3
+    assert [column.foot.text for column in table.columns.values()] == ["need 2"] * 3
