@@ -87,3 +87,8 @@ def test_one_snapshot_does_not_look_like_two():
 def test_a_wide_tally_does_not_push_the_locked_accounts_out_of_sight():
     for at in (6, 7):
         assert "locked" in draw(deck("three-phase-commit/quorum-partition").slide(at), 80, 24).plain()
+
+
+def test_the_follower_of_a_former_leader_does_not_seem_to_follow_the_present_one():
+    [card] = [card for card in deck("zab/trusts-the-election").scene(8).cards if card.name == "n2"]
+    assert "led by n5" in [fact.text for fact in card.standing.facts]

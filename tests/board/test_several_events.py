@@ -11,8 +11,8 @@ def events(scene):
     return {card.name: card.event for card in scene.cards if card.event}
 
 
-def test_the_one_answer_of_a_fold_is_drawn_with_its_question():
-    scene = deck("two-phase-commit/presumed-abort").scene(8)
+def test_the_one_answer_of_a_fold_is_drawn_with_its_question_among_the_details():
+    scene = deck("two-phase-commit/presumed-abort").scene(8, details=True)
     assert links(scene) == {("p2", "coordinator"): "DecisionRequest", ("coordinator", "p2"): "Abort"}
     assert scene.bubble.speaker == "coordinator"
 

@@ -73,9 +73,12 @@ def _vote_facts(me: Address, peer: Peer) -> tuple[Chip, ...]:
 
 def _rivalry_facts(view: View, peer: Peer) -> tuple[Chip, ...]:
     """While several servers believe that they lead: who follows whom, and which of the
-    leaders does not serve clients yet.
+    leaders does not serve clients yet. A follower of a former leader names it, too, or
+    it would seem to follow the present one.
     """
-    leaders = [server for server in running(view, Peer).values() if server.leads]
+    leaders = [node for node, server in running(view, Peer).items() if server.leads]
+    if leaders and peer.state is m.State.FOLLOWING and peer.leader not in leaders:
+        return (Chip(tr("led by {node}", node=peer.leader)),)
     if len(leaders) < 2:
         return ()
     if peer.state is m.State.FOLLOWING:
