@@ -212,7 +212,7 @@ def _reason_for_value(node: Address, proposer: AsksFirst) -> Thought | None:
     votes = [vote for vote in _first_reports(proposer).values() if vote]
     if votes and proposer.proposal:  # Its rule is wrong, or a newer report has come.
         highest = max(votes, key=lambda vote: vote.ballot)
-        text = "The highest reported vote is for {value}, but I propose {other}."
+        text = "The highest reported vote is for {value}, but I have proposed {other}."
         other = proposer.proposal.value
         return Thought(node, tr(text, value=highest.value, other=other))
     return Thought(node, tr("A majority reports no vote, so I may pick the value."))
