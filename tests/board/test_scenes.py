@@ -212,7 +212,9 @@ def test_a_thought_takes_the_bubble_only_in_the_round_in_which_it_appears():
 
 def test_a_message_of_an_earlier_round_is_drawn_until_it_arrives_or_its_receiver_crashes():
     def earlier(script):
-        return [[arrow.to for arrow in scene.arrows if arrow.is_earlier] for scene in scenes(told(script))]
+        deck = told(script)
+        detailed = [deck.scene(at, details=True) for at in range(deck.last + 1)]
+        return [[arrow.to for arrow in scene.arrows if arrow.is_earlier] for scene in detailed]
 
     assert earlier(f"{ASK}{ANSWER}> One.\n{SECOND}") == [[], [], ["c"], ["c"], []]
     assert earlier(f"{ASK}crash c")[-1] == ["a"]
