@@ -43,7 +43,7 @@ def with_changes(old: Board, new: Board) -> Board:
     """
     badges = {node: _marked_if_new(old.badges.get(node), badge) for node, badge in new.badges.items()}
     standings = {
-        node: _standing_with_changes(old.standings.get(node, Standing()), standing)
+        node: _standing_with_changes(old.standings.get(node, Standing()), standing, old.badges.get(node, Chip()))
         for node, standing in new.standings.items()
     }
     new = new._replace(badges=badges, standings=standings)
@@ -150,9 +150,9 @@ def _change_of_status(card: Card, before: World) -> str:
     return tr("just woke up") if machine.paused and card.status == "up" else ""
 
 
-def _standing_with_changes(old: Standing, new: Standing) -> Standing:
+def _standing_with_changes(old: Standing, new: Standing, old_badge: Chip) -> Standing:
     """Mark the facts that did not stand beside a node in the round before, and the answers that it has just counted."""
-    old_words = {(fact.label, fact.text) for fact in old.facts}
+    old_words = {(fact.label, fact.text) for fact in (old_badge, *old.facts)}
     facts = tuple(fact._replace(new=(fact.label, fact.text) not in old_words) for fact in new.facts)
     return new._replace(facts=facts, tally=_tally_with_changes(old.tally, new.tally))
 

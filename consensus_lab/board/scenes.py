@@ -927,7 +927,11 @@ def with_mishaps(arrows: Sequence[Arrow], steps: Sequence[tuple[World, WorldStep
     marked = []
     for arrow in arrows:
         mishap = mishaps.get((arrow.sender, arrow.to, arrow.kind or object), "")
-        marked.append(_labeled(arrow, mishap) if mishap and arrow.fate != "lost" else arrow)
+        if mishap and arrow.fate != "lost":
+            arrow = _labeled(arrow, mishap)
+            if arrow.speech not in ("", arrow.label):  # Its words may no longer be true of its sender.
+                arrow = arrow._replace(speech=tr("(earlier) {speech}", speech=arrow.speech))
+        marked.append(arrow)
     return tuple(marked)
 
 

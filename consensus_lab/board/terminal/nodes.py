@@ -180,7 +180,7 @@ def leaner(card: Card, caption: str | None) -> list[Card]:
 
 def _without_old_badge(card: Card, caption: str | None) -> list[Card]:
     """The card without its badge, if that does not matter in this round and the card has something else to say."""
-    if caption is None or card.status != "up" or card.standing.rank == "contender" or _is_needed(card.badge, caption):
+    if caption is None or card.status != "up" or card.standing.rank != "member" or _is_needed(card.badge, caption):
         return []
     shorter = card._replace(badge=Chip())
     return [shorter] if lines_of(shorter) else []
