@@ -111,7 +111,7 @@ class Scene:
     def drawn_cuts(self) -> list[tuple[Address, Address]]:
         """The cut links that get a line. Beside other news, the idle ones are only listed below the picture."""
         has_other_news = any(not arrow.is_faint for arrow in self.arrows) or any(card.event for card in self.cards)
-        if self.details or not (has_other_news or self.event):
+        if self.details or not (has_other_news or self.event or (self.bubble and self.has_old_cuts)):
             return sorted(self.cuts)
         blocking = [{arrow.sender, arrow.to} for arrow in self.arrows if (arrow.sender, arrow.to) in self.cuts]
         return [link for link in sorted(self.cuts) if set(link) in blocking]

@@ -91,13 +91,15 @@ def _most_telling_arrow(scene: Scene) -> Arrow | None:
     candidates = [arrow for arrow in in_sight if arrow.speech and not arrow.is_earlier]
     candidates = [arrow for arrow in candidates if not scene.is_lost_in_crash(arrow)]
     has_only_sent = all(arrow.is_routine or arrow.fate in ("flying", "held") for arrow in candidates)
+    told_to_nodes = {arrow.speech for arrow in candidates if arrow.to != CLIENT}
     speech_counts = Counter(arrow.speech for arrow in candidates)
     tallied_slots = {card.standing.tally.slot for card in scene.cards if card.standing.tally} - {None}
 
     def importance(arrow: Arrow) -> tuple[int, ...]:
         return (
             not arrow.is_routine or (has_only_sent and arrow.is_always_drawn),
-            arrow.to == CLIENT,  # the answer to a request is what the whole run is for
+            # The answer to a request is what the whole run is for, unless it only passes on what others are told.
+            arrow.to == CLIENT and arrow.speech not in told_to_nodes,
             arrow.fate in ("arrived", "refused"),  # it has caused what the picture shows
             not arrow.is_surplus,
             arrow.sender not in down,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import cache, lru_cache
 
-from consensus_lab.board.legend import chips_of, fate_words, legend_of_cells
+from consensus_lab.board.legend import box_in_words, chips_of, fate_words, legend_of_cells
 from consensus_lab.board.scenes import cuts_in_words, timer_in_words
 from consensus_lab.board.slide import FAILURE, Scene
 from consensus_lab.board.svg.arrows import cut_line, shaft
@@ -61,12 +61,12 @@ def alarm_of(scene: Scene, size: Size) -> Piece:
 def key_of(scene: Scene, size: Size, *, has_marks: bool) -> Piece:
     """The last lines of a picture: what its marks mean, and how its protocol differs from the real one."""
     legend = scene.board.legend if scene.details else legend_of_cells(scene.board)
-    legend = [_in_tone_of_cells(entry, scene) for entry in legend]
+    legend = [entry if size.is_narrow else _in_tone_of_cells(entry, scene) for entry in legend]
     unwritten = tr("not on disk yet")
     facts = [fact.text for card in scene.cards for fact in card.standing.facts]
     if any(PENCIL in fact and unwritten not in fact for fact in facts):
         legend.append(Chip(f"{PENCIL} {unwritten}", "amber"))
-    fates = {arrow.fate for arrow in scene.arrows if not arrow.is_faint}
+    fates = {arrow.fate for arrow in scene.arrows}
     names: list[str] = [fate for fate in FATES_IN_KEY if fate in fates]
     if any(chip.gauge is not None for card in scene.cards for chip in card.standing.facts):
         names.insert(0, "timer")
@@ -84,7 +84,7 @@ def _key_in(
     room = size.inner - SAMPLE_WIDTH - 6
     entries = [row([sample, text(words, size.least, "grey", room)], gap=6) for sample, words in samples]
     if has_marks:
-        entries.insert(0, marked(text(tr("new in this round"), size.least, "grey")))
+        entries.insert(0, marked(text(tr("just changed"), size.least, "grey")))
     return column([flow(entries, size.inner, gap=10 if size.is_narrow else 16), notice_of(variant, size)], gap=3)
 
 
@@ -93,7 +93,13 @@ def notice_of(variant: str, size: Size) -> Piece:
 
 
 def _in_tone_of_cells(entry: Chip, scene: Scene) -> Chip:
-    """An entry of the legend that stands for boxes of any color takes that of one in sight."""
+    """An entry of the legend that stands for boxes of any color takes that of those in sight.
+
+    If the boxes have several colors, the entry says in words that only their look matters.
+    """
+    all_tones = {chip.tone for chip in chips_of(scene) if chip.look in ("hollow", "solid")}
+    if entry.tone == "ink" and (len(all_tones) > 1 or "red" in all_tones):
+        return entry._replace(text=box_in_words(entry))
     tones = [chip.tone for chip in chips_of(scene) if chip.look == entry.look]
     if entry.tone != "ink" or not tones or "red" in tones:  # a red sample would look like a failure
         return entry
@@ -101,6 +107,8 @@ def _in_tone_of_cells(entry: Chip, scene: Scene) -> Chip:
 
 
 def _box_sample(chip: Chip) -> Piece:
+    if chip.text.startswith(PENCIL):  # The pencil is its own sample.
+        return Piece()
     if chip.look == "plain":
         return Piece(disc(7, 7, 4, f"solid {chip.tone}"), 14, 14)
     return boxed(chip._replace(text="", label=""), Piece(), 18, 14)

@@ -197,11 +197,11 @@ def test_a_window_shows_the_cell_that_the_sentence_mentions(size):
     assert "1.3" in words(mentioning, size)
 
 
-def test_a_faint_arrow_is_quiet_and_has_no_entry_in_the_key():
+def test_a_faint_arrow_is_quiet_and_the_key_explains_it():
     arrows = (Arrow("n1", "n2", "Put", "Put", "arrived"), Arrow("n1", "n3", "Ping", "Ping", "flying", is_faint=True))
     reading = read(scene(log(FIVE, 2), FIVE, arrows=arrows))
     assert [part.get("data-to") for part in reading.with_class("quiet")] == ["n3"]
-    assert "in flight" not in reading.words
+    assert "in flight" in reading.words
 
 
 @each_size
