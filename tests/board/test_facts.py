@@ -121,6 +121,11 @@ def test_a_commit_that_is_not_on_disk_is_drawn_so_and_a_crash_says_that_it_is_lo
     assert said == "协调者崩溃了，丢失了尚未落盘的内容：“提交”的决定。"
 
 
+def claim_of(chip):
+    """What a box says. Whether its label has the word "ballot" depends on the other boxes."""
+    return chip and chip._replace(label=chip.label.removeprefix("ballot "), label_topic="")
+
+
 @pytest.mark.parametrize(
     "name",
     [
@@ -138,7 +143,9 @@ def test_no_box_depends_on_a_write_that_a_crash_can_lose(name):
             if machine.unwritten:
                 now = board(world).body.cells
                 lost, kept = (board(world.take(Crash(node, n))).body.cells for n in (0, len(machine.unwritten)))
-                at_stake = [now[key] for key in now if key[0] == node and lost.get(key) != kept.get(key)]
+                differing = [key for key in now if key[0] == node and lost.get(key) != kept.get(key)]
+                # A box that says the same when the write is lost shows an earlier write.
+                at_stake = [now[key] for key in differing if claim_of(now[key]) != claim_of(lost.get(key))]
                 assert not [chip for chip in at_stake if chip.look in ("hollow", "solid") and chip.tone != "amber"]
                 pencils += sum(PENCIL in chip.text for chip in at_stake)
     assert pencils

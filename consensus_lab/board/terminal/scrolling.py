@@ -15,6 +15,8 @@ from consensus_lab.presentation.picture import Grid
 
 ELLIPSIS = 2
 """The width of the mark that stands for hidden columns between two that are in sight."""
+ENTRIES_BEFORE_TIMERS = 3
+"""So many of the latest entries of a log get their room before the timers beside it."""
 NAME = re.compile(r"\w+(?:[.=]\w+)+|\b[A-Z][a-z]*\b", re.ASCII)
 """The name of a ballot, an entry or an account, such as 2.p1, x=red, B or Ann."""
 NUMBER = re.compile(r"(?<![\w.])\d+(?!\.?\w)", re.ASCII)
@@ -47,6 +49,9 @@ def windows_of(frame: Frame, keys: Sequence[Any], widths: Sequence[int], room: i
         timers = [key for (_, key), chip in grid.cells.items() if chip.gauge is not None and key in grid.columns]
         news += timers[:1]
         wanted = [*news, *_numbered(grid, sentence), *_named(grid, scene.bubble.text if scene.bubble else "")]
+        if timers and timers[0] in grid.asides:
+            latest_first = [keys[index] for index in reversed(present) if keys[index] not in grid.asides]
+            wanted += latest_first[:ENTRIES_BEFORE_TIMERS]
         wanted.sort(key=lambda key: key in grid.asides)
         shown = _chosen(present, [keys.index(key) for key in wanted], shown, widths, room)
         hides_news = any(keys.index(key) not in shown for key in news if key not in grid.asides)

@@ -36,6 +36,7 @@ from consensus_lab.protocols.raft.surroundings import compacted, entries_of
 from consensus_lab.protocols.raft.teaching import stakes
 from consensus_lab.protocols.raft.teaching.stakes import (
     committed_entries,
+    overwritten_indexes,
     repair_facts,
     with_stakes,
 )
@@ -107,13 +108,14 @@ def board(
         for server in servers
     }
     committed = committed_entries(view)
+    overwritten = overwritten_indexes(view, committed)
     boxes = {}
     has_unwritten_box = False
     for server in servers:
         log = dict(_log_cells(server, on_disk[server.me], is_narrow))
         has_unwritten_box |= any(box.look == "dashed" for box in log.values())
-        boxes[server.me] = with_stakes(log, server, committed)
-    grid = _with_commits(_grid(boxes, leader, variables), committed)
+        boxes[server.me] = with_stakes(log, server, committed, overwritten)
+    grid = _with_commits(_grid(boxes, leader, variables), committed, overwritten)
     if is_narrow:
         grid = grid._replace(title=tr("log (t4 = term 4)"))
 
@@ -203,7 +205,9 @@ def _legend(has_unwritten_box: bool) -> tuple[Chip, ...]:
     return stored, committed
 
 
-def _with_commits(grid: Grid, committed: dict[int, m.Entry]) -> Grid:
+def _with_commits(
+    grid: Grid, committed: dict[int, m.Entry], overwritten: set[int]
+) -> Grid:
     """Mark how far any leader has committed. A server's box may still be hollow."""
     in_some_log = [index for index in committed if (LOG, index) in grid.columns]
     if not in_some_log:
@@ -217,6 +221,8 @@ def _with_commits(grid: Grid, committed: dict[int, m.Entry]) -> Grid:
     if name and (is_contested or not is_known):
         # The bare word would seem to contradict these boxes.
         text = tr("{what} was committed", what=name)
+        if is_contested and last_index in overwritten:
+            text = tr("committed {what} was overwritten", what=name)
         return grid._replace(brace=Brace(last, last, text, "committed"))
     return grid._replace(brace=Brace((LOG, 1), last, tr("committed"), "committed"))
 

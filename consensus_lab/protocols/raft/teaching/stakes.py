@@ -10,8 +10,9 @@ from consensus_lab.presentation.picture import Chip
 from consensus_lab.protocols.raft import messages as m
 from consensus_lab.protocols.raft.invariants import announced, leaders
 from consensus_lab.protocols.raft.server import Server
-from consensus_lab.protocols.raft.surroundings import entries_of
+from consensus_lab.protocols.raft.surroundings import compacted, entries_of
 from consensus_lab.protocols.raft.teaching.words.messages import short_name
+from consensus_lab.protocols.reading import running
 from consensus_lab.protocols.replicated_log.invariants import Deliveries
 
 
@@ -24,8 +25,26 @@ def committed_entries(view: View) -> dict[int, m.Entry]:
     return committed
 
 
+def overwritten_indexes(view: View, committed: dict[int, m.Entry]) -> set[int]:
+    """Where a second entry is committed, and no running server has the first one."""
+    servers = running(view, Server).values()
+    logs = [(server, entries_of(server)) for server in servers]
+    overwritten = set()
+    for index, entry in committed.items():
+        is_kept = any(
+            index <= compacted(server) or log.get(index) == entry
+            for server, log in logs
+        )
+        if not is_kept and any(index <= server.commit_index for server in servers):
+            overwritten.add(index)
+    return overwritten
+
+
 def with_stakes(
-    boxes: dict[int, Chip], server: Server, committed: dict[int, m.Entry]
+    boxes: dict[int, Chip],
+    server: Server,
+    committed: dict[int, m.Entry],
+    overwritten: set[int],
 ) -> dict[int, Chip]:
     """A server's boxes by index, with red ones where it lacks a committed entry.
 
@@ -39,19 +58,20 @@ def with_stakes(
         is_empty = entry.command is None and not entry.members
         if index in entries and entries[index] != entry:
             own_name = short_name(entries[index], index)
-            marked[index] = _conflicting(boxes[index], own_name, name)
+            label = tr("rewritten") if index in overwritten else tr("conflict")
+            marked[index] = _conflicting(boxes[index], own_name, name, label)
         elif index not in boxes and wants_to_lead and not is_empty:
             text = tr("lacks {what}", what=name) if name else tr("missing")
             marked[index] = Chip(text, "red", "dashed")
     return marked
 
 
-def _conflicting(box: Chip, name: str, committed_name: str) -> Chip:
+def _conflicting(box: Chip, name: str, committed_name: str, label: str) -> Chip:
     """Mark a box that stands in the place of a committed entry."""
     if name and committed_name and name != committed_name:
         text = tr("{own} (lacks {other})", own=name, other=committed_name)
         return box._replace(text=text, tone="red")
-    return box._replace(tone="red", label=tr("conflict"), label_topic="")
+    return box._replace(tone="red", label=label, label_topic="")
 
 
 def plain_witness(view: View, invariant_name: str) -> str:

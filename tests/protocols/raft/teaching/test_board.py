@@ -3,6 +3,8 @@
 import pytest
 
 from consensus_lab.board.deck import deck_of
+from consensus_lab.board.slide import Frame
+from consensus_lab.board.terminal.scrolling import windows_of
 from consensus_lab.board.variants import variant_of
 from consensus_lab.protocols import raft
 from consensus_lab.protocols.raft.teaching.board import LOG, MATCH, NEXT, TIMER
@@ -352,3 +354,30 @@ def test_a_newcomer_is_said_to_catch_up_or_to_be_given_up():
     assert "s5 has caught up, so s4 appends the change." in added
     given_up = said(asked("crash s5", ("s4", "add s5"), 6, members="4"))
     assert "s5 has not caught up in time, so s4 does not add it." in given_up
+
+
+def test_identical_logs_are_not_said_to_conflict():
+    deck = story("membership-bug")
+    assert column(deck, 8, (LOG, 2))["s1"].label == "conflict"
+    assert {box.label for box in column(deck, 9, (LOG, 2)).values()} == {"rewritten"}
+    assert "conflict" in {box.label for box in story("wrong-entry-kept").scene(3).board.body.cells.values()}
+
+
+def test_the_brace_says_when_a_committed_entry_was_overwritten():
+    deck = story("figure-8-without-rule")
+    braces = [deck.scene(at).board.body.brace.text for at in (12, 13)]
+    assert braces == ["A was committed", "committed A was overwritten"]
+
+
+def test_a_follower_that_only_stores_entries_is_not_said_to_commit_them():
+    deck = story("snapshot")
+    assert column(deck, 3, (LOG, 3))["s2"].look == "hollow"
+    assert deck.sentence(3) == "s1 copies A and B to s2, and commits them."
+
+
+@pytest.mark.parametrize(("room", "shown"), [(18, [1, 2]), (26, [0, 1, 2])])
+def test_timers_never_push_an_entry_out_of_a_short_log(room, shown):
+    deck = branch("raft/normal", 6, "crash s1", rounds=10)
+    frame = Frame((deck.scene(12), deck.scene(15)))
+    keys = [(LOG, 1), (LOG, 2), (LOG, 3), TIMER]
+    assert [window.indexes for window in windows_of(frame, keys, [8] * 4, room)] == [shown, shown]
