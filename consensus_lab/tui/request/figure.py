@@ -33,7 +33,15 @@ class Figure:
         self.settings = settings
         self.slides = slides
         self.position = [0, *(setting.start for setting in settings[1:])]
-        self.step_count = len(settings[0].values)
+
+    @property
+    def step_count(self) -> int:
+        """The number of steps in this situation. A run that ends early only repeats its last step after that."""
+        slides = [self.slides[(step, *self.position[1:])] for step in range(len(self.settings[0].values))]
+        steps = [(slide.scene.board, slide.sentence) for slide in slides]
+        while len(steps) > 1 and steps[-1] == steps[-2]:
+            steps.pop()
+        return len(steps)
 
     def move(self, by: int) -> None:
         self.position[0] = max(0, min(self.position[0] + by, self.step_count - 1))
@@ -42,6 +50,7 @@ class Figure:
         """Give the setting with this index its next value, if there is such a setting."""
         if index < len(self.settings):
             self.position[index] = (self.position[index] + 1) % len(self.settings[index].values)
+            self.position[0] = min(self.position[0], self.step_count - 1)
 
     def sheet(self, width: int, height: int, keys: str = "") -> Sheet:
         slide = self.slides[tuple(self.position)]

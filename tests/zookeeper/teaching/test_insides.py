@@ -162,3 +162,13 @@ async def test_keys_step_through_a_figure_and_change_its_settings():
             assert expected in screen_text(app)
         await pilot.press("escape")
     assert app.return_code == 0
+
+
+def test_a_figure_ends_where_its_run_does():
+    assert len(list(figure_of("ring").pages())) == 3
+    startup = figure_of("startup")
+    startup.move(6)
+    assert "7/7" in startup.sheet(80, 23).plain()
+    startup.switch(1)
+    startup.switch(1)  # The folder has lost its snapshots.
+    assert "3/3" in startup.sheet(80, 23).plain()
