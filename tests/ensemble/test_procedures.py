@@ -52,7 +52,7 @@ def test_a_member_with_a_new_disk_gets_the_tree_from_the_leader(tmp_path: Path, 
         if kinds[0] == OURS:
             warning = "db.autocreate is false: this server does not vote"
             assert warning in (tmp_path / "1" / "log").read_text()
-            assert says("ensemble", warning)
+            assert says("operating", warning)
         servers.end(2 if modes[2] == "follower" else 3)
         with client(servers.clients[1]) as zk:
             zk.create("/with-its-vote")
@@ -66,7 +66,7 @@ def test_a_member_whose_epoch_is_ahead_waits_and_joins_when_the_leader_restarts(
         servers.start(1)
         words = "the leader's epoch is over", "restart the leader"
         until(lambda: all(each in servers.end_of_log(1) for each in words))
-        assert says("ensemble", *words)
+        assert says("operating", *words)
         leader = 2 if servers.mode(2) == "leader" else 3
         servers.end(leader)
         until(lambda: servers.mode(1))
@@ -92,7 +92,7 @@ def add(servers: Ensemble, line: str) -> None:
 
 def test_one_server_grows_to_three_and_can_then_be_lost(tmp_path: Path) -> None:
     dynamic = ("standaloneEnabled=false", "reconfigEnabled=true", SUPER_USER)
-    assert says("ensemble", *dynamic)
+    assert says("operating", *dynamic)
     with ensemble(tmp_path, "", settled=False) as servers:
         ports, lines = iter(free_ports(9)), []
         servers.kinds, servers.clients[1] = 3 * OURS, next(ports)

@@ -84,7 +84,7 @@ def _watch_chip(path: str) -> Chip:
 def _client_table(client: Client) -> Lines:
     """The path and the kind of each watch that the client remembers."""
     words_by_kind = {
-        "data": tr("for its data"),
+        "data": tr("data watch"),
         "exist": tr("for its creation"),
         "child": tr("for its children"),
         "persistent": tr("persistent watch"),
@@ -101,10 +101,10 @@ def _server_table(server: ServerView) -> Lines:
     """The path of each watch that the server remembers, and the client that it will notify."""
     lines = []
     for path, client in server.data_watches[:LONGEST_TABLE]:
-        item = Item(_watch_chip(path), tr("set by {node}", node=client))
+        item = Item(_watch_chip(path), tr("on a change, tell {node}", node=client))
         lines.append((f"{path} data {client}", item))
     for path, client in server.child_watches[:LONGEST_TABLE]:
-        item = Item(_watch_chip(path), tr("children, for {node}", node=client))
+        item = Item(_watch_chip(path), tr("children: tell {node}", node=client))
         # The key is never shown. It has the word "names", so that a path's child watches sort after its data watches.
         lines.append((f"{path} names {client}", item))
     return lines
