@@ -110,5 +110,5 @@ def test_a_wrong_answer_takes_a_step_that_the_specification_forbids(mutant: Muta
 
 
 def test_the_page_lists_the_actions_of_each_rule(story_steps: list[Held], golden: Callable[[Path, str], None]) -> None:
-    """The whole mapping, and the whole list; `make test ARGS=--record` writes the page anew."""
+    """The whole mapping, and the whole list; `pytest --record` writes the page anew."""
     golden(PAGE, page(PAGE.read_text("utf-8"), story_steps))

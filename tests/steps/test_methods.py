@@ -12,7 +12,9 @@ LESSON = find_lesson("two-phase-commit")
 BLANK = LESSON.read("exercise.py")
 NAME = "CountingCoordinator"
 RULE = "def count_vote(self, yes, ctx):\n    self.votes |= {ctx.sender}\n"
-with_rules = pytest.mark.parametrize("lesson", [each for each in lessons() if not each.is_project], ids=str)
+with_rules = pytest.mark.parametrize(
+    "lesson", [each for each in lessons() if not each.is_project], ids=lambda lesson: lesson.name
+)
 
 
 @with_rules
