@@ -416,7 +416,7 @@ def _with_shared_lines(deck: dict[str, Any]) -> dict[str, Any]:
     indexes_of_long_line: dict[str, list[int]] = {}  # The lines recur before they are cut, too.
     for deck_round in deck["rounds"]:
         for pictures in filter(None, (deck_round, deck_round.get("details"))):
-            for size in ("wide", "narrow"):
+            for size in ("wide", "narrow") if "narrow" in pictures else ("wide",):
                 indexes: list[int] = []
                 for long_line in pictures[size].split("\n"):
                     if long_line not in indexes_of_long_line:

@@ -75,9 +75,11 @@ def tour_files() -> dict[str, str]:
         f"{TOUR_FILE}.svg": svg(first_slide, WIDE, standalone=True),
         f"{TOUR_FILE}.narrow.svg": svg(first_slide, NARROW, standalone=True),
     }
-    # To keep the home page light, each size has its own file, which has that size's pictures under both keys.
+    # To keep the home page light, each size has its own file, which has that size's pictures under the key "wide".
     for size in ("wide", "narrow"):
-        in_one_size = [exported | {"wide": exported[size], "narrow": exported[size]} for exported in rounds]
+        in_one_size = [exported | {"wide": exported[size]} for exported in rounds]
+        for exported in in_one_size:
+            del exported["narrow"]  # The page then uses the one picture for both sizes.
         files[f"{TOUR_FILE}.{size}.js"] = rounds_script(f"{TOUR} {size}", {"rounds": in_one_size})
     return files
 

@@ -28,7 +28,7 @@
 
   // A round in which `changed` is applied to each picture, including those with details.
   function withPictures(round, changed) {
-    const both = ({ wide, narrow }) => ({ wide: changed(wide), narrow: changed(narrow) });
+    const both = ({ wide, narrow = wide }) => ({ wide: changed(wide), narrow: changed(narrow) });
     return { ...round, ...both(round), details: round.details && both(round.details) };
   }
 
