@@ -48,6 +48,7 @@ class _OwnBoard(LiveStory):
         self.words = board.words
         self.edits = Edits(self._rules, {})
         self.runs = []
+        self._frames = {}
 
 
 def first_picture(workbook: Workbook, number: int) -> Json:
