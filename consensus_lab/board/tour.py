@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.board.slide import Frame, Scene, Slide
+from consensus_lab.kernel import CLIENT
 from consensus_lab.language.sentences import translated
 from consensus_lab.scenarios.descriptor import built_in
 from consensus_lab.scenarios.releases import current_release
@@ -73,7 +74,7 @@ def tour_stops() -> list[Stop]:
     deck = deck_of(performance)
     round_numbers = range(deck.last + 1)
     sentences = [deck.narration(at) or _fold_sentence(performance, deck, at) for at in round_numbers]
-    scenes = [_with_few_words(deck.scene(at)) for at in round_numbers]
+    scenes = [_with_few_words(_with_count_behind_answer(deck.scene(at))) for at in round_numbers]
     frame = Frame(tuple(scenes), tuple((sentence, "") for sentence in sentences))
 
     stops = []
@@ -82,6 +83,20 @@ def tour_stops() -> list[Stop]:
         slide = slide._replace(sentence=sentences[at], headline=sentences[at], narration="")
         stops.append(Stop(slide, _action_after(performance, deck, at)))
     return stops
+
+
+def _with_count_behind_answer(scene: Scene) -> Scene:
+    """A node that answers the client shows the count that allows it to, even if a fold hides the replies."""
+    bubble = scene.bubble
+    if bubble is None or bubble.to != CLIENT:
+        return scene
+    cards = []
+    for card in scene.cards:
+        if card.name == bubble.speaker:
+            tally = scene.board.standings.get(card.name, card.standing).tally
+            card = card._replace(standing=card.standing._replace(tally=tally))
+        cards.append(card)
+    return replace(scene, cards=tuple(cards))
 
 
 def _with_few_words(scene: Scene) -> Scene:

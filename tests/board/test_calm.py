@@ -19,15 +19,25 @@ SIZES = [(80, 24), (100, 30), (160, 45)]
 STORIES = list(scenario_files())
 SHORT_STORIES = [story for story in STORIES if "storm" not in story]
 CRAMPED_STORIES = {
+    "multi-paxos/hole",
     "paxos/ballots-mixed",
     "paxos/storm",
     "raft/figure-8",
+    "replicated-commit/majority-lost",
+    "replicated-commit/votes-too-soon",
     "three-phase-commit/backup-crashes",
-    "three-phase-commit/counts-reports",
+    "three-phase-commit/backup-finishes",
+    "three-phase-commit/coordinator-crashes-undecided",
+    "three-phase-commit/coordinator-recovers",
+    "three-phase-commit/course-aborts",
+    "three-phase-commit/course-pays-from-nothing",
+    "three-phase-commit/crash-while-telling",
     "three-phase-commit/crashes-only",
+    "three-phase-commit/partition-splits",
+    "three-phase-commit/preack-missing",
     "three-phase-commit/quorum-blocks",
+    "zab/acknowledges-before-it-logs",
     "zab/isolated-leader",
-    "zab/new-leader",
     "zookeeper/cut-and-expired",
 }
 """In the smallest window, these need a third row for words that matter, or they would have to hide a column."""

@@ -178,14 +178,6 @@ def leaner(card: Card, caption: str | None) -> list[Card]:
     return cards
 
 
-def _without_old_badge(card: Card, caption: str | None) -> list[Card]:
-    """The card without its badge, if that does not matter in this round and the card has something else to say."""
-    if caption is None or card.status != "up" or card.standing.rank != "member" or _is_needed(card.badge, caption):
-        return []
-    shorter = card._replace(badge=Chip())
-    return [shorter] if lines_of(shorter) else []
-
-
 def _briefer(card: Card) -> Iterator[Card]:
     """A card with fewer and fewer words. Old facts go first, and its event and what is at stake go last."""
     yield card
@@ -213,7 +205,7 @@ def state_lines(card: Card, rows: int, width: int, caption: str | None = None) -
     """
     usual_rows = min(rows, max(len(lines_of(card)), MOST_LINES))
     lean = leaner(card, caption)
-    attempts = [(shown, usual_rows, False) for shown in (*lean, *_without_old_badge(lean[-1], caption))]
+    attempts = [(shown, usual_rows, False) for shown in lean]
     attempts += [(shown, rows, may_run_on) for may_run_on in (False, True) for shown in lean]
     attempts += [(shown, rows, may_run_on) for shown in _briefer(card) for may_run_on in (False, True)]
     for shown, most_rows, may_run_on in attempts:

@@ -65,7 +65,7 @@ def _vote_request_speech(request: m.RequestVote) -> str:
 
 def _vote_speech(reply: m.RequestVoteReply) -> str:
     if reply.vote_granted:
-        return tr("You have my vote for term {term}.", term=reply.term)
+        return tr("You have my vote. It is for term {term}.", term=reply.term)
     return tr("You don't get my vote.")
 
 
