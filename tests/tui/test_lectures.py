@@ -80,5 +80,5 @@ def test_a_lecture_on_the_board_begins_again_in_the_theme_that_was_chosen(tmp_pa
             shows(lab, "0/", "← → rounds")
             grounds.append(lab.run("capture-pane", "-p", "-e", "-t", "lab").splitlines()[0])
             lab.keys("T", "NPage", "c", "1")
-            shows(lab, "Your own branch, from round 1", "✗ down")
+            shows(lab, "Your own branch, from round 1", "✗ crashes")
     assert grounds[0] != grounds[1]
