@@ -17,7 +17,7 @@ unexport PYTHONDONTWRITEBYTECODE
 help:
 	@echo "make lab       take the course in the terminal (ARGS: a scenario or a trace)"
 	@echo "make serve     open the course in a browser             (ARGS: options for consensus-lab site)"
-	@echo "make test      run the quick tests, in under 2 minutes  (ARGS: options for pytest)"
+	@echo "make test      run the quick tests, in about 2 minutes  (ARGS: options for pytest)"
 	@echo "make test-all  run all tests, with real programs and long searches"
 	@echo "make soak      look for new bugs: new seeds, random keys, long rounds of kills (PARTS: which parts;"
 	@echo "                                                        SEED: resume that run; AGAIN=1: also repeat what has passed)"

@@ -153,6 +153,6 @@ def test_no_box_depends_on_a_write_that_a_crash_can_lose(name):
 
 def test_a_say_of_one_s_own_can_build_on_that_of_a_protocol(monkeypatch):
     usual = paxos_board.say
-    monkeypatch.setattr(paxos_board, "say", lambda event: f"Look! {usual(event)}")
     deck = story("paxos/one-proposer")
+    monkeypatch.setattr(paxos_board, "say", lambda event: f"Look! {usual(event)}")
     assert Deck(deck.start, deck.steps, deck.telling).sentence(3) == f"Look! {deck.sentence(3)}"

@@ -36,7 +36,7 @@ def test_the_story_is_drawn_with_its_choices(session: LearnSession):
     text = press(session, "")
     assert "Story 1 of 4" in text
     assert "[a] both still wait" in text
-    assert "✗ down" in text
+    assert "✗ crashes" in text
 
 
 def test_after_a_wrong_choice_nothing_of_the_end_can_be_seen(session: LearnSession):
