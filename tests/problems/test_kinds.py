@@ -13,6 +13,7 @@ import pytest
 from consensus_lab.board.deck import deck_of
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import speaking
+from consensus_lab.old_versions.problem_editions import archived_edition
 from consensus_lab.problems import catalogue
 from consensus_lab.problems.catalogue import all_kinds, kinds_by_chapter, kinds_of, problems_of, warm_up
 from consensus_lab.problems.problem import ASKING_FOR_SCHEDULE, BALANCE_OF, EDITION, Problem
@@ -380,7 +381,16 @@ def test_the_sheet_of_an_old_edition_leads_to_exactly_the_key(name, first_seed, 
     for edition in editions:
         for problem in drawn(name, first_seed, amount(1, soak=50), edition):
             for part in problem.parts:
-                assert solve_as_of_edition_2(name, part) == {*part.right}, part.asked
+                given, *right = (in_later_words(text, edition) for text in (part.given, *part.right))
+                assert solve_as_of_edition_2(name, part._replace(given=given)) == {*right}, part.asked
+
+
+def in_later_words(text, edition):
+    """The solvers know the sentences as they were reworded after edition 2."""
+    for later, released in archived_edition(edition).sentences.items():
+        if text == released or (released.endswith(".") and text.startswith(released)):
+            return text.replace(released, later)
+    return text
 
 
 def solve_as_of_edition_2(name, part):
