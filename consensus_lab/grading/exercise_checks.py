@@ -356,20 +356,28 @@ class SimulatedRun:
         Raises NeedsSimulator if the same choices do not fail in the simulator.
         """
         if failed.is_endless:
-            # The last step ran out of time or memory, and would do so again. So only the steps before it are repeated.
-            before_last_choice = replace(self, picks=failed.picks[:-1])
-            finding = self._finding(tuple(before_last_choice.steps()))
-            error = failed.error
-            if not isinstance(error, RuleRaised):
-                return outgrown(error, finding)
-            error.failure.pick = failed.picks[-1]  # the choice during which the rule raised
-            return raised(error.failure, finding)
+            return self._before_endless_step(failed)
         with suppress(Impossible):
             # Play exactly the choices of the failed run.
             repeated = replace(self, picks=failed.picks).refuted_by(eventually)
             if repeated:
                 return repeated
         raise NeedsSimulator  # The failure has not happened again, so the simulator must play all runs itself.
+
+    def _before_endless_step(self, failed: FailedRun) -> Finding:
+        """Repeat a run without its last step, which ran out of time or memory and would do so again."""
+        error = failed.error
+        cause = error.failure.__cause__ if isinstance(error, RuleRaised) else None
+        steps: list[WorldStep] = []
+        try:
+            steps.extend(replace(self, picks=failed.picks[:-1]).steps())  # keeps the steps that precede an error
+        except (TimeLimit, MemoryError, RuleFailed):
+            # A growing field makes the earlier steps slow, too, and a class that was stopped once gets less time.
+            return outgrown(cause or error, self._finding(steps))
+        if not isinstance(error, RuleRaised):
+            return outgrown(error, self._finding(steps))
+        error.failure.pick = failed.picks[-1]  # the choice during which the rule raised
+        return raised(error.failure, self._finding(steps))
 
     def _finding(self, steps: Sequence[WorldStep]) -> Finding:
         """Begin the description of a failure, with these steps of the run. The caller adds what has failed."""

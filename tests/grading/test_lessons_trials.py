@@ -225,9 +225,30 @@ def test_a_field_that_grows_at_every_step_is_stopped(monkeypatch: pytest.MonkeyP
     monkeypatch.setattr(time_limit, "PATIENCE", 0.2)
     with time_limit.rule_limit():
         said = refuted(storm, cast(1, participant=Growing))
-    assert re.match(
-        r"Growing.inquire ran for 0.2 seconds; is there a loop that never ends.*\n  Growing.inquire fails at step", said
-    )
+    # The time may run out in the rule, or while its process is copied.
+    assert re.match(r"(Growing.inquire|[Ii]t) ran for 0.2 seconds; is there a loop that never ends", said)
+
+
+class Stopped(Participant):
+    """It is stopped in its first inquiry."""
+
+    def inquire(self, reason: object, ctx: Context) -> None:
+        raise TimeLimit(time_limit.too_long(1))
+
+
+def test_a_stopped_rule_is_reported_even_if_the_steps_before_it_cannot_be_repeated_in_time(monkeypatch):
+    said = refuted(storm, cast(1, participant=Stopped))
+    assert re.match(r".*inquire.* ran for 1 second; .*\n.* fails at step", said)
+
+    all_steps = SimulatedRun.steps
+
+    def one_step(run):
+        yield next(all_steps(run))
+        raise TimeLimit(time_limit.too_long(0.1))
+
+    monkeypatch.setattr(SimulatedRun, "steps", one_step)
+    said = refuted(storm, cast(1, participant=Stopped))
+    assert "ran for 1 second; is there a loop that never ends, or a field that grows at every step?" in said
 
 
 class Uncomparable(AbortsAlone):
