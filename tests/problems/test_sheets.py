@@ -13,7 +13,6 @@ import pytest
 from click.testing import CliRunner
 
 from consensus_lab.cli import main
-from consensus_lab.language.catalogue import speaking
 
 FORMS = ("decide-alone", "who-wins", "order-the-calls", "logical-clock", "broken-rule")
 """In edition 2, each of these kinds has another form of answer."""
@@ -199,6 +198,5 @@ def test_bad_input_is_refused_and_nothing_is_written(words, said):
 @pytest.mark.long
 def test_a_released_key_keeps_the_translations_of_the_command():
     """The browser of 0.6.0, whose catalog the archive has, worded this vote differently."""
-    with speaking("en"):  # The command leaves its language switched on in this process.
-        key = written("a", "broken-rule", "--count", "3", "--edition", "3", "--lang", "zh")["key/sheet.md"]
+    key = written("a", "broken-rule", "--count", "3", "--edition", "3", "--lang", "zh")["key/sheet.md"]
     assert "，提案编号 1.p1。" in key
