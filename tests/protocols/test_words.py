@@ -25,6 +25,8 @@ from consensus_lab.protocols.ping.messages import Booked, Request
 
 def printed_by(program: str) -> list[str]:
     """Run a program in a fresh process, in which no words are loaded yet."""
+    if sys.platform == "emscripten":
+        pytest.skip("WebAssembly has no processes")
     command = [sys.executable, "-c", PRELUDE + dedent(program)]
     return subprocess.run(command, stdout=subprocess.PIPE, encoding="utf-8", check=True).stdout.splitlines()
 

@@ -81,7 +81,7 @@ def test_each_round_of_a_write_has_its_arrow_the_tree_and_a_sentence_with_a_subj
     assert "The write starts at" in about[0]
     assert "a0 'x'" not in about[0]
     (proposal,) = [slide for slide in about if "Store write 1.2." in slide]
-    assert all(drawn in proposal for drawn in ("[1.2]━▶", "n2 says", "PROPOSAL", "1.2 = 0x100000002"))
+    assert all(drawn in proposal for drawn in ("[store 1.2]━▶", 'n2: "Store', "PROPOSAL", "1.2 = 0x100000002"))
     assert any("that 1.2 is committed" in slide and "a0 'x'" in slide for slide in shown)
     assert not any(re.search(r"\b(Ask|Response)\b", slide) for slide in shown)
 
