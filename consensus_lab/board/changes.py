@@ -14,6 +14,7 @@ from dataclasses import replace
 from itertools import pairwise
 from typing import Any
 
+from consensus_lab.board.scenes import links_in_words
 from consensus_lab.board.slide import Card, Scene, in_order
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr
@@ -33,7 +34,7 @@ from consensus_lab.presentation.picture import (
     Tree,
     Watch,
 )
-from consensus_lab.sim import World
+from consensus_lab.sim import Crash, World, WorldStep
 
 
 def with_changes(old: Board, new: Board) -> Board:
@@ -83,16 +84,32 @@ def with_events(scene: Scene, before: World, noticed: Mapping[Address, str]) -> 
         if not event and not has_messages and _has_written(card, before):
             event = tr("saved to disk")
         cards.append(card._replace(event=event))
-    cuts_before = {link for link, _ in before.network.cuts}
+    cuts_before = frozenset(link for link, _ in before.network.cuts)
     has_old_cuts = bool(cuts_before) and scene.cuts == cuts_before
-    return replace(scene, cards=tuple(cards), event=_repair_in_words(scene, cuts_before), has_old_cuts=has_old_cuts)
+    scene = replace(scene, new_cuts=scene.cuts - cuts_before, repairs=cuts_before - scene.cuts)
+    return replace(scene, cards=tuple(cards), event=_repair_in_words(scene), has_old_cuts=has_old_cuts)
 
 
-def _repair_in_words(scene: Scene, cuts_before: set[tuple[Address, Address]]) -> str:
+def without_opening_crashes(scene: Scene, steps: Sequence[WorldStep]) -> Scene:
+    """Crashes before all other `steps` of a run only set the stage. Beside messages, their nodes are simply down."""
+    if not scene.arrows:
+        return scene
+    absent = set()
+    for step in steps:
+        if not isinstance(step.choice, Crash):
+            break
+        absent.add(step.choice.node)
+    cards = [card._replace(event="") if card.name in absent and card.status == "down" else card for card in scene.cards]
+    return replace(scene, cards=tuple(cards))
+
+
+def _repair_in_words(scene: Scene) -> str:
     """Say that the network, or a part of it, works again. Empty if nothing is repaired, or more is cut."""
-    if not scene.cuts < cuts_before:
+    if not scene.repairs or scene.new_cuts:
         return ""
-    return tr("The network heals in part.") if scene.cuts else tr("The network heals.")
+    if len({frozenset(link) for link in scene.repairs}) == 1:
+        return tr("The link {link} works again.", link=links_in_words(scene.repairs))
+    return tr("Some of the cut links work again.") if scene.cuts else tr("The network heals: all links work again.")
 
 
 def rows_with_saved_boxes(old: Board, new: Board) -> set[str]:

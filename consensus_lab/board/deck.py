@@ -22,9 +22,12 @@ from consensus_lab.board.changes import (
     with_events,
     with_phase_of_arrows,
     with_restarted_nodes,
+    without_opening_crashes,
 )
 from consensus_lab.board.focus import focused
 from consensus_lab.board.focus.event import without_false_arrivals, without_leftovers
+from consensus_lab.board.focus.highlights import with_few_highlights
+from consensus_lab.board.focus.network import with_calm_network
 from consensus_lab.board.focus.reactions import with_reaction
 from consensus_lab.board.groups import with_events_in_groups
 from consensus_lab.board.rounds import LATE, Sorter
@@ -393,7 +396,9 @@ class Deck:
         if details or self.rounds[at].on_branch:
             return scene
         scene = without_false_arrivals(scene)
-        return scene if question else without_leftovers(scene, self.narration(at))
+        if self.rounds[at].opener == "fold":
+            scene = with_few_highlights(scene)
+        return scene if question else with_calm_network(without_leftovers(scene, self.narration(at)))
 
     def _stale_thought(self, at: int, details: bool) -> Thought | None:
         """The thought that is no news in the round `at`. A thought is drawn when the reader can first see it."""
@@ -453,6 +458,8 @@ class Deck:
             scene = with_phase_of_arrows(scene, self._board(at - 1))
             steps = [(self._recorded_world(number), self.steps[number]) for number in self.rounds[at].numbers]
             scene = with_reaction(scene, steps, self.world(at - 1), world)
+        if at == 1 and self.rounds[at].opener == "fold":
+            scene = without_opening_crashes(scene, self._steps_of(self.rounds[at]))
         if scene.verdicts and (_shows_real_servers(world) or self._verdicts_give_answer_away(cursor)):
             scene = replace(scene, verdicts=())  # real servers may have members of which their recording says nothing
         if scene.sides:  # the network is partitioned

@@ -115,10 +115,12 @@ def whole_scene(board: Board, world: World, arrows: tuple[Arrow, ...], alarm: st
 
 
 def _dated_if_sender_is_down(arrow: Arrow, world: World) -> Arrow:
-    """A node that is down cannot speak, so the words of its message say when they were spoken."""
+    """A node that is down or paused cannot speak, so the words of its message say when they were spoken."""
     sender = world.machines.get(arrow.sender)
-    if sender is None or sender.up or arrow.speech in ("", arrow.label):
+    if sender is None or (sender.up and not sender.paused) or arrow.speech in ("", arrow.label):
         return arrow
+    if sender.up:
+        return arrow._replace(speech=tr("(before the pause) {speech}", speech=arrow.speech))
     return arrow._replace(speech=tr("(before the crash) {speech}", speech=arrow.speech))
 
 
@@ -291,11 +293,14 @@ def cuts_in_words(scene: Scene) -> str:
     if scene.sides:
         sides = [" ".join(side) for side in scene.sides]
         return tr("✂ The network is split: {sides}", sides="  │  ".join(sides))
-    if scene.has_old_cuts and len(scene.cuts) > MOST_OLD_CUTS and not scene.details:
+    cuts = scene.cuts - scene.idle_cuts
+    if not cuts:
+        return ""
+    if scene.has_old_cuts and len(cuts) > MOST_OLD_CUTS and not scene.details:
         return tr("✂ Some links are still cut.")
-    if scene.cuts:
-        return tr("✂ Cut: {links}", links=links_in_words(scene.cuts))
-    return ""
+    if cuts == scene.new_cuts:
+        return tr("✂ Just cut in the network: {links}", links=links_in_words(cuts))
+    return tr("✂ Cut in the network: {links}", links=links_in_words(cuts))
 
 
 def links_in_words(links: frozenset[Link]) -> str:

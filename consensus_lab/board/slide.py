@@ -16,6 +16,8 @@ Fate = Literal["arrived", "refused", "lost", "flying", "held"]
 """What has become of a message by the end of a round. One that is "held" waits at a cut link."""
 DASHED = ("lost", "flying", "held")
 """The fates of the messages that have not arrived. Their arrows are dashed."""
+MOST_DRAWN_REPAIRS = 4
+"""If more links than this are repaired at once, only words say so."""
 FAILURE = "failure"
 """The tone of faults and alarms while a picture is drawn. The renderers replace it with `Frame.failure`."""
 
@@ -106,13 +108,30 @@ class Scene:
     brief_alarm: str = ""  # `alarm` for a small picture: what has gone wrong, without the names of invariants
     event: str = ""  # says that the network was repaired in this round
     has_old_cuts: bool = False  # the same links were cut in the round before, so they are no news
+    new_cuts: frozenset[tuple[Address, Address]] = frozenset()  # those of `cuts` that were made in this round
+    idle_cuts: frozenset[tuple[Address, Address]] = frozenset()  # those that are neither drawn nor listed
+    repairs: frozenset[tuple[Address, Address]] = frozenset()  # the links that were cut until this round
+
+    @property
+    def has_news_of_nodes(self) -> bool:
+        """Whether the round is about messages, or about something that has happened to a node."""
+        return any(not arrow.is_faint for arrow in self.arrows) or any(card.event for card in self.cards)
+
+    @property
+    def drawn_repairs(self) -> list[tuple[Address, Address]]:
+        """The pairs of nodes whose link gets a line, because its repair is the only event of the round."""
+        if not self.event or self.arrows or self.has_news_of_nodes or self.sides or self.drawn_cuts:
+            return []
+        drawn = {card.name for card in self.cards}
+        whole = [(one, other) for one, other in self.repairs if (other, one) not in self.cuts]
+        pairs = {(min(link), max(link)) for link in whole if drawn.issuperset(link)}
+        return sorted(pairs) if len(pairs) <= MOST_DRAWN_REPAIRS else []
 
     @property
     def drawn_cuts(self) -> list[tuple[Address, Address]]:
-        """The cut links that get a line. Beside other news, the idle ones are only listed below the picture."""
-        has_other_news = any(not arrow.is_faint for arrow in self.arrows) or any(card.event for card in self.cards)
-        if self.details or not (has_other_news or self.event or (self.bubble and self.has_old_cuts)):
-            return sorted(self.cuts)
+        """The cut links that get a line. Beside other news, only those that stop a message do."""
+        if self.details or not (self.has_news_of_nodes or self.event or (self.bubble and self.has_old_cuts)):
+            return sorted(self.cuts - self.idle_cuts)
         blocking = [{arrow.sender, arrow.to} for arrow in self.arrows if (arrow.sender, arrow.to) in self.cuts]
         return [link for link in sorted(self.cuts) if set(link) in blocking]
 

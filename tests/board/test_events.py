@@ -29,7 +29,7 @@ def test_only_the_node_whose_timer_begins_a_round_has_timed_out():
 
 
 def test_the_end_of_a_partition_is_told_once():
-    assert events_of("copies/two-writers").count(("", "The network heals.")) == 1
+    assert events_of("copies/two-writers").count(("", "The link left ↔ right works again.")) == 1
 
 
 def test_a_box_has_settled_only_in_the_round_in_which_it_becomes_solid():

@@ -41,13 +41,16 @@ def without_leftovers(scene: Scene, narration: str) -> Scene:
     """Leave out the older messages that are still in flight, unless they help to understand this round.
 
     They do if they are the rest of the round's own wave. So do messages of one class in a round that has none of its
-    own. The `narration` may speak of them, too, which we assume if it names their class or the sender of the only one.
+    own, unless its event concerns other nodes. The `narration` may speak of them, too, which we assume if it names
+    their class or the sender of the only one.
     """
     bright = [arrow for arrow in scene.arrows if not arrow.is_faint]
     older = [arrow for arrow in scene.arrows if arrow.is_earlier]
     names = {arrow.technical_name for arrow in older}
     is_narrated = any(name in narration for name in names) or (len(older) == 1 and older[0].sender in narration)
-    if len(names) == 1 and (is_narrated or not bright):
+    affected = {card.name for card in scene.cards if card.event}
+    is_beside_the_point = bool(affected) and any(affected.isdisjoint((arrow.sender, arrow.to)) for arrow in older)
+    if len(names) == 1 and (is_narrated or not (bright or is_beside_the_point)):
         return scene
     arrows = [arrow for arrow in scene.arrows if not arrow.is_earlier or _is_rest_of_wave(arrow, bright)]
     return replace(scene, arrows=tuple(arrows))

@@ -1,11 +1,18 @@
 """A picture is about one event, and has two lines beside each node."""
 
+from dataclasses import replace
+
+from consensus_lab.board.deck import deck_of
 from consensus_lab.board.focus import focused
 from consensus_lab.board.focus.event import without_false_arrivals, without_leftovers
+from consensus_lab.board.focus.highlights import with_few_highlights
+from consensus_lab.board.focus.network import with_calm_network
 from consensus_lab.board.focus.words import lines_of
+from consensus_lab.board.scenes import cuts_in_words
 from consensus_lab.board.slide import Arrow, Bubble, Card, Scene
 from consensus_lab.kernel import CLIENT
 from consensus_lab.presentation.picture import Board, Chip, Grid, Standing, Tally
+from consensus_lab.scenarios.scenario import load_scenario
 
 KINDS = {name: type(name, (), {}) for name in ("Yes", "No", "Store", "Done")}
 VOTES = Tally("2 votes", ("a", "b", "c"), ("a", "b"), 2, True, newly_counted=("b",), about=frozenset({"Yes", "No"}))
@@ -95,3 +102,28 @@ def test_an_older_message_does_not_seem_to_arrive_with_another():
 def test_the_routine_cause_of_a_message_does_not_cross_it():
     scene = picture(arrow("a", "b", "Done"), arrow("b", "a", "Yes", is_routine=True))
     assert [each.name for each in scene.arrows] == ["Done"]
+
+
+def test_only_the_nodes_of_the_event_and_the_stakes_stay_highlighted():
+    cells = {(node, 1): Chip("A", new=True) for node in "abc"} | {("c", 2): Chip("lacks B", "red", "dashed", new=True)}
+    scene = replace(picture(arrow("a", "b", "Store")), board=Board({}, Grid(("a", "b", "c"), {}, cells)))
+    calm = with_few_highlights(scene).board.body.cells
+    assert [place for place in cells if calm[place].new] == [("a", 1), ("b", 1), ("c", 2)]
+
+
+def test_an_old_cut_is_mentioned_only_if_it_is_in_the_way_and_then_in_both_directions():
+    cuts = frozenset({("a", "c"), ("c", "a"), ("c", "b")})
+    scene = replace(picture(arrow("a", "b", "Store")), cuts=cuts, has_old_cuts=True)
+    assert cuts_in_words(with_calm_network(scene)) == "✂ Cut in the network: a ↔ c"
+
+
+def test_a_new_cut_is_drawn_without_the_old_ones():
+    scene = replace(picture(), cuts=frozenset({("a", "c"), ("c", "b")}), new_cuts=frozenset({("c", "b")}))
+    scene = with_calm_network(scene)
+    assert scene.drawn_cuts == [("c", "b")]
+    assert cuts_in_words(scene) == "✂ Just cut in the network: c → b"
+
+
+def test_a_node_that_is_down_from_the_start_is_no_event():
+    card = deck_of(load_scenario("election/late-joiner").perform()).scene(1).cards[0]
+    assert (card.name, card.status, card.event) == ("n1", "down", "")

@@ -154,7 +154,7 @@ def test_faults_are_explained_and_carry_data_for_scripts(size):
     assert heads == {"n1": False, "n3": True}, "only a one-way cut has an arrowhead"
     open_heads = [part for part in reading.with_class("arrow") if any("open" in classes_of(each) for each in part)]
     assert [part.get("data-to") for part in open_heads] == ["n4"], "a message in flight shows its direction"
-    assert {"lost", "rejected", "in flight", "✂ Cut: n1 ↔ n2, n3 → n4"} <= set(reading.words)
+    assert {"lost", "rejected", "in flight", "✂ Cut in the network: n1 ↔ n2, n3 → n4"} <= set(reading.words)
     assert "Accept red" not in reading.words, "a line has no label"
     assert list(reading.overlaps()) == []
 

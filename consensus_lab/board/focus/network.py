@@ -1,0 +1,23 @@
+"""Leaves out the remarks on the network that have nothing to do with the event of a round."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from consensus_lab.board.slide import Scene
+
+
+def with_calm_network(scene: Scene) -> Scene:
+    """Beside other news, mention only the cuts that are new or in the way, and only the repairs that are used."""
+    if not scene.has_news_of_nodes:
+        return replace(scene, idle_cuts=scene.cuts - scene.new_cuts) if scene.new_cuts or scene.repairs else scene
+    bright = [arrow for arrow in scene.arrows if not arrow.is_faint]
+    # A cut explains why a node sends nothing to another, or why it has waited in vain.
+    senders = {arrow.sender for arrow in bright}
+    listeners = {card.name for card in scene.cards if card.status == "up" and (card.event or card.standing.tally)}
+    relevant = {(sender, to) for sender, to in scene.cuts if sender in senders or to in listeners}
+    relevant |= {(arrow.sender, arrow.to) for arrow in scene.arrows}
+    relevant |= {(to, sender) for sender, to in relevant}  # or a link would seem to be cut in one direction only
+    scene = replace(scene, idle_cuts=scene.cuts - scene.new_cuts - relevant)
+    is_repair_used = any((arrow.sender, arrow.to) in scene.repairs for arrow in bright)
+    return replace(scene, event="") if scene.cuts and not is_repair_used else scene
