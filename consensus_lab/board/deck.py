@@ -92,6 +92,7 @@ class StoryNarration(NamedTuple):
     is_live: bool = False  # whether real servers are still adding steps
     is_checked: Callable[[], bool] | None = None  # whether their follower has checked all steps, and found no violation
     asides: tuple[type, ...] = ()  # the classes of messages that give way to all others in their round
+    hidden_topics: Mapping[int, frozenset[str]] = {}  # those that the story puts away again, keyed like `topics`
 
     def up_to(self, shared: int | None, left: int | None = None) -> StoryNarration:
         """The part of the narration that still applies if the viewer leaves the story after its first `shared` steps.
@@ -415,13 +416,27 @@ class Deck:
         """The topics that the picture of a round shows."""
         if details:
             return ALL_TOPICS
+        hidden = self._hidden_topics(at)
         if not self.telling.topics:
-            return Topics.of_free_board(self._board(at))
+            return Topics(all_but=hidden.union(Topics.of_free_board(self._board(at)).all_but or ()))
         introduced = set(self._topics_added_by_branch(at))
         for cursor, topics in self.telling.topics.items():
             if cursor <= len(self.steps) and self.round_of(cursor) <= at:
                 introduced |= topics
-        return Topics(frozenset(introduced))
+        return Topics(frozenset(introduced - hidden))
+
+    def _hidden_topics(self, at: int) -> frozenset[str]:
+        """The topics that the story has put away by the round `at`. They return on a branch, which may need them."""
+        telling = self.telling
+        hidden: frozenset[str] = frozenset()
+        is_on_branch = telling.own_steps_from is not None and self.cursor_of(at) > telling.own_steps_from
+        if is_on_branch or not telling.hidden_topics:
+            return hidden
+        for cursor in sorted({*telling.topics, *telling.hidden_topics}):
+            if cursor <= len(self.steps) and self.round_of(cursor) <= at:
+                hidden = hidden.union(telling.hidden_topics.get(cursor, ()))
+                hidden = hidden.difference(telling.topics.get(cursor, ()))
+        return hidden
 
     def _topics_added_by_branch(self, at: int) -> frozenset[str]:
         """The topics whose parts have changed between the viewer's first own step and the end of the round `at`.
@@ -772,6 +787,7 @@ def story_narration_of(performance: Performance) -> StoryNarration:
         sound=performance.trace[: max(first_violation, 0)],  # the steps after which all invariants hold
         picker=picker_after(performance),
         topics=performance.topics,
+        hidden_topics=performance.hidden_topics,
         variant=story.variant,
         goals=story.goals,
     )

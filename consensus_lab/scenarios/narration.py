@@ -97,17 +97,18 @@ def read_goals(text: str) -> tuple[tuple[str, str], ...]:
 # A picture shows only the ideas that its story has introduced, with a line such as ``show term, timer``.
 
 SHOW_FORM = "show TOPIC, TOPIC ..."
+HIDE_FORM = "hide TOPIC, TOPIC ..."
 
 
 def read_topics(text: str) -> frozenset[str]:
-    """Read what follows ``show``. Letter case makes no difference."""
+    """Read what follows ``show`` or ``hide``. Letter case makes no difference."""
     topics = (" ".join(part.split()).lower() for part in text.split(","))
     return frozenset(topic for topic in topics if topic)
 
 
 def is_well_formed(verb: str, rest: str) -> bool:
-    """Whether a line that begins with `verb` and goes on with `rest` has one of the FORMS, or the SHOW_FORM."""
-    if verb == "show":
+    """Whether a line that begins with `verb` and goes on with `rest` has one of the FORMS, or names topics."""
+    if verb in ("show", "hide"):
         return bool(read_topics(rest))
     if verb == "unfold":
         return rest in ("", *DETAILS)

@@ -159,6 +159,7 @@ class Scenario:
             folds=stage.folds,
             highlighted=stage.highlighted,
             topics=stage.topics,
+            hidden_topics=stage.hidden_topics,
         )
 
     def _describe_error(self, error: BaseException) -> str:
@@ -206,6 +207,7 @@ class Performance:
     highlighted: int | None = None  # the number of steps up to the picture that the author has chosen for print
     # The topics that the story introduces, by the number of steps up to the first picture that shows them.
     topics: Mapping[int, frozenset[str]] = field(default_factory=dict)
+    hidden_topics: Mapping[int, frozenset[str]] = field(default_factory=dict)  # those that it puts away again
 
     @property
     def end(self) -> World:

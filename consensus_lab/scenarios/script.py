@@ -61,6 +61,7 @@ BEATS = {
     "expect": "expect CLAIM",
     "ask": FORM,  # a question for the audience
     "show": narration.SHOW_FORM,  # introduces the ideas that the pictures may show
+    "hide": narration.HIDE_FORM,  # puts them away again
     **narration.FORMS,  # the lines that group steps into rounds, such as "fold"
     **USAGE,  # the choices, such as "deliver" and "crash"
 }
@@ -143,6 +144,8 @@ def _play(text: str, stage: Stage) -> None:
         stage.ask(argument)
     elif verb == "show" and argument:
         stage.show(argument)
+    elif verb == "hide" and argument:
+        stage.hide(argument)
     elif verb in methods_for_rounds:
         arguments = [argument] if argument else []
         methods_for_rounds[verb](*arguments)

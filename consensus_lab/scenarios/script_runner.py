@@ -74,6 +74,7 @@ class Stage:
         self.folds: dict[int, Fold] = {}
         self.highlighted: int | None = None  # the number of steps before the call of `highlight`
         self.topics: dict[int, frozenset[str]] = {}  # by the number of steps up to the first picture that shows them
+        self.hidden_topics: dict[int, frozenset[str]] = {}  # likewise, up to the first picture without them
         # The first violation of each invariant, with the index of the step that led to it, or -1 for the start.
         self.violations: list[tuple[int, Violation]] = []
         self.announced: set[str] = set()  # invariants that the script expects to be violated
@@ -116,6 +117,11 @@ class Stage:
         if no step has been taken yet.
         """
         self._introduce(read_topics(topics), len(self.steps) + 1 if self.steps else 0)
+
+    def hide(self, topics: str) -> None:
+        """Put topics behind "Details" from the next step on, until the story shows them again."""
+        cursor = len(self.steps) + 1
+        self.hidden_topics[cursor] = self.hidden_topics.get(cursor, frozenset()) | read_topics(topics)
 
     def _introduce(self, topics: frozenset[str], cursor: int) -> None:
         self.topics[cursor] = self.topics.get(cursor, frozenset()) | topics
