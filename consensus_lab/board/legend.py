@@ -59,6 +59,7 @@ def marks() -> dict[str, Mark]:
         "held": Mark("╌✂", "red", tr("a message that cannot pass while its link is cut")),
         "cut": Mark("(✂)", "red", tr("a cut link; with ✂ at one end, it is cut only in that direction")),
         "tear": Mark("╲╱╲╱", "grey", tr("a partition: no message gets from one side to the other")),
+        "counted": Mark("✓s1 ○", "green", tr("s1 is counted, and one more reply is needed")),
         "tally": Mark("[●○]○", "green", tr("the replies so far; the brackets enclose as many as are needed")),
         "star": Mark("★", "ink", tr("a node acts as the leader, or holds a lock")),
         "belief": Mark("☆", "red", tr("a node only believes that it is the leader, or that it holds a lock")),

@@ -219,7 +219,7 @@ def test_a_leader_keeps_its_seat_and_has_its_tally():
     drawing = drawn(row_of("x"), cards=(LEADER._replace(standing=Standing("leader", tally=tally)), *CARDS[1:]))
     assert box_of(drawing, "n1").x == box_of(drawing, "n2").x == box_of(drawing, "n3").x
     assert "▐★ n1▌ LEADER" in drawing.plain()
-    assert f"▝▀▀▀▀▘ {tally.text} [●○]○" in drawing.plain()
+    assert f"▝▀▀▀▀▘ {tally.text} ✓n1 ○" in drawing.plain()
 
 
 @pytest.mark.parametrize("height", [24, 14])
@@ -235,10 +235,10 @@ def test_a_partition_puts_each_side_with_its_verdict_on_one_side_of_the_tear(hei
 
 def test_a_one_way_cut_has_a_tip_and_a_two_way_cut_has_none():
     one_way = drawn(row_of("x"), cuts=frozenset({("n1", "n2")})).plain()
-    assert re.search(r"\(✂\)╌*✂│ n2", one_way)
+    assert re.search(r"\(link cut\)╌*✂│ n2", one_way)
     assert "n1 → n2" in one_way
     two_way = drawn(row_of("x"), cuts=frozenset({("n1", "n2"), ("n2", "n1")})).plain()
-    assert "(✂)" in two_way
+    assert "(link cut ✂)" in two_way
     assert "✂│" not in two_way
 
 

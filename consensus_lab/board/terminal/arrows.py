@@ -7,6 +7,7 @@ A faint message has a thin grey line, and is left out if it finds no clean way.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import product
 from typing import NamedTuple
 
 from consensus_lab.board.slide import DASHED, FAILURE, Arrow, Scene, tone_in
@@ -50,6 +51,10 @@ class TwoWayCut(OneWayCut):
     """The same for a link that is cut in both directions, so that its line has no tip."""
 
 
+class Repair:
+    """The same for a link that has just been repaired. Its line has no tip either."""
+
+
 class Traffic(NamedTuple):
     """What has become of a round's messages on the canvas."""
 
@@ -68,6 +73,7 @@ def draw_messages(canvas: Canvas, stage: WiringSpace, scene: Scene, travel: floa
     router, unplaced = _routed(canvas, stage, scene, arrows)
     if not stage.tears:
         _route_cuts(router, scene)
+        _route_repairs(router, scene)
     _route_faint(router, scene, faint)
     if faint and not _shows_whole(router, faint) and (stage.tears or not scene.drawn_cuts):
         router = _with_stubs_last(canvas, stage, scene, arrows, faint) or router
@@ -76,7 +82,7 @@ def draw_messages(canvas: Canvas, stage: WiringSpace, scene: Scene, travel: floa
     wires = [wire for net in router.nets for wire in net]
     for wire in wires:
         if wire.name:
-            name = Span(wire.name, "grey") if _is_faded(wire.arrow) else Span(wire.name, bold=True)
+            name = Span(wire.name, "grey") if _is_faded(wire.arrow) else Span(wire.name, bold=True, filled=True)
             canvas.write(*wire.name_at, name)
         if wire.token_at is not None:
             tokens[wire.arrow] = _stretch_in_row(wire, wire.token_at[1])
@@ -125,12 +131,17 @@ def _routed(canvas: Canvas, stage: WiringSpace, scene: Scene, arrows: list[Arrow
     outer += stragglers if scene.details else []
 
     attempts = []
-    for order in (fans, fans[::-1]) if len(fans) <= MOST_FANS + len(torn) else ():
+    orders = (fans, fans[::-1]) if len(fans) > 1 else (fans,)
+    for keeps_left, order in product((False, True), orders) if len(fans) <= MOST_FANS + len(torn) else ():
         router = Router(canvas, stage)
-        if all(router.route_fan(fan, is_alone=len(fans) == 1) for fan in order):
-            attempts.append((router, _route_stubs(router, outer, at_sender=False)))
-            if all(arrow.is_earlier for arrow in attempts[-1][1]):
-                return attempts[-1]
+        if all(router.route_fan(fan, len(fans) == 1, keeps_left and fan is order[0]) for fan in order):
+            unplaced = _route_stubs(router, outer, at_sender=False)
+            attempts.append((router, unplaced))
+            if not unplaced and not any(router.flaws):
+                break
+    complete = [attempt for attempt in attempts if all(arrow.is_earlier for arrow in attempt[1])]
+    if complete:
+        return min(complete, key=lambda attempt: attempt[0].flaws)
     if not scene.details:
         router = Router(canvas, stage)
         unplaced = _route_some(router, scene, fans)
@@ -156,9 +167,8 @@ def _with_stubs_last(
     router = Router(canvas, stage)
     _route_faint(router, scene, faint)
     _route_stubs(router, bright, at_sender=False)
-    cells = [cell for net in router.nets for cell in {cell for wire in net for cell in wire.path}]
-    has_crossing = len(set(cells)) < len(cells)
-    return router if _shows_whole(router, [*bright, *faint]) and not has_crossing else None
+    is_calm = not router.clashes and len(router.nets) < MOST_WITH_FAINT
+    return router if is_calm and _shows_whole(router, [*bright, *faint]) else None
 
 
 def _route_some(router: Router, scene: Scene, fans: list[Fan]) -> list[Arrow]:
@@ -252,7 +262,8 @@ def _route_cuts(router: Router, scene: Scene) -> None:
         is_two_way = (to, sender) in scene.cuts
         if frozenset((sender, to)) not in busy and not (is_two_way and sender > to):
             kind = TwoWayCut if is_two_way else OneWayCut
-            cuts.append(Arrow(sender, to, "", "", "held", kind=kind, token=Chip("✂", "red")))
+            token = Chip("✂", "red", label=tr("link cut")) if is_two_way else Chip(tr("link cut"), "red")
+            cuts.append(Arrow(sender, to, "", "", "held", kind=kind, token=token))
     fans = fans_of([cut for cut in cuts if cut.sender in seats and cut.to in seats], router.stage.wing)
     if len(fans) <= 2:
         for fan in fans:
@@ -260,11 +271,27 @@ def _route_cuts(router: Router, scene: Scene) -> None:
     _route_stubs(router, [cut for cut in cuts if (cut.sender in seats) != (cut.to in seats)], at_sender=False)
 
 
+def _route_repairs(router: Router, scene: Scene) -> None:
+    """Add green lines for the links that work again, if they are few."""
+    token = Chip("✓", "green", label=tr("link works"))
+    pairs = [pair for pair in scene.drawn_repairs if set(pair) <= router.stage.seats.keys()]
+    links = [Arrow(one, other, "", "", "arrived", kind=Repair, token=token) for one, other in pairs]
+    # A link has no direction, so each begins at the end that has more links. They then share few trunks.
+    ends = [node for pair in pairs for node in pair]
+    for place, link in enumerate(links):
+        if ends.count(link.to) > ends.count(link.sender):
+            links[place] = link._replace(sender=link.to, to=link.sender)
+    fans = fans_of(links, router.stage.wing)
+    if len(fans) <= 2:
+        for fan in fans:
+            router.route_fan(fan, is_alone=False)
+
+
 # -- drawing the wires -------------------------------------------------------------------------------------------------
 
 
-def _is_cut(arrow: Arrow) -> bool:
-    return arrow.kind in (OneWayCut, TwoWayCut)
+def _is_link(arrow: Arrow) -> bool:
+    return arrow.kind in (OneWayCut, TwoWayCut, Repair)
 
 
 def _is_faded(arrow: Arrow) -> bool:
@@ -272,7 +299,7 @@ def _is_faded(arrow: Arrow) -> bool:
 
 
 def _is_at_rest(arrow: Arrow, travel: float) -> bool:
-    return travel >= 1 or arrow.is_earlier or _is_cut(arrow)
+    return travel >= 1 or arrow.is_earlier or _is_link(arrow)
 
 
 def _tone(arrow: Arrow, scene: Scene) -> str:
@@ -309,7 +336,7 @@ def _draw_token(canvas: Canvas, wire: Wire, tone: str, travel: float) -> None:
                 return
     # Several messages from one sender into a tear share their way, and so their token.
     elif wire.token_at is not None and canvas.write_if_unused(*wire.token_at, token):
-        canvas.spots.append(Spot(*wire.token_at, width, 1, None if _is_cut(arrow) else arrow))
+        canvas.spots.append(Spot(*wire.token_at, width, 1, None if _is_link(arrow) else arrow))
 
 
 def _direction(start: Cell, end: Cell) -> str:
@@ -325,7 +352,7 @@ def _draw_tips(canvas: Canvas, stage: WiringSpace, scene: Scene, net: list[Wire]
     tip_fates: dict[Cell, str] = {}
     for wire in sorted(net, key=lambda wire: (wire.arrow.is_faint, list(TIPS).index(wire.arrow.fate))):
         arrow = wire.arrow
-        if arrow.kind is TwoWayCut or not _is_at_rest(arrow, travel):
+        if arrow.kind in (TwoWayCut, Repair) or not _is_at_rest(arrow, travel):
             continue
         tone = TIP_TONES.get(arrow.fate, _tone(arrow, scene))
         tip = wire.path[-1]
@@ -373,23 +400,28 @@ def _draw_lines(canvas: Canvas, stage: WiringSpace, scene: Scene, nets: list[lis
             if cell not in characters or "u" in ways:
                 characters[cell] = Span(dashed if arrow.fate in DASHED else solid, tone)
             # A trunk belongs to several messages, so a click on it means none.
-            is_clickable = ways == {"l", "r"} and not _is_cut(arrow)
+            is_clickable = ways == {"l", "r"} and not _is_link(arrow)
             canvas.spots.append(Spot(*cell, 1, 1, arrow if is_clickable else None))
     for cell, character in characters.items():
         canvas.write_if_unused(*cell, character)
 
 
 def _count_at_tear(canvas: Canvas, stage: WiringSpace, scene: Scene, net: list[Wire], travel: float) -> None:
-    """Say in the tear how many messages end there."""
+    """Say in the tear how many messages end there, and for whom they were meant."""
     first = net[0]
     if travel < 1 or not _ends_in_tear(first, stage):
         return
     text = tr("{count} lost", count=len(net)) if first.arrow.fate == "lost" else tr("{count} stuck", count=len(net))
-    label = [Span(f" {text} ", FAILURE, bold=True, filled=True)]
+    receivers = tr(", ").join(sorted({wire.arrow.to for wire in net}))
+    texts = [tr("{stopped} on the way to {nodes}", stopped=text, nodes=receivers), text]
     x, y = first.path[-1]
-    width = sum(width_of(span.text) for span in label)
-    if not canvas.write_if_unused(x + 1, y, *label):
-        canvas.write_if_unused(x - width, y, *label)
+    # Verdicts that have no rows of their own need the room in the tear.
+    is_crowded = any(tear.speech.stop == y for tear in stage.tears)
+    for words in texts[1:] if is_crowded else texts:
+        label = Span(f" {words} ", FAILURE, bold=True, filled=True)
+        if canvas.write_if_unused(x + 1, y, label):
+            return
+    canvas.write_if_unused(x - width_of(label.text), y, label)
 
 
 # -- everyone to everyone ----------------------------------------------------------------------------------------------

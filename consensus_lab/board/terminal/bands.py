@@ -8,6 +8,7 @@ from itertools import accumulate
 from consensus_lab.board.slide import Scene, SideVerdict
 from consensus_lab.board.terminal.canvas import Canvas, Line, Span, centered, length_of
 from consensus_lab.board.terminal.rows import Tear
+from consensus_lab.board.terminal.wires import WiringSpace
 from consensus_lab.board.text import shortened, width_of
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Phases
@@ -59,20 +60,23 @@ def _write_from_right(canvas: Canvas, y: int, line: Line) -> bool:
     return any(canvas.write_if_unused(x, y, *line) for x in range(canvas.width - length_of(line) - 1, -1, -1))
 
 
-def draw_tears(canvas: Canvas, scene: Scene, tears: Sequence[Tear], share: float, is_new: bool) -> None:
+def draw_tears(canvas: Canvas, scene: Scene, stage: WiringSpace, share: float, is_new: bool) -> None:
     """Draw each tear up to this share of the width. It leaves gaps for the lines that end in it or cross it.
 
     Only a new tear is filled, so that an old one does not outshine the event of the round.
     """
-    for place, tear in enumerate(tears):
+    for place, tear in enumerate(stage.tears):
         end = round(canvas.width * share)
-        is_crowded = bool(scene.verdicts)
+        in_tear = []
+        if scene.verdicts and share >= 1:
+            in_tear = _draw_beside_tear(canvas, scene, tear, stage.body.left, is_first=place == 0)
+        is_crowded = len(in_tear) > 1
         title = Span(f" {tr('SPLIT') if is_crowded else tr('NETWORK SPLIT')} ", bold=True, filled=True)
         for x in range(2, end - width_of(title.text)):
             if canvas.write_if_unused(x, tear.y, title):
                 break
-        if scene.verdicts and share >= 1:
-            _draw_verdicts(canvas, scene, tear, is_first=place == 0, is_new=is_new)
+        if in_tear:
+            _draw_in_tear(canvas, in_tear, tear, is_new)
         for x in range(end):
             canvas.write_if_unused(x, tear.y, Span("╲╱"[x % 2], "grey", filled=is_new))
 
@@ -84,11 +88,36 @@ def _wordings(verdict: SideVerdict) -> list[SideVerdict]:
     return [verdict, verdict._replace(text=conclusion), verdict._replace(text=shortest)]
 
 
-def _draw_verdicts(canvas: Canvas, scene: Scene, tear: Tear, is_first: bool, is_new: bool) -> None:
-    """Each side has its verdict at the tear above it, except for the first, which has no such tear."""
-    verdicts = [(scene.verdicts[tear.below], "▼ ")]
+def _draw_beside_tear(
+    canvas: Canvas, scene: Scene, tear: Tear, left: int, is_first: bool
+) -> list[tuple[SideVerdict, str]]:
+    """Each side has its verdict at the tear above it, except for the first, which has no such tear.
+
+    Returns the verdicts that have no room on their sides, each with a sign that points there.
+    """
+    verdicts = [(scene.verdicts[tear.below], tear.y + 1, "▼ ")]
     if is_first:
-        verdicts.append((scene.verdicts[tear.above], "▲ "))
+        verdicts.append((scene.verdicts[tear.above], tear.y - 1, "▲ "))
+    unplaced = []
+    for verdict, y, pointer in verdicts:
+        is_for_speech = scene.bubble is not None and y in tear.speech
+        if is_for_speech or not _write_near(canvas, left, y, verdict):
+            unplaced.append((verdict, pointer))
+    return unplaced
+
+
+def _write_near(canvas: Canvas, left: int, y: int, verdict: SideVerdict) -> bool:
+    """Write a verdict near the column `left`, unless a node stands in that row and would seem to own it."""
+    if any(isinstance(spot.what, str) and spot.y <= y < spot.y + spot.height for spot in canvas.spots):
+        return False
+    columns = sorted(range(canvas.width), key=lambda x: abs(x - left))
+    for wording in (verdict._replace(text=tr("this side has {verdict}", verdict=verdict.text)), *_wordings(verdict)):
+        if any(canvas.write_if_unused(x, y, _verdict(wording)) for x in columns):
+            return True
+    return False
+
+
+def _draw_in_tear(canvas: Canvas, verdicts: list[tuple[SideVerdict, str]], tear: Tear, is_new: bool) -> None:
     fair_share = (canvas.width - ROOM_IN_TEAR) // len(verdicts)
     for verdict, pointer in verdicts:
         spans = [_verdict(each, pointer) for each in _wordings(verdict)]

@@ -26,6 +26,7 @@ class Cells:
         self.grid = grid
         self.rows = rows
         self.left = columns.cells
+        self.line = columns.line
         self.gap = columns.gap
         self.window = window.indexes
         self.end = max(self.window, default=-1) + 1
@@ -37,7 +38,8 @@ class Cells:
             if index in window.after_gaps:
                 self.ellipses.append(x)
                 x += ELLIPSIS
-            self.places[self.keys[index]] = Area(x, 0, columns.cell_widths[index] - columns.gap, 0)
+            gap = columns.gap + int(self.keys[index] in columns.limits)
+            self.places[self.keys[index]] = Area(x, 0, columns.cell_widths[index] - gap, 0)
             x += columns.cell_widths[index]
         self.shown = [key for key in self.places if key in grid.columns]
         self.timers = grid.countdown[0] if grid.countdown else None  # the key of the column with the timers' bars
@@ -51,11 +53,24 @@ class Cells:
         free_rows = list(self.rows.feet)
         if self.grid.limit is not None and free_rows:
             self._draw_limit(self.grid.limit, free_rows.pop(0))
-        if self.grid.brace is not None and free_rows:
+        if self.grid.brace is not None and self.rows.brace:
+            self._draw_brace(self.grid.brace, list(reversed(self.rows.brace)), "┌─┐")
+        elif self.grid.brace is not None and free_rows:
             count = brace_height(self.grid.brace)
-            self._draw_brace(self.grid.brace, free_rows[:count])
+            self._draw_brace(self.grid.brace, free_rows[:count], "└─┘")
             del free_rows[:count]
         self._draw_feet(free_rows)
+        for row in self.grid.rows:
+            self._point_at_news(row)
+
+    def _point_at_news(self, row: str) -> None:
+        """A new box that is flat or filled has no heavy border. So a word points at it, if there is room."""
+        looks = ("solid", "hollow") if self.rows.spacing.size == 1 else ("solid",)
+        chips = {key: self.grid.cells.get((row, key)) for key in self.shown}
+        news = [key for key, chip in chips.items() if chip and chip.new and chip.look in looks]
+        if news:
+            pointer = Span(f" ◂ {tr('new')} ", bold=True)
+            self.canvas.write_if_unused(self.places[news[-1]].right, self.rows.lanes[row], pointer)
 
     def _draw_row(self, row: str) -> None:
         middle, size = self.rows.lanes[row], self.rows.spacing.size
@@ -86,7 +101,7 @@ class Cells:
         for key in self.shown:
             head, place = self.grid.columns[key].head, self.places[key]
             self._write_in_column(place, self.rows.head, colored(head.text, tone_in(head), bold=head.tone != "grey"))
-            has_free_row = self.rows.head > self.rows.phases  # A branch may have labels that its story lacks.
+            has_free_row = self.rows.head > self._first_row_for_heads()  # Only a branch may lack it.
             if has_free_row and width_of(head.label) + 2 <= place.width + self.gap:
                 self._write_in_column(place, self.rows.head - 1, colored(head.label, "grey"))
 
@@ -115,6 +130,10 @@ class Cells:
                 touches_head = not self.canvas.is_unused(right, self.rows.head, 2)
                 self.labels.append(Label(right - 2 if touches_head else right, self.rows.head, title))
 
+    def _first_row_for_heads(self) -> int:
+        reserved = [self.rows.brace, *(tear.speech for tear in self.rows.tears)]
+        return max((rows.stop for rows in reserved if rows and rows.stop <= self.rows.head), default=self.rows.phases)
+
     def _name_hidden_asides(self, room: int) -> bool:
         """Name the columns that are hidden at the right, if all are asides. Returns whether that was done.
 
@@ -134,6 +153,11 @@ class Cells:
         return self.places[self.shown[0]].left - 1 - self.gap // 2 if self.shown else self.left - 1
 
     def _draw_feet(self, free_rows: list[int]) -> None:
+        tallest = max((len(foot_lines(self.grid, key)) for key in self.shown), default=0)
+        if self.rows.has_rule and 0 < tallest < len(free_rows):  # As below a sum, the feet are about all lanes.
+            y = free_rows.pop(0)
+            for x in range(self.line, self.places[self.shown[-1]].right):
+                self.canvas.write_if_unused(x, y, Span("─", "faint"))
         for key in self.shown:
             place = self.places[key]
             lines = foot_lines(self.grid, key, place.width + self.gap - 2)
@@ -173,7 +197,8 @@ class Cells:
             self.canvas.write_if_unused(x, row, Span("╏", FAILURE, bold=True))
         self.labels.append(Label(x - 1, y, limit.text, FAILURE))
 
-    def _draw_brace(self, brace: Brace, rows: list[int]) -> None:
+    def _draw_brace(self, brace: Brace, rows: list[int], signs: str) -> None:
+        """The brace stands in the first of the `rows`, and a long text in the second."""
         if brace.first not in self.keys or brace.last not in self.keys:
             return
         keys = self.keys[self.keys.index(brace.first) : self.keys.index(brace.last) + 1]
@@ -183,9 +208,9 @@ class Cells:
         left, width = covered[0].left, covered[-1].right - covered[0].left
         label = f" {brace.text} "
         if width_of(label) + 2 <= width:
-            self.canvas.write(left, rows[0], *edge("└─┘", width, "grey", label))
+            self.canvas.write(left, rows[0], *edge(signs, width, "grey", label))
             return
-        self.canvas.write(left, rows[0], *edge("└─┘", width, "grey"))
+        self.canvas.write(left, rows[0], *edge(signs, width, "grey"))
         if len(rows) > 1:
             x = min(left + (width - width_of(label)) // 2, self.canvas.width - width_of(label))
             self.labels.append(Label(x + width_of(label), rows[1], label))

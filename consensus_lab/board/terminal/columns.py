@@ -11,7 +11,7 @@ in the end the cells scroll.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from enum import IntEnum
 from typing import Any, NamedTuple
@@ -27,6 +27,7 @@ from consensus_lab.board.terminal.nodes import (
     leaner,
     natural_width,
     width_needed,
+    width_with_names,
     with_role,
 )
 from consensus_lab.board.terminal.rows import Rows, Wing
@@ -116,6 +117,7 @@ class Columns(NamedTuple):
     gap: int  # the empty columns at the right of each cell; they are part of its width
     windows: Sequence[Window] = ()  # one for each scene
     loss: Loss = Loss.NOTHING
+    limits: frozenset[Any] = frozenset()  # the keys whose widths include a column for the line of a limit
 
     @property
     def gutter(self) -> int:
@@ -184,14 +186,18 @@ def _cell_widths(frame: Frame, fit: Fit) -> list[int]:
     for count, first, need in sorted(needs):
         for step in range(need - sum(widths[first : first + count])):
             widths[first + step % count] += 1
+    for key in _limits(frame) & index_of.keys():
+        widths[index_of[key]] += 1
     return widths
 
 
 def _least_gap(frame: Frame) -> int:
-    """The frame of a group needs a column on each side of a cell, and a limit one between two cells."""
-    if any(grid.groups for grid in frame.grids):
-        return 2
-    return int(any(grid.limit for grid in frame.grids))
+    """The frame of a group needs a column on each side of a cell."""
+    return 2 if any(grid.groups for grid in frame.grids) else 0
+
+
+def _limits(frame: Frame) -> frozenset[Any]:
+    return frozenset(grid.limit.after for grid in frame.grids if grid.limit)
 
 
 def _gutter_width(scene: Scene, wing: Wing, fit: Fit, overhang: int) -> int:
@@ -264,7 +270,7 @@ def _scrolled(frame: Frame, columns: Columns, width: int) -> Columns:
         loss = Loss.A_CHANGE
     else:
         loss = Loss.SOME_COLUMNS if any(window.hides_columns for window in windows) else Loss.NOTHING
-    return columns._replace(windows=windows, loss=loss)
+    return columns._replace(windows=windows, loss=loss, limits=_limits(frame))
 
 
 def plan_columns(frame: Frame, planned: Sequence[tuple[Scene, Rows]], width: int) -> Columns:
@@ -275,7 +281,7 @@ def plan_columns(frame: Frame, planned: Sequence[tuple[Scene, Rows]], width: int
         if not fit.word_rows:
             unbroken = best.widths
         if best.loss == Loss.NOTHING:
-            return _scrolled(frame, _spread(best, unbroken, width), width)
+            return _scrolled(frame, _spread(frame, best, unbroken, width), width)
     # The cells scroll. A word is dropped only if that keeps the columns in sight that a round is about.
     intolerable = Loss.SOME_COLUMNS if len(frame.keys) <= FEW_COLUMNS else Loss.A_CHANGE
     for number, fit in enumerate(FITS[FULL_FITS:], FULL_FITS):
@@ -286,7 +292,7 @@ def plan_columns(frame: Frame, planned: Sequence[tuple[Scene, Rows]], width: int
         lean = _measured(frame, planned, LEAN, width)
         if lean.loss == best.loss and _fewest_in_sight(lean) >= min(_fewest_in_sight(best), FEW_COLUMNS):
             best = lean
-    return _scrolled(frame, _spread(best, unbroken, width), width)
+    return _scrolled(frame, _spread(frame, best, unbroken, width), width)
 
 
 def _fewest_in_sight(columns: Columns) -> int:
@@ -329,7 +335,13 @@ def with_cells_of(branch: Frame, story: Columns, width: int) -> Columns:
     return min(_scrolled(branch, alike, width), _scrolled(branch, tight, width), key=hidden_news)
 
 
-def _spread(columns: Columns, unbroken: Widths, width: int) -> Columns:
+def _widest_tally(frame: Frame, nodes: Collection[str]) -> int:
+    """The width in which the tallies of these nodes can name whom they count."""
+    tallies = {card.standing.tally for scene in frame.scenes for card in scene.cards if card.name in nodes}
+    return max((width_with_names(tally) for tally in tallies if tally), default=0)
+
+
+def _spread(frame: Frame, columns: Columns, unbroken: Widths, width: int) -> Columns:
     """Hand out the spare columns. Words that lack their `unbroken` widths come first.
 
     The lines and the words get more than the story needs, because a branch may have longer ones.
@@ -347,6 +359,11 @@ def _spread(columns: Columns, unbroken: Widths, width: int) -> Columns:
     wing = widths.wing + take(unbroken.wing - widths.wing)
     words += take(1)
     gutter = widths.gutter + take(USUAL_GUTTER - 3 - widths.gutter) if widths.gutter else 0
+    if widths.box:
+        words += take(_widest_tally(frame, frame.rows) + 2 - words)
+    if wing:
+        in_wing = [node for node in frame.nodes if node not in frame.rows]
+        wing += take(_widest_tally(frame, in_wing) + 1 + box_width(in_wing) - wing)
     padded = [cell + 2 if cell - gap < NARROW_CELL else cell for cell in cells]
     if sum(padded) - sum(cells) <= spare:
         take(sum(padded) - sum(cells))

@@ -9,7 +9,7 @@ from consensus_lab.board.slide import FAILURE, Card, Frame, tone_in
 from consensus_lab.board.terminal.canvas import Area, Canvas, Line, Span, centered
 from consensus_lab.board.terminal.columns import Loss
 from consensus_lab.board.terminal.motion import Moment
-from consensus_lab.board.terminal.nodes import as_written, box_width, draw_node
+from consensus_lab.board.terminal.nodes import as_written, box_width, draw_node, has_new_fault
 from consensus_lab.board.terminal.shapes import BORDERS, edge, text_of
 from consensus_lab.board.terminal.wires import WiringSpace
 from consensus_lab.board.text import shortened, width_of, wrapped
@@ -136,10 +136,12 @@ class DiagramPlan:
         if width_of(badge.text) > room - box.width - 2:
             remarks = [badge]
             badge = Chip()
-        canvas.write(box.right + 1, box.top, Span(badge.text, tone_in(badge)))
+        has_crashed = card.status == "down" and bool(card.event)
+        is_remark_loud = has_new_fault(card) and not (has_crashed and badge.text)
+        canvas.write(box.right + 1, box.top, Span(badge.text, tone_in(badge), bold=has_crashed, filled=has_crashed))
         for remark in remarks[:1]:
             for y, line in enumerate(wrapped(remark.text, room - 2)[:2], box.bottom):
-                canvas.write(left, y, Span(line, tone_in(remark), bold=True))
+                canvas.write(left, y, Span(line, tone_in(remark), bold=True, filled=is_remark_loud))
 
 
 # -- stations ----------------------------------------------------------------------------------------------------------

@@ -6,7 +6,7 @@ from typing import Any
 
 from consensus_lab.board.slide import tone_in
 from consensus_lab.board.terminal.canvas import Line, Span, colored, length_of
-from consensus_lab.board.terminal.shapes import dots, labeled, tally_words, without_remark
+from consensus_lab.board.terminal.shapes import dots, labeled, names_in, tally_words, without_remark
 from consensus_lab.board.text import width_of, wrapped
 from consensus_lab.presentation.picture import Brace, Chip, Grid
 
@@ -32,8 +32,8 @@ def foot_lines(grid: Grid, key: Any, width: int = 0) -> list[Line]:
         if group.column == key:
             lines += _lines_of(group.caption, room)
     if column.tally is not None:
-        named_dots = dots(column.tally, has_names=True)
-        lines.append(named_dots if length_of(named_dots) <= width else dots(column.tally, has_names=False))
+        names = names_in(column.tally)
+        lines.append(names if 0 < length_of(names) <= width else dots(column.tally))
         lines += [[tally_words(column.tally, line)] for line in wrapped(column.tally.text, room)]
     return lines
 
@@ -45,7 +45,8 @@ def brace_height(brace: Brace | None) -> int:
     return 2 if width_of(without_remark(brace.text)) > NARROW_FOOT else 1
 
 
-def feet_height(grid: Grid) -> int:
-    """The rows below the lanes. A limit and a brace have rows of their own."""
+def feet_height(grid: Grid, has_brace: bool = True, has_rule: bool = False) -> int:
+    """The rows below the lanes. A limit, a brace and the rule above the feet have rows of their own."""
     tallest = max((len(foot_lines(grid, key)) for key in grid.columns), default=0)
-    return int(grid.limit is not None) + brace_height(grid.brace) + tallest
+    for_brace = brace_height(grid.brace) if has_brace else 0
+    return int(grid.limit is not None) + for_brace + int(has_rule and tallest > 0) + tallest

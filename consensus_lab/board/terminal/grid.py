@@ -91,8 +91,15 @@ class GridPlan:
         return replace(scene, board=scene.board._replace(body=grid._replace(cells=cells)))
 
     def _rows_of(self, index: int, height: int) -> Rows:
-        scenes = self.frame.scenes
-        return self.planner.rows_for(scenes[index], height, partner_of_client(scenes[: index + 1]))
+        return self.planner.rows_for(self.frame.scenes[index], height, self._partner_at(index))
+
+    def _partner_at(self, index: int) -> str:
+        """The node on whose side the outside world sits. When a partition begins, it joins its next partner at once."""
+        so_far = self.frame.scenes[: index + 1]
+        sides = so_far[-1].sides
+        latest = partner_of_client([scene for scene in so_far if scene.sides == sides])
+        first = partner_of_client([scene for scene in reversed(self.planner.frame.scenes) if scene.sides == sides])
+        return latest or first or partner_of_client(so_far)
 
     def draw(self, canvas: Canvas, index: int, height: int, moment: Moment) -> WiringSpace:
         """Draw a moment of the scene with this index, without its messages."""
@@ -108,7 +115,7 @@ class GridPlan:
         seats |= _draw_lanes(canvas, scene, rows, columns, height, caption)
         cells = Cells(canvas, grid, rows, columns, columns.windows[index])
         cells.draw()
-        bottom = max(rows.bottom, rows.feet.start + self.planner.most_feet)
+        bottom = max(rows.bottom, rows.feet.start + self.planner.most_feet - len(rows.brace), rows.feet.stop)
         body = Area(columns.line, rows.head, self.width - columns.line, bottom - rows.head)
         return WiringSpace(seats, range(columns.gutter, columns.line), body, rows.tears, labels=cells.labels)
 

@@ -13,7 +13,7 @@ from typing import NamedTuple
 from consensus_lab.board.focus.words import MOST_LINES, SEPARATOR, lines_of
 from consensus_lab.board.slide import FAILURE, Card, Frame, Scene, tone_in
 from consensus_lab.board.terminal.canvas import Area, Canvas, Line, Span, Spot, colored, length_of
-from consensus_lab.board.terminal.shapes import dots, draw_box, inline, is_at_stake, labeled, tally_words
+from consensus_lab.board.terminal.shapes import dots, draw_box, inline, is_at_stake, labeled, names_in, tally_words
 from consensus_lab.board.text import WORD, width_of, wrapped
 from consensus_lab.kernel import CLIENT
 from consensus_lab.language.sentences import tr, translated
@@ -47,6 +47,11 @@ def as_written(card: Card, scene: Scene) -> Card:
     return card
 
 
+def has_new_fault(card: Card) -> bool:
+    """Whether a node's event is a fault or the end of one. Timeouts and writes are part of its normal work."""
+    return card.event not in ("", tr("timer ran out"), tr("saved to disk"))
+
+
 def _with_facts(card: Card, facts: list[Chip]) -> Card:
     return card._replace(standing=card.standing._replace(facts=tuple(facts)))
 
@@ -65,7 +70,7 @@ def _role(card: Card) -> Chip:
     """The badge as it is written. A leader has its role in capitals, and its star in its box."""
     badge = card.badge
     if card.status == "down":
-        return badge._replace(look="solid")
+        return badge._replace(look="solid") if card.event else badge._replace(new=True)
     text = badge.text.removeprefix(f"{STAR} ") if card.standing.rank == "leader" else badge.text
     if text == card.name:  # such as the coordinator, whose box says it already
         return Chip()
@@ -86,24 +91,38 @@ def _word_by_word(span: Span) -> list[Phrase]:
     phrases = []
     joiner = SEPARATOR
     for word in WORD.findall(span.text):
-        phrases.append(Phrase(colored(word.rstrip(), span.tone, span.bold), joiner, is_fragment=True))
+        spans = [span._replace(text=word.rstrip())] if span.filled else colored(word.rstrip(), span.tone, span.bold)
+        phrases.append(Phrase(spans, joiner, is_fragment=True))
         joiner = " " if word.endswith(" ") else ""
     return phrases
 
 
+def _phrases_of_fault(text: str, width: int) -> list[Phrase]:
+    badge = Span(text, "amber", bold=True, filled=True)
+    if width_of(text) + 2 <= width:
+        return [Phrase([badge._replace(text=f" {text} ")])]
+    return [Phrase([badge])] if width_of(text) <= width else _word_by_word(badge)
+
+
+def width_with_names(tally: Tally) -> int:
+    return width_of(tally.text) + 1 + length_of(names_in(tally))
+
+
 def _phrases_of_tally(tally: Tally, width: int) -> list[Phrase]:
-    """The dots have the names of the nodes that are counted, if all fits in one row."""
-    has_names = width_of(tally.text) + 1 + length_of(dots(tally, has_names=True)) <= width
+    """A tally names the nodes that it counts if all fits in one row, and has dots otherwise."""
+    marks = names_in(tally) if width_with_names(tally) <= width else dots(tally)
     words = tally_words(tally, tally.text)
     phrases = [Phrase([words])] if 0 < width_of(tally.text) <= width else _word_by_word(words)
-    return [*phrases, Phrase(dots(tally, has_names), " ")] if tally.members else phrases
+    return [*phrases, Phrase(marks, " ")] if tally.members and marks else phrases
 
 
 def _flowed(phrases: list[Phrase], width: int, may_run_on: bool) -> list[Line]:
     """Fill rows of this width with the phrases. Unless they `may_run_on`, a fact that is broken begins a new row."""
     lines: list[Line] = []
     for phrase in phrases:
-        joined = [*lines[-1], Span(phrase.joiner, "grey"), *phrase.spans] if lines else []
+        continues_fact = phrase.is_fragment and phrase.joiner != SEPARATOR and phrase.spans
+        joiner = phrase.spans[0]._replace(text=phrase.joiner) if continues_fact else Span(phrase.joiner, "grey")
+        joined = [*lines[-1], joiner, *phrase.spans] if lines else []
         needs_new_row = phrase.is_fragment and phrase.joiner == SEPARATOR and not may_run_on
         if joined and length_of(joined) <= width and not needs_new_row:
             lines[-1] = joined
@@ -119,6 +138,8 @@ def _arranged(card: Card, rows: int, width: int, may_run_on: bool = False) -> li
     for line in lines_of(card._replace(badge=_role(card))):
         if isinstance(line, Tally):
             groups.append(_phrases_of_tally(line, width))
+        elif has_new_fault(card) and line[0].text == card.event:
+            groups.append(_phrases_of_fault(card.event, width))
         else:
             groups.append([phrase for chip in line for phrase in _phrases_of_chip(chip, width, is_faded)])
     lines = [row for group in groups for row in _flowed(group, width, may_run_on)]
@@ -240,6 +261,8 @@ def _look_and_tone(card: Card) -> tuple[str, str]:
         return "solid", standing.tone
     if card.status == "paused":
         return "dashed", "amber"
+    if has_new_fault(card):
+        return "heavy", "amber"
     if standing.rank == "contender":
         return "heavy", standing.tone
     return "hollow", "faint" if card.is_bystander else standing.tone

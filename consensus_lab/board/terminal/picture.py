@@ -20,7 +20,7 @@ from consensus_lab.board.terminal.fitting import FEWEST_ITEMS, abridged, with_fo
 from consensus_lab.board.terminal.grid import GridPlan
 from consensus_lab.board.terminal.key import explain_signs
 from consensus_lab.board.terminal.motion import Moment, moment_between, seconds_between
-from consensus_lab.board.terminal.remarks import paragraph, remarks_of
+from consensus_lab.board.terminal.remarks import news_of_network, paragraph, remarks_of
 from consensus_lab.board.terminal.rows import Tear, is_torn
 from consensus_lab.board.terminal.shapes import draw_label
 from consensus_lab.board.terminal.speech import MOST_ROWS, speech_lines
@@ -54,6 +54,7 @@ class Still(NamedTuple):
     canvas: Canvas
     body_height: int
     speech: Mapping[int, Line]  # by row
+    remarks: list[Line]  # those that stand in the last rows
 
 
 class Layout(NamedTuple):
@@ -100,7 +101,7 @@ def draw_scene(slide: Slide, size: Size, lent_rows: int = 0, progress: float = 1
         _write_speech(canvas, still.speech)
     # An alarm that was raised before this round stays in sight.
     if layout.frame.scenes[index - 1].alarm == moment.scene.alarm:
-        _add_below(canvas, layout.remarks[index], room)
+        _add_below(canvas, still.remarks, room)
     canvas.row(len(still.canvas.rows) - 1)
     return canvas
 
@@ -239,7 +240,7 @@ def _draw_body(layout: Layout, index: int, width: int, height: int, moment: Mome
         draw_label(canvas, label)
     was_split = bool(index) and layout.frame.scenes[index - 1].sides == scene.sides
     if moment.split > 0 or was_split:
-        draw_tears(canvas, scene, stage.tears, 1 if was_split else moment.split, is_new=not was_split)
+        draw_tears(canvas, scene, stage, 1 if was_split else moment.split, is_new=not was_split)
     canvas.widen(width)
     if scene.board.beside:
         rows = max(height, 3)
@@ -264,17 +265,24 @@ def _still(layout: Layout, index: int, width: int, height: int) -> Still:
 
     canvas = body.canvas
     if tear:
-        lines = speech_lines(scene, width, tear.speech_rows)
-        speech = dict(enumerate(lines, tear.y - len(lines)))
+        lines = speech_lines(scene, width, len(tear.speech))
+        speech = dict(enumerate(lines, tear.speech.start))
     else:
         speech = _speech_below(scene, body, room)
     _write_speech(canvas, speech)
     texts = texts[: max(room - len(canvas.rows), 0)]
+    # News of the network is the event of its round, so it stands close to the nodes, as speech does.
+    news = news_of_network(scene, width, is_torn(scene, layout.frame))
+    if news:
+        remarks = [line for line in remarks if line not in news]
+        top = min(max(len(canvas.rows), body.stage.body.bottom) + 1, room - len(texts) - 1)
+        _add_below(canvas, news, max(top, 0) + len(news))
+        room += len(news)
     plan = layout.plans[type(scene.board.body)]
     in_sight = plan.in_sight(index) if isinstance(plan, GridPlan) and plan.loss < Loss.EVERYTHING else scene
     explain_signs(canvas, in_sight, body.lines, room - len(texts))
     _add_below(canvas, [*texts, *remarks], height)
-    return Still(canvas, body_height, speech)
+    return Still(canvas, body_height, speech, remarks)
 
 
 def _tear_below_speaker(scene: Scene, stage: WiringSpace) -> Tear | None:

@@ -20,15 +20,26 @@ def paragraph(text: str, width: int, tone: str, bold: bool = False) -> list[Line
     return [centered(colored(line, tone, bold), width) for line in wrapped(text, width - 2)]
 
 
+def news_of_network(scene: Scene, width: int, is_torn: bool) -> list[Line]:
+    """The remarks on links that this round has cut or repaired."""
+    news = [(f"✓ {scene.event}", "green")] if scene.event else []
+    if scene.new_cuts and not is_torn:
+        news.append((cuts_in_words(scene), FAILURE))
+    badges = [
+        Span(f" {line} ", tone, bold=True, filled=True) for text, tone in news for line in wrapped(text, width - 2)
+    ]
+    return [centered([badge], width) for badge in badges]
+
+
 def remarks_of(scene: Scene, footnotes: str, width: int, room: int, is_torn: bool) -> list[Line]:
     """The lines below a body. The note and the legend get what the others leave of `room`.
 
     If the picture `is_torn`, it shows a partition by itself, and needs no words for it.
     """
-    tone_of_cuts = "grey" if scene.has_old_cuts else FAILURE
-    warnings = [] if is_torn else paragraph(cuts_in_words(scene), width, tone_of_cuts, bold=not scene.has_old_cuts)
-    if scene.event:
-        warnings.append(centered([Span(f" ✓ {scene.event} ", "green", bold=True, filled=True)], width))
+    warnings = news_of_network(scene, width, is_torn)
+    if not is_torn and not scene.new_cuts:
+        tone_of_cuts = "grey" if scene.has_old_cuts or scene.event else FAILURE
+        warnings += paragraph(cuts_in_words(scene), width, tone_of_cuts, bold=tone_of_cuts == FAILURE)
     is_brief = scene.alarm and scene.brief_alarm and not scene.details
     for text in wrapped(scene.brief_alarm if is_brief else scene.alarm, width - 2):
         alarm = Span(text, FAILURE, bold=True, filled=True)

@@ -10,7 +10,7 @@ from itertools import product
 from typing import NamedTuple
 
 from consensus_lab.board.slide import Card, Frame, Scene
-from consensus_lab.board.terminal.feet import feet_height
+from consensus_lab.board.terminal.feet import brace_height, feet_height
 from consensus_lab.board.terminal.speech import MOST_ROWS, speech_lines
 from consensus_lab.board.text import width_of
 from consensus_lab.kernel import CLIENT
@@ -61,7 +61,7 @@ class Tear(NamedTuple):
     y: int
     above: int
     below: int
-    speech_rows: int  # so many rows above it are reserved for a speaker of the upper side
+    speech: range  # the rows that are reserved for a speaker of the upper side
 
 
 class Wing(NamedTuple):
@@ -107,11 +107,16 @@ class Rows(NamedTuple):
     wing: Wing
     tears: tuple[Tear, ...]
     feet: range
+    brace: range = range(0)  # above the heads; if it is empty, a brace stands among the feet
+    has_rule: bool = False  # a line separates the feet from the last lane
 
     @property
     def bottom(self) -> int:
         """The first row below all nodes and their words."""
         return max(self.feet.start, self.wing.bottom)
+
+    def height_of_feet(self, grid: Grid) -> int:
+        return feet_height(grid, has_brace=not self.brace, has_rule=self.has_rule)
 
 
 def wing_of(nodes: Sequence[str], room: range, middle: int, has_words_below: bool) -> Wing:
@@ -149,7 +154,9 @@ class Shape(NamedTuple):
     spacing: Spacing
     phases: int  # the rows for the strip of phases
     wing_pitch: int = 4  # only for a partition
-    speech_rows: int = 1  # above each tear
+    speech_rows: int = 1  # for each side but the lowest
+    has_margins: bool = False  # a tear has a row for a verdict on each side, and the first side's speech is at the top
+    has_feet_apart: bool = False  # a brace stands above the heads, and a line above the feet
     offset: int = 0  # the empty rows at the top
 
 
@@ -167,6 +174,7 @@ class RowPlanner:
         has_labels = any(column.head.label for grid in frame.grids for column in grid.columns.values())
         self.has_row_above_heads = has_labels or any(width_of(grid.title) > LONGEST_TITLE for grid in frame.grids)
         self.most_feet = max(map(feet_height, frame.grids))
+        self.tallest_brace = max(brace_height(grid.brace) for grid in frame.grids)
         self._rooms = [pair for pair in zip(frame.scenes, heights, strict=True) if isinstance(pair[0].board.body, Grid)]
         self._wing_bottom = min(height, *heights)
         self.shape = self._usual_shape()
@@ -176,8 +184,8 @@ class RowPlanner:
         """The most generous shape in which all rounds fit. But no partition takes away the gaps in the other rounds."""
         phase_rows = (2, 1) if any(scene.board.phases for scene in self.frame.scenes) else (0,)
         whole = [(scene, room) for scene, room in self._rooms if not is_torn(scene, self.frame)]
-        for spacing, phases in product(SPACINGS, phase_rows):
-            shape = Shape(spacing, phases, wing_pitch=4 if self.has_words_below else 3)
+        for spacing, phases, has_feet_apart in product(SPACINGS, phase_rows, (True, False)):
+            shape = Shape(spacing, phases, wing_pitch=4 if self.has_words_below else 3, has_feet_apart=has_feet_apart)
             spare = self._spare(shape, self._rooms)
             if spare >= 0 or (spacing.size == 1 and phases < 2 and whole and self._spare(shape, whole) >= 0):
                 break
@@ -212,15 +220,20 @@ class RowPlanner:
             spare = self._spare(shape, rooms) if rooms else self.height - self._stacked(scene, shape).bottom
             if spare >= 0:
                 break
-        return shape._replace(offset=max(0, min(self.shape.offset, spare)))
+        return shape._replace(offset=max(0, min(self.shape.offset + 1, spare // 2)))
 
-    def _lower_shapes(self, speech_rows: int) -> list[Shape]:
+    def _lower_shapes(self, speech_rows: int, has_tears: bool = True) -> list[Shape]:
         """The shapes to try if the usual one may not fit, the best first."""
         spacings = SPACINGS[SPACINGS.index(self.shape.spacing) :]
         pitches = [pitch for pitch in WING_PITCHES if self.has_words_below or pitch <= 4]
         phases = min(self.shape.phases, 1)
-        shapes = [Shape(spacing, phases, pitch, speech_rows) for spacing, pitch in product(spacings, pitches)]
-        shapes.sort(key=self._crowding)
+        margins = (True, False) if has_tears else (False,)
+        feet_apart = (True, False) if self.shape.has_feet_apart else (False,)
+        shapes = [
+            Shape(spacing, phases, pitch, speech_rows, has_margins, has_feet_apart)
+            for spacing, pitch, has_margins, has_feet_apart in product(spacings, pitches, margins, feet_apart)
+        ]
+        shapes.sort(key=lambda shape: (self._crowding(shape), -shape.spacing.size, not shape.has_margins))
         return [shapes[0]._replace(phases=self.shape.phases), *shapes, shapes[-1]._replace(speech_rows=1)]
 
     def _crowding(self, shape: Shape) -> int:
@@ -237,7 +250,7 @@ class RowPlanner:
         rows = self._placed(scene, usual, self._wing_bottom, partner)
         # The last row of a flat lane or of the wing has only words, and is often empty.
         if self._bottom_of_boxes(rows) > height:
-            for shape in self._lower_shapes(usual.speech_rows):
+            for shape in self._lower_shapes(usual.speech_rows, has_tears=bool(rows.tears)):
                 rows = self._placed(scene, shape, height, partner)
                 if rows.bottom <= height:
                     break
@@ -263,7 +276,9 @@ class RowPlanner:
     def _stacked(self, scene: Scene, shape: Shape, partner: str = "") -> Rows:
         """Stack the parts from the top. Without a partition, the wing is left empty."""
         spacing = shape.spacing
-        head = shape.phases + shape.offset + int(self.has_row_above_heads)
+        top = shape.phases + shape.offset + (shape.speech_rows if shape.has_margins else 0)
+        brace = range(top, top + (self.tallest_brace if shape.has_feet_apart else 0))
+        head = brace.stop + int(self.has_row_above_heads)
         group_margin = int(self.has_groups and spacing.pitch > spacing.size)
         y = head + 1 + group_margin
         sides = self.sides_of(scene)
@@ -273,9 +288,12 @@ class RowPlanner:
         tears: list[Tear] = []
         for place, side in enumerate(sides):
             if place:
-                y += shape.speech_rows
-                tears.append(Tear(y, sides[place - 1].number, side.number, shape.speech_rows))
-                y += 1
+                is_at_top = shape.has_margins and place == 1
+                first = shape.phases + max(shape.offset - 1, 0) if is_at_top else y
+                speech = range(first, first + shape.speech_rows)
+                y = max(y, speech.stop) + int(shape.has_margins)
+                tears.append(Tear(y, sides[place - 1].number, side.number, speech))
+                y += 1 + int(shape.has_margins)
             for number, lane in enumerate(side.lanes):
                 lanes[lane] = y + number * spacing.pitch + spacing.size // 2
             in_wing = side.wing if len(sides) > 1 else []
@@ -283,9 +301,11 @@ class RowPlanner:
                 if node not in wing_tops or partner in (*side.lanes, *side.wing):
                     wing_tops[node] = y + number * wing.pitch
             y += max(spacing.height_of(len(side.lanes)) + group_margin, wing.height_of(len(in_wing)))
+        has_rule = shape.has_feet_apart and not self.has_groups  # A group's frame says whom a foot is about.
+        wing = wing._replace(tops=wing_tops)
+        rows = Rows(spacing, shape.phases, head, lanes, wing, tuple(tears), range(0), brace, has_rule)
         grid = scene.board.body
-        feet = range(y, y + (feet_height(grid) if isinstance(grid, Grid) else 0))
-        return Rows(spacing, shape.phases, head, lanes, wing._replace(tops=wing_tops), tuple(tears), feet)
+        return rows._replace(feet=range(y, y + (rows.height_of_feet(grid) if isinstance(grid, Grid) else 0)))
 
     def sides_of(self, scene: Scene) -> list[Side]:
         """The sides that are drawn, from the top. There is only one unless a partition separates nodes in sight."""

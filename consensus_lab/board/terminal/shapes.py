@@ -51,8 +51,10 @@ def edge(characters: str, width: int, tone: str, label: str = "") -> Line:
     """The top or the bottom of a box, with a label in its middle."""
     left, line, right = tuple(characters)
     spare = width - 2 - width_of(label)
-    tab = Span(label, tone, filled=line == "▄")  # A plain label would cut a notch into a filled box.
-    return [Span(left + line * (spare // 2), tone), tab, Span(line * (spare - spare // 2) + right, tone)]
+    if label and line == "▄":  # Letters are a whole row high, so the filling must be, too.
+        ground = Span(label, tone, filled=True)
+        return [Span("▐", tone), *centered([ground], width - 2, ground), Span("▌", tone)]
+    return [Span(left + line * (spare // 2), tone), Span(label, tone), Span(line * (spare - spare // 2) + right, tone)]
 
 
 def draw_box(canvas: Canvas, area: Area, look: str, tone: str, content: Line, label: str = "") -> None:
@@ -145,15 +147,20 @@ def gauge(share: float, width: int) -> Line:
     return [Span(bar, tone), Span("·" * (width - len(bar)), "faint")]
 
 
-def dots(tally: Tally, has_names: bool) -> Line:
-    """A dot for each member, such as ``[s1 s4 ○] ○ ○``. The brackets hold as many as are needed."""
-    marks = []
-    for member in tally.counted:
-        marks.append(Span(member, "green", bold=True, filled=True) if has_names else Span("●", "green", bold=True))
-    missing = len(tally.members) - len(tally.counted) - len(tally.against)
-    marks += [Span("○", "grey")] * missing
-    for member in tally.against:
-        marks.append(Span(f"✗{member}" if has_names else "✗", FAILURE, bold=True))
+def names_in(tally: Tally) -> Line:
+    """Who has answered, with a circle for each answer that is still needed, such as ``✓s1 ✓s4 ○ ✗s2``."""
+    silent = len(tally.members) - len(tally.counted) - len(tally.against)
+    marks = [Span(f"✓{member}", "green", bold=True) for member in tally.counted]
+    marks += [Span("○", "grey")] * min(tally.needed - len(tally.counted), silent)
+    marks += [Span(f"✗{member}", FAILURE, bold=True) for member in tally.against]
+    return [span for mark in marks for span in (Span(" "), mark)][1:]
+
+
+def dots(tally: Tally) -> Line:
+    """A dot for each member, such as ``[●●○]○○``. The brackets hold as many as are needed."""
+    marks = [Span("●", "green", bold=True)] * len(tally.counted)
+    marks += [Span("○", "grey")] * (len(tally.members) - len(tally.counted) - len(tally.against))
+    marks += [Span("✗", FAILURE, bold=True)] * len(tally.against)
 
     needed = min(tally.needed, len(marks))
     bracket_tone = "green" if tally.reached else "ink"
@@ -162,8 +169,6 @@ def dots(tally: Tally, has_names: bool) -> Line:
         line.append(mark)
         if count == needed:
             line.append(Span("]", bracket_tone, bold=True))
-        if has_names and count < len(marks):
-            line.append(Span(" "))
     return line
 
 

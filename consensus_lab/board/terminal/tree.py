@@ -237,6 +237,8 @@ def _mark_changes(canvas: Canvas, boxes: dict[Path, Area], before: object, tree:
         else:
             continue
         rows = sorted(range(box.top, box.bottom), key=lambda y: abs(y - box.middle))
+        if any(watch.fires and watch.path == path for watch in tree.watches):
+            rows.sort()  # Behind "notifies c2", the mark would seem to be about c2.
         for y in rows:
             end_of_words = max(x for x in range(canvas.width) if not canvas.is_unused(x, y)) + 1
             if canvas.write_if_unused(end_of_words + 1, y, mark):

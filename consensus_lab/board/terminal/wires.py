@@ -18,7 +18,7 @@ from consensus_lab.board.terminal.canvas import Area, Canvas
 from consensus_lab.board.terminal.rows import Tear
 from consensus_lab.board.terminal.shapes import Label, labeled
 from consensus_lab.board.text import width_of
-from consensus_lab.kernel import Address
+from consensus_lab.kernel import CLIENT, Address
 from consensus_lab.language.sentences import translated
 
 Cell = tuple[int, int]
@@ -29,6 +29,8 @@ AROUND_TOKEN = 5
 MOST_FANS = 4
 """With more trunks than these, nobody can follow the lines."""
 LONGEST_STUB = 26
+LEANINGS = ((-1, -1), (1, 1), (1, -1), (-1, 1))
+"""Other rows in which a line may touch its leaf and its hub: 1 is toward its other end, and -1 away from it."""
 
 
 class Seat(NamedTuple):
@@ -96,6 +98,13 @@ class Wire(NamedTuple):
     name: str = ""  # of the other end of a stub
     name_at: Cell = (0, 0)
 
+    @property
+    def token_cells(self) -> list[Cell]:
+        if self.token_at is None:
+            return []
+        x, y = self.token_at
+        return [(x + step, y) for step in range(width_of(self.token))]
+
 
 def token_text(arrow: Arrow) -> str:
     """A token has square brackets if it is something that is stored, such as an entry, and round ones otherwise."""
@@ -150,6 +159,8 @@ class Router:
         self.nets: list[list[Wire]] = []  # the wires that are joined to each other, for each fan and each stub
         self._fans: dict[int, tuple[Fan, int]] = {}  # each fan and the column of its trunk, by its place in `nets`
         self._used: dict[Cell, str] = {}  # "─" or "│" where a line may be crossed, and "" where it may not
+        self._near_tokens: set[Cell] = set()  # the cells directly above and below the tokens
+        self.clashes = 0  # how often the nets cross or touch each other
 
     # -- which cells are free ------------------------------------------------------------------------------------------
 
@@ -164,7 +175,19 @@ class Router:
     def _port_rows(self, seat: Seat) -> list[int]:
         return [y for y in seat.port_rows if all(y != tear.y for tear in self.stage.tears)]
 
+    def _clashes_of(self, wires: Sequence[Wire]) -> int:
+        """The crossings of these wires with earlier ones, which count twice, and the tokens that would touch others."""
+        crossings = {cell for wire in wires for cell in wire.path} & self._used.keys()
+        return 2 * len(crossings) + sum(not self._near_tokens.isdisjoint(wire.token_cells) for wire in wires)
+
+    @property
+    def flaws(self) -> tuple[int, int]:
+        """The cells that the tokens have lost, and the clashes. Of two routers, the one with less is better."""
+        return sum(map(_lost_cells, self.nets)), self.clashes
+
     def add(self, wires: list[Wire]) -> None:
+        self.clashes += self._clashes_of(wires)
+        self._near_tokens |= {(x, y + step) for wire in wires for x, y in wire.token_cells for step in (-1, 1)}
         self.nets.append(wires)
         shapes: dict[Cell, str] = {}
         for wire in wires:
@@ -183,21 +206,32 @@ class Router:
 
     # -- fans ----------------------------------------------------------------------------------------------------------
 
-    def route_fan(self, fan: Fan, is_alone: bool) -> bool:
-        """Lay a fan along the first trunk that shows all tokens whole, or else along the one that shows the most."""
+    def route_fan(self, fan: Fan, is_alone: bool, keeps_left: bool = False) -> bool:
+        """Lay a fan where it shows the most of its tokens, and then where it clashes the least with other lines."""
         best: list[Wire] = []
-        for x in self._trunks(fan):
-            wires = self._wires(fan, x, is_alone)
-            if all(arrow.is_faint for arrow in fan.arrows) and not self._is_clean(wires):
+        least = (0, 0)
+        for x, leaning in self._ways(fan, keeps_left):
+            wires = self._wires(fan, x, is_alone, leaning)
+            if not wires or (all(arrow.is_faint for arrow in fan.arrows) and not self._is_clean(wires)):
                 continue
-            if wires and (not best or _token_room(wires) > _token_room(best)):
-                best = wires
+            flaws = (_lost_cells(wires), self._clashes_of(wires))
+            if not best or flaws < least:
+                best, least = wires, flaws
                 self._fans[len(self.nets)] = (fan, x)
-            if wires and all(wire.token == token_text(wire.arrow) for wire in wires):
+            if not any(flaws):
                 break
         if best:
             self.add(best)
         return bool(best)
+
+    def _ways(self, fan: Fan, keeps_left: bool) -> Iterator[tuple[int, tuple[int, int]]]:
+        """The trunks and the leanings to try. To save time, a line leans only with the most promising trunks."""
+        trunks = sorted(self._trunks(fan)) if keeps_left else list(self._trunks(fan))
+        yield from ((x, (0, 0)) for x in trunks)
+        is_worth_it = len(self.nets) == 1 or not all(arrow.is_faint for arrow in fan.arrows)
+        if self.nets and trunks and is_worth_it:
+            promising = {trunks[0], min(trunks), *(x + step for _, x in self._fans.values() for step in (-2, 2))}
+            yield from product((x for x in trunks if x in promising), LEANINGS)
 
     def join_fan(self, fan: Fan) -> bool:
         """Add messages to the trunk that has the same hub and direction, such as a late answer to the other answers."""
@@ -218,14 +252,14 @@ class Router:
             if wires and without._is_clean(wires):
                 without.add(wires)
                 self.nets[place], self._fans[place], self._used = wires, (joined, x), without._used
+                self._near_tokens = without._near_tokens
                 return True
         return False
 
     def _is_clean(self, wires: Sequence[Wire]) -> bool:
-        """Whether these wires have room for their tokens, and cross nothing. Two lone lines may cross, though."""
+        """Whether these wires have room for their tokens, and neither cross nor touch others."""
         has_words = all(wire.token or not token_text(wire.arrow) for wire in wires)
-        are_lone_lines = len(wires) + sum(map(len, self.nets)) <= 2
-        return has_words and (are_lone_lines or all(self.is_free(wire.path) for wire in wires))
+        return has_words and not self._clashes_of(wires)
 
     def _trunks(self, fan: Fan) -> Iterator[int]:
         """The columns in which a fan's trunk could stand, the best first."""
@@ -245,7 +279,7 @@ class Router:
         trunks = {x for (x, _), shape in self._used.items() if shape == "│"}
         yield from sorted(columns, key=lambda x: (x - 1 in trunks or x + 1 in trunks, abs(x - ideal)))
 
-    def _branch(self, seat: Seat, x: int, preferred_row: int | None = None) -> list[Cell]:
+    def _branch(self, seat: Seat, x: int, preferred_row: int) -> list[Cell]:
         """The cells from a box to the trunk at x. Empty if all ways are blocked."""
         if (x <= seat.port) if seat.is_in_wing else (x >= seat.port):
             return []
@@ -255,18 +289,22 @@ class Router:
                 return cells
         return []
 
-    def _wires(self, fan: Fan, x: int, is_alone: bool) -> list[Wire]:
+    def _wires(self, fan: Fan, x: int, is_alone: bool, leaning: tuple[int, int] = (0, 0)) -> list[Wire]:
         """The wires of a fan with its trunk at x. Empty if one of them finds no way."""
-        wires = []
+        wires: list[Wire] = []
+        lead: list[Cell] = []
         for arrow in fan.arrows:
             leaf = self.stage.seats[fan.leaf_of(arrow)]
+            hub_row = self.stage.seats[fan.hub].box.middle if fan.tear is None else fan.tear
+            toward_hub = 1 if hub_row > leaf.box.middle else -1
+            branch = self._branch(leaf, x, leaf.box.middle + leaning[0] * toward_hub)
             if fan.tear is not None:
-                branch, lead = self._branch(leaf, x), [(x, fan.tear)]
-            else:
-                branch = self._branch(leaf, x)
+                lead = [(x, fan.tear)]
+            elif not wires:  # All wires share the lead of the first.
                 # A single message goes straight across if it can.
-                straight = branch[0][1] if branch and len(fan.arrows) == 1 else None
-                lead = self._branch(self.stage.seats[fan.hub], x, straight)
+                is_straight = branch and len(fan.arrows) == 1 and abs(branch[0][1] - hub_row) <= 1
+                row = branch[0][1] if is_straight else hub_row - leaning[1] * toward_hub
+                lead = self._branch(self.stage.seats[fan.hub], x, row)
             if not branch or not lead:
                 return []
             trunk = [(x, y) for y in _between(lead[-1][1], branch[-1][1])]
@@ -290,18 +328,18 @@ class Router:
             stretches.append(branch[:-1])  # a long token may touch its sender
         if len(fan.arrows) == 1:
             stretches.append(lead[1:-1] if fan.is_inbound or self.stage.is_above_box(lead[0]) else lead[:-1])
-        for text, stretch in product(_token_texts(arrow), stretches):
-            at = self._place_on(stretch, text)
+        for text, may_touch, stretch in product(_token_texts(arrow), (False, True), stretches):
+            at = self._place_on(stretch, text, may_touch)
             if at is not None:
                 return text, at
         return token_text(arrow), None
 
-    def _place_on(self, stretch: Sequence[Cell], token: str) -> Cell | None:
+    def _place_on(self, stretch: Sequence[Cell], token: str, may_touch: bool) -> Cell | None:
         """The first cell of a token on a stretch of a line, near to its start. None if it has no room there."""
         width = max(width_of(token), 1)
         for start in (*range(1, len(stretch) - width + 1), 0):
             cells = stretch[start : start + width]
-            if len(cells) == width and self.is_free(cells):
+            if len(cells) == width and (may_touch or self._near_tokens.isdisjoint(cells)) and self.is_free(cells):
                 return min(cells)
         return None
 
@@ -316,16 +354,40 @@ class Router:
         have_equal_tokens = len({token_text(each) for each in arrows}) == 1
         texts = _token_texts(arrow) if have_equal_tokens else [""]
         for text in texts[:1] if arrow.is_faint else texts:
+            wires = []
             for cells, name_at in self._stubs(seat, others[0], name, text):
                 path = cells[::-1] if is_inbound else cells
-                token_at = self._place_on(path[-2:0:-1], text)
+                stretch = path[-2:0:-1]
+                token_at = self._place_on(stretch, text, False) or self._place_on(stretch, text, may_touch=True)
                 if token_at is not None:
-                    self.add([Wire(arrow, path, text, token_at, name, name_at)])
-                    return True
+                    wires.append(Wire(arrow, path, text, token_at, name, name_at))
+                    # The lines to a host lie side by side, and all must reach it.
+                    if not name or not self._clashes_of(wires[-1:]):
+                        self.add(wires[-1:])
+                        return True
+            if wires and not arrow.is_faint:
+                self.add([min(wires, key=lambda wire: self._clashes_of([wire]))])
+                return True
         return False
+
+    def _stubs_above(self, seat: Seat, name: str, token: str) -> Iterator[tuple[list[Cell], Cell]]:
+        """Stubs from the top of a box in the wing. In the gutter, the name would seem to belong to a lane's node."""
+        y = seat.box.top - 1
+        start = seat.port_in(y)
+        left = min(start - width_of(token) - 3, seat.box.left - 1)
+        right = start + width_of(token) + 3
+        if any(abs(tear.y - y) <= 1 for tear in self.stage.tears):
+            return
+        for end, name_left in ((left, left - 1 - width_of(name)), (right, right + 2)):
+            cells = [(x, y) for x in _between(start, end)]
+            around_name = range(name_left - 1, name_left + width_of(name) + 1)
+            if around_name.stop <= self.stage.gutter.stop and self.is_free([*cells, *product(around_name, [y])]):
+                yield cells, (name_left, y)
 
     def _stubs(self, seat: Seat, other: Address, name: str, token: str) -> Iterator[tuple[list[Cell], Cell]]:
         """The free places for a stub, the best first: its cells from the box on, and the first cell of its name."""
+        if seat.is_in_wing and other == CLIENT and other not in self.stage.seats:
+            yield from self._stubs_above(seat, name, token)
         gutter = self.stage.gutter
         room = gutter.stop - seat.port if seat.is_in_wing else seat.port + 1 - gutter.start
         lengths = list(range(width_of(token) + 3, min(room, LONGEST_STUB) + 1))
@@ -356,5 +418,5 @@ class Router:
         return not name or (is_in_gutter and self.is_free((x, y) for x in columns))
 
 
-def _token_room(wires: Sequence[Wire]) -> int:
-    return sum(width_of(wire.token) for wire in wires)
+def _lost_cells(wires: Sequence[Wire]) -> int:
+    return sum(width_of(token_text(wire.arrow)) - width_of(wire.token) for wire in wires)
