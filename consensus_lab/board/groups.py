@@ -12,6 +12,7 @@ from itertools import permutations, product
 
 from consensus_lab.board.slide import Arrow, Card, Scene
 from consensus_lab.kernel import Address, Cast
+from consensus_lab.kernel.failure import leads
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.events import is_heartbeat
 from consensus_lab.narrator.stuck import largest_side_of, split_of
@@ -58,6 +59,8 @@ def with_events_in_groups(scene: Scene, before: World, after: World, steps: Sequ
 def _fault_among(servers: Sequence[Address], before: World, after: World) -> str:
     changed = [server for server in servers if before.machines[server].up != after.machines[server].up]
     crashed = [server for server in changed if before.machines[server].up]
+    if len(crashed) == 1 and len(servers) > 1 and leads(before.processes[crashed[0]]):
+        return tr("leader died")
     if crashed:
         return tr("{who} crashed", who=" ".join(crashed))
     return tr("{who} restarted", who=" ".join(changed)) if changed else ""

@@ -22,7 +22,7 @@ def red_words(scene):
         ("raft/figure-8", 11, {"s5: B (lacks A)"}),
         ("raft/stale-leader", 3, {"s1: stale value A", "s1: lacks B"}),
         ("copies/partition-available", 3, {"right: stale read"}),
-        ("copies/two-writers", 5, {"left: lost write"}),
+        ("copies/two-writers", 6, {"left: red is lost"}),
         ("clocks/on-arrival", 4, {"r1: 300", "r2: 300", "r3: 250"}),
         ("transactions/read-uncommitted", 5, {"t2: 70+50"}),
         ("transactions/read-committed", 8, {"t2: 70"}),

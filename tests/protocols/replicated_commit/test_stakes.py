@@ -10,7 +10,7 @@ from consensus_lab.scenarios.scenario import load_scenario
     ("story", "expected"),
     [
         ("commits", set()),
-        ("votes-too-soon", {("p1", "no record of its vote")}),
+        ("votes-too-soon", {("p1", "forgot vote")}),
         ("timeout-beside-log", {("coordinator", "copies disagree")}),
     ],
 )
@@ -19,3 +19,9 @@ def test_a_group_shows_what_is_at_stake(story, expected):
     cards = [card for at in range(deck.last + 1) for card in deck.scene(at).cards]
     stakes = {(card.name, fact.text) for card in cards for fact in card.standing.facts if fact.look == "dashed"}
     assert stakes == expected
+
+
+def test_a_balance_says_what_a_commit_has_yet_to_change():
+    deck = deck_of(load_scenario("replicated-commit/commits").perform())
+    facts = [[fact.text for fact in deck.scene(at).board.standings["p1"].facts] for at in (4, 6, 7)]
+    assert facts == [[], ["-30 pending"], []]

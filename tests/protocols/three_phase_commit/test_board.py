@@ -47,7 +47,7 @@ def test_a_coordinator_explains_a_decision_without_all_confirmations():
 @pytest.mark.parametrize(("story", "is_stuck"), [("quorum-blocks", True), ("quorum-partition", False)])
 def test_a_backup_says_so_if_its_reports_allow_neither_outcome(story, is_stuck):
     facts = [fact.text for scene in scenes(story) for card in scene.cards for fact in card.standing.facts]
-    assert ("too few agree" in facts) == is_stuck
+    assert ("can't decide" in facts) == is_stuck
 
 
 def test_the_strip_goes_through_the_three_phases_in_order():
@@ -57,7 +57,30 @@ def test_the_strip_goes_through_the_three_phases_in_order():
 
 
 def test_a_backup_keeps_the_name_of_its_bank():
-    assert scenes("backup-crashes")[8].board.badges["p1"].text == "Ann's bank, backup"
+    board = scenes("backup-crashes")[8].board
+    assert board.badges["p1"].text == "now backup"
+    assert [fact.text for fact in board.standings["p1"].facts] == ["Ann's bank"]
+
+
+@pytest.mark.parametrize(
+    ("story", "backups"),
+    [
+        ("backup-finishes", {"p1"}),
+        ("backup-commits-at-once", {"p1", "p3"}),
+        ("counts-reports", {"p2"}),
+        ("crash-while-telling", set()),
+        ("decides-after-a-restart", set()),
+    ],
+)
+def test_only_a_node_that_has_decided_as_a_backup_stays_marked(story, backups):
+    cards = scenes(story)[-1].cards
+    marked = {card.name for card in cards for chip in (card.badge, *card.standing.facts) if chip.text == "was backup"}
+    assert marked == backups
+
+
+def test_a_restarted_coordinator_does_not_claim_the_decision():
+    (fact,) = scenes("all-crash")[-1].board.standings["coordinator"].facts
+    assert (fact.label, fact.text) == ("knows:", "abort")
 
 
 def test_no_count_distracts_from_a_backups_proposal():

@@ -11,6 +11,7 @@ from itertools import combinations
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.facts import Names
 from consensus_lab.presentation.picture import (
     Board,
     Chip,
@@ -60,7 +61,9 @@ def logs(view: View) -> Board:
         commands = {log[position - 1] for log in long_logs}
         foot = Chip(tr("differ"), "red") if len(commands) > 1 else Chip()
         columns[position] = Column(Chip(str(position), "grey"), foot)
-    grid = Grid(tuple(replicas), columns, cells, title=tr("order"))
+    is_ordered = all(type(each) is OrderedReplica for each in replicas.values())
+    title = tr("order: by time, then name") if is_ordered else tr("order")
+    grid = Grid(tuple(replicas), columns, cells, title=title)
     badges = {me: _badge(view, me) for me in replicas}
     thought = _reason_to_run(view)
     return Board(
@@ -73,11 +76,13 @@ def _reason_to_run(view: View) -> Thought | None:
     if not view.decisions:
         return None
     first = view.chronicle[0].node
-    if type(view.cast.processes[first]) is not OrderedReplica:
+    replica = view.processes.get(first)
+    if type(replica) is not OrderedReplica or not replica.log:
         return None
-    return Thought(
-        first, tr("All have told me their time, so nothing earlier can come.")
-    )
+    time = replica.log[0].time
+    commands = Names(sign_of(each.command) for each in replica.log if each.time == time)
+    sentence = "All clocks have reached {time}, so I can run {commands}."
+    return Thought(first, tr(sentence, time=time, commands=commands))
 
 
 def _balance(view: View, me: Address) -> Iterator[Chip]:
@@ -110,7 +115,7 @@ def _entry(view: View, stamped: Stamped, *, is_waiting: bool) -> Chip:
     if is_waiting:
         chip = _chip(view, tr("{command} waits", command=command), stamped, "hollow")
     else:
-        chip = _chip(view, command, stamped, "solid")
+        chip = _chip(view, tr("ran {command}", command=command), stamped, "solid")
     stamp = tr("{origin}, time {time}", time=stamped.time, origin=stamped.origin)
     return chip._replace(label=stamp, label_topic="stamp")
 

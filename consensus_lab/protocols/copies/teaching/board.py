@@ -9,6 +9,7 @@ from collections.abc import Iterator
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.facts import Arrival
 from consensus_lab.presentation.picture import (
     Board,
     Chip,
@@ -77,7 +78,7 @@ def board(view: View) -> Board:
 
 
 def _version_chip(version: m.Version) -> Chip:
-    text = tr("no. {number}, {node}", number=version.number, node=version.node)
+    text = tr("{number}, by {node}", number=version.number, node=version.node)
     return Chip(text, "grey")
 
 
@@ -94,9 +95,9 @@ def _harms(view: View, copy: Copy) -> Iterator[Chip]:
             is_stale = any(answer.version.order < saved.order for saved in confirmed)
     match last_answer:
         case m.Found(version) if is_stale and version == copy.version:
-            yield Chip(tr("stale read"), "red", "dashed")
+            yield Chip(tr("stale read"), "red", "dashed", topic="stale")
         case m.Written(version) if _is_lost(version, copy):
-            yield Chip(tr("lost write"), "red", "dashed")
+            yield Chip(tr("{value} is lost", value=version.value), "red", "dashed")
 
 
 def _is_lost(written: m.Version, copy: Copy) -> bool:
@@ -113,7 +114,9 @@ def _reason_for_loss(view: View) -> Thought | None:
         old, new = answer.version, copy.version
         if _is_lost(old, copy) and old.order < new.order:
             text = tr(
-                "I replace {old} with {new}, which wins the tie.",
+                "Both are version {number}, and {node} wins ties: {new} beats {old}.",
+                number=new.number,
+                node=new.node,
                 old=old.value,
                 new=new.value,
             )
@@ -176,6 +179,18 @@ def _badge(copy: Copy) -> Chip:
     if isinstance(copy, ConsistentCopy) and (copy.writing or copy.reading):
         return Chip(tr("waits for {other}", other=copy.other), "amber")
     return Chip(tr("copy"), "grey")
+
+
+def reaction(step: Arrival) -> str | None:
+    """Explain why a copy sends its value once more."""
+    if not isinstance(step.message, m.OtherOverdue):
+        return None
+    for send in step.sends(m.Put):
+        version = send.message.version
+        if not is_empty(version):
+            sentence = "The other copy has not confirmed {value}, so I send it again."
+            return tr(sentence, value=version.value)
+    return None
 
 
 WORDING = captions.WORDING

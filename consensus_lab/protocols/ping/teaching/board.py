@@ -31,6 +31,7 @@ from consensus_lab.protocols.ping.messages import (
 from consensus_lab.protocols.ping.server import Server
 from consensus_lab.protocols.ping.teaching.words import captions
 from consensus_lab.protocols.ping.teaching.words.captions import belief_chip
+from consensus_lab.protocols.ping.teaching.words.messages import abandoned_request
 
 TIMER = "~"
 """The key of the column with the caller's timer. It sorts behind the seats."""
@@ -65,9 +66,12 @@ def board(view: View) -> Board:
     if standings[SERVER].facts:
         badges[SERVER] = Chip()  # leaves room for an event, such as the restart
     doubt = _doubt_of_caller(view)
+    reworded = {}
     if doubt and not caller.waiting_for:
         standings["caller"] = Standing(facts=(Chip(tr("gave up"), "amber"),))
-    return Board(badges, grid, standings=standings, thought=doubt)
+        if len(seats_of_caller) == 1:  # so every request in flight is for that seat
+            reworded["caller", "Request"] = abandoned_request(min(seats_of_caller))
+    return Board(badges, grid, standings=standings, thought=doubt, reworded=reworded)
 
 
 def _forgotten_bookings(view: View, server: Server) -> tuple[Chip, ...]:
@@ -75,7 +79,7 @@ def _forgotten_bookings(view: View, server: Server) -> tuple[Chip, ...]:
     if SERVER not in view.processes:
         return ()
     return tuple(
-        Chip(tr("bug: thinks {seat} is free", seat=seat), "red", "dashed")
+        Chip(tr("bug: thinks {seat} is free", seat=seat), "red", "dashed", topic="bug")
         for seat in sorted(server.seats)
         if seat not in server.booked and Booked(seat) in view.journal(SERVER)
     )

@@ -26,6 +26,7 @@ from consensus_lab.protocols.replicated_commit.manager import TransactionManager
 from consensus_lab.protocols.replicated_commit.messages import (
     BETWEEN_GROUPS,
     COORDINATOR,
+    OPENING_BALANCE,
     SHARDS,
     Audit,
     Balance,
@@ -50,6 +51,10 @@ __all__ = ["WORDING", "board", "phase"]
 
 FORGOTTEN = "forgotten"
 """The topic of a committed transaction for which a shard has never locked."""
+OPENING = "opening"
+"""The topic of the balance with which an account began."""
+SERVERS = "servers"
+"""The topic of the boxes of all servers."""
 LOCKS = "locks"
 """The topic of the word "locked" beside a shard, for stories that hide its servers.
 
@@ -73,8 +78,8 @@ def board(view: View) -> Board:
         for place, server in enumerate(servers):
             chip = _server_chip(view, group, server)
             cells[group, place] = chip._replace(topic=topic)
-    columns = {place: Column() for place in range(size)}
-    title = tr("its servers; ★ leads") if size > 1 else ""
+    columns = {place: Column(topic=SERVERS) for place in range(size)}
+    title = tr("the group's {count} servers", count=size) if size > 1 else ""
     grid = Grid(tuple(groups), columns, cells, title=title)
 
     badges = {COORDINATOR: _leadership_chip(view)}
@@ -83,10 +88,7 @@ def board(view: View) -> Board:
     standings = {group: Standing(facts=_facts_of(view, group)) for group in groups}
     for client in view.cast.clients:
         badges[client] = _client_chip(view, client)
-    legend = (
-        Chip(tr("★ leads its group")),
-        Chip(tr("down, or not yet in the log"), "amber", "dashed"),
-    )
+    legend = (Chip(tr("★ leads its group")),)
     # These wait in flight while another round is shown, and would distract from it.
     lingering = frozenset({"Reply", "Commit", "Ack"})
     if any(server not in view.processes for server in groups[COORDINATOR]):
@@ -96,8 +98,10 @@ def board(view: View) -> Board:
         grid,
         legend=legend,
         standings=standings,
-        thought=_reason_for_commit(view) or _reason_for_waiting(view),
-        details=frozenset({"names", FORGOTTEN, LOCKS}),
+        thought=_reason_for_commit(view)
+        or _reason_for_waiting(view)
+        or _news_of_election(view),
+        details=frozenset({"names", FORGOTTEN, LOCKS, OPENING}),
         lingering=lingering,
     )
 
@@ -130,14 +134,33 @@ def _reason_for_waiting(view: View) -> Thought | None:
     return Thought(COORDINATOR, tr(sentence, server=server))
 
 
+def _news_of_election(view: View) -> Thought | None:
+    """Announce the first leader, or one with an empty log. Elections have no arrows."""
+    for group, servers in view.cast.groups.items():
+        replicas = replicas_of(view, group)
+        leaders = leaders_of(view, group)
+        if len(leaders) != 1 or len(servers) == 1:
+            continue
+        (leader,) = leaders
+        machine = replicas[leader].machine
+        if isinstance(machine, TransactionManager) and not machine.begun:
+            sentence = "Our group has elected {server} as its leader (★)."
+            return Thought(group, tr(sentence, server=leader))
+        has_lost_server = len(replicas) < len(servers)
+        if isinstance(machine, Shard) and has_lost_server and not machine.participants:
+            sentence = "{server} leads us now, and it has no record of any vote."
+            return Thought(group, tr(sentence, server=leader), topic=FORGOTTEN)
+    return None
+
+
 def _leadership_chip(view: View) -> Chip:
-    """Say who tries to lead the coordinator. A leader has a star instead."""
-    if leaders_of(view, COORDINATOR):
+    """Say who leads the coordinator, which also explains the star."""
+    leaders = leaders_of(view, COORDINATOR)
+    if not leaders:
+        return Chip(tr("no leader"), "amber")
+    if len(leaders) > 1 or len(view.cast.groups[COORDINATOR]) == 1:
         return Chip()
-    for server, replica in replicas_of(view, COORDINATOR).items():
-        if is_candidate(replica):
-            return Chip(tr("{server} tries to lead", server=server), "amber")
-    return Chip(tr("no leader"), "amber")
+    return Chip(tr("led by {server}", server=leaders[0]))
 
 
 def _facts_of(view: View, group: str) -> tuple[Chip, ...]:
@@ -158,16 +181,15 @@ def _facts_of(view: View, group: str) -> tuple[Chip, ...]:
     committed = {event.tx for _, event in view.decisions if isinstance(event, Commit)}
     unknown = committed - decided - replica.machine.participants.keys()
     if unknown and leaders_of(view, group):
-        return (
-            Chip(
-                tr("no record of its vote"),
-                "red",
-                "dashed",
-                topic=FORGOTTEN,
-            ),
-        )
-    if replica.machine.lock is not None:
+        return (Chip(tr("forgot vote"), "red", "dashed", topic=FORGOTTEN),)
+    lock = replica.machine.lock
+    if lock is not None and lock.change and lock.tx in committed:
+        return (Chip(tr("{change} pending", change=f"{lock.change:+}"), "amber"),)
+    if lock is not None:
         return (Chip(tr("locked"), "amber", topic=LOCKS),)
+    if replica.machine.balance != OPENING_BALANCE:
+        text = tr("was {balance}", balance=OPENING_BALANCE)
+        return (Chip(text, "grey", topic=OPENING),)
     return ()
 
 
@@ -205,7 +227,7 @@ def _server_chip(view: View, group: str, server: Address) -> Chip:
         chip = _manager_chip(view, replica, replica.machine)
     else:
         assert isinstance(replica.machine, Shard)
-        chip = _shard_chip(replica, replica.machine)
+        chip = _shard_chip(view, replica, replica.machine)
     is_leader = server in leaders_of(view, group)
     name = f"★ {server}" if is_leader else server
     return chip._replace(label=f"{name} {chip.label}".rstrip())
@@ -224,26 +246,39 @@ def _manager_chip(view: View, replica: Replica, manager: TransactionManager) -> 
     if attempt.coordinator.verdict is not None:
         return _outcome_chip(attempt.coordinator.verdict)
 
+    voters = set(attempt.coordinator.votes)
     for entry in replica.heard:
-        is_vote = isinstance(entry.content, Locked) and entry.content.tx == tx
-        if is_vote and entry.sender not in attempt.coordinator.votes:
-            return _about(tx, Chip(tr("undecided"), "amber", "dashed"))
+        if isinstance(entry.content, Locked) and entry.content.tx == tx:
+            voters.add(entry.sender)
+    if voters:
+        text = tr("got {count} yes", count=len(voters))
+        is_logged = voters == attempt.coordinator.votes
+        return _about(tx, Chip(text, "amber", "hollow" if is_logged else "dashed"))
     return _about(tx, Chip(tr("waits"), "ink", "hollow"))
 
 
-def _shard_chip(replica: Replica, shard: Shard) -> Chip:
+def _shard_chip(view: View, replica: Replica, shard: Shard) -> Chip:
     """Who holds a shard's lock, or else what became of the latest transaction."""
     if shard.lock is not None:
         return _about(shard.lock.tx, Chip(tr("locked"), "amber", "hollow"))
     for entry in replica.heard:
         if isinstance(entry.content, Lock) and shard.is_new(entry.content.tx):
-            return _about(entry.content.tx, Chip(tr("asked"), "amber", "dashed"))
+            return _about(entry.content.tx, Chip(tr("unlogged"), "amber", "dashed"))
     latest = max(shard.participants, key=number_of, default="")
     if latest and shard.participants[latest].state is State.COMMIT:
         return _outcome_chip(Commit(latest))
     if latest and shard.participants[latest].state is State.ABORT:
         return _outcome_chip(Abort(latest))
-    return Chip(tr("free"), "grey", "hollow")
+    is_left_out = not latest and _has_any_shard_voted(view)
+    return Chip(tr("unaware") if is_left_out else tr("idle"), "grey", "hollow")
+
+
+def _has_any_shard_voted(view: View) -> bool:
+    for group in SHARDS.values():
+        for replica in replicas_of(view, group).values():
+            if isinstance(replica.machine, Shard) and replica.machine.participants:
+                return True
+    return False
 
 
 def _outcome_chip(verdict: Commit | Abort) -> Chip:

@@ -7,6 +7,7 @@ participant would do if it were left alone.
 from __future__ import annotations
 
 from collections.abc import Set
+from inspect import isfunction
 from itertools import chain
 
 from consensus_lab.kernel import Address, Decision, View
@@ -36,12 +37,19 @@ from consensus_lab.protocols.three_phase_commit.quorum import (
     QuorumParticipant,
 )
 from consensus_lab.protocols.three_phase_commit.teaching.words.captions import WORDING
+from consensus_lab.protocols.three_phase_commit.teaching.words.messages import (
+    precommit_of_backup,
+)
 from consensus_lab.protocols.three_phase_commit.termination import (
     TerminatingParticipant,
 )
 from consensus_lab.protocols.three_phase_commit.variants import LateLockParticipant
 from consensus_lab.protocols.two_phase_commit.teaching import board as two_phase
-from consensus_lab.protocols.two_phase_commit.teaching.coordinators import tally_of_all
+from consensus_lab.protocols.two_phase_commit.teaching.coordinators import (
+    COUNTS,
+    tally_of_all,
+    word_for,
+)
 from consensus_lab.protocols.two_phase_commit.teaching.lanes import DATA, OUTCOME
 from consensus_lab.protocols.two_phase_commit.teaching.split import at_stake, split_in
 
@@ -49,8 +57,10 @@ __all__ = ["ALONE", "WORDING", "board", "phase", "plain_witness", "reaction"]
 
 ALONE = "alone"
 """The topic of what a participant would do if it heard nothing more."""
-COUNTS = "counts"
-"""The topic of a tally that has no reply yet, or that a backup has overtaken."""
+RECORD = "record"
+"""The topic of the PreCommit on a crashed coordinator's disk."""
+STUCK = "stuck"
+"""The topic of a backup whose reports allow neither outcome."""
 
 # The names of the messages that each tally is about.
 _CONFIRMING = frozenset({"PreCommit", "PreAck", "PreAbort", "PreAbortAck"})
@@ -60,6 +70,8 @@ _LINGERING = frozenset({"PreAck", "Election", "StateRequest"})
 
 # A subclass may have other rules, so the board predicts and explains only these.
 _DECIDE_ALONE = (Participant, LateLockParticipant)
+# Only a backup runs these methods.
+_METHODS_OF_BACKUP = frozenset({"terminate", "propose"})
 
 
 def board(view: View) -> Board:
@@ -88,28 +100,58 @@ def board(view: View) -> Board:
             cells[node, DATA] = not_on_disk(chip) if is_pending else chip
         elif participant.state is m.State.READY and yes_record is m.Promised:
             # In the variant that writes this record, only PreCommit takes the lock.
-            cells[node, DATA] = Chip(tr("not locked"), "amber")
+            cells[node, DATA] = Chip(tr("no lock"), "amber")
 
-    badges = dict(basic_board.badges)
-    standings = dict(basic_board.standings)
-    for node, process in view.processes.items():
-        if isinstance(process, Participant):
-            badges[node] = _with_role(badges[node], process)
-            standings.setdefault(node, _standing_of(process))
-        elif isinstance(process, Coordinator) and _counts_preacks(process):
-            count = _tally_of_preacks(view, process)
-            standings[node] = standings[node]._replace(tally=count)
-    return basic_board._replace(
-        badges=badges,
+    reworded = {(node, "PreCommit"): precommit_of_backup() for node in participants}
+    return _with_roles(view, basic_board)._replace(
         body=_with_status_head(view, grid._replace(cells=cells)),
-        standings=standings,
         phases=_phases(view),
-        thought=_reason_for_deciding(view)
+        thought=_news_after_restart(view)
+        or _reason_for_deciding(view)
         or _reason_for_proceeding(view)
         or _reason_for_proposing(view)
+        or _reason_for_giving_up(view)
         or basic_board.thought,
+        details=basic_board.details - {COUNTS},
         lingering=basic_board.lingering | _LINGERING,
+        reworded={**basic_board.reworded, **reworded},
     )
+
+
+def _with_roles(view: View, basic_board: Board) -> Board:
+    """Add the words beside each node that two-phase commit does not have."""
+    badges = dict(basic_board.badges)
+    standings = dict(basic_board.standings)
+    for node, process in remembered(view).items():
+        if isinstance(process, Coordinator):
+            standings[node] = _standing_of_coordinator(view, node, standings[node])
+        elif isinstance(process, Participant):
+            role = _role_of(view, node, process)
+            if node in view.processes:
+                standings.setdefault(node, _standing_of(process))
+            if role and node in view.processes:
+                standing = standings[node]
+                bank = badges[node]._replace(tone="grey")
+                standings[node] = standing._replace(facts=(*standing.facts, bank))
+                badges[node] = Chip(role)
+            elif role:
+                standings[node] = Standing(facts=(Chip(role),))
+    return basic_board._replace(badges=badges, standings=standings)
+
+
+def _standing_of_coordinator(view: View, node: Address, basic: Standing) -> Standing:
+    coordinator = view.processes.get(node)
+    if not isinstance(coordinator, Coordinator):  # It is down.
+        if remembered(view)[node].state is not m.State.PRECOMMIT:
+            return basic
+        record = Chip(tr("precommit"), "teal", label=tr("disk:"), topic=RECORD)
+        return basic._replace(facts=(record, *basic.facts))
+    if _counts_preacks(coordinator):
+        return basic._replace(tally=_tally_of_preacks(view, coordinator))
+    if _news_after_restart(view):
+        decision, *others = basic.facts
+        return basic._replace(facts=(decision._replace(label=tr("knows:")), *others))
+    return basic
 
 
 def _with_status_head(view: View, grid: Grid) -> Grid:
@@ -126,14 +168,40 @@ def _part_of(participant: Participant) -> m.Part:
     return m.Part.BACKUP if participant.leads else m.Part.FOLLOWER
 
 
-def _with_role(badge: Chip, participant: Participant) -> Chip:
-    """Say in a participant's badge that it is a candidate or a backup."""
+def _role_of(view: View, node: Address, participant: Participant) -> str:
+    """A participant's part in the termination protocol. Empty if it only follows."""
     match _part_of(participant):
         case m.Part.CANDIDATE:
-            return Chip(tr("candidate"))
+            return tr("candidate")
         case m.Part.BACKUP:
-            return Chip(tr("{bank}, backup", bank=badge.text))
-    return badge
+            return tr("now backup")
+    return tr("was backup") if _has_decided_as_backup(view, node) else ""
+
+
+def _has_decided_as_backup(view: View, node: Address) -> bool:
+    """A backup forgets its role when it decides, but nobody else decides untold."""
+    if not _decides_only_as_backup(type(view.cast.processes[node])):
+        return False
+    firsts = [first for first in _first_decisions(view) if first.node == node]
+    is_untold = any(first in _decisions_of_yes_voters(view) for first in firsts)
+    return is_untold and _has_standard_coordinator(view)
+
+
+def _decides_only_as_backup(kind: type) -> bool:
+    """Whether a class has a termination protocol, and changes at most its backup."""
+    for base in kind.__mro__:
+        if base in (TerminatingParticipant, QuorumParticipant):
+            return True
+        methods = {name for name, value in vars(base).items() if isfunction(value)}
+        if any(not name.startswith("__") for name in methods - _METHODS_OF_BACKUP):
+            return False
+    return False
+
+
+def _has_standard_coordinator(view: View) -> bool:
+    """An edited coordinator may send a verdict that it has not reached."""
+    classes = {type(process) for process in view.cast.processes.values()}
+    return not classes.isdisjoint({Coordinator, QuorumCoordinator})
 
 
 def _standing_of(participant: Participant) -> Standing:
@@ -142,7 +210,8 @@ def _standing_of(participant: Participant) -> Standing:
         return _standing_of_backup(participant, _tally_of_backup(participant))
     if isinstance(participant, QuorumParticipant) and participant.leads:
         if _has_opposed_reports(participant):
-            return Standing("leader", "violet", (at_stake(Chip(tr("too few agree"))),))
+            stuck = at_stake(Chip(tr("can't decide"), topic=STUCK))
+            return Standing("contender", "violet", (stuck,))
         return _standing_of_backup(participant, _tally_toward_quorum(participant))
     if _part_of(participant) is m.Part.CANDIDATE:
         return Standing("contender", "violet")
@@ -163,6 +232,9 @@ def _standing_of_backup(backup: Participant, count: Tally) -> Standing:
     own_answers = 1 if isinstance(backup, QuorumParticipant) else 0
     if len(count.counted) <= own_answers:
         count = count._replace(topic=COUNTS)
+    if isinstance(backup, QuorumParticipant):
+        # Nobody has elected it, and there may be several, so it gets no star.
+        return Standing("contender", "violet", tally=count)
     return Standing("leader", "violet", tally=count)
 
 
@@ -258,19 +330,48 @@ def _decisions_of_yes_voters(view: View) -> list[Decision]:
     ]
 
 
-def _reason_for_deciding(view: View) -> Thought | None:
-    """Explain the latest decision that a participant has made without being told.
+def _first_decisions(view: View) -> list[Decision]:
+    """The first decision for each verdict. Its node cannot have been told it."""
+    firsts: dict[object, Decision] = {}
+    for decision in view.chronicle:
+        firsts.setdefault(decision.value, decision)
+    return list(firsts.values())
 
-    The first node to reach a verdict cannot have been told it.
-    """
-    first_to_decide: dict[object, Address] = {}
-    for node, verdict in view.chronicle:
-        first_to_decide.setdefault(verdict, node)
-    if not first_to_decide:
+
+def _news_after_restart(view: View) -> Thought | None:
+    """Explain why the coordinator has the outcome later than a participant."""
+    firsts = _first_decisions(view)
+    if len(firsts) != 1:
         return None
-    verdict, node = list(first_to_decide.items())[-1]
-    if Decision(node, verdict) not in _decisions_of_yes_voters(view):
+    processes = remembered(view)
+    for node, verdict in view.decisions:
+        process = processes[node]
+        if type(process) not in (Coordinator, QuorumCoordinator):
+            continue
+        has_crashed = records(view, node, m.PreCommit) and not process.votes
+        if has_crashed and node != firsts[0].node:
+            sentence = "I was down for a while. Now I know the outcome: {verdict}."
+            return Thought(node, tr(sentence, verdict=word_for(verdict)))
+    return None
+
+
+def _reason_for_giving_up(view: View) -> Thought | None:
+    """Explain the latest abort of a participant that could have voted yes."""
+    for node, verdict in reversed(view.chronicle):
+        process = view.cast.processes[node]
+        if not isinstance(process, Participant) or not isinstance(verdict, m.Abort):
+            continue
+        if process.willing and not records(view, node, m.Prepared | m.Promised):
+            return Thought(node, tr("I have no record of voting yes, so I may abort."))
+    return None
+
+
+def _reason_for_deciding(view: View) -> Thought | None:
+    """Explain the latest decision that a participant has made without being told."""
+    firsts = _first_decisions(view)
+    if not firsts or firsts[-1] not in _decisions_of_yes_voters(view):
         return None
+    node, verdict = firsts[-1]
     return _reason_by_rules(view, node, commits=isinstance(verdict, m.Commit))
 
 
@@ -285,7 +386,9 @@ def _reason_by_rules(view: View, node: Address, *, commits: bool) -> Thought | N
             return Thought(
                 node, tr("Enough of us know that all voted yes, so we commit.")
             )
-        return Thought(node, tr("Enough of us favor an abort, so we abort."))
+        return Thought(
+            node, tr("Enough of us have agreed to abort, so I decide: abort.")
+        )
     if type(process) not in _DECIDE_ALONE:
         return _decision_without_reason(view, node, commits=commits)
     # A participant that locks late may also abort because its money is gone.
@@ -300,9 +403,8 @@ def _decision_without_reason(
     view: View, node: Address, *, commits: bool
 ) -> Thought | None:
     """Say only that a participant with other rules has decided by itself."""
-    classes = {type(process) for process in view.cast.processes.values()}
-    if classes.isdisjoint({Coordinator, QuorumCoordinator}):
-        return None  # An edited coordinator may send a verdict that it has not reached.
+    if not _has_standard_coordinator(view):
+        return None
     if commits:
         return Thought(node, tr("I decide without the coordinator: commit."))
     return Thought(node, tr("I decide without the coordinator: abort."))
@@ -361,11 +463,35 @@ def plain_witness(view: View, invariant_name: str) -> str:
 
 
 def reaction(step: Arrival) -> str | None:
-    """Explain a withdrawal that fails, and all that two-phase commit explains."""
+    """Explain a refused withdrawal, a report or a timeout, and all that 2PC does."""
     is_refused = isinstance(step.message, m.Withdraw) and not step.effects
     if is_refused and isinstance(step.old, Participant) and step.old.lock:
         return tr("The account is locked, so I pay out nothing.")
+    if isinstance(step.message, m.StateReport):
+        return _reaction_to_report(step)
+    is_alone_in_doubt = (
+        type(step.old) is Participant and step.old.state is m.State.READY
+    )
+    if is_alone_in_doubt and isinstance(step.message, m.PreCommitOverdue):
+        return tr("Silence, and I don't know if all voted yes. I abort.")
     return two_phase.reaction(step)
+
+
+def _reaction_to_report(step: Arrival) -> str | None:
+    """Say what a backup with quorums has counted, if it is stuck or aborts at once."""
+    backup = step.new
+    if not isinstance(backup, QuorumParticipant):
+        return None
+    if _has_opposed_reports(backup):
+        return tr(
+            "{commits} for commit and {aborts} for abort: too few for either. I wait.",
+            commits=len(backup.reported(m.State.PRECOMMIT)),
+            aborts=len(backup.reported(m.State.PREABORT)),
+        )
+    were_in_doubt = step.old.state is step.message.state is m.State.READY
+    if were_in_doubt and backup.state is m.State.ABORT:
+        return tr("{who} is in doubt, as I was. I decide to abort.", who=step.sender)
+    return None
 
 
 # Messages are grouped into pictures in the same way as for two-phase commit.

@@ -33,7 +33,10 @@ from consensus_lab.protocols.transactions.client import (
 from consensus_lab.protocols.transactions.invariants import INVARIANTS, on_disk
 from consensus_lab.protocols.transactions.store import EVERY_ACCOUNT, OPENING, Store
 from consensus_lab.protocols.transactions.teaching.words import captions
-from consensus_lab.protocols.transactions.teaching.words.messages import owner_of
+from consensus_lab.protocols.transactions.teaching.words.messages import (
+    change_of,
+    owner_of,
+)
 
 _ColumnKey = tuple[int, str]
 """Columns are sorted by their keys. An account has (0, name), so it precedes `SEEN`."""
@@ -76,7 +79,11 @@ def board(view: View) -> Board:
             cells[me, SEEN] = _reads_chip(view, client)
         cells |= _written_cells(me, client)
         badges[me] = Chip(tr("transaction"))
-        fact = _progress(me, client, blocked) or _purpose(view.cast.processes[me])
+        fact = (
+            _progress(me, client, blocked)
+            or _lock_held(store, me, blocked)
+            or _purpose(view.cast.processes[me])
+        )
         standings[me] = Standing(facts=(fact,) if fact else ())
     cells |= _lost_update_cells(store, clients)
 
@@ -223,20 +230,66 @@ def _purpose(client: Process) -> Chip | None:
 
 
 def reaction(step: Arrival) -> str | None:
-    """Explain why the store holds a statement back, or runs one that has waited."""
+    """Say what an "ok" confirms, or why a statement waits or stops waiting."""
+    if isinstance(step.old, Client) and isinstance(step.message, m.Done):
+        return _meaning_of_done(step.old)
     if not isinstance(step.old, Store) or not isinstance(step.new, Store):
         return None
     waited, waiting = dict(step.old.waiting), dict(step.new.waiting)
     if step.sender in waiting and step.sender not in waited:
-        return tr("The other one holds a lock, so {who} must wait.", who=step.sender)
+        return _reason_to_wait(step.new, step.sender)
     for client, statement in waited.items():
         is_released = client != step.sender and client not in waiting
         if is_released and isinstance(statement, m.Write):
             return tr(
-                "{other}'s locks are free now, so I run {who}'s waiting write.",
+                "{other} has ended and unlocked {account}, so I run {who}'s write.",
                 other=step.sender,
+                account=owner_of(statement.account),
                 who=client,
             )
+    return None
+
+
+def _meaning_of_done(client: Client) -> str | None:
+    if not client.is_running:
+        return None
+    statement = client.program[client.sent - 1]
+    if isinstance(statement, m.Write):
+        sentence = "The store has noted {change}, as a draft until I commit."
+        return tr(sentence, change=change_of(statement))
+    if isinstance(statement, m.Commit):
+        return tr("The store confirms my commit, so my work is final.")
+    return None
+
+
+def _reason_to_wait(store: Store, client: Address) -> str | None:
+    lock = _lock_in_the_way(store, client)
+    if lock is None:
+        return None
+    holder, account = lock
+    sentence = "{other} has locked {account}, so {who} must wait."
+    return tr(sentence, other=holder, account=owner_of(account), who=client)
+
+
+def _lock_in_the_way(store: Store, client: Address) -> tuple[Address, str] | None:
+    """The holder and the account of a lock for which this client's statement waits."""
+    statement = dict(store.waiting)[client]
+    locks = [(writer, account) for account, (writer, _) in store.drafts.items()]
+    if isinstance(statement, m.Write):
+        locks += sorted(store.read_locks)
+    for holder, account in locks:
+        wanted = account if isinstance(statement, m.ReadAll) else statement.account
+        if holder != client and account in (wanted, EVERY_ACCOUNT):
+            return holder, wanted
+    return None
+
+
+def _lock_held(store: Store, me: Address, blocked: list[Address]) -> Chip | None:
+    """Name the lock with which a transaction keeps another one waiting."""
+    for other in blocked:
+        lock = _lock_in_the_way(store, other)
+        if lock and lock[0] == me:
+            return Chip(tr("has locked {account}", account=owner_of(lock[1])), "amber")
     return None
 
 

@@ -24,6 +24,7 @@ from consensus_lab.protocols.two_phase_commit.messages import (
     State,
 )
 from consensus_lab.protocols.two_phase_commit.teaching.coordinators import (
+    COUNTS,
     reason_of_coordinator,
     relies_on,
     standing_of,
@@ -43,9 +44,12 @@ from consensus_lab.protocols.two_phase_commit.teaching.split import (
 )
 from consensus_lab.protocols.two_phase_commit.teaching.words.captions import WORDING
 from consensus_lab.protocols.two_phase_commit.teaching.words.messages import (
+    ack_before_crash,
     decisions_passed_on,
     new_ballot,
     presumed_abort,
+    promise_with_votes,
+    recorded_abort,
 )
 from consensus_lab.protocols.two_phase_commit.teaching.words.transfer import (
     accounts_in,
@@ -54,6 +58,7 @@ from consensus_lab.protocols.two_phase_commit.teaching.words.transfer import (
 from consensus_lab.protocols.two_phase_commit.variants import (
     PaxosCommitCoordinator,
     PresumedAbortCoordinator,
+    PresumedCommitCoordinator,
 )
 
 __all__ = [
@@ -98,8 +103,6 @@ def board(view: View, promise: type = Prepared) -> Board:
             standings[me] = Standing(facts=(badges[me]._replace(tone="grey"),))
     note = _note_on_crashed_coordinator(view, processes, grid.rows)
     phases = _phases(view) if takes_votes(view) else None
-    # With backups, each vote has three copies, whose lines would cross.
-    has_backups = any(me in BACKUPS for me in processes)
     return Board(
         badges,
         grid,
@@ -107,10 +110,20 @@ def board(view: View, promise: type = Prepared) -> Board:
         standings=standings,
         phases=phases,
         thought=reason_of_coordinator(view) or reason_of_participant(view, promise),
-        details=frozenset({PHASES, VOTING}),
-        lingering=_LINGERING | VOTES if has_backups else _LINGERING,
+        details=frozenset({PHASES, VOTING, COUNTS}),
+        lingering=_lingering(view, grid.rows),
         reworded=_reworded(view, grid.rows),
     )
+
+
+def _lingering(view: View, participants: tuple[Address, ...]) -> frozenset[str]:
+    """The names of the messages that are not drawn while they wait in flight."""
+    if any(me in BACKUPS for me in view.cast.addresses):
+        # Each vote has three copies, whose lines would cross.
+        return _LINGERING | VOTES
+    if view.timeouts and any(records(view, me, Commit) for me in participants):
+        return _LINGERING | {"Commit"}  # It may be a repeat that nobody needs.
+    return _LINGERING
 
 
 def _badge(view: View, me: Address, process: Process) -> Chip:
@@ -131,10 +144,16 @@ def _reworded(
     for name, words in decisions_passed_on().items():
         for participant in participants:
             reworded[participant, name] = words
+    for participant in participants:
+        if participant not in view.processes:
+            reworded[participant, "Ack"] = ack_before_crash()
     deciders = {node for node, _ in view.decisions}
     for me, process in view.cast.processes.items():
         if isinstance(process, PaxosCommitCoordinator):
             reworded[me, "Prepare"] = new_ballot()
+            reworded[me, "Promise"] = promise_with_votes()
+        elif type(process) is PresumedCommitCoordinator:
+            reworded[me, "Abort"] = recorded_abort()
         elif type(process) is PresumedAbortCoordinator and me not in deciders:
             reworded[me, "Abort"] = presumed_abort()
     request = request_of(view)

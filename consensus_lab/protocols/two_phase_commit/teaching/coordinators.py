@@ -27,7 +27,15 @@ from consensus_lab.protocols.two_phase_commit.cast import BACKUPS
 from consensus_lab.protocols.two_phase_commit.messages import Abort, Commit
 from consensus_lab.protocols.two_phase_commit.teaching.lanes import takes_votes
 from consensus_lab.protocols.two_phase_commit.teaching.split import at_stake, split_in
-from consensus_lab.protocols.two_phase_commit.variants import PaxosCommitCoordinator
+from consensus_lab.protocols.two_phase_commit.variants import (
+    PaxosCommitCoordinator,
+    PresumedCommitCoordinator,
+)
+
+BACKUP_DECISIONS = "backup decisions"
+"""The topic of the outcome that a backup of Paxos Commit has learned."""
+COUNTS = "counts"
+"""The topic of a tally that has no reply yet, or that a backup has overtaken."""
 
 # The names of the messages that each tally is about.
 _VOTING = frozenset({"Begin", "VoteRequest", "CanCommit", "Yes", "No"})
@@ -82,6 +90,10 @@ def standing_of(
     count = None
     if isinstance(coordinator, PaxosCommitCoordinator):
         count = _tally_of_coordinators(coordinator)
+        if count and count.counted == (me,):
+            count = count._replace(topic=COUNTS)
+        if me in BACKUPS and not coordinator.leads:
+            facts = _facts_of_backup(coordinator, decision)
         if has_begun_ballot(coordinator) and coordinator.state.name == "WAIT":
             if coordinator.promised.proposer != me:
                 rank = "member"
@@ -93,6 +105,13 @@ def standing_of(
         # The lanes may show nothing but yes, so the abort needs its reason.
         facts.append(Chip(tr("no record of votes"), "amber"))
     return Standing(rank, "violet", tuple(facts), count)
+
+
+def _facts_of_backup(backup: PaxosCommitCoordinator, decision: Chip) -> list[Chip]:
+    facts = [decision._replace(topic=BACKUP_DECISIONS)]
+    if yes_voters(backup) == backup.participants:
+        facts.append(Chip(tr("has votes"), "grey"))
+    return facts
 
 
 def _aborts_without_votes(view: View, me: Address, coordinator: AnyCoordinator) -> bool:
@@ -113,8 +132,6 @@ def _on_disk(view: View, me: Address) -> Chip:
     decisions = records(view, me, Commit | Abort)
     if decisions:
         return _verdict_chip(decisions[0], tr("disk:"))
-    if any(type(record).__name__ == "PreCommit" for record in view.journal(me)):
-        return Chip(tr("all yes"), "green", "hollow", label=tr("disk:"))
     return Chip(tr("no decision"), "grey")
 
 
@@ -132,7 +149,7 @@ def _decision(view: View, me: Address, coordinator: AnyCoordinator) -> Chip:
         # A coordinator may forget a transaction that has ended, but the board does not.
         return _verdict_chip(announced, tr("had decided"))
     if state == "PRECOMMIT":
-        chip = Chip(tr("all yes"), "green", "hollow")
+        chip = Chip(tr("precommit"), "teal", "hollow")
         return not_on_disk(chip) if is_writing else chip
     if state == "RECOVERING":
         return Chip(tr("in doubt"), "grey", "dashed")
@@ -159,6 +176,9 @@ def reason_of_coordinator(view: View) -> Thought | None:
     voters = yes_voters(coordinator)
     lacks_vote = bool(voters) and voters != coordinator.participants
     has_given_up = isinstance(verdict, Abort) and not coordinator.informed
+    if type(coordinator) is PresumedCommitCoordinator and has_given_up and not voters:
+        text = tr("I have a record of this transfer, but no votes. I abort.")
+        return Thought(me, text)
     if lacks_vote and has_given_up and view.timeouts:
         return Thought(me, tr("A vote is still missing, so I abort."))
     return None

@@ -36,7 +36,7 @@ VOTE, DATA, OUTCOME = range(3)  # the keys of the columns
 VOTING = "votes"
 """The topic of the column of votes. Without it, a no is a label on the outcome."""
 PHASES = "phases"
-"""The topic of the strip that names the phases, and of the names of states."""
+"""The topic of the strip that names the phases."""
 
 
 def takes_votes(view: View) -> bool:
@@ -150,12 +150,9 @@ def _outcome_chip(
         case "INIT":
             return None
         case "PRECOMMIT":
-            # A `fleeting` chip is not shown as lost when the decision replaces it.
-            chip = Chip(tr("all yes"), "green", "hollow", fleeting=True)
-            chip = chip._replace(label=tr("precommit"), label_topic=PHASES)
+            chip = _undecided(tr("precommit"), "teal")
         case "PREABORT":
-            chip = Chip(tr("wants abort"), "red", "hollow", fleeting=True)
-            chip = chip._replace(label=tr("preabort"), label_topic=PHASES)
+            chip = _undecided(tr("preabort"), "pink")
         case "COMMIT":
             chip = Chip(tr("commit"), "green", "solid")
         case "ABORT":
@@ -168,6 +165,12 @@ def _outcome_chip(
     if participant.state.name in ("READY", "RECOVERING", "ABORT") and takes_votes(view):
         return chip._replace(label=_vote_label(view, me, participant, yes_record))
     return chip
+
+
+def _undecided(state: str, tone: Tone) -> Chip:
+    """A state of the middle phase. Green or red would make it look like an outcome."""
+    # A `fleeting` chip is not shown as lost when the decision replaces it.
+    return Chip(state, tone, "hollow", fleeting=True, label=tr("undecided"))
 
 
 def _vote_label(view: View, me: Address, participant: Voter, yes_record: type) -> str:

@@ -26,6 +26,13 @@ def _in_words(command: m.Deposit | m.Double) -> str:
     return tr("Double the balance.")
 
 
+def _stamped_token(stamped: m.Stamped) -> Chip:
+    time = tr("time {time}:", time=stamped.time)
+    return Chip(
+        sign_of(stamped.command), look="hollow", label=time, label_topic="stamp"
+    )
+
+
 def _stamped_speech(stamped: m.Stamped) -> str:
     command = _in_words(stamped.command)
     return tr("{command} My clock shows {time}.", command=command, time=stamped.time)
@@ -40,11 +47,14 @@ shown(
 shown(
     m.Stamped,
     on_arrow=lambda stamped: f"Stamped {m.with_stamp(stamped)}",
-    token=lambda stamped: Chip(sign_of(stamped.command), look="hollow"),
+    token=_stamped_token,
     speech=_stamped_speech,
 )
 shown(
     m.Reached,
     token=lambda reached: Chip(tr("clock {time}", time=reached.time), "grey"),
-    speech=lambda reached: tr("My clock has reached {time}.", time=reached.time),
+    speech=lambda reached: tr(
+        "My clock shows {time}. Don't wait for older commands from me.",
+        time=reached.time,
+    ),
 )

@@ -31,3 +31,9 @@ shown(
     speech=lambda refused: tr("There is no seat {seat}.", seat=refused.seat),
 )
 shown(m.AnswerOverdue, on_clock=lambda *_: tr("the wait for an answer"))
+
+
+def abandoned_request(seat: str) -> tuple[Chip, str]:
+    """The token and the speech of a request whose caller no longer waits."""
+    speech = tr("(before giving up) Please book seat {seat}.", seat=seat)
+    return Chip(tr("book {seat}", seat=seat)), speech

@@ -31,7 +31,7 @@ from consensus_lab.scenarios.script_runner import Stage
     variant="Broken: a leader answers before its group has logged the message",
 )
 def votes_too_soon(stage: Stage) -> None:
-    stage.show("p1, locks")
+    stage.show("servers, p1, p2")
     stage.fold("c1 asks to move 30 from Ann to Bob, and the coordinator begins T1.")
     settle(stage)
     stage.take("submit c1 Call")
@@ -50,7 +50,7 @@ def votes_too_soon(stage: Stage) -> None:
         "a2 takes over, and is told to commit T1. What happens to Ann's account? "
         "| it loses 30 | *it keeps its 100"
     )
-    stage.show("forgotten")
+    stage.show("forgotten, opening")
     stage.fold("a2 becomes the leader of p1. Its log has no trace of T1.")
     stage.take("fire a2 LeaderSilent")
     settle(stage)
@@ -60,6 +60,7 @@ def votes_too_soon(stage: Stage) -> None:
         "p1 has never heard of T1, so Ann pays nothing, but Bob still gets his 30."
     )
     stage.highlight()
+    stage.hide("servers")
     stage.fold("c1 is told that it has paid, and then asks for an audit.")
     carry(stage, Reply)
     stage.take("submit c1 Call(Audit())")

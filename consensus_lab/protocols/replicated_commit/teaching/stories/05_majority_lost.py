@@ -17,7 +17,7 @@ from consensus_lab.scenarios.script_runner import Stage
     ),
 )
 def majority_lost(stage: Stage) -> None:
-    stage.show("locks")
+    stage.show("servers, locks")
     stage.fold("c1 asks to move 30 from Ann to Bob, and the coordinator begins T1.")
     settle(stage)
     stage.take("submit c1 Call")

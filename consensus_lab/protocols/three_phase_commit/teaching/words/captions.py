@@ -93,8 +93,8 @@ def _describe_message(step: Arrival) -> Iterator[Fact]:
             yield from _describe_preabort(step)
         case m.StateReport(state=state):
             words = {
-                m.State.PRECOMMIT: tr("all yes"),
-                m.State.PREABORT: tr("wants abort"),
+                m.State.PRECOMMIT: tr("precommit"),
+                m.State.PREABORT: tr("preabort"),
             }
             word = words.get(state, tr("in doubt"))
             yield step.fact(

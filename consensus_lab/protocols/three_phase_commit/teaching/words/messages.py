@@ -26,12 +26,12 @@ shown(
 )
 shown(
     m.PreCommit,
-    token=lambda _: Chip(tr("all yes"), "green", "hollow"),
+    token=lambda _: Chip(tr("precommit"), "teal", "hollow"),
     speech=lambda _: tr("Everybody voted yes. Do not commit yet."),
 )
 shown(
     m.PreAck,
-    token=lambda _: Chip(tr("got it"), "green"),
+    token=lambda _: Chip(tr("confirmed"), "teal"),
     speech=lambda _: tr("Now I know that everybody voted yes."),
 )
 shown(
@@ -51,36 +51,42 @@ shown(
 )
 shown(
     m.Election,
-    token=lambda _: Chip(tr("alive?")),
-    speech=lambda _: tr("I have waited too long. Can you take over as coordinator?"),
+    token=lambda _: Chip(tr("take over?")),
+    speech=lambda _: tr("No decision has come. You rank above me: can you take over?"),
 )
 shown(
     m.Standing,
     token=lambda _: Chip(tr("I am up")),
-    speech=lambda _: tr("I am up, and ahead of you in line to take over."),
+    speech=lambda _: tr("I am up, so you need not take over."),
 )
 shown(
     m.StateRequest,
     token=lambda _: Chip(tr("state?")),
-    speech=lambda _: tr("I am taking over. What do you know?"),
+    speech=lambda _: tr("No decision has come, so I take over. What do you know?"),
 )
 shown(
     m.PreAbort,
-    token=lambda _: Chip(tr("wants abort"), "red", "hollow"),
+    token=lambda _: Chip(tr("preabort"), "pink", "hollow"),
     speech=lambda _: tr("Prepare to abort: promise not to support a commit."),
 )
 shown(
     m.PreAbortAck,
-    token=lambda _: Chip(tr("got it"), "green"),
+    token=lambda _: Chip(tr("I agree"), "pink"),
     speech=lambda _: tr("I have promised not to support a commit."),
 )
 
 
+def precommit_of_backup() -> tuple[Chip, str]:
+    """A backup names its role, which its node no longer shows after a crash."""
+    token = Chip(tr("precommit"), "teal", "hollow")
+    return token, tr("Backup here: all voted yes. Get ready.")
+
+
 def _report_token(report: m.StateReport) -> Chip:
     if report.state is m.State.PRECOMMIT:
-        return Chip(tr("all yes"), "green", "hollow")
+        return Chip(tr("precommit"), "teal", "hollow")
     if report.state is m.State.PREABORT:
-        return Chip(tr("wants abort"), "red", "hollow")
+        return Chip(tr("preabort"), "pink", "hollow")
     return Chip(tr("in doubt"), "grey", "dashed")
 
 

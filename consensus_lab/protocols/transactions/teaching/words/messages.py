@@ -79,7 +79,7 @@ shown(
 shown(m.Found, token=_found_token, speech=_found_speech)
 shown(
     m.Done,
-    token=lambda _: Chip(tr("done"), "green"),
+    token=lambda _: Chip(tr("ok"), "green"),
     speech=lambda _: tr("That is done."),
 )
 shown(m.Overdue, on_clock=lambda *_: tr("the time limit of an attempt"))

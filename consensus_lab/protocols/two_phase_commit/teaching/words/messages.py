@@ -58,6 +58,23 @@ def presumed_abort() -> tuple[Chip, str]:
     return token, tr("I have no record of this transfer, so abort it.")
 
 
+def recorded_abort() -> tuple[Chip, str]:
+    """The Abort of a coordinator that would answer commit if it had no record."""
+    token = Chip(tr("abort"), "red", "solid")
+    return token, tr("I do have a record of this transfer, and it says abort.")
+
+
+def ack_before_crash() -> tuple[Chip, str]:
+    """The Ack of a participant that is down by now."""
+    token = Chip(tr("old: got it"), "green")
+    return token, tr("I have received your decision.")
+
+
+def promise_with_votes() -> tuple[Chip, str]:
+    """The Promise of Paxos Commit, whose board shows no ballots."""
+    return Chip(tr("promise"), "teal"), tr("I promise, and I report any votes I hold.")
+
+
 def new_ballot() -> tuple[Chip, str]:
     """The Prepare of Paxos Commit, where "votes" are those of the participants."""
     speech = tr("Promise to reject older attempts. Which votes do you hold?")
