@@ -9,6 +9,7 @@ REWORDED = {
     "zab/proposal-discarded": _SNAPSHOT,
     "zab/isolated-leader": _SNAPSHOT,
     "zab/too-much-and-too-little": _SNAPSHOT,
+    "zookeeper/lock-answer-lost": ("zk nodes: *c1_*", "zk nodes: *ticket*"),
     "zookeeper/consumer-lost": ('when = "★*"', 'when = "at work"'),
 }
 """For each story, a piece of its archived still and the text that means the same on today's board."""

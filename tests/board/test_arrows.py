@@ -65,7 +65,7 @@ def test_an_answer_that_a_tally_counts_has_an_arrow_even_if_its_round_is_about_s
 
 def test_a_client_speaks_to_a_server_that_has_no_box_and_a_watch_gets_an_arrow():
     deck = deck_of(load_scenario("zookeeper/exclusive-lock").perform())
-    assert deck.scene(4).bubble.text == "Delete /lock/c1__lock__…000."
+    assert deck.scene(4).bubble.text == "I release the lock: delete my ticket."
     assert ("zk", "Event", "arrived") in arrows_in(deck.scene(4))
 
 

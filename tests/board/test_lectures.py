@@ -53,7 +53,7 @@ def screen(slide):
         ("zab/session-expires", 9, ["closed"], "4000"),
         ("zab/isolated-leader", 5, ["old leader", "★ n2"], "looking"),
         ("zookeeper/session-created", 1, ["✎ alive"], "▐"),
-        ("zookeeper/storm", 1, ["✎ c1__lock__"], "★"),
+        ("zookeeper/storm", 1, ["✎ c1's ticket"], "★"),
         ("zookeeper/come-and-gone", 5, ["not connected"], "‖"),
         ("zookeeper/one-node-as-a-lock", 1, ["holds the lock"], "thinks"),
         ("zookeeper/shared-lock", 2, ["holds the lock"], "works"),

@@ -42,7 +42,8 @@ def row(board, name):
 
 def test_each_waiter_of_a_lock_watches_the_node_before_its_own():
     board = decisive("exclusive-lock")
-    assert {watch.node: board.body.items[watch.path].owner for watch in board.body.watches} == {"c3": "c1", "c2": "c3"}
+    watched = {watch.node: board.body.items[watch.path].chip.text for watch in board.body.watches}
+    assert watched == {"c3": "c1's ticket 0", "c2": "c3's ticket 1"}
     assert [chip.text for chip in board.badges.values()] == ["holds the lock", "waits for c3", "waits for c1"]
 
 
@@ -74,8 +75,8 @@ def test_a_read_is_drawn_with_its_reply_even_in_a_fold(story, at, data):
 
 def test_a_fold_draws_no_reply_to_a_request_that_it_leaves_out():
     deck = deck_of(performed("configuration"))
-    steps = [deck.steps[number] for number in deck.rounds[4].numbers]
-    requests = [arrow for arrow in deck.scene(4).arrows if arrow.to == "zk"]
+    steps = [deck.steps[number] for number in deck.rounds[1].numbers]
+    requests = [arrow for arrow in deck.scene(1).arrows if arrow.to == "zk"]
     assert [arrow.sender for arrow in requests] == ["c2", "c1"]
     assert {step.choice.to for step in last_answers(steps, requests)} == {"c1", "c2"}
     assert [step.choice.to for step in last_answers(steps, requests[:1])] == ["c2"]
@@ -190,7 +191,7 @@ def test_every_board_can_be_drawn_of_every_story(story):
 
 
 def test_the_cover_of_fencing_shows_the_refusal():
-    assert decisive("fencing").badges["store"].text == "⊘ has seen no. 1"
+    assert decisive("fencing").badges["store"].text == "rejects the write"
 
 
 def test_the_cover_of_the_lost_request_shows_it_lost_with_its_connection():

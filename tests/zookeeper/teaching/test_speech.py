@@ -24,7 +24,7 @@ def test_every_request_has_a_token_and_speech(kind):
     [
         (
             m.Exists("/lock/c1__lock__0000000003", watch=True),
-            "Does /lock/c1__lock__…003 exist? Tell me when that changes.",
+            "Does c1's ticket 3 exist? Tell me when that changes.",
         ),
         (m.SetData("/a", b"x", version=2), "Write 'x' to /a, if it has version 2."),
         (m.Reply(("OK", "BADVERSION")), "I did none of it: the version does not match."),
@@ -37,6 +37,44 @@ def test_every_request_has_a_token_and_speech(kind):
 )
 def test_a_bubble_says_what_its_message_means(message, said):
     assert message.speech() == said
+
+
+def scene_of(story, at):
+    return deck_of(load_scenario(f"zookeeper/{story}").perform()).scene(at)
+
+
+@pytest.mark.parametrize(
+    ("story", "at", "tokens"),
+    [
+        ("fencing", 8, ["old reply", "ticket 0"]),
+        ("storm", 6, ["resumed"]),
+        ("storm", 13, ["hello", "session 5"]),
+        ("double-barrier", 9, ["empty list", "list?"]),
+        ("queue", 5, ["its content", "read"]),  # without the other client's delete of a receipt
+    ],
+)
+def test_an_answer_is_worded_for_its_request(story, at, tokens):
+    assert sorted(arrow.token.text for arrow in scene_of(story, at).arrows) == tokens
+
+
+@pytest.mark.parametrize(("at", "detail"), [(3, "'10' → '11', version 1 → 2"), (4, "'11', version 2")])
+def test_only_a_successful_write_shows_what_it_has_replaced(at, detail):
+    assert [item.detail for item in scene_of("versions", at).board.body.items.values()] == [detail]
+
+
+@pytest.mark.parametrize(
+    ("story", "at", "node", "fact"),
+    [
+        ("rights", 3, "c2", "the parent allows it"),
+        ("storm", 16, "c1", "old session expired"),
+        ("consumer-lost", 2, "c2", "too late: it is taken"),
+        ("unique-numbers", 5, "c2", "too late: old version"),
+        ("no-herd", 5, "c4", "not woken"),
+    ],
+)
+def test_a_reason_stands_only_beside_the_client_that_it_concerns(story, at, node, fact):
+    cards = scene_of(story, at).cards
+    assert [card.name for card in cards if any(chip.text == fact for chip in card.standing.facts)] == [node]
 
 
 def test_the_holder_of_a_lock_stands_out_and_the_others_know_their_places():

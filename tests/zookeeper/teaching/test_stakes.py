@@ -29,7 +29,7 @@ def clients_after(*lines):
 @pytest.mark.parametrize(
     ("story", "at", "stakes"),
     [
-        ("herd-effect", 3, dict.fromkeys(("c1", "c2", "c4"), "1 needless wake-up")),
+        ("herd-effect", 3, dict.fromkeys(("c2", "c4"), "1 needless wake-up")),
         ("one-node-as-a-lock", 5, {"c2": "woke for nothing"}),
         ("lost-update", 3, {"c2": "its copy is outdated"}),
         ("lost-update", 4, {"c1": "overwritten by c2"}),
@@ -37,12 +37,12 @@ def clients_after(*lines):
         ("come-and-gone", 4, {}),  # the story is about to ask for it
         ("come-and-gone", 6, {"c1": "missed /ready"}),
         ("lost-answer", 1, {}),
-        ("lost-answer", 2, {"c1": "unaware of its node"}),
+        ("lost-answer", 2, {"c1": "unaware that it worked"}),
         ("lost-answer", 4, {"c1": "created a duplicate"}),
         ("lock-answer-lost", 3, {}),
         ("holder-paused", 12, {"store": "newer data is lost"}),
         ("cut-and-expired", 7, {"c1": "not told"}),
-        ("storm", 15, {"c1": "behind its old node"}),
+        ("storm", 15, {"c1": "behind its old ticket"}),
     ],
 )
 def test_a_round_shows_what_is_at_stake(story, at, stakes):
@@ -57,9 +57,10 @@ def test_a_run_that_does_no_harm_shows_none(story):
 def test_the_needless_wake_ups_are_those_that_the_better_lock_saves():
     herd, line = deck("herd-effect"), deck("no-herd")
     with_herd, without = (ZooKeeperWorld(each.world(each.last)).notifications_sent() for each in (herd, line))
-    counts = [int(text.split()[0]) for text in drawn_stakes("herd-effect", herd.last).values()]
+    clients = ZooKeeperWorld(herd.world(herd.last)).clients
+    counts = [int(stake.text.split()[0]) for client in clients for stake in stakes_of(client)]
     assert sum(counts) == with_herd - without == 7
-    assert {card.standing.facts[0].text for card in line.slide(line.last).scene.cards} == {"no needless wake-up"}
+    assert not any(map(stakes_of, ZooKeeperWorld(line.world(line.last)).clients))
 
 
 def test_a_lost_update_shows_the_read_that_caused_it():

@@ -22,7 +22,7 @@ from consensus_lab.zookeeper.teaching.simulation.events import CallsLost, Watche
 STALE = "stale"
 """The topic of a client's outdated copy. Most copies go stale without harm, so a story has to ask for it."""
 WAKE_UPS = "wake-ups"
-"""The topic of the remark that a client was never woken needlessly, which only makes sense beside the herd effect."""
+"""The topic of the remarks on wake-ups that only serve to compare a lock with the herd effect."""
 
 
 def stake(text: str, topic: str = "") -> Chip:
@@ -135,7 +135,7 @@ def _unconfirmed_node(client: Client) -> list[Chip]:
         if any(call.request == lost.request and call in creations for call in later_calls):
             return [stake(tr("created a duplicate"))]
         if not any(call.answer in answers_read for call in later_calls):
-            return [stake(tr("unaware of its node"))]
+            return [stake(tr("unaware that it worked"))]
     return []
 
 
@@ -147,15 +147,20 @@ def _herd_effect(client: Client) -> list[Chip]:
     if any(locks.is_turn_of(path, client.world.server) for path in client.ephemeral_paths()):
         return []
     count = _needless_wake_ups(client)
+    topic = "" if client.ephemeral_paths() else WAKE_UPS  # Nothing is at stake for one that has left the line.
     if count == 1:
-        return [stake(tr("1 needless wake-up"))]
+        return [stake(tr("1 needless wake-up"), topic)]
     if count:
-        return [stake(tr("{count} needless wake-ups", count=count))]
-    # A server that has crashed has forgotten whom it woke.
-    knows_whole_run = not client.world.has_server_restarted()
-    if client.ended and locks.has_released_lock(client) and knows_whole_run:
-        return [Chip(tr("no needless wake-up"), "green", topic=WAKE_UPS)]
-    return []
+        return [stake(tr("{count} needless wake-ups", count=count), topic)]
+    return [Chip(tr("not woken"), "green", topic=WAKE_UPS)] if _is_left_asleep(client) else []
+
+
+def _is_left_asleep(client: Client) -> bool:
+    """Whether a client stands in a lock's line, and the server has just woken only others."""
+    events = [event for entry in client.world.server_history(most=1) for event in entry.outcome.events]
+    woken = {event.client for event in events if isinstance(event, WatchFired)}
+    is_in_line = any(map(locks.CONTENDER.search, client.ephemeral_paths()))
+    return is_in_line and bool(woken) and client.name not in woken
 
 
 def _needless_wake_ups(client: Client) -> int:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
+from itertools import takewhile
 from math import ceil
 
 from consensus_lab.kernel import Address, View
@@ -11,11 +12,11 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Board, Chip, Item, Path, Standing, Thought, Tree, Watch, not_on_disk
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS
-from consensus_lab.zookeeper.recipes.queues import Queue
+from consensus_lab.zookeeper.teaching.board import recipes
 from consensus_lab.zookeeper.teaching.board.sessions import deadlines_of, silence_noticed_by, thought_about_silence
 from consensus_lab.zookeeper.teaching.board.stakes import STALE, WAKE_UPS, outdated_basis, stake, stakes_of
 from consensus_lab.zookeeper.teaching.observed import locks
-from consensus_lab.zookeeper.teaching.observed.answers import answered_calls, current_copy
+from consensus_lab.zookeeper.teaching.observed.answers import AnsweredCall, answered_calls, current_copy
 from consensus_lab.zookeeper.teaching.observed.reading import (
     Client,
     ZooKeeperWorld,
@@ -26,20 +27,23 @@ from consensus_lab.zookeeper.teaching.observed.reading import (
 )
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER, STORE
-from consensus_lab.zookeeper.teaching.simulation.events import CallsLost, WatchFired
+from consensus_lab.zookeeper.teaching.simulation.events import CallsLost, SessionExpired, WatchFired
 from consensus_lab.zookeeper.teaching.simulation.live_server import ServerView, Znode
 from consensus_lab.zookeeper.teaching.simulation.store_process import Store
+from consensus_lab.zookeeper.teaching.words.conversations import words_in_context
 from consensus_lab.zookeeper.teaching.words.messages import (
     QUEUE_ENTRY,
     drawn_path,
     is_list,
+    is_mark,
     is_receipt,
+    ticket_name,
     unnumbered_write,
 )
 from consensus_lab.zookeeper.wire.paths import SPECIAL, parent_of
 
 UNUSED = "unused"
-"""The topic of the znodes that a run's recipe never touches."""
+"""The topic of the znodes that a run's recipe has no use for."""
 RECEIPTS = "receipts"
 """The topic of the znodes that only guard a write against a lost reply."""
 MOST_NODES = 48
@@ -53,8 +57,8 @@ def tree_board(view: View) -> Board:
     world = ZooKeeperWorld(view)
     items = {_key(node.path): _item(world, node) for node in world.server.nodes[:MOST_NODES]}
     if world.unwritten_records():
-        _mark_unsaved_changes(items, world.server, saved_by_server(view))
-    _add_other_watched_paths(items, world.server)
+        _mark_unsaved_changes(items, world, saved_by_server(view))
+    _add_other_watched_paths(items, world)
 
     # A client with both a data watch and a child watch on one node gets a single arrow, which is marked as doubled.
     watch_counts = Counter((*world.server.data_watches, *world.server.child_watches))
@@ -79,7 +83,7 @@ def tree_board(view: View) -> Board:
         standings=standings,
         details=frozenset({"session", STALE, UNUSED, WAKE_UPS}),
         thought=_thought(world),
-        reworded=reworded,
+        reworded=reworded | words_in_context(world),
     )
 
 
@@ -126,22 +130,34 @@ def _key(path: str) -> Path:
     return tuple(parts)
 
 
-def _name(path: str) -> str:
+def _name(world: ZooKeeperWorld, path: str) -> str:
     """The label of a node. A child of the root keeps its slash, and any other node shows only its last name."""
+    if _is_drawn_as_ticket(world, path):
+        return ticket_name(path)
     path = drawn_path(path)
     return path if path.count("/") == 1 else path.rpartition("/")[2]
+
+
+def _is_drawn_as_ticket(world: ZooKeeperWorld, path: str) -> bool:
+    """A grader's run, which has a `caller`, keeps the names that the student's code sees."""
+    return bool(ticket_name(path)) and not world.cast.parameters.get("caller")
 
 
 def _item(world: ZooKeeperWorld, node: Znode) -> Item:
     """The line of one znode in the tree: its colored name, a few details, and the client that owns it."""
     owner = world.server.client_of(node.owner)  # empty for a persistent node
+    name = _name(world, node.path)
+    names_owner = _is_drawn_as_ticket(world, node.path)
+    if owner and is_mark(node.path) and not world.cast.parameters.get("caller"):
+        name = tr("{node}'s mark on {entry}", node=owner, entry=name.removeprefix("entry-"))
+        names_owner = True
     if owner and _is_node_of_holder(Client(world, owner), node):
-        chip = Chip(_name(node.path), "green", "solid")
+        chip = Chip(name, "green", "solid")
     elif _is_orphaned(world, node):
-        chip = Chip(_name(node.path), "red", "hollow")
+        chip = Chip(name, "red", "hollow")
     else:
-        chip = Chip(_name(node.path), "teal" if owner else "ink", "hollow")
-    if _is_unused_folder(world, node):
+        chip = Chip(name, "teal" if owner else "ink", "hollow")
+    if recipes.is_unused(world, node):
         chip = chip._replace(topic=UNUSED)
     elif is_receipt(node.path):
         chip = chip._replace(topic=RECEIPTS)
@@ -156,8 +172,8 @@ def _item(world: ZooKeeperWorld, node: Znode) -> Item:
     if owner and owner == world.graders_client():
         details.append(tr("another client's"))
     elif _belongs_to_old_session(world, node):
-        details.append(tr("{node}'s old session", node=owner))
-    elif owner:
+        details.append(tr("from before the crash") if names_owner else tr("{node}'s old session", node=owner))
+    elif owner and not names_owner:
         drawn_owner = owner
     return Item(chip, tr(", ").join(details), drawn_owner)
 
@@ -170,17 +186,12 @@ def _content_in_words(world: ZooKeeperWorld, node: Znode) -> list[str]:
     if text.startswith("version-") and any(other.path == f"{node.path}/{text}" for other in world.server.nodes):
         return [tr("points to {name}", name=text)]
     words = [quoted(node.data)] if node.data else []
+    if meaning := recipes.meaning_of(world, node):
+        words = [meaning]
     # Version 0 is worth showing only if a client has just tried to write the node.
     if node.version or _has_recent_set_data(world, node.path):
         words.append(tr("version {version}", version=node.version))
     return words
-
-
-def _is_unused_folder(world: ZooKeeperWorld, node: Znode) -> bool:
-    """A run of the plain queue begins with two folders that only the locking queue needs."""
-    is_plain_queue = world.cast.parameters.get("recipe") is Queue
-    is_empty = not node.data and all(parent_of(other.path) != node.path for other in world.server.nodes)
-    return is_plain_queue and is_empty and node.path in ("/queue/entries", "/queue/taken")
 
 
 def _is_node_of_holder(client: Client, node: Znode) -> bool:
@@ -209,32 +220,33 @@ def _belongs_to_old_session(world: ZooKeeperWorld, node: Znode) -> bool:
     return client.is_up and client.session != node.owner
 
 
-def _mark_unsaved_changes(items: dict[Path, Item], in_memory: ServerView, on_disk: ServerView) -> None:
+def _mark_unsaved_changes(items: dict[Path, Item], world: ZooKeeperWorld, on_disk: ServerView) -> None:
     """Mark the nodes whose latest change a crash would undo.
 
     The simulated server changes its tree before the transaction is on disk, and holds back only its answers.
     """
-    contents = {node.path: (node.data, node.version) for node in in_memory.nodes}
+    contents = {node.path: (node.data, node.version) for node in world.server.nodes}
     saved_contents = {node.path: (node.data, node.version) for node in on_disk.nodes}
     for path in sorted(contents.keys() | saved_contents.keys()):
         key = _key(path)
         is_deleted_only_in_memory = path not in contents
         if is_deleted_only_in_memory:
-            items[key] = Item(not_on_disk(Chip(_name(path), look="hollow")), tr("removed"))
+            items[key] = Item(not_on_disk(Chip(_name(world, path), look="hollow")), tr("removed"))
         elif contents[path] != saved_contents.get(path) and key in items:
             items[key] = items[key]._replace(chip=not_on_disk(items[key].chip))
         if is_receipt(path) and key in items:
             items[key] = items[key]._replace(chip=items[key].chip._replace(topic=RECEIPTS))
 
 
-def _add_other_watched_paths(items: dict[Path, Item], server: ServerView) -> None:
+def _add_other_watched_paths(items: dict[Path, Item], world: ZooKeeperWorld) -> None:
     """Add an item for each watched path that has none, because the arrow of a watch needs something to point at."""
+    server = world.server
     watched_paths = {path for path, _ in (*server.data_watches, *server.child_watches)}
     shown_paths = {node.path for node in server.nodes[:MOST_NODES]}
     for path in watched_paths - shown_paths:
         key = _key(path)
         is_parent_shown = key[:-1] in items
-        label = _name(path) if is_parent_shown else path
+        label = _name(world, path) if is_parent_shown else path
         # A node can exist without being drawn: it is one of ZooKeeper's own, or comes after the first MOST_NODES.
         node_exists = path in SPECIAL or any(node.path == path for node in server.nodes)
         if node_exists:
@@ -278,11 +290,38 @@ def _standing(client: Client) -> Standing:
     if place and not held_sections:
         facts.append(Chip(_place_in_words(place)))
     facts += _reason_of_refusal(client) or outdated_basis(client)
+    facts += recipes.facts_of(client) + _nodes_lost_by_closing(client) + _reason_of_deletion(client)
     if client.session and client.state is KeeperState.CONNECTED and not is_stale:
         facts.append(Chip(tr("session {session}", session=client.session), topic="session"))
     if held_sections and locks.is_lock(held_sections[0]):
         return Standing("leader", "red" if is_stale else "green", tuple(facts))
     return Standing(facts=tuple(facts))
+
+
+def _nodes_lost_by_closing(client: Client) -> list[Chip]:
+    """Say that a client has taken its ephemeral nodes with it, because the tree soon shows no trace of them."""
+    if client.state is not KeeperState.CLOSED or not client.session or client.ephemeral_paths():
+        return []
+    for entry in client.world.server_history(most=None):
+        ends_session = entry.before.is_open(client.session) and entry.after.has_ended(client.session)
+        if ends_session and any(node.owner == client.session for node in entry.before.nodes):
+            return [Chip(tr("ephemeral nodes gone"))]
+    return []
+
+
+def _reason_of_deletion(client: Client) -> list[Chip]:
+    """Why a restarted client has just lost its old node, or why a client could delete a restricted one."""
+    for entry in client.world.server_history(most=1):
+        paths = {node.path for node in entry.after.nodes}
+        deleted = [node for node in entry.before.nodes if node.path not in paths]
+        for event in entry.outcome.events:
+            is_own_expiry = isinstance(event, SessionExpired) and event.client == client.name
+            if is_own_expiry and any(node.owner != client.session for node in deleted) and client.crashes:
+                return [Chip(tr("old session expired"), "amber")]
+        sender, request = entry.received
+        if sender == client.name and isinstance(request, m.Delete) and any(not node.is_open for node in deleted):
+            return [Chip(tr("the parent allows it"), "green")]
+    return []
 
 
 def _wait_for_own_orphan(client: Client) -> list[Chip]:
@@ -291,7 +330,7 @@ def _wait_for_own_orphan(client: Client) -> list[Chip]:
     old_sessions = set(client.world.sessions_of(client.name)) - {client.session}
     for path in client.ephemeral_paths():
         if any(node.owner in old_sessions for node in locks.line_of(parent_of(path), server)):
-            return [stake(tr("behind its old node"))]
+            return [stake(tr("behind its old ticket"))]
     return []
 
 
@@ -346,6 +385,9 @@ def _place_in_words(place: int) -> str:
 
 def _client_badge(client: Client) -> Chip:
     """The status label of a client that is up. If several cases apply, the first is the most important."""
+    is_well = client.state is KeeperState.CONNECTED and not client.ended.startswith("raised")
+    if is_well and (progress := recipes.progress_of(client)):
+        return progress
     held_sections = locks.held_by(client)
     if held_sections:
         return _holder_badge(client, held_sections)
@@ -360,7 +402,7 @@ def _client_badge(client: Client) -> Chip:
     if client.state is not KeeperState.CONNECTED:
         return connection_chip(client.state)
     if not client.has_recipe and _has_just_lost_a_call(client):
-        return Chip(tr("no answer"), "amber")
+        return Chip(tr("earlier reply missing"), "amber")
     if _is_just_woken(client):
         return Chip(tr("woken"), "amber")
     return _waiting_badge(client) if client.has_recipe else _last_answer_badge(client)
@@ -460,6 +502,8 @@ def _last_answer_badge(client: Client) -> Chip:
         return Chip(tr("rejected"), "red")
     if isinstance(answer, m.Reply) and is_list(answer):
         return _list_badge(answer.value)
+    if summary := recipes.values_read(client) or _nodes_created(calls):
+        return Chip(summary)
     copy = current_copy(client)
     if copy and copy.is_written:
         return Chip(tr("wrote {data}", data=quoted(copy.data)))
@@ -470,6 +514,12 @@ def _last_answer_badge(client: Client) -> Chip:
     if isinstance(request, m.Exists) and request.watch:
         return _waiting_badge(client)
     return Chip()
+
+
+def _nodes_created(calls: Sequence[AnsweredCall]) -> str:
+    """Count the nodes that the last of these calls have created in a row. Empty unless there are several."""
+    creations = list(takewhile(lambda call: isinstance(call.request, m.Create) and not call.error, reversed(calls)))
+    return tr("created {count} nodes", count=len(creations)) if len(creations) > 1 else ""
 
 
 def _list_badge(names: Sequence[str]) -> Chip:
@@ -483,16 +533,13 @@ def _list_badge(names: Sequence[str]) -> Chip:
 
 
 def _store_badge(world: ZooKeeperWorld) -> Chip:
-    """What the store holds, or why it has just refused a write. Empty while it is down, or before its first write."""
+    """What the store holds, or that it has just refused a write. Empty while it is down, or before its first write."""
     store = world.up.get(STORE)
     if not isinstance(store, Store) or store.newest < 0:  # `newest` is the highest fencing token so far, or -1
         return Chip()
     if _is_store_rejecting(world):
-        return Chip(tr("⊘ has seen no. {token}", token=store.newest), "red")
-    data = quoted(store.text.encode())
-    if store.fenced:
-        return Chip(tr("has {data}, no. {token}", data=data, token=store.newest))
-    return Chip(tr("has {data}", data=data))
+        return Chip(tr("rejects the write"), "red")
+    return Chip(tr("stores {data}", data=quoted(store.text.encode())))
 
 
 def _is_store_rejecting(world: ZooKeeperWorld) -> bool:
@@ -500,10 +547,11 @@ def _is_store_rejecting(world: ZooKeeperWorld) -> bool:
 
 
 def _store_facts(world: ZooKeeperWorld, store: Store) -> tuple[Chip, ...]:
-    """What has become of an old holder's write."""
+    """What has become of an old holder's write, or the number with which the store keeps such writes out."""
     if store.overwritten:
         return (stake(tr("newer data is lost")),)
-    return (Chip(tr("rejects the write"), "red"),) if _is_store_rejecting(world) else ()
+    has_token = store.fenced and store.newest >= 0
+    return (Chip(tr("highest ticket seen: {token}", token=store.newest)),) if has_token else ()
 
 
 def _thought(world: ZooKeeperWorld) -> Thought | None:
@@ -512,9 +560,9 @@ def _thought(world: ZooKeeperWorld) -> Thought | None:
     for client in filter(_has_just_found_itself_first, clients):
         held_locks = locks.held_by(client)
         if locks.is_election(held_locks):
-            return Thought(client.name, tr("My node has the lowest number in the list, so I am the master."))
+            return Thought(client.name, tr("My ticket has the lowest number, so I am the master."))
         if held_locks:
-            return Thought(client.name, tr("My node has the lowest number in the list, so the lock is mine."))
+            return Thought(client.name, tr("My ticket has the lowest number, so the lock is mine."))
     for client in filter(silence_noticed_by, clients):
         if _has_stepped_down(client):
             return Thought(client.name, tr("zk has been silent for too long, so I stop acting as master."))

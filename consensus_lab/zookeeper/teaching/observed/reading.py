@@ -93,6 +93,7 @@ class ZooKeeperWorld:
     def __init__(self, world: Any) -> None:
         self.simulated = world  # the simulator's `World`
         self.cast: Cast = world.cast
+        self.recipe: object = self.cast.parameters.get("recipe")  # None if the clients only obey commands
         self.up: Mapping[Address, Process] = world.processes  # the processes that are not down
         self.now: float = world.now / MICROSECOND  # in seconds
         server = self.up.get(SERVER)

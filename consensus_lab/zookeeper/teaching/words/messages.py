@@ -6,6 +6,7 @@ Importing this module attaches both to the classes of the messages.
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.labels import shown
@@ -29,6 +30,8 @@ LONGEST_NAME = 12
 """A longer name of a node is shortened if it ends with a sequence number."""
 QUEUE_ENTRY = re.compile(r"(?<![^/])entry-\d{3}-\d{10}$")
 """The last name in the path of a queue's element. It has a priority and a sequence number."""
+TICKET = re.compile(r"(?<![^/])(?P<client>c\d+)(-\d+)?__r?lock__(?P<number>\d{10})$")
+"""The last name in the path of a client's node in the line for a lock. After a crash, c1 calls itself c1-2."""
 LONGEST_DATA = 8
 """A token has room for data of this many bytes."""
 
@@ -52,12 +55,30 @@ def drawn_path(path: str) -> str:
     return path
 
 
+def ticket_name(path: str) -> str:
+    """The board's name for a node in a lock's line, such as "c1's ticket 3". Empty for any other node."""
+    ticket = TICKET.search(path)
+    return tr("{node}'s ticket {number}", node=ticket["client"], number=int(ticket["number"])) if ticket else ""
+
+
+def spoken_path(path: str) -> str:
+    return ticket_name(path) or drawn_path(path)
+
+
+def first_in_line(names: Sequence[str]) -> str:
+    """The client with the lowest ticket. Empty unless all of these names are tickets."""
+    tickets = [ticket for ticket in map(TICKET.search, names) if ticket]
+    if not tickets or len(tickets) != len(names):
+        return ""
+    return min(tickets, key=lambda ticket: ticket["number"])["client"]
+
+
 def is_receipt(path: str) -> bool:
     """Whether a recipe creates this node only to find out later that its Multi was done."""
     return ".receipt-" in path
 
 
-def _is_mark(path: str) -> bool:
+def is_mark(path: str) -> bool:
     """Whether this node marks an element of a queue as taken."""
     return bool(QUEUE_ENTRY.search(path)) and _parent(path).endswith("/taken")
 
@@ -76,16 +97,20 @@ def _connect_speech(request: m.Connect) -> str:
 
 
 def _create_speech(request: m.Create) -> str:
-    path = drawn_path(request.path)
+    path = spoken_path(request.path)
     match request.mode:
-        case CreateMode.EPHEMERAL if _is_mark(request.path):
+        case CreateMode.EPHEMERAL if is_mark(request.path):
             return tr("Mark {name} as taken, for as long as my session lasts.", name=path.rpartition("/")[2])
         case CreateMode.EPHEMERAL:
             return tr("Create {path}, for as long as my session lasts.", path=path)
         case CreateMode.PERSISTENT_SEQUENTIAL:
             return tr("Create a node under {parent}, with the next number.", parent=_parent(path))
+        case CreateMode.EPHEMERAL_SEQUENTIAL if path.endswith("lock__"):
+            return tr("Put me in line at {parent}, with a numbered node as my ticket.", parent=_parent(path))
         case CreateMode.EPHEMERAL_SEQUENTIAL:
             return tr("Add a numbered node to {parent}, for as long as my session lasts.", parent=_parent(path))
+    if 0 < len(request.data) <= LONGEST_DATA:
+        return tr("Create {path} with the value {data}.", path=path, data=quoted(request.data))
     return tr("Create {path}.", path=path)
 
 
@@ -98,8 +123,8 @@ def _delete_token(request: m.Delete) -> Chip:
 
 
 def _delete_speech(request: m.Delete) -> str:
-    path = drawn_path(request.path)
-    if _is_mark(request.path):
+    path = spoken_path(request.path)
+    if is_mark(request.path):
         return tr("Remove the mark that says {name} is taken.", name=path.rpartition("/")[2])
     if request.version == m.ANY_VERSION:
         return tr("Delete {path}.", path=path)
@@ -113,7 +138,7 @@ def _set_data_token(request: m.SetData) -> Chip:
 
 
 def _set_data_speech(request: m.SetData) -> str:
-    path = drawn_path(request.path)
+    path = spoken_path(request.path)
     data = quoted(request.data)
     if request.version == m.ANY_VERSION:
         return tr("Write {data} to {path}.", data=data, path=path)
@@ -131,7 +156,7 @@ def _read_token(request: m.Read) -> Chip:
 
 
 def _read_speech(request: m.Read) -> str:
-    path = drawn_path(request.path)
+    path = spoken_path(request.path)
     if isinstance(request, m.Exists):
         question = tr("Does {path} exist?", path=path)
     elif isinstance(request, m.GetChildren):
@@ -141,7 +166,7 @@ def _read_speech(request: m.Read) -> str:
     return tr("{question} Tell me when that changes.", question=question) if request.watch else question
 
 
-def _write_with_receipt(request: m.Multi) -> object:
+def write_with_receipt(request: m.Multi) -> object:
     """If a Multi only adds a receipt to one write, that write is what the reader should see. Otherwise None."""
     match request.writes:
         case (write, m.Create(path=path)) if is_receipt(path):
@@ -150,7 +175,7 @@ def _write_with_receipt(request: m.Multi) -> object:
 
 
 def _multi_token(request: m.Multi) -> Chip:
-    match _write_with_receipt(request):
+    match write_with_receipt(request):
         case m.Create():
             return Chip(tr("create"), look="hollow")
         case m.Delete() as delete:
@@ -161,7 +186,7 @@ def _multi_token(request: m.Multi) -> Chip:
 
 
 def _multi_speech(request: m.Multi) -> str:
-    match _write_with_receipt(request):
+    match write_with_receipt(request):
         case m.Create() as create:
             return _create_speech(create)
         case m.Delete() as delete:
@@ -175,7 +200,7 @@ def _multi_speech(request: m.Multi) -> str:
 
 
 def _step_of_multi(write: m.Create | m.Delete | m.SetData | m.CheckVersion) -> str:
-    path = drawn_path(write.path)
+    path = spoken_path(write.path)
     match write:
         case m.Create() if is_receipt(write.path):
             return tr("leave a receipt")
@@ -244,7 +269,7 @@ def _failure_in(reply: m.Reply) -> str:
     return error_of(reply, is_multi=True) if results and has_only_codes else ""
 
 
-def _reply_token(reply: m.Reply) -> Chip:
+def reply_token(reply: m.Reply) -> Chip:
     match reply.value:
         case (bytes() as data, m.Stat()) if len(data) > LONGEST_DATA:
             return Chip(tr("the data"), "green")
@@ -252,10 +277,19 @@ def _reply_token(reply: m.Reply) -> Chip:
             return Chip(quoted(data) if data else tr("empty"), "green")
         # A client that queues for a lock has its place in line beside it, which a second number would contradict.
         case str() as path if path[-DIGITS:].isdigit() and not CONTENDER.search(path):
-            return Chip(tr("node {number}", number=int(path[-DIGITS:])), "green")
+            return Chip(tr("number {number}", number=int(path[-DIGITS:])), "green")
     if _failure_in(reply):
         return Chip(tr("rejected"), "red")
-    return Chip(tr("the list") if is_list(reply) else tr("ok"), "green")
+    return Chip(_gist_of_list(reply.value) if is_list(reply) else tr("ok"), "green")
+
+
+def _gist_of_list(names: Sequence[str]) -> str:
+    if not names:
+        return tr("empty list")
+    if first := first_in_line(names):
+        return tr("{node} is first", node=first)
+    listed = tr(", ").join(names)
+    return listed if len(listed) <= LONGEST_NAME and listed != tr("ok") else tr("the list")
 
 
 def is_list(reply: m.Reply) -> bool:
@@ -267,7 +301,7 @@ def is_list(reply: m.Reply) -> bool:
 
 def _tells_something(reply: m.Reply) -> bool:
     """Whether a reply says more than "done", so that a picture without it would be incomplete."""
-    return _reply_token(reply).text != tr("ok")
+    return reply_token(reply).text != tr("ok")
 
 
 def _refusal_speech(refusal: m.Refused) -> str:
@@ -290,11 +324,11 @@ def _reply_speech(reply: m.Reply) -> str:
         case (bytes() as data, m.Stat(version)):
             return tr("The node holds {data}, version {version}.", data=quoted(data), version=version)
         case str() as path if path.startswith("/"):
-            return tr("Done: {path}", path=drawn_path(path))
+            return tr("Done: {path}", path=spoken_path(path))
         case ():
             return tr("The list is empty.")
-        case (str() as name,) if CONTENDER.search(name) and "/" not in name:
-            return tr("When you asked, only {name} was in line.", name=drawn_path(name))
+        case tuple() as names if is_list(reply) and first_in_line(names):
+            return tr("When you asked, {node} was first in line.", node=first_in_line(names))
         case tuple() as names if all(isinstance(name, str) and "/" not in name for name in names):
             if len(names) > MOST_NAMES:
                 return tr("The list has {count} names.", count=len(names))
@@ -307,15 +341,15 @@ def _event_token(event: m.Event) -> Chip:
     return Chip(tr("list changed") if is_about_children else tr("wake up"), "amber")
 
 
-def _event_speech(event: m.Event) -> str:
-    change = tr(m.CHANGES[event.type], path=drawn_path(event.path))
+def event_speech(event: m.Event) -> str:
+    change = tr(m.CHANGES[event.type], path=spoken_path(event.path))
     return tr("Your watch fires: {change}.", change=change)
 
 
 shown(m.Connected, token=_connected_token, speech=_connected_speech, is_always_drawn=True)
-shown(m.Reply, token=_reply_token, speech=_reply_speech, is_always_drawn=property(_tells_something))
+shown(m.Reply, token=reply_token, speech=_reply_speech, is_always_drawn=property(_tells_something))
 shown(m.Refused, token=_refusal_token, speech=_refusal_speech, is_always_drawn=True)
-shown(m.Event, token=_event_token, speech=_event_speech, is_always_drawn=True)
+shown(m.Event, token=_event_token, speech=event_speech, is_always_drawn=True)
 shown(m.Pong, token=lambda _: Chip(tr("ok")), speech=lambda _: tr("I hear you."))
 shown(m.HungUp, token=lambda _: Chip(tr("bye")), speech=lambda _: tr("I am closing our connection."))
 
@@ -324,11 +358,11 @@ shown(m.HungUp, token=lambda _: Chip(tr("bye")), speech=lambda _: tr("I am closi
 
 
 def _write_token(write: m.Write) -> Chip:
-    return Chip(tr("write no. {token}", token=write.token), look="hollow")
+    return Chip(tr("ticket {token}", token=write.token), look="hollow")
 
 
 def _write_speech(write: m.Write) -> str:
-    return tr("Store {data}. My lock has the number {token}.", data=quoted(write.text.encode()), token=write.token)
+    return tr("Store {data}. I hold the lock with ticket {token}.", data=quoted(write.text.encode()), token=write.token)
 
 
 def unnumbered_write() -> tuple[Chip, str]:

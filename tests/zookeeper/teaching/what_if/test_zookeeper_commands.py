@@ -56,7 +56,7 @@ def test_the_outcome_of_a_command_is_told(script, words):
 def test_a_lost_request_and_a_lost_answer_look_the_same_to_the_client(loss, data):
     deck = played(":set /a y", *loss, 3)
     assert "c1 gets ConnectionLoss" in all_said(deck)
-    assert badges(deck)["c1"] == "no answer"
+    assert badges(deck)["c1"] == "earlier reply missing"
     assert tree(deck).items["a",].detail.startswith(data)
 
 
@@ -66,7 +66,7 @@ def test_a_connection_without_open_requests_loses_no_call():
 
 def test_credentials_and_later_watches_outlive_a_connection():
     deck = played(":addauth digest u:p", 1, ":create /b y auth::r", 1, ":get -w /a", 1, RESET, 4, ":get /b", 1)
-    assert badges(deck)["c1"] == "has read 'y'"
+    assert badges(deck)["c1"] == "a 'x', b 'y'"
     assert len(tree(deck).watches) == 1
 
 
