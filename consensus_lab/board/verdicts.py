@@ -29,17 +29,21 @@ def verdicts_of(world: World, sides: Sequence[Sequence[Address]]) -> tuple[SideV
         needs_everyone = nearest_descriptor(world.cast).needs_everyone and not world.decisions
         return tuple(_unanimous_verdict(world, side) for side in sides) if needs_everyone else ()
 
-    members_differ = len({quorum.members for quorum in all_quorums}) > 1 and not world.cast.groups
     verdicts = []
+    memberships = set()
     for side in sides:
         # During a change of membership, each side goes by the members that its own nodes know.
         own_quorums = _distinct(chain.from_iterable(quorums_by_node.get(node, ()) for node in side))
-        candidates = []
+        candidates = {}
         for members in dict.fromkeys(quorum.members for quorum in own_quorums or all_quorums):
             # Several systems with the same members belong to different phases, as in Flexible Paxos.
             phases = [quorum for quorum in all_quorums if quorum.members == members]
-            candidates.append(_verdict(world, side, phases, members_differ=members_differ))
-        verdicts.append(max(candidates, key=lambda verdict: verdict.has_quorum))
+            candidates[members] = _verdict(world, side, phases)
+        members, verdict = max(candidates.items(), key=lambda candidate: candidate[1].has_quorum)
+        memberships.add(members)
+        verdicts.append(verdict)
+    if len(memberships) > 1 and not world.cast.groups:
+        return ()  # Counts of different members would seem to contradict each other. The nodes' tallies say more.
     return tuple(verdicts)
 
 
@@ -53,7 +57,7 @@ def _initial_quorums(world: World) -> list[Quorum]:
     return _distinct(quorum for quorum in quorums if quorum.members <= set(world.cast.servers))
 
 
-def _verdict(world: World, side: Sequence[Address], phases: Sequence[Quorum], *, members_differ: bool) -> SideVerdict:
+def _verdict(world: World, side: Sequence[Address], phases: Sequence[Quorum]) -> SideVerdict:
     """Judge a side by the quorum systems of all phases of a protocol. These have the same members."""
     members = phases[0].members
     present = members.intersection(side)
@@ -69,8 +73,6 @@ def _verdict(world: World, side: Sequence[Address], phases: Sequence[Quorum], *,
     # A reader counts the nodes on a side, so we must say if some of them do not count.
     template = "{count} of {all}: {outcome}" if running == present else "{count} of {all} running: {outcome}"
     everyone = counted_members(world, members)
-    if members_differ and len(members) > 1:  # This explains why both sides may have a majority.
-        everyone = tr("its {count} members", count=len(members))
     text = tr(template, count=len(running), all=everyone, outcome=outcome)
     return SideVerdict(text, has_quorum=all(reached))
 

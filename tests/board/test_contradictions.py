@@ -70,8 +70,7 @@ def test_a_chosen_slot_names_its_command_if_the_votes_differ():
 def test_the_brace_of_committed_entries_does_not_claim_a_conflicting_one():
     grid = deck("raft/figure-8").scene(12).board.body
     conflicting = grid.cells["s5", (0, 2)]
-    assert (grid.brace.text, conflicting.text, conflicting.tone) == ("C was committed", "B (lacks A)", "red")
-    assert grid.brace.first == grid.brace.last == (0, 3)
+    assert (grid.brace, conflicting.text, conflicting.tone) == (None, "B, not A", "red")
 
 
 def test_a_crashed_node_does_not_seem_to_speak():

@@ -8,12 +8,12 @@ That field is highlighted, and says how it compares, as in ``1.4 (older)``.
 ZAB draws its elections with this board, too. The votes and tallies are in `standings`,
 and the sentences under the board in `words`. A story can introduce the topics
 ``epoch``, ``zxid``, ``id``, ``tally``, ``voter-tally``, ``wait``, ``round``,
-``looking`` and ``flaw``.
+``looking``, ``hearsay`` and ``flaw``.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from typing import TYPE_CHECKING, cast
 
 from consensus_lab.kernel import Address, View
@@ -54,9 +54,12 @@ from consensus_lab.protocols.election.teaching.standings import (
 from consensus_lab.protocols.election.teaching.words import captions, thoughts
 from consensus_lab.protocols.election.teaching.words.thoughts import (
     FLAW,
+    HEARSAY,
     thought_of,
     thought_of_giving_up,
+    thought_of_hearsay,
     thought_of_ignoring,
+    thought_of_too_few_groups,
     unconfirmed_report,
 )
 from consensus_lab.protocols.reading import running
@@ -86,24 +89,7 @@ def board(view: View) -> Board:
     """Draw a row for each server. A server that is down shows only its disk."""
     peers = remembered(view)  # A server that is down is rebuilt from its disk.
     initial_votes = {me: peer.initial_vote() for me, peer in peers.items()}
-    cells = {}
-    for me, peer in peers.items():
-        if initial_votes[me] == NOBODY:
-            continue  # An observer does not stand for election.
-        row = _disk_cells(initial_votes[me], peer.accepted_epoch)
-        row |= _quorum_cells(me, peer.quorum)
-        for column, chip in row.items():
-            cells[me, column] = chip
-    for me in view.processes:
-        if not _is_comparing(view, peers[me]):
-            continue
-        row = _comparison(peers[me], initial_votes[me])
-        is_best = initial_votes[me] == max(initial_votes.values())
-        if peers[me].candidate == me and not is_best:
-            continue  # "newer" would look wrong beside a row that is at least as new.
-        for column, chip in row.items():
-            cells[me, column] = chip
-
+    cells = _cells(peers) | _comparisons(view, initial_votes)
     headings = _headings()
     columns = {
         column: Column(Chip(headings[column]), topic=TOPICS.get(column, ""))
@@ -121,16 +107,33 @@ def board(view: View) -> Board:
         },
         thought=thought_of_ignoring(view)
         or thought_of_giving_up(view)
+        or thought_of_too_few_groups(electors)
         or thought_of(electors)
-        or _thought_of_a_winner(view),
+        or _thought_of_a_winner(view)
+        or thought_of_hearsay(electors),
         on_arrows=_hidden_arrows(view),
-        details=frozenset({OWN_VOTE, FLAW}),
-        lingering=OLD_VOTES,
+        details=frozenset({OWN_VOTE, FLAW, HEARSAY}),
+        lingering=OLD_VOTES | {Closed.__name__, Follow.__name__, Welcome.__name__},
+        reworded=reworded(view),
     )
 
 
+def reworded(view: View) -> dict[tuple[Address, str], tuple[Chip, str]]:
+    """Other words for the messages that would seem to contradict their sender."""
+    words = {}
+    for me, peer in running(view, Elector).items():
+        if observer_facts(me, peer):  # It passes on a vote, which nobody counts.
+            speech = tr("Who is the leader?")
+            words[me, Notification.__name__] = (Chip(tr("who leads?")), speech)
+        if isinstance(peer, Peer) and peer.state is not State.LOOKING:
+            token = Chip(tr("disconnect"), "grey")
+            speech = tr("(sent earlier) I am closing our old connection.")
+            words[me, Closed.__name__] = (token, speech)
+    return words
+
+
 def _hidden_arrows(view: View) -> dict[str, str]:
-    """Leave out the goodbyes to a leader that is down, which would hide the votes."""
+    """Leave out each Closed to a leader that is down, which would hide the votes."""
     last_leaders = {peer.current.candidate for peer in running(view, Elector).values()}
     return {Closed.__name__: ""} if last_leaders.isdisjoint(view.processes) else {}
 
@@ -183,7 +186,7 @@ def _headings() -> dict[int, str]:
     return {
         GROUP: tr("group"),
         WEIGHT: tr("weight"),
-        ACCEPTED: tr("only promised"),
+        ACCEPTED: tr("promised epoch"),
         EPOCH: tr("epoch"),
         ZXID: tr("last write"),
         ID: "id",
@@ -267,12 +270,42 @@ def _tally(me: Address, peer: Elector) -> Tally | None:
 # -- the cells of a row ----------------------------------------------------------------
 
 
-def _disk_cells(initial_vote: Vote, accepted_epoch: int) -> Row:
-    """The epoch, zxid and id with which a server stands for election."""
-    row = {column: Chip(text) for column, text in _field_texts(initial_vote).items()}
-    if accepted_epoch != initial_vote.peer_epoch:
-        row[ACCEPTED] = Chip(tr("epoch {number}", number=accepted_epoch), "grey")
-    return row
+def _cells(peers: Mapping[Address, Peer]) -> dict[tuple[str, int], Chip]:
+    """What each voter has to offer. An observer does not stand for election."""
+    has_begun = any(peer.recvset.keys() - {me} for me, peer in peers.items())
+    cells = {}
+    for me, peer in peers.items():
+        vote = peer.initial_vote()
+        if vote == NOBODY:
+            continue
+        row = {column: Chip(text) for column, text in _field_texts(vote).items()}
+        row |= _quorum_cells(me, peer.quorum)
+        if peer.accepted_epoch != vote.peer_epoch:
+            aside = tr("(ignored)") if has_begun else ""
+            text = f"{peer.accepted_epoch} {aside}".strip()
+            row[ACCEPTED] = Chip(text, "grey", aside=aside)
+        cells.update({(me, column): chip for column, chip in row.items()})
+    return cells
+
+
+def _comparisons(
+    view: View, initial_votes: Mapping[Address, Vote]
+) -> dict[tuple[str, int], Chip]:
+    """The cells that say why servers have changed their votes, or else kept them."""
+    electors = running(view, Elector)
+    best = _field_texts(max(initial_votes.values()))
+    changed = {}
+    kept = {}
+    for me, peer in electors.items():
+        if not _is_comparing(view, peer):
+            continue
+        for column, chip in _comparison(peer, initial_votes[me]).items():
+            if peer.candidate != me:
+                changed[me, column] = chip
+            # "newer" would look wrong beside a row that is newer still.
+            elif _field_texts(initial_votes[me])[column] == best[column]:
+                kept[me, column] = chip
+    return changed or kept
 
 
 def _quorum_cells(me: Address, quorum: Quorum) -> Row:

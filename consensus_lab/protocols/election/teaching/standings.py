@@ -25,7 +25,7 @@ def rank_of(me: Address, peer: Elector) -> Rank:
     if peer.state is State.LEADING:
         return "leader"
     is_candidate = peer.state is State.LOOKING and peer.candidate == me
-    if is_candidate and _supporters(peer) - {me}:
+    if is_candidate and supporters_of(peer) - {me}:
         return "contender"
     return "member"
 
@@ -75,7 +75,7 @@ def vote_tally(me: Address, peer: Elector) -> Tally | None:
     vote = peer.proposal if peer.state is State.LOOKING else peer.current
     if vote == NOBODY:
         return None
-    supporters = (_supporters(peer) & peer.quorum.members) - peer.weightless
+    supporters = (supporters_of(peer) & peer.quorum.members) - peer.weightless
     arrived = votes_arrived(peer.quorum, supporters)
     if vote.candidate != me and isinstance(peer.quorum, Majority):
         arrived = tr("{count} for {node}", count=len(supporters), node=vote.candidate)
@@ -87,7 +87,7 @@ def vote_tally(me: Address, peer: Elector) -> Tally | None:
     return tally._replace(members=members)
 
 
-def _supporters(peer: Elector) -> set[Address]:
+def supporters_of(peer: Elector) -> set[Address]:
     """The servers whose support for this server's candidate has arrived."""
     # `recvset` has the notifications of this round, and `out_of_election` those of
     # servers that have a leader.
@@ -106,7 +106,7 @@ def votes_arrived(quorum: Quorum, voters: set[Address]) -> str:
     """A count in the unit that decides: groups, weight or votes."""
     if isinstance(quorum, Hierarchical):
         won = sum(group.reached(voters) for group in quorum.groups)
-        return tr("1 group") if won == 1 else tr("{count} groups", count=won)
+        return tr("{count} of {all} groups", count=won, all=len(quorum.groups))
     if isinstance(quorum, Weighted):
         weights = dict(quorum.weights)
         terms = [weights[voter] for voter in sorted(voters)]

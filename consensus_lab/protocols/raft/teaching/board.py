@@ -36,12 +36,13 @@ from consensus_lab.protocols.raft.surroundings import compacted, entries_of
 from consensus_lab.protocols.raft.teaching import stakes
 from consensus_lab.protocols.raft.teaching.stakes import (
     committed_entries,
+    forgotten_commit,
     overwritten_indexes,
     repair_facts,
     with_stakes,
 )
 from consensus_lab.protocols.raft.teaching.words import captions, thoughts
-from consensus_lab.protocols.raft.teaching.words.messages import (
+from consensus_lab.protocols.raft.teaching.words.entries import (
     name_of_entry,
     short_name,
     tone_of_term,
@@ -69,12 +70,13 @@ DETAILS = frozenset(
         "past-copies",
         "repairs",
         "snapshots",
+        "vote-terms",
     }
 )
 """The topics that a free board shows only on request.
 
 The others are timer, term, vote, log, copies, committed, entry-terms, old-entries,
-members and value.
+members, follower-members and value.
 """
 
 # The messages that each kind of tally is about. The requests are not among them,
@@ -108,13 +110,15 @@ def board(
         for server in servers
     }
     committed = committed_entries(view)
+    for node, fact in forgotten_commit(view, committed).items():
+        standings[node] = standings[node]._replace(facts=(*standings[node].facts, fact))
     overwritten = overwritten_indexes(view, committed)
     boxes = {}
     has_unwritten_box = False
     for server in servers:
         log = dict(_log_cells(server, on_disk[server.me], is_narrow))
         has_unwritten_box |= any(box.look == "dashed" for box in log.values())
-        boxes[server.me] = with_stakes(log, server, committed, overwritten)
+        boxes[server.me] = with_stakes(view, log, server, committed, overwritten)
     grid = _with_commits(_grid(boxes, leader, variables), committed, overwritten)
     if is_narrow:
         grid = grid._replace(title=tr("log (t4 = term 4)"))
@@ -128,7 +132,7 @@ def board(
         _note(servers, leader) if leader else Chip(),
         _legend(has_unwritten_box),
         standings=standings,
-        thought=_thought(leader) if leader else None,
+        thought=_thought(leader, is_narrow) if leader else None,
         details=details,
     )
 
@@ -217,13 +221,12 @@ def _with_commits(
     name = short_name(committed[last_index], last_index)
     boxes = [box for (_, column), box in grid.cells.items() if column == last]
     is_known = any(box.look == "solid" for box in boxes)
-    is_contested = any(box.tone == "red" for box in boxes)
-    if name and (is_contested or not is_known):
-        # The bare word would seem to contradict these boxes.
-        text = tr("{what} was committed", what=name)
-        if is_contested and last_index in overwritten:
-            text = tr("committed {what} was overwritten", what=name)
+    if name and last_index in overwritten:
+        text = tr("committed {what} was overwritten", what=name)
         return grid._replace(brace=Brace(last, last, text, "committed"))
+    is_contested = any(box.tone == "red" for box in grid.cells.values())
+    if is_contested or (name and not is_known):
+        return grid  # A brace would seem to contradict these boxes.
     return grid._replace(brace=Brace((LOG, 1), last, tr("committed"), "committed"))
 
 
@@ -329,7 +332,8 @@ def _standing(
     facts = [_term_fact(server, on_disk)]
     if server.hears(m.AddServer):  # It has a rule for that, so its members may change.
         members = _in_short(server.members, view.cast.servers)
-        facts.append(Chip(tr("members {members}", members=members), topic="members"))
+        topic = "follower-members" if rank == "member" else "members"
+        facts.append(Chip(tr("members {members}", members=members), topic=topic))
     if leader:
         facts += repair_facts(server, leader)
     if server.voted_for:
@@ -429,6 +433,9 @@ def _vote_tally(server: Server) -> Tally:
         votes = tr("1 pre-vote") if count == 1 else tr("{count} pre-votes", count=count)
     else:
         votes = tr("1 vote") if count == 1 else tr("{count} votes", count=count)
+    if tally.reached and server.hears(m.AddServer):  # Others may count other members.
+        text = tr("{votes} of {all}: wins", votes=votes, all=len(server.members))
+        return tally._replace(text=text)
     if tally.reached:
         return tally._replace(text=tr("{votes}: a majority", votes=votes))
     text = tr("{votes}, needs {needed}", votes=votes, needed=tally.needed)
@@ -513,12 +520,29 @@ def _confirmations_in_words(tally: Tally, what: str, verdict: str) -> str:
     return tr("{what}: {count}", what=what, count=words) if what else words
 
 
-def _thought(leader: Server) -> Thought | None:
+def _thought(leader: Server, is_narrow: bool) -> Thought | None:
     index = compacted(leader)
     if index and index == leader.last_log_index:
         text = "To save space, a snapshot replaces my log up to index {index}."
         return Thought(leader.me, tr(text, index=index), topic="snapshots")
+    if is_narrow:
+        return _thought_of_new_leader(leader) or _doubt_about_old_entry(leader)
     return _doubt_about_old_entry(leader)
+
+
+def _thought_of_new_leader(leader: Server) -> Thought | None:
+    """Sum up a leader's first replies, because long logs leave no room for a tally."""
+    if leader.last_log_term == leader.current_term:
+        return None
+    index = leader.last_log_index
+    lagging = [peer for peer in leader.peers if leader.next_index.get(peer, 0) <= index]
+    if not lagging and not any(leader.match_index.values()):
+        text = "A majority has voted for me, so I am the leader of term {term}."
+        return Thought(leader.me, tr(text, term=leader.current_term))
+    if lagging and all(leader.next_index.get(peer) == index for peer in lagging):
+        text = "{who} {who:lacks|lack} my entry {index}, so I back up in my log."
+        return Thought(leader.me, tr(text, who=Names(lagging), index=index))
+    return None
 
 
 def _doubt_about_old_entry(leader: Server) -> Thought | None:

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from consensus_lab.kernel import View
+from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Chip
 from consensus_lab.protocols.raft import messages as m
 from consensus_lab.protocols.raft.invariants import announced, leaders
 from consensus_lab.protocols.raft.server import Server
 from consensus_lab.protocols.raft.surroundings import compacted, entries_of
-from consensus_lab.protocols.raft.teaching.words.messages import short_name
+from consensus_lab.protocols.raft.teaching.words.entries import short_name
 from consensus_lab.protocols.reading import running
 from consensus_lab.protocols.replicated_log.invariants import Deliveries
 
@@ -41,37 +41,86 @@ def overwritten_indexes(view: View, committed: dict[int, m.Entry]) -> set[int]:
 
 
 def with_stakes(
+    view: View,
     boxes: dict[int, Chip],
     server: Server,
     committed: dict[int, m.Entry],
     overwritten: set[int],
 ) -> dict[int, Chip]:
-    """A server's boxes by index, with red ones where it lacks a committed entry.
-
-    A follower that merely lags gets no mark, because that does no harm.
-    """
+    """A server's boxes by index, with red ones where it lacks a committed entry."""
     entries = entries_of(server)
-    wants_to_lead = server.state is not m.State.FOLLOWER
     marked = dict(boxes)
     for index, entry in committed.items():
         name = short_name(entry, index)
-        is_empty = entry.command is None and not entry.members
-        if index in entries and entries[index] != entry:
-            own_name = short_name(entries[index], index)
-            label = tr("rewritten") if index in overwritten else tr("conflict")
-            marked[index] = _conflicting(boxes[index], own_name, name, label)
-        elif index not in boxes and wants_to_lead and not is_empty:
+        own = entries.get(index, entry)
+        if index not in boxes and _is_gap_at_stake(view, server, entry):
             text = tr("lacks {what}", what=name) if name else tr("missing")
             marked[index] = Chip(text, "red", "dashed")
+        if own == entry:
+            continue
+        if index in overwritten:
+            if _has_ever_stored(view, server.me, index, entry):
+                marked[index] = _rewritten(boxes[index], short_name(own, index), name)
+        elif own.command is not None or not _is_empty(entry):
+            marked[index] = _conflicting(boxes[index], short_name(own, index), name)
     return marked
 
 
-def _conflicting(box: Chip, name: str, committed_name: str, label: str) -> Chip:
+def _is_empty(entry: m.Entry) -> bool:
+    return entry.command is None and not entry.members
+
+
+def _is_gap_at_stake(view: View, server: Server, lacking: m.Entry) -> bool:
+    """A gap matters in the newest term's contenders, and where a client may read."""
+    if server.state is m.State.FOLLOWER or _is_empty(lacking):
+        return False
+    if server.leads and lacking.command is not None:
+        return True
+    others = running(view, Server).values()
+    return all(other.current_term <= server.current_term for other in others)
+
+
+def _has_ever_stored(view: View, server: Address, index: int, entry: m.Entry) -> bool:
+    return any(
+        (index, entry) in enumerate(record.entries, record.index)
+        for record in view.journal(server)
+        if isinstance(record, m.LogRecord)
+    )
+
+
+def _conflicting(box: Chip, name: str, committed_name: str) -> Chip:
     """Mark a box that stands in the place of a committed entry."""
     if name and committed_name and name != committed_name:
-        text = tr("{own} (lacks {other})", own=name, other=committed_name)
+        text = tr("{own}, not {other}", own=name, other=committed_name)
         return box._replace(text=text, tone="red")
-    return box._replace(tone="red", label=label, label_topic="")
+    return box._replace(tone="red", label=tr("conflict"), label_topic="")
+
+
+def _rewritten(box: Chip, name: str, committed_name: str) -> Chip:
+    """Mark a box that has replaced a committed entry in this very log."""
+    if name and committed_name and name != committed_name:
+        text = tr("{own}, was {other}", own=name, other=committed_name)
+        return box._replace(text=text, tone="red")
+    return box._replace(tone="red", label=tr("rewritten"), label_topic="")
+
+
+def forgotten_commit(view: View, committed: dict[int, m.Entry]) -> dict[Address, Chip]:
+    """A fact for the server that made the last commit, if no box shows that commit."""
+    if not committed:
+        return {}
+    index = max(committed)
+    entry = committed[index]
+    name = short_name(entry, index)
+    is_known = any(
+        index <= server.commit_index and entries_of(server).get(index, entry) == entry
+        for server in running(view, Server).values()
+    )
+    if is_known or not name:
+        return {}
+    commits = announced(view, m.Committed)
+    committer = next(node for node, commit in commits if commit.index == index)
+    text = tr("had committed {what}", what=name)
+    return {committer: Chip(text, "green", topic="committed")}
 
 
 def plain_witness(view: View, invariant_name: str) -> str:
@@ -84,9 +133,13 @@ def plain_witness(view: View, invariant_name: str) -> str:
 
 
 def _lost_entry(view: View) -> str:
+    # An empty entry is the least telling loss, so it comes last.
+    commits = sorted(
+        announced(view, m.Committed), key=lambda pair: _is_empty(pair[1].entry)
+    )
     for leader, election in leaders(view):
         terms = dict(enumerate(election.terms, election.compacted + 1))
-        for committer, commit in announced(view, m.Committed):
+        for committer, commit in commits:
             is_owed = commit.term < election.term and commit.index > election.compacted
             if not is_owed or terms.get(commit.index) == commit.entry.term:
                 continue
@@ -120,3 +173,5 @@ def repair_facts(server: Server, leader: Server) -> Iterator[Chip]:
     count = leader.last_log_index - server.last_log_index
     if count > 0:
         yield Chip(tr("{count} behind", count=count), "amber", topic="repairs")
+    elif count < 0:
+        yield Chip(tr("{count} extra", count=-count), "grey", topic="repairs")

@@ -5,7 +5,7 @@ from functools import cache
 import pytest
 
 from consensus_lab.board.deck import deck_of
-from consensus_lab.protocols.election.teaching.board import EPOCH, ID, ZXID, board
+from consensus_lab.protocols.election.teaching.board import ACCEPTED, EPOCH, ID, ZXID, board
 from consensus_lab.scenarios.scenario import load_scenario
 
 
@@ -53,16 +53,16 @@ def test_the_tally_is_in_servers_weights_or_groups():
     told = deck("groups")
     standings = [standing for at in range(told.last + 1) for standing in board(told.world(at)).standings.values()]
     texts = [standing.tally.text for standing in standings if standing.tally]
-    assert any(text.startswith("1 group") and text.endswith("too few") for text in texts)
+    assert any(text.startswith("1 of 3 groups") and text.endswith("too few") for text in texts)
 
 
 def test_a_server_says_which_field_has_changed_its_vote():
     assert decisive("longer-log-wins").thought.text == "n2's log is newer than mine, so I vote for n2."
-    assert decisive("epoch-before-length").thought.text.startswith("n2's epoch is later than mine")
+    assert decisive("epoch-before-length").thought.text.startswith("n2 is in epoch 3 and I am only in 2")
 
 
 def test_a_server_says_why_it_keeps_its_vote():
-    assert deck("epoch-before-length").scene(1).bubble.text == "My epoch is later than n3's, so I keep my vote."
+    assert deck("epoch-before-length").scene(1).bubble.text == "I am in epoch 3 and n3 is only in 2, so I keep my vote."
     assert deck("weights").scene(1).bubble.text == "n4 has weight 0 and can't win, so I keep my vote."
     assert deck("vote-of-an-earlier-round").sentence(5) == "n1 ignores what n3 sent in an earlier round."
 
@@ -92,14 +92,18 @@ def test_no_frame_leaves_out_a_follower_that_has_joined():
     ("story", "at", "node", "words"),
     [
         ("vote-of-an-earlier-round", 5, "n1", "ignore votes from earlier rounds"),
-        ("welcome-of-an-earlier-connection", 5, "n1", "my old connection"),
+        ("welcome-of-an-earlier-connection", 6, "n1", "my old connection"),
         ("joins-only-its-own-round", 5, "n1", "ignore answers from other rounds"),
         ("nobody-answers", 3, "n2", "don't reply"),
         ("largest-id-wins", 1, "n1", "I go by the id"),
         ("vote-of-an-earlier-round", 6, "n3", "I join that round"),
         ("leader-lost", 4, "n2", "comes too late"),
-        ("leader-lost", 6, "n2", "I give up on n3"),
-        ("two-leaders", 6, "n3", "a better candidate may still turn up"),
+        ("leader-lost", 6, "n2", "no connection to n3"),
+        ("two-leaders", 6, "n3", "Votes from n1 and n3 are enough"),
+        ("welcome-of-an-earlier-connection", 7, "n1", "our old connection"),
+        ("welcome-of-an-earlier-connection", 8, "n3", "n2 has left"),
+        ("groups", 2, "n9", "5 votes, but a majority in only 1"),
+        ("groups", 5, "n5", "whether n9 is up"),
     ],
 )
 def test_a_server_says_that_it_ignores_gives_up_or_waits(story, at, node, words):
@@ -123,3 +127,12 @@ def test_an_observer_is_labeled_from_the_start_and_has_nothing_to_compare():
     assert start.badges["n4"].text == "looking"
     assert [fact.text for fact in start.standings["n4"].facts] == ["observer", "seeks a leader"]
     assert "n4" not in {server for server, _ in start.body.cells}
+
+
+def test_an_observer_is_not_seen_to_vote():
+    assert {arrow.token.text for arrow in deck("observer").scene(2).arrows if arrow.sender == "n4"} == {"who leads?"}
+
+
+def test_a_promised_epoch_is_called_ignored_only_after_the_question():
+    told = deck("accepted-is-not-followed")
+    assert [told.scene(at).board.body.cells["n3", ACCEPTED].text for at in (0, 1)] == ["5", "5 (ignored)"]

@@ -358,15 +358,35 @@ def test_a_newcomer_is_said_to_catch_up_or_to_be_given_up():
 
 def test_identical_logs_are_not_said_to_conflict():
     deck = story("membership-bug")
-    assert column(deck, 8, (LOG, 2))["s1"].label == "conflict"
-    assert {box.label for box in column(deck, 9, (LOG, 2)).values()} == {"rewritten"}
+    assert column(deck, 8, (LOG, 3))["s1"].label == "conflict"
+    assert {row: box.label for row, box in column(deck, 9, (LOG, 2)).items() if box.tone == "red"} == {
+        "s2": "rewritten",
+        "s3": "rewritten",
+    }
     assert "conflict" in {box.label for box in story("wrong-entry-kept").scene(3).board.body.cells.values()}
 
 
 def test_the_brace_says_when_a_committed_entry_was_overwritten():
     deck = story("figure-8-without-rule")
-    braces = [deck.scene(at).board.body.brace.text for at in (12, 13)]
-    assert braces == ["A was committed", "committed A was overwritten"]
+    assert deck.scene(12).board.body.brace is None
+    assert "had committed A" in facts(deck, 12, "s1")
+    assert deck.scene(13).board.body.brace.text == "committed A was overwritten"
+    assert [box.text for box in column(deck, 13, (LOG, 2)).values()] == ["A", "B, was A", "B, was A", "B", "B"]
+
+
+@pytest.mark.parametrize(
+    ("name", "at", "words"),
+    [
+        ("figure-7", 1, "leader of term 8"),
+        ("figure-7", 3, "s2, s3, s6 and s7 lack my entry 10"),
+        ("figure-7", 4, "I lack s1's entry 5"),
+        ("snapshot", 7, "replaced with a snapshot"),
+        ("copy-miscounted", 4, "for entry 1, but I count it for entry 2"),
+        ("membership-bug", 6, "2 of my 3 members"),
+    ],
+)
+def test_a_server_says_what_a_bare_yes_or_no_cannot(name, at, words):
+    assert words in story(name).scene(at).bubble.text
 
 
 def test_a_follower_that_only_stores_entries_is_not_said_to_commit_them():

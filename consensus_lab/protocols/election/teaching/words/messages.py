@@ -77,7 +77,7 @@ shown(Notification, on_arrow=_label, token=_token, speech=_speech)
 shown(
     m.Follow,
     on_arrow=lambda _: "Follow",
-    token=lambda _: Chip(tr("follow?")),
+    token=lambda _: Chip(tr("may I join?")),
     speech=lambda _: tr("May I follow you?"),
 )
 shown(
@@ -88,7 +88,7 @@ shown(
 )
 shown(
     m.Closed,
-    token=lambda _: Chip(tr("goodbye")),
+    token=lambda _: Chip(tr("disconnect")),
     speech=lambda _: tr("I am closing our connection."),
 )
 shown(

@@ -8,12 +8,14 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from consensus_lab.kernel import Address, View
+from consensus_lab.kernel.quorum import Hierarchical
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.facts import Arrival
+from consensus_lab.presentation.facts import Arrival, Names
 from consensus_lab.presentation.picture import Thought
 from consensus_lab.protocols.election.elector import SHORTEST_TIMEOUT, Elector
 from consensus_lab.protocols.election.messages import (
     NOBODY,
+    Closed,
     Follow,
     Notification,
     State,
@@ -21,6 +23,7 @@ from consensus_lab.protocols.election.messages import (
     Welcome,
 )
 from consensus_lab.protocols.election.peer import Peer
+from consensus_lab.protocols.election.teaching.standings import supporters_of
 from consensus_lab.protocols.reading import running
 
 if TYPE_CHECKING:
@@ -28,6 +31,8 @@ if TYPE_CHECKING:
 
 FLAW = "flaw"
 """The topic of a thought that gives away what is wrong with a broken server."""
+HEARSAY = "hearsay"
+"""The topic of the thought that explains a vote for a server that is down."""
 
 
 def _in_flight(view: View, kind: type) -> Sequence[Envelope]:
@@ -55,6 +60,9 @@ def thought_of_giving_up(view: View) -> Thought | None:
     leader = peer.current.candidate
     if leader == me:
         return Thought(me, tr("I give up as leader, and start a new election."))
+    if isinstance(peer, Peer):  # A server of ZAB has further reasons to leave.
+        text = "I have no connection to {node}, so I look for a leader again."
+        return Thought(me, tr(text, node=leader))
     return Thought(
         me, tr("I give up on {node}, and look for a leader again.", node=leader)
     )
@@ -72,8 +80,12 @@ def thought_of_ignoring(view: View) -> Thought | None:
 
 
 def reaction(step: Arrival) -> str | None:
-    """What a server thinks of a vote from another round, or after its election."""
+    """What a server thinks of an untimely vote, or of losing its quorum."""
     heard, old, new = step.message, step.old, step.new
+    if isinstance(heard, Closed) and isinstance(old, Peer):
+        has_given_up = old.state is State.LEADING and new.state is State.LOOKING
+        text = "{node} has left. Too few follow me now, so I give up as leader."
+        return tr(text, node=step.sender) if has_given_up else None
     if not isinstance(heard, Notification) or not isinstance(old, Elector):
         return None
     if heard.state is not State.LOOKING or step.sender not in old.quorum.members:
@@ -188,11 +200,40 @@ def thought_of(
         me = max(reversed(converts), key=lambda convert: peers[convert].proposal)
         candidate = peers[peers[me].candidate]
         if candidate.finalizing and candidate.proposal == peers[me].proposal:
-            text = tr("I have enough votes, but a better candidate may still turn up.")
+            voters = supporters_of(candidate) & candidate.quorum.members
+            text = tr(
+                "Votes from {who} are enough, unless a better one arrives.",
+                who=Names(sorted(voters - candidate.weightless)),
+            )
             return Thought(candidate.candidate, text)
         return Thought(me, _why_adopted(peers[me].proposal, peers[me].initial_vote()))
     if all(peer.leader is None and peer.candidate == me for me, peer in peers.items()):
         return _thought_of_a_kept_vote(peers)
+    return None
+
+
+def thought_of_too_few_groups(peers: Mapping[Address, Elector]) -> Thought | None:
+    """Why a candidate is not elected, although most servers have voted for it."""
+    for me, peer in peers.items():
+        quorum = peer.quorum
+        is_candidate = peer.state is State.LOOKING and peer.candidate == me
+        if not is_candidate or not isinstance(quorum, Hierarchical):
+            continue
+        voters = supporters_of(peer) & quorum.members
+        if 2 * len(voters) > len(quorum.members) and not quorum.reached(voters):
+            won = sum(group.reached(voters) for group in quorum.groups)
+            text = "I have {count} votes, but a majority in only {won} of the groups."
+            return Thought(me, tr(text, count=len(voters), won=won))
+    return None
+
+
+def thought_of_hearsay(peers: Mapping[Address, Elector]) -> Thought | None:
+    """Why one of these running servers votes for a server that is down."""
+    for me, peer in reversed(list(peers.items())):
+        is_convert = peer.state is State.LOOKING and _has_adopted_a_vote(peer)
+        if is_convert and peer.candidate not in peers:
+            text = "The best vote is for {node}. It doesn't say whether {node} is up."
+            return Thought(me, tr(text, node=peer.candidate), HEARSAY)
     return None
 
 
@@ -208,7 +249,12 @@ def _why_adopted(vote: Vote, own_vote: Vote) -> str:
     """Name the first field in which a vote beats a server's own."""
     node = vote.candidate
     if vote.peer_epoch != own_vote.peer_epoch:
-        return tr("{node}'s epoch is later than mine, so I vote for {node}.", node=node)
+        return tr(
+            "{node} is in epoch {epoch} and I am only in {own}, so I vote for {node}.",
+            node=node,
+            epoch=vote.peer_epoch,
+            own=own_vote.peer_epoch,
+        )
     if vote.zxid == own_vote.zxid:
         return tr(
             "Our logs are equal, but {node} has a higher id. I vote for {node}.",
@@ -243,7 +289,12 @@ def _thought_of_a_kept_vote(peers: Mapping[Address, Elector]) -> Thought | None:
 def _why_kept(own_vote: Vote, rival: Vote) -> str:
     node = rival.candidate
     if own_vote.peer_epoch != rival.peer_epoch:
-        return tr("My epoch is later than {node}'s, so I keep my vote.", node=node)
+        return tr(
+            "I am in epoch {own} and {node} is only in {epoch}, so I keep my vote.",
+            node=node,
+            epoch=rival.peer_epoch,
+            own=own_vote.peer_epoch,
+        )
     if own_vote.zxid != rival.zxid:
         return tr("My history is newer than {node}'s, so I keep my vote.", node=node)
     return tr("{node} has an equal log and a lower id, so I keep my vote.", node=node)

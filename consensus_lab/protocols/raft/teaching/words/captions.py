@@ -17,7 +17,6 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import (
     DETAIL,
     RESULT,
-    USUAL,
     Arrival,
     Fact,
     Wording,
@@ -29,7 +28,8 @@ from consensus_lab.protocols.raft.catch_up import CatchUpServer
 from consensus_lab.protocols.raft.server import Server
 from consensus_lab.protocols.raft.surroundings import compacted, entries_of
 from consensus_lab.protocols.raft.teaching.lost_writes import lost_write_facts
-from consensus_lab.protocols.raft.teaching.words.messages import name_of_entry
+from consensus_lab.protocols.raft.teaching.words import votes
+from consensus_lab.protocols.raft.teaching.words.entries import name_of_entry
 from consensus_lab.protocols.reading import running
 from consensus_lab.protocols.replicated_log import board as any_log
 from consensus_lab.protocols.replicated_log.messages import name_of
@@ -55,13 +55,13 @@ def _step_facts(step: Arrival) -> Iterator[Fact]:
         return
     yield from _request_facts(step)
     yield from _timeout_facts(step)
-    yield from _voter_facts(step)
-    yield from _candidate_facts(step)
+    yield from votes.voter_facts(step)
+    yield from votes.candidate_facts(step)
     yield from _follower_facts(step)
     yield from _reply_facts(step)
     yield from _read_facts(step)
     yield from _newcomer_facts(step)
-    # `_voter_facts` has already given the reason for a refused vote.
+    # `voter_facts` has already given the reason for a refused vote.
     if step.refusal and not isinstance(message, m.RequestVote | m.PreVote):
         yield _refusal_fact(step)
     yield from _new_term_facts(step)
@@ -81,16 +81,9 @@ def _refusal_fact(step: Arrival) -> Fact:
                 term=term,
                 index=index,
             )
-    return _with_own_reason(step, RESULT)
-
-
-def _with_own_reason(step: Arrival, weight: int) -> Fact:
-    """A refusal with the reason that the rule gives, such as "is the leader".
-
-    That reason has a singular verb, so each server gets a sentence of its own.
-    """
+    # The rule's own reason has a singular verb, so each server gets its own sentence.
     text = "{server} {why}, and rejects the message."
-    return step.fact(text, weight, server=step.to, why=step.refusal)
+    return step.fact(text, RESULT, server=step.to, why=step.refusal)
 
 
 def _new_term_facts(step: Arrival) -> Iterator[Fact]:
@@ -192,94 +185,6 @@ def _timeout_facts(step: Arrival) -> Iterator[Fact]:
 
 def _sends_entries(step: Arrival) -> bool:
     return any(sent.message.entries for sent in step.sends(m.AppendEntries))
-
-
-def _voter_facts(step: Arrival) -> Iterator[Fact]:
-    """How a server answers a request for its vote or its pre-vote."""
-    replies = step.sends(m.RequestVoteReply, m.PreVoteReply)
-    is_granted = any(sent.message.vote_granted for sent in replies)
-    match step.message:
-        case m.RequestVote() | m.PreVote() if step.refusal:
-            yield _rejection_fact(step)
-        case m.RequestVote(term) if is_granted:
-            text = "{who} {who:votes|vote} for {senders} in term {term}."
-            yield step.fact(text, term=term)
-        case m.PreVote(term) if is_granted:
-            yield step.fact("{who} would vote for {senders} in term {term}.", term=term)
-
-
-def _rejection_fact(step: Arrival) -> Fact:
-    """Say why a server refuses its vote or its pre-vote."""
-    rival = step.new.voted_for
-    # If the vote went to a rival, this rejection is only a detail. It is left out
-    # before the sentence about that vote, if space runs out.
-    if step.refusal == f"has already voted for {step.to}":
-        text = (
-            "{who} {who:has|have} voted for {who:itself|themselves}, "
-            "and {who:rejects|reject} {senders}."
-        )
-        return step.fact(text, DETAIL)
-    if step.refusal == f"has already voted for {rival}":
-        text = (
-            "{who} {who:has|have} already voted for {rival}, "
-            "and {who:rejects|reject} {senders}."
-        )
-        return step.fact(text, DETAIL, rival=rival)
-    if step.refusal == "has a log that is more up to date":
-        text = (
-            "{who} {who:rejects|reject} {senders}, "
-            "whose {senders:log is|logs are} less up to date."
-        )
-        return step.fact(text)
-    if step.refusal == "has just heard from a leader":
-        text = (
-            "{who} {who:has|have} just heard from a leader, "
-            "and {who:rejects|reject} {senders}."
-        )
-        return step.fact(text)
-    if step.refusal == f"is already in term {step.new.current_term}":
-        text = (
-            "{who} {who:is|are} already in term {term}, "
-            "and {who:rejects|reject} {senders}."
-        )
-        return step.fact(text, term=step.new.current_term)
-    return _with_own_reason(step, USUAL)
-
-
-def _candidate_facts(step: Arrival) -> Iterator[Fact]:
-    """What a candidate or a pre-candidate does with a voter's reply."""
-    match step.message:
-        case (
-            m.RequestVoteReply(vote_granted=False) | m.PreVoteReply(vote_granted=False)
-        ):
-            yield step.fact("{who} {who:receives|receive} a rejection from {senders}.")
-        case m.RequestVoteReply() | m.PreVoteReply() if step.new == step.old:
-            yield step.fact(
-                "{who} {who:has|have} no further use for the {senders:vote|votes} "
-                "from {senders}.",
-                DETAIL,
-            )
-        case m.RequestVoteReply(term):
-            yield step.fact(
-                "{who} {who:counts|count} the {senders:vote|votes} from {senders}."
-            )
-            # `_result_facts` reports a new leader, but only if it still leads when the
-            # round ends. A later reply of the same round may depose it.
-            at_end_of_round = step.after.processes.get(step.to)
-            still_leads = at_end_of_round is not None and at_end_of_round.leads
-            if step.new.leads and not still_leads:
-                yield step.fact("{who} {who:wins|win} term {term}.", RESULT, term=term)
-                if step.new.last_log_term == term:
-                    text = "{who} {who:appends|append} an empty entry."
-                    yield step.fact(text, RESULT)
-        case m.PreVoteReply():
-            yield step.fact(
-                "{who} {who:counts|count} the {senders:pre-vote|pre-votes} from "
-                "{senders}."
-            )
-            if step.new.current_term > step.old.current_term:
-                text = "{who} {who:starts|start} an election for term {term}."
-                yield step.fact(text, RESULT, term=step.new.current_term)
 
 
 def _entry_range(first: int, last: int) -> str:

@@ -1,105 +1,28 @@
 """How pictures show the messages and timers of Raft.
 
 A `token` travels along a message's line, and `speech` is what its sender would say.
+The messages of an election are worded in `votes`, which this module loads.
 """
 
 from __future__ import annotations
 
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.labels import shown
-from consensus_lab.presentation.picture import Chip, Tone, tone_of
+from consensus_lab.presentation.picture import Chip
 from consensus_lab.protocols.raft import messages as m
+from consensus_lab.protocols.raft.teaching.words import votes
+from consensus_lab.protocols.raft.teaching.words.entries import (
+    TONES,
+    name_of_entry,
+    tone_of_term,
+)
 from consensus_lab.protocols.replicated_log.messages import name_of
-
-TONES: tuple[Tone, ...] = ("green", "blue", "violet", "teal", "pink", "olive", "brown")
-"""The colors of terms. With seven, no two terms at one index of Figure 7 look alike."""
-SHORT_NAME = 4
-"""A command with at most so many letters fits into a phrase, such as "lacks A"."""
-
-
-def tone_of_term(term: int) -> Tone:
-    return TONES[term % len(TONES)] if term else "grey"
-
-
-def name_of_entry(entry: m.Entry, index: int) -> str:
-    """What an entry holds, in a word.
-
-    The entries with which a run begins have no name. Their commands, such as ``4.6``,
-    only repeat the entry's term and index.
-    """
-    if entry.members:
-        return tr("members")
-    if entry.command is None:
-        return tr("start")
-    is_initial = entry.command == f"{entry.term}.{index}".encode()
-    return "" if is_initial else name_of(entry.command)
-
-
-def short_name(entry: m.Entry, index: int) -> str:
-    """The name of an entry's command. It is "" if there is none, or if it is long."""
-    name = "" if entry.command is None else name_of_entry(entry, index)
-    return name if len(name) <= SHORT_NAME else ""
 
 
 def _confirmation(success: bool) -> Chip:
     """A leader's tally counts these tokens by their name."""
     return Chip(tr("OK"), "green") if success else Chip(tr("no"), "red")
 
-
-def _answer(is_yes: bool) -> Chip:
-    return Chip(tr("yes"), "green") if is_yes else Chip(tr("no"), "red")
-
-
-# -- elections -------------------------------------------------------------------------
-
-
-def _vote_request_speech(request: m.RequestVote) -> str:
-    if not request.last_log_index:
-        return tr("Will you vote for me?")
-    return tr(
-        "Will you vote for me? My last entry: index {index}, term {term}.",
-        index=request.last_log_index,
-        term=request.last_log_term,
-    )
-
-
-def _vote_speech(reply: m.RequestVoteReply) -> str:
-    if reply.vote_granted:
-        return tr("You have my vote. It is for term {term}.", term=reply.term)
-    return tr("You don't get my vote.")
-
-
-def _pre_vote_speech(reply: m.PreVoteReply) -> str:
-    if reply.vote_granted:
-        return tr("I would vote for you.")
-    return tr("I would not vote for you.")
-
-
-# The labels of the requests say "term", because a bare number would look like an index.
-shown(
-    m.RequestVote,
-    on_arrow=lambda request: f"RequestVote term {request.term}",
-    token=lambda request: Chip(tr("vote?"), tone_of_term(request.term)),
-    speech=_vote_request_speech,
-)
-shown(
-    m.RequestVoteReply,
-    name_on_arrow=lambda reply: tr("vote") if reply.vote_granted else tr("no"),
-    token=lambda reply: _answer(reply.vote_granted),
-    speech=_vote_speech,
-)
-shown(
-    m.PreVote,
-    on_arrow=lambda request: f"PreVote term {request.next_term}",
-    token=lambda request: Chip(tr("pre-vote?"), tone_of_term(request.next_term)),
-    speech=lambda _: tr("If I ran for election, would you vote for me?"),
-)
-shown(
-    m.PreVoteReply,
-    name_on_arrow=lambda reply: tr("pre-vote") if reply.vote_granted else tr("no"),
-    token=lambda reply: _answer(reply.vote_granted),
-    speech=_pre_vote_speech,
-)
 
 # -- the log ---------------------------------------------------------------------------
 
@@ -124,6 +47,8 @@ def _entries_token(request: m.AppendEntries) -> Chip:
     index = request.prev_log_index + count
     if count > 1:
         text = tr("{count} entries", count=count)
+    elif last.command is None:
+        text = tr("entry {index}", index=index)
     else:
         text = name_of_entry(last, index) or tr("entry {index}", index=index)
     return Chip(text, tone_of_term(last.term), "hollow")
@@ -148,7 +73,7 @@ def _entries_speech(request: m.AppendEntries) -> str:
         return tr("The members are now {members}.", members=" ".join(entry.members))
     if entry.command is None and entry.term == request.term:
         return tr(
-            "Store an empty entry at index {index}, to mark the start of my term.",
+            "Store a no-op (an empty entry) at index {index}, to start my term.",
             index=first,
         )
     if entry.command is None:
@@ -176,7 +101,7 @@ def _reply_on_arrow(reply: m.AppendEntriesReply) -> str:
 def _reply_speech(reply: m.AppendEntriesReply) -> str:
     # A refusal doesn't say whether the term or the log was the reason.
     if not reply.success:
-        text = "No, that doesn't fit my log or my term. I am in term {term}."
+        text = "No, I reject your request. I am in term {term}."
         return tr(text, term=reply.term)
     if reply.index:
         return tr("I have your log up to index {index}.", index=reply.index)
@@ -237,7 +162,7 @@ shown(
 )
 shown(
     m.ConfirmLeaderReply,
-    name_on_arrow=lambda reply: _answer(reply.success).text,
+    name_on_arrow=lambda reply: votes.yes_or_no(reply.success).text,
     token=lambda reply: _confirmation(reply.success),
     speech=_confirmation_speech,
 )

@@ -11,6 +11,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Chip, tone_number
 from consensus_lab.protocols.raft import messages as m
 from consensus_lab.protocols.raft.server import Server
+from consensus_lab.protocols.raft.teaching.words import votes
 
 
 def describe_log(log: Sequence[object]) -> str:
@@ -105,13 +106,7 @@ def _facts_of_message(server: Server, message: object, sender: Address) -> list[
             )
             facts.append(beyond)
     if isinstance(message, m.RequestVote) and server.log:
-        own_entry = tr(
-            "{node}'s own last entry is number {index}, from term {term}",
-            node=server.me,
-            index=server.last_log_index,
-            term=server.last_log_term,
-        )
-        facts.append(own_entry)
+        facts.append(votes.describe_last_entry(server))
     return facts
 
 
