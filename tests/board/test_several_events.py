@@ -56,7 +56,7 @@ def test_the_thought_of_an_idle_node_does_not_take_the_bubble_from_a_request():
 
 
 def test_a_broken_connection_is_told_in_a_fold_and_before_its_node_notices():
-    assert events(deck("election/connection-lost").scene(6)) == {"n2": "link to n3 broke"}
+    assert events(deck("election/connection-lost").scene(5)) == {"n2": "link to n3 broke"}
     assert events(deck("zookeeper/come-and-gone").scene(3)) == {"c1": "link to zk broke"}
 
 

@@ -111,7 +111,7 @@ def test_the_client_waits_until_a_majority_of_copies_is_confirmed():
 def test_the_viewer_sees_a_commit_of_which_no_running_server_knows():
     deck = story("election-restriction")
     assert {chip.look for chip in column(deck, 3, (LOG, 2)).values()} == {"hollow"}
-    assert deck.scene(3).board.body.brace.last == (LOG, 2)
+    assert "had committed A" in facts(deck, 3, "s1")
 
 
 def test_a_majority_for_an_entry_of_an_old_term_is_no_success():

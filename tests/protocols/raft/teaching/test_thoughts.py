@@ -10,7 +10,7 @@ from consensus_lab.scenarios.scenario import load_scenario
     ("story", "at", "thinker", "words"),
     [
         ("election-restriction", 5, "s2", "s5's log is less up to date"),
-        ("disruptive-server", 6, "s5", "s1's term 1 is older"),
+        ("disruptive-server", 6, "s5", "s1 sent that in term 1. I am in term 4"),
         ("snapshot", 4, "s1", "a snapshot replaces my log up to index 3"),
         ("check-quorum", 4, "s1", "No majority has answered"),
         ("leader-stays", 4, "s1", "but I go on leading"),
@@ -25,5 +25,6 @@ def test_a_server_gives_its_reason(story, at, thinker, words):
 def test_a_side_with_a_majority_of_its_new_members_is_not_called_stuck():
     deck = deck_of(load_scenario("raft/membership-fix").perform())
     scene = deck.slide(deck.last).scene
-    assert [verdict.has_quorum for verdict in scene.verdicts] == [True, True]
+    assert scene.sides
+    assert not scene.verdicts  # The two sides count different members.
     assert not scene.stuck
