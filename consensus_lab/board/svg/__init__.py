@@ -14,6 +14,7 @@ because the browser's Python draws with this package, too.
     ways, tracks      the curves between nodes; the straight ways between lanes
     arrows            the cut links, and the messages on their ways
     bubble, footer    the speech bubble; the lines below the nodes
+    news              the headline of a round in which nobody speaks
     description       the text alternative
     export            all rounds of a deck, for the site's player
 """
@@ -34,6 +35,7 @@ from consensus_lab.board.svg.bubble import draw_bubble
 from consensus_lab.board.svg.description import description
 from consensus_lab.board.svg.footer import alarm_of, key_of, notes_of, notice_of
 from consensus_lab.board.svg.ground import strip_of
+from consensus_lab.board.svg.news import draw_headline
 from consensus_lab.board.svg.parts import Canvas, Piece
 from consensus_lab.board.svg.plans import Plan, plan_for
 from consensus_lab.board.svg.seats import staged
@@ -98,13 +100,13 @@ def _pictures(frame: Frame, size: Size) -> dict[int, Picture]:
     height = 0
     for scene, canvas, strip in zip(scenes, canvases, strips, strict=True):
         plan = plans[type(scene.board.body)]
-        bottom = _draw(canvas, scene, plan)
+        bottom, fates = _draw(canvas, scene, plan)
         if strip.height and strip.height + LINE_GAP > plan.top:  # the story of this branch has kept no room for it
             canvas.put("phases", strip, size.margin, bottom + LINE_GAP)
             bottom += strip.height + 2 * LINE_GAP
         else:
             canvas.put("phases", strip, size.margin, LINE_GAP)
-        key = key_of(scene, size, has_marks=not size.is_narrow and any(map(MARKED.search, canvas.parts())))
+        key = key_of(scene, size, fates, has_marks=not size.is_narrow and any(map(MARKED.search, canvas.parts())))
         if size.is_narrow and bottom + key.height > TALLEST_ON_PHONE and not scene.details:
             key = notice_of(scene.variant, size)
         keys.append(key)
@@ -171,16 +173,18 @@ def _plans_of_branch(frames: dict[type, Frame], size: Size, strips: list[Piece],
     return plans
 
 
-def _draw(canvas: Canvas, scene: Scene, plan: Plan) -> float:
-    """Draw all of a scene but its phases and its key, and return the height at which it ends."""
+def _draw(canvas: Canvas, scene: Scene, plan: Plan) -> tuple[float, set[str]]:
+    """Draw all of a scene but its phases and its key. Return where it ends, and the fates of the messages in sight."""
     size = canvas.size
     stage = plan.draw(canvas, scene)
     draw_bubble(canvas, scene, stage.speech)
+    has_headline = draw_headline(canvas, scene, stage.speech)
     traffic = Traffic(canvas, stage, scene)
     traffic.draw()
     y = stage.channel.bottom
-    for name, piece in (("notes", notes_of(scene, size, has_bar=traffic.has_bar)), ("alarm", alarm_of(scene, size))):
+    notes = notes_of(scene, size, has_bar=traffic.has_bar, has_headline=has_headline)
+    for name, piece in (("notes", notes), ("alarm", alarm_of(scene, size))):
         if piece.height:
             canvas.put(name, piece, (size.width - piece.width) / 2, y + 2, classes=name)
             y += piece.height + 2 + LINE_GAP
-    return y
+    return y, {arrow.fate for arrow in traffic.arrows}

@@ -1,4 +1,4 @@
-"""The traffic of a scene: cut links, messages as tokens on lines without labels, and the bar for all-to-all rounds."""
+"""The traffic of a scene: cut and repaired links, messages as tokens on lines, and the bar for all-to-all rounds."""
 
 from __future__ import annotations
 
@@ -14,8 +14,12 @@ from consensus_lab.board.svg.parts import (
     NETWORK,
     Canvas,
     Layer,
+    LinePoints,
     Piece,
     box_within,
+    grown,
+    meets_box,
+    meets_point,
     moved,
     point_within,
 )
@@ -28,6 +32,10 @@ from consensus_lab.board.svg.ways import Route, curve
 STOPPED = ("lost", "held")
 TOKEN_STEP = 4
 """The distance between the places on a line that a token tries."""
+CLEARANCE = 5
+"""A faint line is left out if it comes this close to a bright line or its token."""
+CUT_GAP = 16
+"""From the middle of a cut to each loose end of its link."""
 BAR_ROOM = 48
 """What the bar and the two arrowheads beside a card take of the channel's width."""
 
@@ -40,14 +48,29 @@ class Line(NamedTuple):
     reach: float
     is_at_cut: bool = False
 
+    @property
+    def drawn(self) -> Route:
+        """The part of the way that is in sight. A message in flight also shows the part that is still ahead."""
+        return self.way.up_to(1 if self.arrow.fate == "flying" else self.reach)
+
 
 class Token(NamedTuple):
     piece: Piece
     share: float  # its place on its line
+    shift: Point = (0, 0)  # from that place to its middle, if it leans away from another line
+
+    def box_on(self, way: Route) -> Box:
+        x, y = way.at(self.share)
+        return around(x + self.shift[0], y + self.shift[1], self.piece.width, self.piece.height)
 
 
 def _are_copies(one: Arrow, other: Arrow) -> bool:
     return (one.sender, one.name, one.token) == (other.sender, other.name, other.token)
+
+
+def is_quoted(arrow: Arrow, scene: Scene) -> bool:
+    """Whether the bubble says what this message means."""
+    return scene.bubble is not None and (arrow.sender, arrow.speech) == (scene.bubble.speaker, scene.bubble.text)
 
 
 def is_torn(arrow: Arrow, scene: Scene) -> bool:
@@ -103,30 +126,59 @@ class Traffic:
         self.scene = scene
         self.has_bar = self._fits_on_bar(exchange_of(scene))
         self._cuts = [link for link in cut_links(scene) if set(link) <= stage.seats.keys()]
-        self._arrows = [arrow for arrow in scene.arrows if arrow.sender != arrow.to]
+        self.arrows = [arrow for arrow in scene.arrows if arrow.sender != arrow.to]
+        """The messages to draw. `draw` removes the faint ones that would be in the way."""
+        # What a token must not cover. The line of a message is named by its index, and that of a cut by its two nodes.
+        self._points = LinePoints()
+        self._taken: list[Box] = []
 
     def draw(self) -> None:
-        if not self._arrows and not self._cuts:
+        self._draw_repairs()
+        if not self.arrows and not self._cuts:
             return
         if self.has_bar:
             self._draw_bar(exchange_of(self.scene))
             return
-        # A message that stops at a cut travels on the cut's own line.
-        plain = [arrow for arrow in self._arrows if not self._stops_at_cut(arrow)]
-        ways = routes_of(self.stage, [*(Link(*cut) for cut in self._cuts), *map(self._link, plain)])
-        cut_ways = dict(zip(self._cuts, ways, strict=False))
+        while True:
+            cut_ways, lines = self._lay_lines()
+            tokens = self._place_tokens(lines)
+            unwanted = _in_the_way(lines, tokens, self._points)
+            if not unwanted:
+                break
+            self.arrows = [arrow for index, arrow in enumerate(self.arrows) if index not in unwanted]
         for (sender, to), way in cut_ways.items():
             self._draw_cut(sender, to, way)
-        lines = self._lines(cut_ways, iter(ways[len(self._cuts) :]))
-        for index, line in enumerate(lines):
-            self.canvas.lines.add(index, line.way.up_to(1 if line.arrow.fate == "flying" else line.reach).curves)
-        self.canvas.taken += [around(*line.way.at(line.reach), 12, 12) for line in lines if line.arrow.fate != "flying"]
-        tokens = self._place_tokens(lines)
         numbers: Counter[tuple[str, str]] = Counter()
         for index, line in enumerate(lines):
             link = (line.arrow.sender, line.arrow.to)
             self._draw_message(line, numbers[link], tokens.get(index))
             numbers[link] += 1
+
+    def _lay_lines(self) -> tuple[dict[tuple[str, str], Route], list[Line]]:
+        """Find the ways of the cuts and the lines of the messages, and note the room that they take."""
+        # A message that stops at a cut travels on the cut's own line.
+        plain = [arrow for arrow in self.arrows if not self._stops_at_cut(arrow)]
+        ways = routes_of(self.stage, [*(Link(*cut) for cut in self._cuts), *map(self._link, plain)])
+        cut_ways = dict(zip(self._cuts, ways, strict=False))
+        lines = self._lines(cut_ways, iter(ways[len(self._cuts) :]))
+        self._points = LinePoints()
+        self._taken = list(self.canvas.taken)
+        for cut, way in cut_ways.items():
+            self._points.add(frozenset(cut), way.curves)
+            self._taken.append(around(*way.at(self._place_of_cut(*cut, way)), 22, 22))
+        for index, line in enumerate(lines):
+            self._points.add(index, line.drawn.curves)
+            if line.arrow.fate != "flying":
+                self._taken.append(around(*line.way.at(line.reach), 12, 12))
+        return cut_ways, lines
+
+    def _place_of_cut(self, sender: str, to: str, way: Route) -> float:
+        """A link is cut in its middle. If it stops messages from one end only, their tokens get most of its length."""
+        stopped = {(arrow.sender, arrow.to) for arrow in self.arrows if self._stops_at_cut(arrow)}
+        if ((sender, to) in stopped) == ((to, sender) in stopped):
+            return 0.5
+        rest = min(0.5, (CUT_GAP + 10) / way.length)
+        return 1 - rest if (sender, to) in stopped else rest
 
     def _link(self, arrow: Arrow) -> Link:
         look = (arrow.technical_name, arrow.token.tone, arrow.is_faint, arrow.is_earlier)
@@ -140,12 +192,13 @@ class Traffic:
         """Put each message on its way. `plain_ways` are those of the messages that meet no cut, in their order."""
         down = {card.name for card in self.scene.cards if card.status == "down"}
         lines = []
-        for arrow in self._arrows:
+        for arrow in self.arrows:
             if is_torn(arrow, self.scene):
                 lines.append(Line(arrow, next(plain_ways), 1))
             elif self._stops_at_cut(arrow):
                 way = cut_ways.get((arrow.sender, arrow.to)) or cut_ways[arrow.to, arrow.sender].backward()
-                lines.append(Line(arrow, way, max(0.2, 0.5 - 12 / way.length), is_at_cut=True))
+                reach = self._place_of_cut(arrow.sender, arrow.to, way) - (CUT_GAP + 3) / way.length
+                lines.append(Line(arrow, way, max(0.2, reach), is_at_cut=True))
             else:
                 way = next(plain_ways)
                 ends_early = arrow.fate in STOPPED and arrow.to not in down
@@ -155,15 +208,21 @@ class Traffic:
     def _draw_cut(self, sender: str, to: str, way: Route) -> None:
         is_one_way = (to, sender) not in self.scene.cuts
         data = [("from", sender), ("to", to)]
-        svg = cut_line(way, is_one_way=is_one_way)
+        svg = cut_line(way, self._place_of_cut(sender, to, way), is_one_way=is_one_way)
         self.canvas.add(f"cut {sender} {to}", svg, layer=Layer.LINES, owner=NETWORK, classes="cut", data=data)
-        self.canvas.lines.add(frozenset((sender, to)), way.curves)
-        self.canvas.taken.append(around(*way.at(0.5), 18, 18))
+
+    def _draw_repairs(self) -> None:
+        repairs = [Link(*pair) for pair in self.scene.drawn_repairs if set(pair) <= self.stage.seats.keys()]
+        for link, way in zip(repairs, routes_of(self.stage, repairs), strict=True):
+            x, y = way.at(0.5)
+            svg = path(way.outline, "link green") + disc(x, y, 9, "solid green") + icon("check", "ground", 8, x, y)
+            self.canvas.add(f"repair {link.sender} {link.to}", svg, layer=Layer.LINES, owner=NETWORK)
 
     def _place_tokens(self, lines: Sequence[Line]) -> dict[int, Token]:
-        """Find room for the tokens, by the indexes of their lines. Those of the main event choose first."""
+        """Find room for the tokens, by the indexes of their lines. The quoted one goes first, faint ones last."""
         faint = [index for index, line in enumerate(lines) if line.arrow.is_faint]
         bright = [index for index in range(len(lines)) if index not in faint]
+        bright.sort(key=lambda index: not is_quoted(lines[index].arrow, self.scene))
         tokens = {}
         for index in bright:
             if placed := self._place_token(lines[index], [index, *faint]):
@@ -180,33 +239,34 @@ class Traffic:
         return tokens
 
     def _place_token(self, line: Line, may_cover: Sequence[int]) -> Token | None:
-        """Take room for the token of a line. If there is too little, the token gets smaller, and then a second line."""
+        """Take room for the token of a line. If there is too little, it shrinks, leans aside, or gets a second line."""
         arrow = line.arrow
         size = self.canvas.size
         tone = tone_of_arrow(arrow, self.scene)
         is_pale = arrow.fate == "lost" or arrow.is_faint
         small = token(arrow.token, tone, size, is_pale=is_pale, is_small=True)
-        pieces = [small]
+        attempts: list[tuple[Piece, Point]] = [(small, (0, 0))]
         if not arrow.is_faint:
+            usual = token(arrow.token, tone, size, is_pale=is_pale)
             folded = token(arrow.token, tone, size, small.width * 0.6, is_pale=is_pale, is_small=True)
-            pieces = [token(arrow.token, tone, size, is_pale=is_pale), small, folded]
-        # On the canvas, the line of a message is named by its index, and that of a cut by its two nodes.
+            attempts = [(usual, (0, 0)), *_leanings(small), *_leanings(folded)]
         ignored: set[Hashable] = set(may_cover)
         if line.is_at_cut:
             ignored.add(frozenset((arrow.sender, arrow.to)))
-        for piece in dict.fromkeys(pieces):
-            share = self._resting_place(line, piece, ignored)
+        for piece, shift in dict.fromkeys(attempts):
+            share = self._resting_place(line, piece, shift, ignored)
             if share is not None:
-                self.canvas.taken.append(around(*line.way.at(share), piece.width, piece.height))
-                return Token(piece, share)
+                placed = Token(piece, share, shift)
+                self._taken.append(placed.box_on(line.way))
+                return placed
         return None
 
     def _draw_message(self, line: Line, number: int, placed: Token | None) -> None:
         arrow = line.arrow
-        piece, share = placed or Token(Piece(), line.reach / 2)
+        piece, share, (right, down) = placed or Token(Piece(), line.reach / 2)
         reach = share if arrow.fate == "flying" else line.reach
-        svg = shaft(line.way, reach, arrow.fate, tone_of_arrow(arrow, self.scene), has_end=not line.is_at_cut)
-        svg += _resting_token(moved(piece.svg, -piece.width / 2, -piece.height / 2), line.way.at(share))
+        svg = shaft(line.way, reach, arrow.fate, tone_of_arrow(arrow, self.scene))
+        svg += _resting_token(moved(piece.svg, right - piece.width / 2, down - piece.height / 2), line.way.at(share))
         layer = Layer.LINES if placed and not arrow.is_faint else Layer.LOWER_LINES  # a token may lie across the others
         self._add_message(f"message {arrow.sender} {arrow.to} {number}", svg, arrow, layer)
 
@@ -215,8 +275,8 @@ class Traffic:
         classes = "arrow earlier" if arrow.is_earlier else "arrow"
         if arrow.is_faint or arrow.is_earlier:
             classes += " quiet"
-        if arrow in self._arrows:  # an animation needs the order in which the messages happened
-            data.append(("order", str(self._arrows.index(arrow))))
+        if arrow in self.arrows:  # an animation needs the order in which the messages happened
+            data.append(("order", str(self.arrows.index(arrow))))
         self.canvas.add(key, svg, layer=layer, classes=classes, data=data)
 
     def _wanted_place(self, line: Line, piece: Piece) -> float:
@@ -226,32 +286,41 @@ class Traffic:
         """
         arrow = line.arrow
         distance = piece.width / 2 + (44 if arrow.fate == "flying" else 20)
-        share = min(0.5, distance / line.way.length)
-        alike = [other for other in self._arrows if other.technical_name == arrow.technical_name]
+        # On a steep line across the channel, a token near the end would touch the neighbor of its node.
+        is_across = self.stage.seats[arrow.sender].place != self.stage.seats[arrow.to].place
+        length = self.stage.channel.width if is_across and len(line.way.curves) == 1 else line.way.length
+        share = min(0.5, distance / length)
+        alike = [other for other in self.arrows if other.technical_name == arrow.technical_name]
         is_answer = sum(other.to == arrow.to for other in alike) > sum(other.sender == arrow.sender for other in alike)
+        if any((other.to, other.sender) == (arrow.sender, arrow.to) for other in self.arrows):
+            is_answer = False  # The tokens of a request and of its reply keep apart.
         return share if is_answer or is_torn(arrow, self.scene) else line.reach - share
 
-    def _resting_place(self, line: Line, piece: Piece, own_lines: Collection[Hashable]) -> float | None:
+    def _resting_place(self, line: Line, piece: Piece, shift: Point, own_lines: Collection[Hashable]) -> float | None:
         """The place nearest to the wanted one at which a token covers nothing."""
         wanted = self._wanted_place(line, piece)
         channel = self.stage.channel
         rightmost = self.canvas.size.width - 1
         half_width, half_height = piece.width / 2, piece.height / 2
+        # A request and its reply run side by side on the ring, where a token must not seem to lie on both.
+        gap = 8 if self.stage.seats[line.arrow.sender].place == "ring" else 3
         # Each obstacle rules out many neighboring places. So we first test those that we have met, the latest first.
         met_boxes: list[Box] = []
         met_points: list[Point] = []
         for share in _shares_on(line.way, line.reach, wanted):
             x, y = line.way.at(share)
+            x += shift[0]
+            y += shift[1]
             left, top, right, bottom = x - half_width, y - half_height, x + half_width, y + half_height
             if left < 1 or right > rightmost or top < channel.top or bottom > channel.bottom:
                 continue
             if met_boxes and box_within(left - 1, top - 1, right + 1, bottom + 1, met_boxes):
                 continue
-            if met_points and point_within(left - 3, top - 3, right + 3, bottom + 3, met_points):
+            if met_points and point_within(left - gap, top - 3, right + gap, bottom + 3, met_points):
                 continue
-            if point := self.canvas.lines.point_within(left - 3, top - 3, right + 3, bottom + 3, own_lines):
+            if point := self._points.point_within(left - gap, top - 3, right + gap, bottom + 3, own_lines):
                 met_points.insert(0, point)
-            elif box := box_within(left - 1, top - 1, right + 1, bottom + 1, self.canvas.taken):
+            elif box := box_within(left - 1, top - 1, right + 1, bottom + 1, self._taken):
                 met_boxes.insert(0, box)
             else:
                 return share
@@ -282,12 +351,46 @@ class Traffic:
             y = self.stage.seats[name].y
             stub = curve((channel.right - 4, y), ((x + channel.right + 4) / 2, y), (x + 8, y))
             svg = shaft(stub, 1, "arrived", "grey", has_end=arrow is not None) + _head(stub.backward(), "grey")
-            self.canvas.lines.add(name, stub.curves)
             if arrow:
                 card = self._card(arrow)
                 svg += _resting_token(moved(card.svg, -card.width / 2, -card.height / 2), stub.at(0.5))
             # A stub stands for all messages of its node, so its data names no single one.
             self._add_message(f"stub {name}", svg, Arrow(name, name, "", "", "arrived"))
+
+
+def _leanings(piece: Piece) -> list[tuple[Piece, Point]]:
+    """A token with each shift that it may have. Its line always passes through it."""
+    x = piece.width / 2 - 8
+    y = piece.height / 2 - 3
+    return [(piece, shift) for shift in ((0, 0), (0, -y), (0, y), (-x, 0), (x, 0))]
+
+
+def _in_the_way(lines: Sequence[Line], tokens: Mapping[int, Token], points: LinePoints) -> set[int]:
+    """The indexes of the faint lines that cross or crowd bright ones, or that have no token to explain them."""
+    faint = {index for index, line in enumerate(lines) if line.arrow.is_faint}
+    bright = set(range(len(lines))) - faint
+    if not bright or not faint:
+        return set()
+    if not bright <= tokens.keys():
+        return faint
+    boxes = [grown(tokens[index].box_on(lines[index].way), CLEARANCE) for index in bright]
+    crowding: set[int] = set()
+    # Of two faint lines that cross, the one stays that has more to do with the nodes of the event.
+    receivers = {lines[index].arrow.to for index in bright}
+    waiting = sorted(faint, key=lambda index: (lines[index].arrow.to in receivers, index))
+    while waiting:
+        index = waiting.pop()
+        line = lines[index]
+        ends = frozenset((line.arrow.sender, line.arrow.to))
+        related = [other for other in faint if ends & {lines[other].arrow.sender, lines[other].arrow.to}]
+        ignored: set[Hashable] = {*related, *waiting, *crowding, ends}
+        own_points = [point for each in line.drawn.curves for point in each.points()]
+        surroundings = (around(x, y, 2 * CLEARANCE, 2 * CLEARANCE) for x, y in own_points)
+        is_near_token = any(meets_point(box, own_points) for box in boxes)
+        is_near_token |= index in tokens and meets_box(tokens[index].box_on(line.way), boxes)
+        if is_near_token or any(points.point_within(*box, ignored) for box in surroundings):
+            crowding.add(index)
+    return crowding or faint - tokens.keys()
 
 
 def _shares_on(way: Route, reach: float, wanted: float) -> Iterator[float]:
@@ -342,13 +445,14 @@ def shaft(way: Route, reach: float, fate: str, tone: str, *, has_end: bool = Tru
     return svg + _head(traveled, tone)
 
 
-def cut_line(way: Route, *, is_one_way: bool) -> str:
-    """A link with a cross in a gap. If only one direction is cut, an arrowhead says which."""
-    half = max(0.2, 0.5 - 11 / way.length)
-    svg = path(way.up_to(half).outline, "link faint") + path(way.backward().up_to(half).outline, "link faint")
+def cut_line(way: Route, place: float = 0.5, *, is_one_way: bool) -> str:
+    """A broad, pale cable with scissors in a gap. If only one direction is cut, an arrowhead says which."""
+    gap = CUT_GAP / way.length
+    halves = (way.up_to(max(0.01, place - gap)), way.backward().up_to(max(0.01, 1 - place - gap)))
+    svg = "".join(path(half.outline, f"link {FAILURE}") for half in halves)
     if is_one_way:
-        svg += _head(way, "faint")
-    return svg + icon("cross", FAILURE, 13, *way.at(0.5))
+        svg += _head(way, FAILURE)
+    return svg + icon("scissors", FAILURE, min(13, way.length / 3), *way.at(place))
 
 
 def least_channel(scenes: Sequence[Scene], size: Size) -> float:

@@ -8,6 +8,7 @@ from consensus_lab.board.legend import box_in_words, chips_of, fate_words, legen
 from consensus_lab.board.scenes import cuts_in_words, timer_in_words
 from consensus_lab.board.slide import FAILURE, Scene
 from consensus_lab.board.svg.arrows import cut_line, shaft
+from consensus_lab.board.svg.news import news_of_network
 from consensus_lab.board.svg.nodes import timer_ring
 from consensus_lab.board.svg.parts import Piece, centered, column, flow, moved, row, text
 from consensus_lab.board.svg.shapes import Box, Size, rectangle
@@ -22,24 +23,25 @@ FATES_IN_KEY = ("lost", "held", "refused", "flying")
 """A message that has arrived needs no explanation."""
 
 
-def notes_of(scene: Scene, size: Size, *, has_bar: bool) -> Piece:
+def notes_of(scene: Scene, size: Size, *, has_bar: bool, has_headline: bool) -> Piece:
     """The sentences that belong to a picture. The board's own note is a detail, unless it reports a failure."""
     note = scene.board.note
     notes = [note] if scene.details or note.tone == "red" else []
     if has_bar:
         count = len(scene.arrows)
         notes.append(Chip(tr("Each sender sends to all other nodes on the bar: {count} messages", count=count), "grey"))
-    notes.append(Chip(scene.event, "green", new=True))
-    notes.append(Chip("" if scene.sides else cuts_in_words(scene), "grey" if scene.has_old_cuts else "red"))
-    notes += [Chip(scene.stuck, "red"), Chip(timer_in_words(scene), "amber")]
+    if not scene.sides and not scene.new_cuts:
+        notes.append(Chip(cuts_in_words(scene), "grey" if scene.has_old_cuts or scene.repairs else "red"))
+    has_event = scene.has_news_of_nodes or scene.bubble is not None or has_headline
+    notes += [Chip(scene.stuck, "grey" if has_event else "red"), Chip(timer_in_words(scene), "amber")]
     lines = []
+    news, tone = news_of_network(scene)
+    if news and not has_headline:
+        lines.append(marked(text(news, size.small, tone, size.inner, bold=True, align=0.5)))
     for chip in notes:
-        if not chip.text:
-            continue
-        tone = FAILURE if chip.tone == "red" else chip.tone
-        font = size.font + 2 if chip.new else size.small
-        line = text(chip.text, font, tone, size.inner, bold=chip.tone != "grey", align=0.5)
-        lines.append(marked(line) if chip.new else line)
+        if chip.text:
+            tone = FAILURE if chip.tone == "red" else chip.tone
+            lines.append(text(chip.text, size.small, tone, size.inner, bold=chip.tone != "grey", align=0.5))
     return column(lines, align=0.5, gap=3)
 
 
@@ -58,7 +60,7 @@ def alarm_of(scene: Scene, size: Size) -> Piece:
     return Piece(rectangle(box, f"solid {FAILURE}", 14) + centered(words, *box.middle), box.width, box.height)
 
 
-def key_of(scene: Scene, size: Size, *, has_marks: bool) -> Piece:
+def key_of(scene: Scene, size: Size, fates: set[str], *, has_marks: bool) -> Piece:
     """The last lines of a picture: what its marks mean, and how its protocol differs from the real one."""
     legend = scene.board.legend if scene.details else legend_of_cells(scene.board)
     legend = [entry if size.is_narrow else _in_tone_of_cells(entry, scene) for entry in legend]
@@ -66,7 +68,6 @@ def key_of(scene: Scene, size: Size, *, has_marks: bool) -> Piece:
     facts = [fact.text for card in scene.cards for fact in card.standing.facts]
     if any(PENCIL in fact and unwritten not in fact for fact in facts):
         legend.append(Chip(f"{PENCIL} {unwritten}", "amber"))
-    fates = {arrow.fate for arrow in scene.arrows}
     names: list[str] = [fate for fate in FATES_IN_KEY if fate in fates]
     if any(chip.gauge is not None for card in scene.cards for chip in card.standing.facts):
         names.insert(0, "timer")
@@ -81,10 +82,10 @@ def _key_in(
     short_meanings = {"timer": tr("time left until a timeout"), **fate_words()}
     samples = [(_box_sample(chip), chip.text) for chip in legend]
     samples += [(sample_of(name), short_meanings[name]) for name in names]
+    if has_marks:
+        samples.insert(0, (Piece(rectangle(Box(0, 0, 18, 14), "mark", 4), 18, 14), f"= {tr('just changed')}"))
     room = size.inner - SAMPLE_WIDTH - 6
     entries = [row([sample, text(words, size.least, "grey", room)], gap=6) for sample, words in samples]
-    if has_marks:
-        entries.insert(0, marked(text(tr("just changed"), size.least, "grey")))
     return column([flow(entries, size.inner, gap=10 if size.is_narrow else 16), notice_of(variant, size)], gap=3)
 
 

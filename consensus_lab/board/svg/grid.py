@@ -9,7 +9,7 @@ import re
 from bisect import bisect_right
 from collections.abc import Mapping
 from functools import lru_cache
-from itertools import accumulate, groupby, pairwise
+from itertools import accumulate, groupby
 from typing import Any, NamedTuple
 
 from consensus_lab.board.slide import FAILURE, Frame, bars, tone_in
@@ -111,6 +111,12 @@ def _caption(chip: Chip, font: int, room: float) -> Piece:
 
 def _foot(grid: Grid, of: Column) -> Chip:
     return of.foot._replace(text=f"{grid.feet} {of.foot.text}".strip()) if of.foot.text else of.foot
+
+
+def _brace_below(width: float) -> Piece:
+    """Shows that a foot sums up its whole column, and is no label of the last cell."""
+    arm = max(0, round(width / 2) - 4)
+    return Piece(path(f"M0 0v3h{arm}l4 4l4 -4h{arm}v-3", "thin grey"), 2 * arm + 8, 8)
 
 
 def mentions(sentence: str, words: str) -> bool:
@@ -288,6 +294,8 @@ class Table:
                 lines.append(tally_of(each.tally, self.size, room, 0.5))
             lines.append(self._foot(_foot(grid, each), self.widths[index]))
             foot = column(lines, align=0.5, gap=4)
+            if foot.height and not self.size.is_narrow:
+                foot = column([_brace_below(self.widths[index] - self.style.gap - 4), foot], align=0.5)
             feet.append((self._x(grid, index) + (self.widths[index] - foot.width) / 2, foot))
         return column([self._line(feet, at_bottom=False), self._more(grid)])
 
@@ -373,7 +381,7 @@ class Table:
             canvas.add("limit", path(outline, f"limit {FAILURE}"), (x, 0))
 
     def _frames(self, grid: Grid, group: Group, index: int, ys: Mapping[str, float], is_unbroken: bool) -> str:
-        """Neighbors in a group share a frame, and an arc leads around a row that is no member."""
+        """Neighbors in a group share a frame."""
         spans: list[tuple[float, float]] = []
         for is_member, names in groupby(ys, key=lambda name: name in group.rows):
             heights = [ys[name] for name in names]
@@ -388,9 +396,6 @@ class Table:
         svg = ""
         for top, bottom in spans:
             svg += rectangle(Box(left, top - reach, right, bottom + reach), f"{style} {tone}", 11)
-        for (_, upper), (lower, _) in pairwise(spans if is_unbroken else ()):
-            arc = f"M{left:.0f} {upper:.0f}Q{left - margin * 1.5:.0f} {(upper + lower) / 2:.0f} {left:.0f} {lower:.0f}"
-            svg += path(arc, f"thick {tone}")
         return svg
 
 

@@ -15,6 +15,7 @@ from consensus_lab.board.slide import Card, Frame, Scene
 from consensus_lab.board.svg.bubble import speech_height
 from consensus_lab.board.svg.ground import TEAR, draw_sides, lane_outline, verdict_words
 from consensus_lab.board.svg.measures import GAP, Measures
+from consensus_lab.board.svg.news import main_events
 from consensus_lab.board.svg.nodes import draw_node, fading, is_person, is_prominent, only_looks_of, tone_of_node
 from consensus_lab.board.svg.parts import NETWORK, Canvas, Layer, Piece
 from consensus_lab.board.svg.seats import Company, Seat, Seating, is_outside, seat_name, shared_rows, side_of
@@ -29,6 +30,8 @@ LEAST_GAP = 2
 """On a branch, lanes may grow until they are this close. Only then do they push their neighbors away."""
 ROOM_FOR_NOTES = 100
 """Lanes that spread over the height of a partition leave this much of it to the notes and the alarm below them."""
+LEAST_SHARE = 0.56
+"""On a wide picture, the nodes spread over at least this share of the usual height."""
 MOST_AIR = 22
 """How much farther apart the lanes may move if the picture has room to spare."""
 
@@ -48,11 +51,6 @@ class Band:
 
 def _split_of(scene: Scene) -> Split:
     return tuple(frozenset(name for name in side if not is_outside(name)) for side in scene.sides)
-
-
-def _has_the_only_event(card: Card | None, scene: Scene) -> bool:
-    """Whether something has happened to this node, such as a crash, in a round in which nobody speaks."""
-    return bool(card and card.event) and scene.bubble is None
 
 
 def _servers(frame: Frame, company: Company) -> list[str]:
@@ -96,7 +94,7 @@ class Lanes:
         self._speech: float = max(speech_height(frame.scenes, size), earlier._speech if earlier else 0)
         self._header = max((self.table.header(grid).height for grid in frame.grids), default=0)
         self._footer = max((self.table.footer(grid).height for grid in frame.grids), default=0)
-        self._heights: dict[str, float] = self._heights_for(earlier._heights if earlier else {})
+        self._heights: dict[str, float] = self._heights_for(frame, earlier._heights if earlier else {})
         self._holder_depth: float = (
             earlier._holder_depth
             if earlier and earlier.holder == self.holder
@@ -117,12 +115,14 @@ class Lanes:
             return self.measures.row_name(name, self.measures.choice.words_room)
         return self.measures.lane_words(card, has_cells=name in self.rows)
 
-    def _heights_for(self, earlier: dict[str, float]) -> dict[str, float]:
+    def _heights_for(self, frame: Frame, earlier: dict[str, float]) -> dict[str, float]:
         """The height of each lane and wing, which is enough for all scenes."""
         heights = {name: self._lane_height(name) for name in self.lanes}
         heights |= {name: self._wing_height(name) for name in self.wings}
         if earlier:
             return {name: max(height, earlier.get(name, 0)) for name, height in heights.items()}
+        if self.holder and self.wings and not any(scene.sides for scene in frame.scenes):
+            heights[self.holder] = max(heights[self.holder], self._span_of_wings(heights))
         # Rows look calmer if they are equally high, but one very high row should not stretch all the others.
         lowest = min((heights[name] for name in self.rows), default=0)
         slack = 8 if self.size.is_narrow else 24
@@ -147,6 +147,12 @@ class Lanes:
         seat = 2 * self.measures.radius
         return seat + words if self.measures.wings.are_words_below else max(seat, words + 6)
 
+    def _span_of_wings(self, heights: dict[str, float]) -> float:
+        """The height of a lane that faces all wings, so that their lines to it are level and cannot cross."""
+        needed = sum(heights[name] + self.size.air for name in self.wings)
+        room = max(needed, self.size.height * LEAST_SHARE)
+        return room - room / len(self.wings) + 2 * self.measures.radius
+
     def _depth(self, name: str) -> float:
         """How far a node is from the top of its lane or wing. A tree grows downward without moving its server."""
         if name in self.wings and self.measures.wings.are_words_below:
@@ -166,7 +172,7 @@ class Lanes:
         """The places while the network is whole. Speech stands above all nodes."""
         band = Band(self._speech_row(self.top))
         top = self.top + self._speech + self.size.air
-        least = 0 if self.size.is_narrow else self.size.height * 0.56
+        least = 0 if self.size.is_narrow else self.size.height * LEAST_SHARE
         earlier = self._bands.get((), {}).get(None)
         rows = [name for name in self.lanes if name in self.rows]
         room = max(least, self.bottom - top - ROOM_FOR_NOTES)
@@ -312,7 +318,7 @@ class Lanes:
         """Draw the outline of a lane and its node, and add to `seats`."""
         body = scene.board.body
         is_lit = isinstance(body, Grid) and name in shared_rows(body)
-        is_lit = is_lit or _has_the_only_event(card, scene)
+        is_lit = is_lit or name in main_events(scene)
         key = (name, card and only_looks_of(card), box, side_of(name, scene), is_lit)
         if key not in self._drawn_lanes:
             self._drawn_lanes[key] = self._lane(*key)
@@ -372,7 +378,7 @@ class Lanes:
             y = box.middle[1]
             at = (wings.x - radius - 2 - words.width, y - words.height / 2)
         tint = tone_of_node(card) if is_prominent(card) else ""
-        outline = lane_outline(box.width, box.height, 10, tint, is_lit=_has_the_only_event(card, scene))
+        outline = lane_outline(box.width, box.height, 10, tint, is_lit=card.name in main_events(scene))
         if card.badge.text or not is_outside(card.name):
             canvas.add(f"lane {card.name}", outline, (box.left, box.top), layer=Layer.LANES, owner=NETWORK)
         canvas.taken.append(box)

@@ -21,6 +21,8 @@ from consensus_lab.board.svg.shapes import Size
 GAP = 8
 """Between a node and its words, and between the words and the cells."""
 NARROWEST_CHANNEL = 110
+NARROWEST_WORDS = (100, 72)
+"""The rooms that a node's words make do with if they would otherwise stand above its cells."""
 
 
 class Wings(NamedTuple):
@@ -36,6 +38,7 @@ class _Choice(NamedTuple):
     style: Style
     words_room: int
     is_stacked: bool  # the cells stand below the words, where they have the whole width of the lane
+    is_squeezed: bool = False  # the cells stand beside the words only because these are wrapped, or some are hidden
 
 
 class Measures:
@@ -58,6 +61,8 @@ class Measures:
         self._words_widths: dict[int, float] = {}  # by their room. Each room is tried with several styles of cells.
         self._row_names = [name for name in lanes if name in frame.rows and name not in company.cards]
         columns = Columns(frame, size)
+        # Between the heads of the columns and the cells, a node's words would read as further heads.
+        self._stays_beside = not (size.is_narrow or columns.axis or self._row_names or frame.scenes[0].details)
         self.has_traffic = company.has_traffic
 
         wing_cards = [card for name in wings for card in company.cards.get(name, ())]
@@ -140,10 +145,21 @@ class Measures:
                     return _Choice(style, words_room, is_stacked=False)
             for style in batch:
                 if sum(columns.widths(style)) <= room:
-                    return _Choice(style, int(room), is_stacked=True)
+                    squeezed = self._squeezed(columns, room) if self._stays_beside else None
+                    return squeezed or _Choice(style, int(room), is_stacked=True)
         # Only a window of the columns can be shown.
         leaves_half = self._words_width(words_rooms[-1]) < room / 2 and not self.size.is_narrow
         return _Choice(styles[-2], words_rooms[-1] if leaves_half else int(room), is_stacked=not leaves_half)
+
+    def _squeezed(self, columns: Columns, room: float) -> _Choice | None:
+        """Keep the cells beside the words by wrapping these. If that is not enough, a window shows some columns."""
+        styles = columns.styles()[-3:]
+        for words_room, style in product(NARROWEST_WORDS, styles):
+            if self._words_width(words_room) + sum(columns.widths(style)) <= room:
+                return _Choice(style, words_room, is_stacked=False, is_squeezed=True)
+        if self._words_width(NARROWEST_WORDS[-1]) + max(columns.widths(styles[-1])) > room:
+            return None
+        return _Choice(styles[-1], NARROWEST_WORDS[-1], is_stacked=False, is_squeezed=True)
 
     def _words_width(self, room: int) -> float:
         """The width of the words in all lanes, with the gap behind them, if their lines are at most `room` long."""

@@ -16,6 +16,8 @@ from consensus_lab.presentation.picture import Chip, Standing, Tally
 
 WORD_GAP = 9
 """Between two facts in one line."""
+WIDE_GAP = 15
+"""The same if there is room, so that the two do not read as one phrase."""
 NEARLY_OVER = 0.35
 """A timer with less than this share left is drawn in a stronger color."""
 
@@ -166,7 +168,8 @@ def _words_in(spoken: str, card: Card, size: Size, room: float, align: float, is
             words.append(
                 _badge(card, size, room, align) if is_badge else fact(_quiet(chip), size.small, size, room, align)
             )
-        pieces.append(flow(words, room, WORD_GAP, align))
+        has_spare_room = not size.is_narrow and sum(each.width + WIDE_GAP for each in words) - WIDE_GAP <= room
+        pieces.append(flow(words, room, WIDE_GAP if has_spare_room else WORD_GAP, align))
     pieces = [piece for piece in pieces if piece.height]
     if not shows_name(card, size):
         name = text(guest_name(card.name), size.small, "ink", room, bold=True, align=align)

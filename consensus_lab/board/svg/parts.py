@@ -6,6 +6,7 @@ show: parts with the same key move, and the others fade in or out.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Hashable, Iterable, Sequence
 from enum import IntEnum
 from functools import lru_cache
@@ -18,6 +19,7 @@ from consensus_lab.board.svg.shapes import Block, Box, Point, Size, block, clean
 UNLIMITED = 10_000
 LONGEST_WORD = 9
 """A word stays whole up to this many times the size of its font, even if that makes its text wider than its room."""
+LONE_TEXT = re.compile(r'(<text class="[^"]*") x="(-?\d+)" y="(-?\d+)"([^<]*</text>)')
 NETWORK = ""
 """The owner of the parts that change before any message travels, such as a partition."""
 
@@ -45,6 +47,9 @@ def written(lines: Block, tone: str, align: float) -> Piece:
 def moved(svg: str, x: float, y: float) -> str:
     if not svg or (-0.5 <= x <= 0.5 and -0.5 <= y <= 0.5):  # both round to 0
         return svg
+    if lone := LONE_TEXT.fullmatch(svg):  # It needs no group around it, which makes a page smaller.
+        start, old_x, old_y, rest = lone.groups()
+        return f'{start} x="{int(old_x) + round(x)}" y="{int(old_y) + round(y)}"{rest}'
     return f'<g transform="translate({x:.0f} {y:.0f})">{svg}</g>'
 
 
@@ -192,7 +197,6 @@ class Canvas:
     def __init__(self, size: Size) -> None:
         self.size = size
         self.taken: list[Box] = []  # nothing else may be put here
-        self.lines = LinePoints()  # along all lines between nodes
         self._parts: list[tuple[Layer, str]] = []
 
     def add(
@@ -225,7 +229,7 @@ class Canvas:
             self.taken.append(Box(left, top, left + piece.width, top + piece.height))
 
     def include(self, other: Canvas) -> None:
-        """Add the parts of another canvas, which has no lines, and keep their room free."""
+        """Add the parts of another canvas, and keep their room free."""
         self._parts += other._parts
         self.taken += other.taken
 

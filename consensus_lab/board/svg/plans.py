@@ -24,7 +24,7 @@ Plan = Ring | Lanes | DiagramPlan
 def plan_for(frame: Frame, size: Size, top: float, earlier: Plan | None = None) -> Plan:
     """A plan that begins at the height `top`. All scenes of the frame must have the same kind of body.
 
-    It keeps the top, the size and the seats of an `earlier` plan. Without one, it gets tighter if it is too high.
+    It keeps the top, the size and the seats of an `earlier` plan. Without one, it gets tighter if room is short.
     """
     if isinstance(frame.scenes[0].board.body, Diagram):
         return DiagramPlan(frame, size, top)
@@ -38,7 +38,8 @@ def plan_for(frame: Frame, size: Size, top: float, earlier: Plan | None = None) 
     if ring := _ring_for(frame, company, size, top, earlier):
         return ring
     lanes = Lanes(frame, company, size, top)
-    if lanes.bottom <= (size.height if size.is_narrow else TALL * size.height):
+    is_low = lanes.bottom <= (size.height if size.is_narrow else TALL * size.height)
+    if is_low and not lanes.measures.choice.is_squeezed:
         return lanes
     return Lanes(frame, company, _tighter(size, frame), top)
 

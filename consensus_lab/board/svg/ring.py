@@ -9,11 +9,12 @@ from itertools import combinations
 from math import cos, pi, sin
 
 from consensus_lab.board.slide import Card, Scene
+from consensus_lab.board.svg.news import main_events
 from consensus_lab.board.svg.nodes import draw_node, fading, words_of
-from consensus_lab.board.svg.parts import Canvas, Piece, clamp, column, grown, meets_box, meets_point
+from consensus_lab.board.svg.parts import Canvas, Layer, Piece, clamp, column, grown, meets_box, meets_point
 from consensus_lab.board.svg.seats import Company, Seat, Seating
 from consensus_lab.board.svg.shapes import Box, Point, Size, around
-from consensus_lab.board.svg.symbols import tally_of
+from consensus_lab.board.svg.symbols import disc, tally_of
 
 LINE_ROOM = 12
 """Words keep this far from the straight line between two nodes, because crossing messages bend away from it."""
@@ -107,6 +108,9 @@ class Ring:
             x, y = self.centers[name]
             seat = Seat("ring", x, y + self.shift, self.radius)
             draw_node(canvas, card, seat, is_guest=self.company.is_guest(name))
+            if name in main_events(scene) and not any(chip.gauge is not None for chip in card.standing.facts):
+                halo = disc(0, 0, self.radius - 1, "lit")  # it takes the place of a timer
+                canvas.add(f"halo {name}", halo, (seat.x, seat.y), layer=Layer.LANES, owner=name)
             seats[name] = seat
             words = self._words(card)
             box = self.boxes[name]

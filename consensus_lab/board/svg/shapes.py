@@ -170,7 +170,7 @@ RULES = """\
 .board .lane{fill:var(--board-card);stroke:var(--board-line);stroke-width:1}
 .board .wash{fill:currentColor;fill-opacity:.08;stroke:none}
 .board .warm{color:var(--board-timer)}
-.board .lit{fill:var(--board-timer);fill-opacity:.16;stroke:var(--board-timer);stroke-width:2.5}
+.board .lit{fill:var(--board-timer);fill-opacity:.04;stroke:var(--board-timer);stroke-width:3.5}
 .board .tear{fill:var(--board-gap);stroke:none}
 .board .member{fill:currentColor;fill-opacity:.1;stroke-width:1.8}
 .board .contender{fill:currentColor;fill-opacity:.24;stroke-width:3.5}
@@ -186,7 +186,7 @@ RULES = """\
 .board .limit{stroke-width:2.4;stroke-dasharray:7 5;stroke-linecap:butt}
 .board .ahead{stroke-width:2;stroke-dasharray:.1 7;opacity:.7}
 .board .open{stroke-width:2;opacity:.7}
-.board .link{stroke-width:2.5}
+.board .link{stroke-width:7;opacity:.28}
 .board .balloon{fill:var(--board-card);stroke-width:1.8}
 .board .stake{fill:currentColor;fill-opacity:.13;stroke-width:3;stroke-dasharray:6 4;stroke-linecap:butt}
 .board .quiet :is(.way,.ahead,.end){opacity:.35}

@@ -21,6 +21,7 @@ ICONS = {  # Each fits into a circle with a radius of 10.
     "barred": ("stroked", "M0 -7a7 7 0 1 0 .01 0M-4.5 4.5L4.5 -4.5"),
     "heart": ("solid", "M0 6.5C-11 -1 -4.5 -9 0 -3.2C4.5 -9 11 -1 0 6.5"),
     "crown": ("solid", "M-8 5L-9.5 -4.5L-4 -.5L0 -7L4 -.5L9.5 -4.5L8 5Z"),
+    "scissors": ("", "M8 -6L-4 3a3 3 0 1 0 .01 .01M8 6L-4 -3a3 3 0 1 1 .01 -.01"),
     "letter": ("", "M-7 -5H7V5H-7ZM-7 -5L0 1L7 -5"),
     "eye": ("", "M-9 0Q0 -10 9 0Q0 10 -9 0M0 -2a2 2 0 1 0 .01 0"),
 }

@@ -2,6 +2,7 @@
 
 Lines between two lanes, or between two wings, run on vertical tracks, like those of a subway map. Each has a level
 stretch to itself, on which its token rests. The lines of a broadcast share one trunk, and so do those of its answers.
+Lines between a wing and a lane cross the channel. Each line meets its node at a height of its own, which is its port.
 """
 
 from __future__ import annotations
@@ -15,12 +16,14 @@ from typing import NamedTuple
 
 from consensus_lab.board.svg.seats import Seating
 from consensus_lab.board.svg.shapes import Point
-from consensus_lab.board.svg.ways import Curve, Route, between, route, toward
+from consensus_lab.board.svg.ways import Curve, Route, between, chord, curve, toward
 
 CORNER = 10
 LEVEL_STRETCH = 140
 """How far the tracks keep from their nodes if there is room."""
-PORT_GAP = 24
+PASSAGE = 26
+"""How much more room the tracks leave beside the wings if other lines have to get around them."""
+PORT_GAP = 26
 """The distance between two lines at one node if there is room. A token then fits between them."""
 
 
@@ -34,24 +37,72 @@ class Link(NamedTuple):
     is_torn: bool = False  # it ends in the tear of a partition
 
 
+class Trunk(NamedTuple):
+    """Lines that share a vertical track, by their numbers."""
+
+    links: dict[int, Link]
+    top: float
+    bottom: float
+    distance: float  # from the nodes
+
+
+Ports = dict[tuple[str, int], float]
+"""The height at which a line meets a node, by that node and the number of the line, or of the first in its trunk."""
+
+
 def routes_of(stage: Seating, links: Sequence[Link]) -> list[Route]:
     """A way for each link. The same two nodes may have several links."""
     columns: dict[str, dict[int, Link]] = {}
-    pairs: dict[frozenset[str], list[int]] = {}
+    across: dict[int, Link] = {}
     for number, link in enumerate(links):
         place = stage.seats[link.sender].place
-        if place != "ring" and (link.is_torn or place == stage.seats[link.to].place):
+        if place == "ring":
+            return _on_ring(stage, links)
+        if link.is_torn or place == stage.seats[link.to].place:
             columns.setdefault(place, {})[number] = link
         else:
-            pairs.setdefault(frozenset((link.sender, link.to)), []).append(number)
+            across[number] = link
 
-    ways = {}
-    for column in columns.values():
-        ways.update(_on_tracks(stage, column, stage.channel.width / len(columns)))
-    for numbers in pairs.values():
-        for index, number in enumerate(numbers):
-            ways[number] = route(stage, links[number].sender, links[number].to, _spread(index, len(numbers)))
+    room = stage.channel.width - (PASSAGE if across else 0)
+    trunks = [trunk for column in columns.values() for trunk in _placed_trunks(stage, column, room / len(columns))]
+    ports = _ports(stage, trunks, across)
+    ways = {number: _across(stage, number, across, trunks, ports) for number in across}
+    for trunk in trunks:
+        ways.update(_on_track(stage, trunk, ports))
     return [ways[number] for number in range(len(links))]
+
+
+def _on_ring(stage: Seating, links: Sequence[Link]) -> list[Route]:
+    pairs = [{link.sender, link.to} for link in links]
+    ways = []
+    for number, link in enumerate(links):
+        aside = _spread(pairs[:number].count(pairs[number]), pairs.count(pairs[number]))
+        ways.append(chord(stage.seats[link.sender], stage.seats[link.to], aside))
+    return ways
+
+
+def _wing_and_lane(stage: Seating, link: Link) -> tuple[str, str]:
+    return (link.sender, link.to) if stage.seats[link.sender].place == "wing" else (link.to, link.sender)
+
+
+def _across(stage: Seating, number: int, across: Mapping[int, Link], trunks: Sequence[Trunk], ports: Ports) -> Route:
+    """The way between a wing and a lane. It stays level until it has passed the tracks that it would run into."""
+    wing, lane = _wing_and_lane(stage, across[number])
+    start = (stage.seats[wing].edge + 2, ports[wing, number])
+    end = (stage.seats[lane].edge - 4, ports[lane, number])
+    top, bottom = sorted((start[1], end[1]))
+    own_trunks = [trunk for trunk in trunks if (lane, min(trunk.links)) in ports]
+    distances = [trunk.distance for trunk in own_trunks if trunk.top < bottom and top < trunk.bottom]
+    if distances:
+        way = _rounded((start, (end[0] - max(distances), end[1]), end))
+    else:
+        # Sloping lines between the same two nodes bend apart to make room for their tokens, unless others are near.
+        near = [other for other, link in across.items() if {wing, lane} & {link.sender, link.to}]
+        are_alone = all(_wing_and_lane(stage, across[other]) == (wing, lane) for other in near)
+        aside = _spread(near.index(number), len(near)) if are_alone else 0
+        x, y = between(start, end, 0.5)
+        way = curve(start, (x, y + aside * min(30, (bottom - top) / 2)), end)
+    return way if across[number].sender == wing else way.backward()
 
 
 def _spread(place: int, count: int) -> float:
@@ -81,33 +132,36 @@ def _end_y(stage: Seating, link: Link) -> float:
     return stage.tears[sender.side if receiver.y > sender.y else sender.side - 1]
 
 
-def _on_tracks(stage: Seating, links: Mapping[int, Link], room: float) -> dict[int, Route]:
-    """The ways of the links in one column of nodes, by the same numbers. They take at most the width `room`."""
+def _placed_trunks(stage: Seating, links: Mapping[int, Link], room: float) -> list[Trunk]:
+    """The trunks for the links in one column of nodes. They take at most the width `room`."""
     trunks = _trunks(links)
     spans = []
     for trunk in trunks:
         ys = [y for link in trunk.values() for y in (stage.seats[link.sender].y, _end_y(stage, link))]
         spans.append((min(ys), max(ys)))
     distances = _distances(spans, room - (8 if stage.is_narrow else 14))
-    ports = _ports(stage, trunks, spans, distances)
+    return [Trunk(trunk, *span, distance) for trunk, span, distance in zip(trunks, spans, distances, strict=True)]
 
+
+def _on_track(stage: Seating, trunk: Trunk, ports: Ports) -> dict[int, Route]:
+    """The ways of the links of a trunk, by their numbers."""
+    first = min(trunk.links)
     ways = {}
-    for index, trunk in enumerate(trunks):
-        torn_count = 0
-        for number, link in trunk.items():
-            seat = stage.seats[link.sender]
-            outward = 1 if seat.place == "wing" else -1
-            edge = seat.edge + 3 * outward
-            x = seat.edge + distances[index] * outward
-            start_y = ports[link.sender, index]
-            if link.is_torn:  # the lines part just before the tear, so that each has an end of its own
-                y = _end_y(stage, link)
-                aside = min(16 * torn_count, distances[index] - 10)
-                ending = ((x, y - copysign(16, y - start_y)), (x - aside * outward, y))
-                torn_count += 1
-            else:
-                ending = ((x, ports[link.to, index]), (edge, ports[link.to, index]))
-            ways[number] = _rounded(((edge, start_y), (x, start_y), *ending))
+    torn_count = 0
+    for number, link in trunk.links.items():
+        seat = stage.seats[link.sender]
+        outward = 1 if seat.place == "wing" else -1
+        edge = seat.edge + 3 * outward
+        x = seat.edge + trunk.distance * outward
+        start_y = ports[link.sender, first]
+        if link.is_torn:  # the lines part just before the tear, so that each has an end of its own
+            y = _end_y(stage, link)
+            aside = min(16 * torn_count, trunk.distance - 10)
+            ending = ((x, y - copysign(16, y - start_y)), (x - aside * outward, y))
+            torn_count += 1
+        else:
+            ending = ((x, ports[link.to, first]), (edge, ports[link.to, first]))
+        ways[number] = _rounded(((edge, start_y), (x, start_y), *ending))
     return ways
 
 
@@ -124,29 +178,46 @@ def _distances(spans: Sequence[tuple[float, float]], room: float) -> list[float]
     return [nearest + tracks[index] * spacing for index in range(len(spans))]
 
 
-def _ports(
-    stage: Seating,
-    trunks: Sequence[Mapping[int, Link]],
-    spans: Sequence[tuple[float, float]],
-    distances: Sequence[float],
-) -> dict[tuple[str, int], float]:
-    """The height at which a trunk meets a node, by that node and the index of the trunk."""
-    # From the top down come the trunks that lead up, with the inner ones first, and then the others in reverse.
+def _ports(stage: Seating, trunks: Sequence[Trunk], across: Mapping[int, Link]) -> Ports:
+    """Order the lines at each node so that they do not cross there.
+
+    From the top down come the trunks that lead up, with the inner ones first, then the lines across the channel in
+    the order of their other ends, and then the trunks that lead down, with the inner ones last.
+    """
     orders: dict[str, set[tuple[int, float, int]]] = {}
-    for index, trunk in enumerate(trunks):
-        top, bottom = spans[index]
-        for link in trunk.values():
+    for trunk in trunks:
+        for link in trunk.links.values():
             for node in (link.sender,) if link.is_torn else (link.sender, link.to):
                 y = stage.seats[node].y
-                direction = 1 if y == top else -1 if y == bottom else 0
-                orders.setdefault(node, set()).add((direction, -direction * distances[index], index))
+                direction = 1 if y == trunk.top else -1 if y == trunk.bottom else 0
+                orders.setdefault(node, set()).add((direction, -direction * trunk.distance, min(trunk.links)))
+    for number, link in across.items():
+        orders.setdefault(link.sender, set()).add((0, stage.seats[link.to].y, number))
+        orders.setdefault(link.to, set()).add((0, stage.seats[link.sender].y, number))
     ports = {}
     for node, order in orders.items():
         seat = stage.seats[node]
         reach = min(seat.half_height - 6, PORT_GAP * (len(order) - 1) / 2)
-        for place, (_, _, index) in enumerate(sorted(order)):
-            ports[node, index] = seat.y + reach * _spread(place, len(order))
+        for place, (_, _, number) in enumerate(sorted(order)):
+            ports[node, number] = seat.y + reach * _spread(place, len(order))
+    for node, order in orders.items():
+        seat = stage.seats[node]
+        numbers = [number for _, _, number in order]
+        if seat.half_height > 2 * seat.radius and across.keys() >= set(numbers):
+            ports |= _facing_ports(stage, node, {number: across[number] for number in numbers}, ports)
     return ports
+
+
+def _facing_ports(stage: Seating, lane: str, links: Mapping[int, Link], ports: Ports) -> Ports:
+    """A tall lane, such as that of a tree, meets each line as nearly as it can at the height of its other end."""
+    seat = stage.seats[lane]
+    rises = {}
+    for number, link in links.items():
+        wing, _ = _wing_and_lane(stage, link)
+        rises[number] = ports[wing, number] - seat.y
+    reach = seat.half_height - 12
+    scale = reach / max(reach, *map(abs, rises.values()))
+    return {(lane, number): seat.y + rise * scale for number, rise in rises.items()}
 
 
 @lru_cache(maxsize=1 << 9)

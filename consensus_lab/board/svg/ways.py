@@ -7,8 +7,7 @@ from functools import lru_cache
 from math import dist
 from typing import NamedTuple
 
-from consensus_lab.board.svg.parts import clamp
-from consensus_lab.board.svg.seats import Seat, Seating
+from consensus_lab.board.svg.seats import Seat
 from consensus_lab.board.svg.shapes import Box, Point
 
 SPACING = 6
@@ -124,30 +123,16 @@ def curve(start: Point, control: Point, end: Point) -> Route:
     return Route([Curve(start, control, end)])
 
 
-def route(stage: Seating, sender: str, to: str, aside: float = 0) -> Route:
-    """The way across the ring, or between a wing and a lane. It is the same in both directions.
+def chord(sender: Seat, receiver: Seat, aside: float) -> Route:
+    """The way across the ring. It is the same in both directions.
 
     If two nodes have several lines, each has another `aside` between -1 and 1, which moves it away from the others.
     """
-    # Order the ends from left to right, and then from top to bottom.
-    first, second = sorted((stage.seats[sender], stage.seats[to]), key=lambda seat: (seat.edge, seat.y, seat.x))
-    way = _chord(first, second, aside) if first.place == "ring" else _across(first, second, aside)
-    return way if stage.seats[sender] is first else way.backward()
-
-
-def _chord(first: Seat, second: Seat, aside: float) -> Route:
+    first, second = sorted((sender, receiver), key=lambda seat: (seat.y, seat.x))
     start, end = (first.x, first.y), (second.x, second.y)
     length = dist(start, end)
     middle = between(start, end, 0.5)
     bend = 22 * aside / length
     control = (middle[0] + (end[1] - start[1]) * bend, middle[1] - (end[0] - start[0]) * bend)
-    return curve(toward(start, control, first.radius + 5), control, toward(end, control, second.radius + 5))
-
-
-def _across(wing: Seat, lane: Seat, aside: float) -> Route:
-    """From a wing to a lane. The ends lean toward each other, so that the lines of one node do not end in one point."""
-    lean = clamp((lane.y - wing.y) * 0.1, -14, 14)
-    start = (wing.edge + 2, wing.y + lean + 10 * aside)
-    end = (lane.edge - 4, lane.y - lean + 10 * aside)
-    x, y = between(start, end, 0.5)
-    return curve(start, (x, y + 30 * aside), end)
+    way = curve(toward(start, control, first.radius + 5), control, toward(end, control, second.radius + 5))
+    return way if sender is first else way.backward()

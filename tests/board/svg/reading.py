@@ -194,7 +194,13 @@ def faults_of(slide: Slide, size: Size) -> list[str]:
     faults += [f"missing: {text}" for text in needed if "".join(text.split()) not in said]
     if "bar" not in reading.parts:
         messages = [arrow for arrow in slide.scene.arrows if arrow.sender != arrow.to]
-        faults += ["a message is missing"] * (len(messages) - len(reading.with_class("arrow")))
+        drawn = reading.with_class("arrow")
+        if not all(arrow.is_faint for arrow in messages):  # Faint messages may give way to bright ones.
+            quiet_count = sum(arrow.is_earlier and not arrow.is_faint for arrow in messages)
+            drawn = [part for part in drawn if "quiet" not in classes_of(part)]
+            drawn += reading.with_class("earlier")[:quiet_count]
+            messages = [arrow for arrow in messages if not arrow.is_faint]
+        faults += ["a message is missing"] * (len(messages) - len(drawn))
     return [f"round {slide.at} at {size.width}: {fault}" for fault in faults]
 
 

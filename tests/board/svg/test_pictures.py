@@ -2,7 +2,7 @@
 
 import re
 from dataclasses import replace
-from itertools import permutations
+from itertools import pairwise, permutations
 
 import pytest
 
@@ -332,6 +332,48 @@ def test_a_bar_that_only_moves_along_a_time_axis_is_not_highlighted():
 
     _, moved, ended = slides(bar_at(0, "lives"), bar_at(1, "lives"), bar_at(2, "is over"))
     assert [highlighted(Reading(svg(slide))) for slide in (moved, ended)] == [set(), {"cell n1 2", "key"}]
+
+
+@each_size
+def test_a_repair_or_a_new_cut_is_drawn_and_takes_the_empty_row_of_speech(size):
+    talking = scene(log(FIVE, 1), FIVE, bubble=Bubble("n1", "Hello."))
+    links = frozenset({("n1", "n3")})
+    cut = replace(talking, bubble=None, cuts=links, new_cuts=links)
+    repaired = replace(talking, bubble=None, repairs=links, event="It works again.")
+    for slide, key in zip(slides(talking, cut, repaired)[1:], ("cut n1 n3", "repair n1 n3"), strict=True):
+        assert {key, "headline", "notes"} & Reading(svg(slide, size)).parts.keys() == {key, "headline"}
+        assert faults_of(slide, size) == []
+
+
+def test_a_pause_is_the_headline_only_when_it_begins():
+    talking = scene(log(FIVE[:2], 1), bubble=Bubble("n1", "Hello."))
+    paused = replace(talking, bubble=None, cards=(talking.cards[0], Card("n2", "", Chip("‖ paused"), "paused")))
+    rounds = slides(talking, paused, replace(paused))
+    assert ["n2: paused" in words(slide, WIDE) for slide in rounds] == [False, True, False]
+
+
+def test_a_faint_arrow_that_would_cross_a_bright_one_is_left_out_of_the_picture_and_its_key():
+    arrows = (Arrow("n1", "n3", "Put", "Put", "arrived"), Arrow("n2", "n4", "Ping", "Ping", "flying", is_faint=True))
+    reading = read(scene(log(FIVE, 2), FIVE, arrows=arrows))
+    assert [part.get("data-to") for part in reading.with_class("arrow")] == ["n3"]
+    assert "in flight" not in reading.words
+
+
+def test_requests_and_replies_of_several_clients_keep_their_tokens_and_do_not_cross():
+    clients = ("c1", "c2", "c3")
+    requests = [Arrow(name, "zk", "Get", "Get", "arrived", token=Chip("read")) for name in clients]
+    replies = [Arrow("zk", name, "Got", "Got", "arrived", token=Chip("not there")) for name in clients]
+    reading = read(scene(Tree({("app",): Item(Chip("/app"))}), clients, arrows=(*requests, *replies)))
+    assert reading.words.count("read") == reading.words.count("not there") == 3
+    heights = sorted([y for _, y in points] for points in reading.lines.values())
+    assert all(max(upper) < min(lower) for upper, lower in pairwise(heights))
+
+
+@pytest.mark.parametrize("length", range(10, 24, 2))
+def test_the_cells_of_a_wide_picture_stand_beside_the_words_of_their_node(length):
+    texts = read(scene(log(FIVE, length), FIVE, "promised 2.p1")).texts
+    end_of_words = max(text.box.right for text in texts if text.part == "words n1")
+    assert all(text.box.left > end_of_words for text in texts if text.part.startswith("cell "))
 
 
 def test_a_server_with_a_card_holds_its_tree():
