@@ -103,7 +103,7 @@ def _lost_race(client: Client) -> list[Chip]:
     calls = [call for call in calls_in(client.world.server_history(most=None)) if call.client == client.name]
     if client.world.recipe is LockingQueue:  # After a refusal, it reads the mark to see whether that is its own.
         calls = [call for call in calls if not isinstance(call.request, m.Read | m.Sync)]
-    if not calls:
+    if not calls or not all(other.is_up for other in client.world.clients):  # A crash matters more.
         return []
     last = calls[-1]
     if last.error == "BADVERSION":

@@ -149,7 +149,7 @@ def _item(world: ZooKeeperWorld, node: Znode) -> Item:
     name = _name(world, node.path)
     names_owner = _is_drawn_as_ticket(world, node.path)
     if owner and is_mark(node.path) and not world.cast.parameters.get("caller"):
-        name = tr("{node}'s mark on {entry}", node=owner, entry=name.removeprefix("entry-"))
+        name = tr("{node}'s mark {entry}", node=owner, entry=name.removeprefix("entry-"))
         names_owner = True
     if owner and _is_node_of_holder(Client(world, owner), node):
         chip = Chip(name, "green", "solid")
