@@ -57,7 +57,10 @@ class Journey(Protocol):
         """The description of a step."""
 
     def picture(self, at: int) -> Board:
-        """The picture for a step."""
+        """The picture for a step, as a table that suits any request."""
+
+    def diagram(self, at: int) -> Board | None:
+        """A step in the servers' chains of processors, or None if the request has not taken the usual way."""
 
     def packet(self, at: int) -> Board | None:
         """A picture of the bytes of a step, or None if the step has no bytes."""

@@ -229,7 +229,7 @@ def _turn(turn: TurnSlide) -> Json:
 def _request_as_run(title: str, request: Journey) -> Json:
     """Return the way of one client request through the servers in the format of a run, with one round for each step."""
     indexes = range(len(request.steps))
-    frame = Frame(tuple(Scene(request.picture(index), cards=()) for index in indexes))
+    frame = Frame(tuple(Scene(request.diagram(index) or request.picture(index), cards=()) for index in indexes))
     rounds: list[Json] = [{}]  # The steps count from 1, so round 0 is never shown.
     for index, scene in enumerate(frame.scenes):
         time, sentence, code = request.told(index)  # the description of this step

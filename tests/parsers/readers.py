@@ -204,7 +204,7 @@ def read_requests(data: bytes) -> None:
             request = RecordedRequest(life, {})
             assert all((request.listed(), request.heading(), request.summary()))
             for at in range(len(life.steps)):
-                _ = request.told(at), request.picture(at), request.packet(at), request.source(at)
+                _ = request.told(at), request.picture(at), request.diagram(at), request.packet(at), request.source(at)
 
 
 def record_frame(data: bytes) -> None:

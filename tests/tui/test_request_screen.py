@@ -30,13 +30,19 @@ async def following(folder):
 
 
 @pytest.mark.parametrize("language", ["en", "zh"])
-def test_each_step_shows_the_whole_picture_its_words_and_where_the_write_is_durable(language):
+@pytest.mark.parametrize("as_table", [False, True])
+def test_each_step_shows_the_whole_picture_its_words_and_where_the_write_is_durable(language, as_table):
     with speaking(language):
         request = example()
         for at in range(len(request.steps)):
-            shown = "".join(sheets.one_step(request, at, "keys", 80, 24).window(80, 24, 0).plain().split())
-            heads = [column.head.text for column in request.picture(at).body.columns.values()]
-            for words in ("".join(heads), *request.told(at), *request.summary()):
+            sheet = sheets.one_step(request, at, "keys", 80, 24, as_table=as_table)
+            shown = "".join(sheet.window(80, 24, 0).plain().split())
+            if as_table:
+                labels = ["".join(column.head.text for column in request.picture(at).body.columns.values())]
+            else:
+                stations = request.diagram(at).body.stations.values()
+                labels = [occupant.chip.text for station in stations for occupant in station.occupants]
+            for words in (*labels, *request.told(at), *request.summary()):
                 assert "".join(words.split()) in shown
 
 
@@ -44,7 +50,8 @@ def test_each_step_shows_the_whole_picture_its_words_and_where_the_write_is_dura
 async def test_keys_lead_from_the_list_to_a_step_its_source_and_its_record_and_back():
     async with following(EXAMPLE) as (app, press):
         assert "create /pizza OK 1.41 = 0x100000029" in await press("w")
-        first = await press("enter")
+        assert "SendAck" in await press("enter")
+        first = await press("t")
         assert "2f 70 69 7a 7a 61" in first
         assert "Durable on: server 3 (step 11), server 2 (step 12), server 1 (step 18)." in first
         assert "Committed in step 15 by Primary.may_commit: lesson 06, the library's code." in first

@@ -42,6 +42,7 @@ class RequestScreen(SheetScreen):
         Binding("down", "scroll(1)"),
         Binding("enter", "enter"),
         Binding("w", "only_writes"),
+        Binding("t", "table"),
         Binding("s", "open('source')"),
         Binding("d", "open('record')"),
         Binding("escape,q", "back"),
@@ -56,6 +57,7 @@ class RequestScreen(SheetScreen):
         self.journey: Journey | None = None  # the chosen request; with None, the list points at whichever is newest
         self.at = 0  # the index of the step in sight
         self.only_writes = False
+        self.as_table = False  # The table is smaller than the diagram, which leaves room for the bytes.
         self._next_read = 0.0  # the earliest time for the next read; infinite during a read
 
     def on_mount(self) -> None:
@@ -110,9 +112,11 @@ class RequestScreen(SheetScreen):
         if self.view == "list" or self.journey is None:
             return self._list_sheet(width, height)
         if self.view == "step":
-            disk_key = f"{tr('d record on disk')}   " if self.journey.has_record else ""
-            keys = tr("← → steps   s source   {disk}esc all requests", disk=disk_key)
-            return sheets.one_step(self.journey, self.at, keys, width, height)
+            more_keys = f"{tr('d record on disk')}   " if self.journey.has_record else ""
+            if self.journey.diagram(self.at):
+                more_keys += f"{tr('t diagram') if self.as_table else tr('t table, bytes')}   "
+            keys = tr("← → steps   s source   {disk}esc all requests", disk=more_keys)
+            return sheets.one_step(self.journey, self.at, keys, width, height, as_table=self.as_table)
         if self.view == "record":
             body = sheets.record(self.journey, self.at, width)
         else:
@@ -174,6 +178,11 @@ class RequestScreen(SheetScreen):
     def action_only_writes(self) -> None:
         if self.view == "list":
             self.only_writes = not self.only_writes
+
+    def action_table(self) -> None:
+        if self.view == "step":
+            self.as_table = not self.as_table
+            self._switch_view("step")
 
     def action_open(self, view: str) -> None:
         """Open the "source" or the "record" of the step in sight. The same key closes it again."""

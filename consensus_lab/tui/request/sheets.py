@@ -19,6 +19,9 @@ from consensus_lab.tui.board.sheet import MARGIN, Sheet
 
 UNLIMITED_HEIGHT = 1000
 """A number of lines that is enough for all fields of any packet."""
+DIAGRAM_WIDTH = 78
+DIAGRAM_LINES = 14
+"""The least room for three servers' chains of processors."""
 DESCRIPTION_LINES = 4
 """The lines that are kept for the description of a step, so that what stands below it does not jump."""
 
@@ -80,12 +83,24 @@ def _draw_board(board: Board, width: int) -> Sheet:
     return Sheet([line for line in drawing.lines if any(span.text.strip() for span in line)])
 
 
-def _picture_and_description(journey: Journey, step_index: int, width: int) -> Sheet:
+def _draw_diagram(journey: Journey, step_index: int, width: int) -> Sheet | None:
+    """Draw a step in the chains of processors. None if the request has no such picture, or if that does not fit."""
+    # The boxes are measured for all steps, so that they stay in their places.
+    boards = [journey.diagram(index) for index in range(len(journey.steps))]
+    scenes = tuple(Scene(board, ()) for board in boards if board)
+    if not scenes or width < DIAGRAM_WIDTH:
+        return None
+    slide = Slide("", scenes[step_index], Frame(scenes), sentence="", narration="", at=0, last=0, names=())
+    return Sheet(draw_picture(slide, width, DIAGRAM_LINES).lines)
+
+
+def _picture_and_description(journey: Journey, step_index: int, width: int, *, as_table: bool = False) -> Sheet:
     """Draw a request's heading, the picture of one step, what happens in it, and which code does that."""
     step = journey.told(step_index)  # its time, its sentence, and the name of its code
     # A `Sheet` is a list of lines. `say` adds a paragraph to it, and `add` the lines of another sheet.
     sheet = Sheet().say(printable(journey.heading()), width, bold=True)
-    sheet.add(_draw_board(journey.picture(step_index), width))
+    diagram = None if as_table else _draw_diagram(journey, step_index, width)
+    sheet.add(diagram or _draw_board(journey.picture(step_index), width))
 
     step_label = tr("Step {at}/{last}, {time}:", at=step_index + 1, last=len(journey.steps), time=step.time)
     description = _blank_line()
@@ -97,13 +112,15 @@ def _picture_and_description(journey: Journey, step_index: int, width: int) -> S
 
 def on_a_slide(journey: Journey, step_index: int, width: int, height: int) -> Sheet:
     """Draw one step of a request for a lecture. Later steps are not listed, so the audience can predict them."""
-    top_margin = Sheet().to((height - 16) // 2)  # This centers a step of about 16 lines.
+    top_margin = Sheet().to((height - 22) // 2)  # This centers a step of about 22 lines.
     return top_margin.add(_picture_and_description(journey, step_index, width))
 
 
-def one_step(journey: Journey, step_index: int, key_help: str, width: int, height: int) -> Sheet:
+def one_step(
+    journey: Journey, step_index: int, key_help: str, width: int, height: int, *, as_table: bool = False
+) -> Sheet:
     """Draw a step's picture, its description, its bytes, and as many of the steps around it as there is room for."""
-    sheet = _picture_and_description(journey, step_index, width)
+    sheet = _picture_and_description(journey, step_index, width, as_table=as_table)
     packet = journey.packet(step_index)
     if packet:
         sheet.add(_draw_board(packet, width)).add(_blank_line())

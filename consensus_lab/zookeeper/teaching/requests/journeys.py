@@ -21,7 +21,7 @@ from consensus_lab.zookeeper.core.txn_log_format import Entry, LogError
 from consensus_lab.zookeeper.core.txns import decode_txn
 from consensus_lab.zookeeper.serve.storage.txn_log_file import entries_of
 from consensus_lab.zookeeper.teaching.explained import transaction
-from consensus_lab.zookeeper.teaching.requests import pieces, telling
+from consensus_lab.zookeeper.teaching.requests import chains, pieces, telling
 from consensus_lab.zookeeper.teaching.requests.events import FULL, Event, Parser, Recorded, now, older
 from consensus_lab.zookeeper.teaching.requests.fields import command_name
 from consensus_lab.zookeeper.teaching.requests.lives import Joining, Life
@@ -73,6 +73,9 @@ class RecordedRequest:
 
     def picture(self, at: int) -> Board:
         return pieces.board(self.life, at)
+
+    def diagram(self, at: int) -> Board | None:
+        return Board({}, chains.three_chains(self.life, at)) if chains.fits_three_chains(self.life) else None
 
     def packet(self, at: int) -> Board | None:
         return telling.packet(self.steps[at]) if self.steps[at].fields else None

@@ -17,10 +17,11 @@ from consensus_lab.sim import Choice, Deliver, Reset, Submit, World
 from consensus_lab.site.widgets import Panel, Shown, widget
 from consensus_lab.site.widgets.runs import played
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
+from consensus_lab.zookeeper.teaching.requests.chains import three_chains
 from consensus_lab.zookeeper.teaching.requests.journeys import example
 from consensus_lab.zookeeper.teaching.simulation.whole_servers import Hears, Says, WholeServer, whole_ensemble
 from consensus_lab.zookeeper.teaching.simulation.wire import frames_in
-from consensus_lab.zookeeper.teaching.widgets.chains import Progress, since, three_chains, two_chains
+from consensus_lab.zookeeper.teaching.widgets.chains import Progress, since, two_chains
 from consensus_lab.zookeeper.teaching.widgets.startup_path import client_station, startup_path
 from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.framing import framed
