@@ -100,7 +100,7 @@ def test_a_message_on_a_connection_is_lost_with_it():
 def test_an_event_on_a_connection_that_the_client_has_left_is_not_listed():
     deck = branch("zookeeper/two-tables", 3, "partition c1 | zk c2", rounds=3)
     inject(deck, "heal all")
-    items = gone_on(deck, 4).scene(deck.last).board.body.items
+    items = gone_on(deck, 4).scene(deck.last, details=True).board.body.items
     assert [item.chip.text for item in items.values()].count("NodeDataChanged") == 1
 
 

@@ -148,7 +148,7 @@ def test_a_master_that_has_stepped_down_does_not_lead_while_it_deletes_its_node(
 
 
 def test_the_overdue_buckets_of_a_paused_server_are_drawn():
-    assert [flaw for slide in branch("zookeeper/buckets", 4, Pause("zk")) for flaw in flaws(slide)] == []
+    assert [flaw for slide in branch("zookeeper/buckets", 5, Pause("zk")) for flaw in flaws(slide)] == []
 
 
 def test_pings_do_not_make_a_client_forget_its_last_answer():

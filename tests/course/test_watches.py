@@ -39,7 +39,7 @@ def test_a_disconnect_hides_a_node_that_came_and_went_and_all_from_a_persistent_
 
 def test_the_board_shows_the_writes_in_the_gap_in_grey():
     deck = deck_of(load_scenario("zookeeper/two-tables").perform())
-    chips = [item.chip for item in deck.scene(deck.decisive).board.body.items.values()]
+    chips = [item.chip for item in deck.scene(deck.decisive, details=True).board.body.items.values()]
     assert [chip.tone for chip in chips if chip.text.startswith("SetData")] == ["amber", "grey", "grey"]
 
 

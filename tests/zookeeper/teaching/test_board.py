@@ -100,13 +100,14 @@ def test_only_a_node_with_an_access_control_list_is_restricted():
 
 def test_a_paused_client_believes_in_a_session_that_is_over():
     board = after("holder-paused", 23, "sessions")
-    assert (board.badges["c1"].text, row(board, "c1")) == ("connected", ["ended"])
+    assert (board.badges["c1"].text, row(board, "c1")) == ("connected", ["ended", "1 node"])
 
 
-def test_an_ephemeral_node_is_drawn_until_its_session_ends():
+def test_an_ephemeral_node_is_struck_out_when_its_session_ends():
     deck = deck_of(performed("cut-and-expired"))
     rows = [row(BOARDS["sessions"](deck.world(at)), "c1") for at in (0, 6, 7)]
-    assert rows == [["alive", "in 10 s"], ["alive", "in 5 s", "/mine"], ["ended"]]
+    assert rows == [["alive", "10 s"], ["alive", "5 s", "/mine"], ["ended", "/mine"]]
+    assert [chip.text for chip in deck.scene(8).board.body.cells.values() if chip.look == "gone"] == ["/mine"]
 
 
 def test_the_sessions_of_one_bucket_expire_together_at_its_tick():
@@ -122,27 +123,34 @@ def test_the_sessions_of_one_bucket_expire_together_at_its_tick():
 def test_a_lost_connection_fails_the_pending_call_and_keeps_the_next_outgoing():
     board = after("client-queues", 13, "client")
     assert (held(board, "outgoing"), held(board, "pending")) == (["create /c"], [])
+    assert held(board, "finished") == held(board, "events") == []
+    board = after("client-queues", 12, "client")
     assert (held(board, "finished")[-1], held(board, "events")) == ("✗ create /b", ["disconnected"])
 
 
 def test_a_write_that_waits_in_sync_is_not_in_the_tree():
     board = decisive("processors")
-    assert held(board, "Sync") == ["c1 create /a: saving", "c2's error: saving"]
-    assert (held(board, "reads"), held(board, "Final")) == (["c1 exists /a: waits"], ["c3 exists /a: not found"])
-    assert held(board, "tree") == ["empty"]
+    assert held(board, "Sync") == ["c1 create /a: saving", "c2's rejection: saving"]
+    assert (held(board, "reads"), held(board, "Final")) == (["c1 exists /a: waits"], [])
+    assert held(after("processors", 6, "processors"), "Final") == ["c3 exists /a: not found"]
+    assert board.standings["zk"].facts[0].text == "tree: empty"
     assert after("processors", 8, "tree").body.items == {}
     end = after("processors", 15, "processors")
-    assert [text.partition(": ")[2] for text in held(end, "Final")] == ["not found", "created", "found", "rejected"]
-    assert held(end, "tree") == ["/a"]
+    assert [text.partition(": ")[2] for text in held(end, "Final")] == ["created", "found", "✗ name taken"]
+    assert end.standings["zk"].facts[0].text == "tree: /a"
 
 
 def test_a_restart_replays_only_what_the_board_says(monkeypatch):
     board, replayed, replay = decisive("log-and-snapshot"), [], Database.replay
-    assert (set(row(board, "snapshot")), set(row(board, "log file"))) == ({"snapshot.4"}, {"log.2", "log.5", "not yet"})
-    assert row(board, "transaction") == ["create /a", "set /a '1'", "create /b", "set /a '2'", "delete /a"]
+    assert [station.title for station in board.body.stations.values()][1:] == ["log.2", "snapshot.4", "log.5"]
+    assert held(board, "first log") == ["no. 2 create /a", "no. 3 set /a '1'", "no. 4 create /b"]
+    assert (held(board, "snapshot"), held(board, "next log")) == (["/a = '1', /b"], ["no. 5 set /a '2'"])
+    assert held(board, "memory") == ["tree: /a = '2', /b", "no. 6 delete /a (not on disk)"]
+    pipes = deck_of(performed("log-and-snapshot")).scene(7).board.body.pipes
+    assert {pipe.source: pipe.label for pipe in pipes if pipe.is_lit} == {"snapshot": "loaded", "next log": "replayed"}
     monkeypatch.setattr(Database, "replay", lambda *given: replayed.append(given[1].zxid) or replay(*given))
     end = load_scenario("zookeeper/log-and-snapshot").perform().end
-    assert set(replayed) == {board.body.brace.first} == {board.body.brace.last}
+    assert set(replayed) == {5}
     assert [(node.path, node.data) for node in server_of(end).nodes] == [("/a", b"2"), ("/b", b"")]
 
 

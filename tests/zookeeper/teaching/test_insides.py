@@ -1,5 +1,7 @@
 """The diagrams of ZooKeeper's insides agree with their runs, and are whole in a terminal and on the site."""
 
+from dataclasses import replace
+
 import pytest
 from click.testing import CliRunner
 
@@ -13,9 +15,9 @@ from consensus_lab.site.widgets.figures import positions_of
 from consensus_lab.tui.request.figure import Figure, FigureApp, Setting
 from consensus_lab.zookeeper.commands import INSIDE_FIGURES, command
 from consensus_lab.zookeeper.teaching.observed.reading import ZooKeeperWorld
+from consensus_lab.zookeeper.teaching.requests.chains import fits_three_chains, three_chains
 from consensus_lab.zookeeper.teaching.requests.journeys import example
 from consensus_lab.zookeeper.teaching.widgets import disk
-from consensus_lab.zookeeper.teaching.widgets.chains import three_chains
 from consensus_lab.zookeeper.teaching.widgets.ensemble import WRITE_STEPS, ensemble_chain, member_start
 from tests.board.svg.reading import Reading, faults_of
 from tests.board.what_if.test_branches import branch
@@ -65,7 +67,7 @@ def test_every_position_of_a_figure_is_whole(name, language):
 
 
 @pytest.mark.parametrize("language", ["en", "zh"])
-@pytest.mark.parametrize("story", ["buckets", "client-queues", "processors"])
+@pytest.mark.parametrize("story", ["buckets", "client-queues", "processors", "log-and-snapshot"])
 def test_every_round_of_a_story_is_whole(story, language):
     with speaking(language):
         rounds = deck(story)
@@ -94,6 +96,29 @@ def test_the_three_chains_follow_the_recording():
         assert {server for server in life.servers if texts_in(stations[f"{server} Sync"]) == ["on disk"]} == durable
     acks = [lit_pipes(three_chains(life, number - 1)) for number in (13, 15, 26)]
     assert acks == [[("3 Sync", "3 Commit")], [("2 SendAck", "3 Commit")], [("1 SendAck", "3 Commit")]]
+
+
+def test_only_an_ordinary_write_is_drawn_in_the_three_chains():
+    life = example().life
+    assert fits_three_chains(life)
+    for change in ({"way": "log"}, {"servers": (1, 2, 3, 4)}, {"steps": life.steps[:13]}, {"steps": life.steps[1:]}):
+        assert not fits_three_chains(replace(life, **change))
+
+
+@pytest.mark.parametrize(
+    ("story", "at", "reason"),
+    [
+        ("buckets", 1, "until 14 s"),
+        ("buckets", 7, "end together"),
+        ("client-queues", 4, "answered setData /a"),
+        ("client-queues", 7, "create /c has to wait"),
+        ("processors", 2, "c1 is already creating /a"),
+        ("processors", 4, "c1 must see its own write"),
+        ("log-and-snapshot", 7, "rebuild"),
+    ],
+)
+def test_a_diagram_gives_the_reason_for_its_change(story, at, reason):
+    assert reason in deck(story).scene(at).bubble.text
 
 
 def test_a_session_stays_ahead_of_the_present_until_the_server_ends_it():

@@ -41,7 +41,7 @@ def clients_after(*lines):
         ("lost-answer", 4, {"c1": "created a duplicate"}),
         ("lock-answer-lost", 3, {}),
         ("holder-paused", 12, {"store": "newer data is lost"}),
-        ("cut-and-expired", 7, {"c1": "not told"}),
+        ("cut-and-expired", 7, {"c1": "unaware it ended"}),
         ("storm", 15, {"c1": "behind its old ticket"}),
     ],
 )

@@ -5,12 +5,24 @@ from __future__ import annotations
 from math import ceil
 
 from consensus_lab.kernel import View
+from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Board, Chip, Diagram, Occupant, Standing, Station, Timeline, tone_number
-from consensus_lab.zookeeper.teaching.board.sessions import sessions_board
+from consensus_lab.presentation.picture import (
+    Board,
+    Chip,
+    Diagram,
+    Occupant,
+    Standing,
+    Station,
+    Thought,
+    Timeline,
+    tone_number,
+)
+from consensus_lab.zookeeper.teaching.board.sessions import deadlines_of, sessions_board
 from consensus_lab.zookeeper.teaching.observed.reading import ZooKeeperWorld, configured_server, connection_chip
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
+from consensus_lab.zookeeper.teaching.simulation.events import SessionExpired
 from consensus_lab.zookeeper.teaching.simulation.live_server import NOBODY
 from consensus_lab.zookeeper.teaching.simulation.server_process import TICK_SECONDS
 
@@ -37,9 +49,27 @@ def buckets_board(view: View) -> Board:
         elif any(world.server.is_open(session) for session in sessions[:-1]):  # the client has restarted
             standings[client.name] = Standing(facts=(Chip(tr("old session is alive"), "amber"),))
         elif not client.is_up and any(map(world.server.is_open, sessions)):
-            standings[client.name] = Standing(facts=(Chip(tr("session lives on"), "amber"),))
+            crashed_at = world.simulated.machines[client.name].since / MICROSECOND
+            silence = tr("silent since {seconds} s", seconds=f"{crashed_at:.0f}")
+            standings[client.name] = Standing(facts=(Chip(silence, "amber"),))
     badges = {client.name: connection_chip(client.state) for client in world.clients}
-    return Board({**badges, SERVER: Chip()}, _time_line(world), standings=standings)
+    return Board({**badges, SERVER: Chip()}, _time_line(world), standings=standings, thought=_thought(world))
+
+
+def _thought(world: ZooKeeperWorld) -> Thought | None:
+    """What the server's latest step has done to the buckets, unless that was a ping, which speaks for itself."""
+    deadlines = deadlines_of(world)
+    for entry in world.server_history(most=1):
+        expired = [event for event in entry.outcome.events if isinstance(event, SessionExpired)]
+        if len(expired) > 1:
+            return Thought(SERVER, tr("I round deadlines up to a tick, so these sessions end together."))
+        client, message = entry.received
+        session = dict(world.server.connected).get(client, 0)
+        if isinstance(message, m.REQUESTS) and session in deadlines:
+            seconds = f"{deadlines[session]:.0f}"
+            text = tr("{node} sent a request, so its session lasts until {seconds} s.", node=client, seconds=seconds)
+            return Thought(SERVER, text)
+    return None
 
 
 def _time_line(world: ZooKeeperWorld) -> Diagram:
@@ -60,7 +90,7 @@ def _time_line(world: ZooKeeperWorld) -> Diagram:
         time = f"{offset + tick * TICK_SECONDS:.0f}"
         is_emptied = tick <= now and world.is_running(SERVER)
         stations[str(tick)] = Station(time, column, 0, occupants, is_absent=is_emptied)
-    title = tr("Sessions by the second in which they expire. Messages postpone that.")
+    title = tr("When each session expires if its client stays silent (in seconds)")
     if not world.is_running(SERVER):
         title = tr("No session expires while the server is not running.")
     label = tr("now: {seconds} s", seconds=f"{world.now:.1f}")

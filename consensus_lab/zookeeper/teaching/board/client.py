@@ -1,16 +1,16 @@
-"""The board of one client from inside: its two queues of calls, its send thread, and what its event thread delivers."""
+"""The board of one client from inside: its two queues of calls, and what its event thread delivers."""
 
 from __future__ import annotations
 
 from consensus_lab.kernel import View
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Board, Chip, Diagram, Occupant, Pipe, Station
+from consensus_lab.presentation.picture import Board, Chip, Diagram, Occupant, Pipe, Station, Thought
 from consensus_lab.zookeeper.client.states import EventType, KeeperState
 from consensus_lab.zookeeper.teaching.observed.reading import Client, ZooKeeperWorld, connection_chip, operation_name
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from consensus_lab.zookeeper.teaching.simulation.events import StateChanged
-from consensus_lab.zookeeper.teaching.simulation.live_client import ClientEntry, ClientView, split_watch
+from consensus_lab.zookeeper.teaching.simulation.live_client import ClientEntry, split_watch
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 
 LATEST = 2
@@ -27,33 +27,66 @@ def client_board(view: View) -> Board:
     """Draw the client with the newest request. Each call moves through the two queues, and keeps its number as a key.
 
     The event thread takes each event at once, so its queue is always empty between two steps. Its station therefore
-    shows what it has delivered lately, and not what is waiting.
+    shows what it has just delivered, and not what is waiting.
     """
     client = ZooKeeperWorld(view).busiest_client()
+    entries = [entry for entry in client.history(most=None) if _is_news(entry)]
     finished = []
-    events = []
-    for entry in client.history(most=None):
-        finished += _finished_calls(entry)
-        events += _delivered_events(entry)
+    first_shown = 0  # Finished calls leave the picture as soon as something else happens.
+    for entry in entries:
+        calls = _finished_calls(entry)
+        finished += calls
+        if not calls:
+            first_shown = len(finished)
+    events = _delivered_events(entries[-1]) if entries else []
     pending = [Chip(_call_label(call), "amber", "hollow") for call in client.view.pending]
     outgoing = [Chip(_call_label(call), "amber", "dashed") for call in client.view.outgoing]
 
     name = f"call of {client.name}"
-    in_finished = _numbered(finished, name, 0, via=("outgoing", "pending"))[-LATEST:]
+    in_finished = _numbered(finished, name, 0, via=("outgoing", "pending"))[first_shown:][-LATEST:]
     in_pending = _front_of(_numbered(pending, name, len(finished), via=("outgoing",)))
     in_outgoing = _front_of(_numbered(outgoing, name, len(finished) + len(pending), via=()))
-    in_sender = (Occupant(_send_thread_chip(client.view)),) if client.is_up else ()
-    in_events = _numbered(events, "event", 0, via=("sender",))[-1:]
+    in_events = _numbered(events, "event", len(entries), via=())
     stations = {
-        "outgoing": Station(tr("outgoing queue"), 0, 0, in_outgoing, tr("not sent yet")),
-        "pending": Station(tr("pending queue"), 1, 0, in_pending, tr("sent, no reply yet")),
+        "outgoing": Station(tr("outgoing queue"), 0, 0, in_outgoing, tr("not sent yet") if outgoing else ""),
+        "pending": Station(tr("pending queue"), 1, 0, in_pending, tr("sent to zk") if pending else ""),
         "finished": Station(tr("finished calls"), 2, 0, in_finished),
-        "sender": Station(tr("send thread"), 0, 1, in_sender, tr("sends and receives"), columns=2),
-        "events": Station(tr("event thread"), 2, 1, in_events, tr("its latest event")),
+        "events": Station(tr("event thread"), 2, 1, in_events),
     }
-    pipes = (Pipe("outgoing", "pending"), Pipe("pending", "finished"), Pipe("sender", "events"))
+    pipes = (Pipe("outgoing", "pending", tr("send thread")), Pipe("pending", "finished"))
     diagram = Diagram(stations, pipes, bands={0: tr("inside {node}", node=client.name)})
-    return Board({client.name: connection_chip(client.state), SERVER: Chip()}, diagram, _note(client))
+    reason = _reason_for(entries[-1]) if entries else ""
+    thought = Thought(client.name, reason) if reason else None
+    return Board({client.name: connection_chip(client.state), SERVER: Chip()}, diagram, _note(client), thought=thought)
+
+
+def _is_news(entry: ClientEntry) -> bool:
+    """Whether a call has moved or an event was delivered in this history entry."""
+    has_moved = (entry.before.outgoing, entry.before.pending) != (entry.after.outgoing, entry.after.pending)
+    return has_moved or bool(_delivered_events(entry))
+
+
+def _reason_for(entry: ClientEntry) -> str:
+    """What the client has done in this history entry and why, in its own words. Empty if the picture says it all."""
+    before = entry.before
+    after = entry.after
+    if isinstance(entry.received, m.Event):
+        return tr("zk reports a change, so my event thread calls the watcher.")
+    if _finished_calls(entry):
+        call = _call_label(before.pending[0])
+        if isinstance(entry.received, m.Reply | m.Refused):
+            return tr("zk has answered {call}, so that call is finished.", call=call)
+        return tr("The connection is gone, so {call} fails without a reply.", call=call)
+    if after.outgoing and after.state is KeeperState.CONNECTING:
+        return tr("I have no connection, so {call} has to wait.", call=_call_label(after.outgoing[-1]))
+    if len(after.pending) <= len(before.pending):
+        return ""
+    call = _call_label(after.pending[-1])
+    if before.state is KeeperState.CONNECTING:
+        return tr("Now that I am connected, I can send {call}.", call=call)
+    if before.pending:
+        return tr("I have sent {count} calls to zk, and wait for their replies.", count=len(after.pending))
+    return tr("I have sent {call} to zk, and wait for its reply.", call=call)
 
 
 def _numbered(chips: list[Chip], name: str, first: int, via: tuple[str, ...]) -> tuple[Occupant, ...]:
@@ -89,15 +122,6 @@ def _call_label(call: str) -> str:
     if len(path) > LONGEST_PATH:
         return operation
     return f"{operation} {path}".rstrip()  # some calls have no path
-
-
-def _send_thread_chip(view: ClientView) -> Chip:
-    """The label that says what the client's send thread is doing."""
-    if view.state is KeeperState.CONNECTING:
-        return Chip(tr("no connection, tries to connect"), "red")
-    if view.state is not KeeperState.CONNECTED:
-        return Chip(tr("has ended"), "grey")
-    return Chip(tr("connected to {server}", server=SERVER), "green")
 
 
 def _new_state(entry: ClientEntry) -> KeeperState | None:

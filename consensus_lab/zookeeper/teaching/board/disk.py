@@ -1,67 +1,90 @@
-"""The board of the server's disk, on an axis of zxids: its transactions, the log files that hold them, its snapshots.
+"""The board of the server's memory and its disk: the newest snapshot, and the log files before and after it.
 
 The simulated disk is a single journal, but we show it as ZooKeeper would divide it into files. A new log file begins
-after each snapshot. A log file is named after its first zxid, and a snapshot after its last, both in hexadecimal::
-
-    zxid         2  3  4       5  6
-    log file     [ log.2 ]     [ log.5 ]
-    snapshot     [ snapshot.4 ]
+after each snapshot. A log file is named after its first zxid, and a snapshot after its last, both in hexadecimal.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Any, NamedTuple
+from typing import Any
 
 from consensus_lab.kernel import View
-from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Board, Brace, Chip, Column, Grid, tone_number
+from consensus_lab.language.sentences import counted, tr
+from consensus_lab.presentation.picture import Board, Chip, Diagram, Occupant, Pipe, Station, Thought
 from consensus_lab.zookeeper.core.txn_log_format import zxid_of
 from consensus_lab.zookeeper.core.txns import decode_txn
-from consensus_lab.zookeeper.teaching.observed.reading import ZooKeeperWorld, configured_server, operation_name, quoted
+from consensus_lab.zookeeper.teaching.observed.reading import (
+    ZooKeeperWorld,
+    configured_server,
+    operation_name,
+    quoted,
+    saved_by_server,
+)
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
+from consensus_lab.zookeeper.teaching.simulation.live_server import ServerView
 from consensus_lab.zookeeper.teaching.simulation.messages import Logged, Saved
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 
-LATEST_TXNS = 24
-"""The number of transactions that are shown."""
+MEMORY = "memory"
+FIRST_LOG = "first log"
+SNAPSHOT = "snapshot"
+NEXT_LOG = "next log"
+LONGEST_TREE = 20
+"""A tree whose nodes and data would take more letters than this is shown only by its size."""
+LATEST_TXNS = 4
+"""The number of lines for the transactions of one file."""
 LONGEST_LABEL = 12
 """A transaction whose label would be longer is shown only by its operation, which leaves room for the others."""
 
 
-class _Transaction(NamedTuple):
-    """A transaction, and the log file that holds it."""
-
-    zxid: int
-    record: Logged
-    is_on_disk: bool
-    first_zxid_of_file: int
-    file_number: int  # counting from 1
-
-
 def files_board(view: View) -> Board:
-    """Draw a column for each transaction. The cast's initial nodes and sessions are in no file, and are left out."""
+    """Draw the memory above the files. The cast's initial nodes and sessions are in no log file."""
     world = ZooKeeperWorld(view)
     journal = view.journal(SERVER)
-    transactions = _transactions(journal, world.unwritten_records())[-LATEST_TXNS:]
     snapshot_zxid = max((record.zxid for record in journal if isinstance(record, Saved)), default=0)
-
-    rows = [tr("transaction"), tr("log file")]
-    if configured_server(view).detail.snap_count:
-        rows.append(tr("snapshot"))
-    columns = {txn.zxid: Column(Chip(tr("no. {zxid}", zxid=txn.zxid), "grey")) for txn in transactions}
-
-    # A restart loads the newest snapshot, and replays the transactions on disk that come after it.
-    to_replay = [txn.zxid for txn in transactions if txn.is_on_disk and txn.zxid > snapshot_zxid]
-    title = tr("zk's disk") if SERVER in view.processes else tr("zk is down")
-    replay = tr("a restart replays this")
-    if _has_just_restarted(world):
-        title = tr("zk restarts")
-        replay = tr("replayed just now")
-    brace = Brace(to_replay[0], to_replay[-1], replay) if to_replay else None
-    grid = Grid(tuple(rows), columns, _cells(transactions, snapshot_zxid), brace, title=title)
+    files = _files(view, journal)
+    pipes = [Pipe(MEMORY, key) for key, file in files.items() if file.occupants]
+    if snapshot_zxid:  # Only the newest file is written to.
+        pipes = pipes[-1:]
+    thought = None
+    reads = _reads_at_restart(files) if _has_just_restarted(world) else []
+    if reads:
+        pipes = reads
+        thought = Thought(SERVER, tr("I rebuild my tree from the files on my disk."))
+    elif journal and isinstance(journal[-1], Saved) and not world.unwritten_records():
+        thought = Thought(SERVER, tr("I have logged write no. {zxid}, and now save my whole tree.", zxid=snapshot_zxid))
+    diagram = Diagram({MEMORY: _memory(world, reads), **files}, tuple(pipes), bands={1: tr("zk's disk")})
+    badges = {client.name: Chip() for client in world.clients}
+    badges[SERVER] = Chip()
     # A client's attempts to connect have nothing to do with the disk.
-    return Board({}, grid, _note(view, journal, snapshot_zxid), on_arrows={"Connect": ""})
+    return Board(badges, diagram, _note(view, journal, snapshot_zxid), on_arrows={"Connect": ""}, thought=thought)
+
+
+def _reads_at_restart(files: dict[str, Station]) -> list[Pipe]:
+    """A restart loads the newest snapshot, and replays the transactions that come after it."""
+    filled = [key for key, file in files.items() if file.occupants]
+    if SNAPSHOT in filled:
+        filled = filled[filled.index(SNAPSHOT) :]
+    return [Pipe(key, MEMORY, tr("loaded") if key == SNAPSHOT else tr("replayed")) for key in filled]
+
+
+def _memory(world: ZooKeeperWorld, reads: Sequence[Pipe]) -> Station:
+    """The tree that clients can see, and the transactions that a crash would still take away."""
+    memory = Station(tr("zk's memory"), 0, 0, columns=3)
+    if world.server_process is None:
+        return memory._replace(purpose=tr("lost in the crash"), is_absent=True)
+    # Without a slow disk, the simulated server applies a write at once, and only holds back what would reveal it.
+    visible = world.server if world.server_process.detail.slow_sync else saved_by_server(world.simulated)
+    route: list[str] = []  # A rebuilt tree has come through each of these pipes, which lights them.
+    for pipe in reads:
+        route += [pipe.source, pipe.target]
+    occupants = [Occupant(Chip(tr("tree: {content}", content=_content(visible))), via=tuple(route))]
+    unwritten = [record for record in world.unwritten_records() if isinstance(record, Logged)]
+    for occupant in _transactions(unwritten):
+        text = tr("{write} (not on disk)", write=occupant.chip.text)
+        occupants.append(occupant._replace(chip=Chip(text, "amber", "hollow")))
+    return memory._replace(occupants=tuple(occupants))
 
 
 def _has_just_restarted(world: ZooKeeperWorld) -> bool:
@@ -70,46 +93,59 @@ def _has_just_restarted(world: ZooKeeperWorld) -> bool:
     return SERVER in world.up and world.has_server_restarted() and not has_served
 
 
-def _transactions(journal: Sequence[Logged | Saved], unwritten_records: Sequence[Logged | Saved]) -> list[_Transaction]:
-    """Assign each transaction to a log file. `journal` has the records on disk, and the others follow them."""
-    transactions = []
-    first_zxid_of_file = 0  # 0 means that the next transaction begins a new file
-    file_number = 0
-    for index, record in enumerate((*journal, *unwritten_records)):
-        if isinstance(record, Saved):  # after a snapshot, ZooKeeper begins a new log file
-            first_zxid_of_file = 0
-            continue
-        zxid = zxid_of(record.data)
-        if not first_zxid_of_file:
-            first_zxid_of_file = zxid
-            file_number += 1
-        is_on_disk = index < len(journal)
-        transactions.append(_Transaction(zxid, record, is_on_disk, first_zxid_of_file, file_number))
-    return transactions
-
-
-def _cells(transactions: Sequence[_Transaction], snapshot_zxid: int) -> dict[tuple[str, int], Chip]:
-    """The labeled boxes of the grid, by row and zxid.
-
-    All boxes of one file have the same label and `joins=True`, which makes the renderer draw them as one long bar.
-    `fleeting` means that a box which leaves the picture is not struck out. Each log file has its own color (tone).
-    """
-    cells = {}
-    for txn in transactions:
-        # A transaction that a crash takes away is struck out.
-        cells[tr("transaction"), txn.zxid] = Chip(_label(txn.record), "ink", "hollow", fleeting=txn.is_on_disk)
-        if not txn.is_on_disk:
-            cells[tr("log file"), txn.zxid] = Chip(tr("not yet"), "amber", "dashed")
+def _files(view: View, journal: Sequence[Logged | Saved]) -> dict[str, Station]:
+    """The newest files, in the order in which they were begun."""
+    logs: list[list[Logged]] = [[]]
+    snapshot_zxid = 0
+    for record in journal:
+        if isinstance(record, Saved):
+            snapshot_zxid = record.zxid
+            logs.append([])
         else:
-            file_name = f"log.{txn.first_zxid_of_file:x}"
-            tone = tone_number(txn.file_number)
-            cells[tr("log file"), txn.zxid] = Chip(file_name, tone, "solid", joins=True, fleeting=True)
+            logs[-1].append(record)
+    if not snapshot_zxid:
+        files = {FIRST_LOG: _log_file(logs[0], column=0)}
+        if configured_server(view).detail.snap_count:
+            files[SNAPSHOT] = Station(tr("no snapshot yet"), 1, 1, is_absent=True)
+        return files
 
-    snapshot = Chip(f"snapshot.{snapshot_zxid:x}", "green", "solid", joins=True, fleeting=True)
-    for txn in transactions:
-        if txn.zxid <= snapshot_zxid:
-            cells[tr("snapshot"), txn.zxid] = snapshot
-    return cells
+    saved = saved_by_server(view, records=len(journal) - len(logs[-1]))
+    tree = Occupant(Chip(_content(saved), "green"), f"snapshot {snapshot_zxid}", via=(MEMORY,))
+    purpose = tr("the tree after no. {zxid}", zxid=snapshot_zxid)
+    files = {FIRST_LOG: _log_file(logs[-2], column=0)}
+    files[SNAPSHOT] = Station(f"snapshot.{snapshot_zxid:x}", 1, 1, (tree,), purpose)
+    if logs[-1]:
+        files[NEXT_LOG] = _log_file(logs[-1], column=2)
+    return files
+
+
+def _log_file(records: Sequence[Logged], column: int) -> Station:
+    if not records:
+        return Station(tr("log file"), column, 1, is_absent=True)
+    first_zxid = zxid_of(records[0].data)
+    purpose = tr("writes from no. {zxid}", zxid=first_zxid)
+    return Station(f"log.{first_zxid:x}", column, 1, _transactions(records), purpose)
+
+
+def _transactions(records: Sequence[Logged]) -> tuple[Occupant, ...]:
+    """The latest of these transactions. Each keeps its key on its way from the memory to a file."""
+    occupants = []
+    for record in records[-LATEST_TXNS:]:
+        zxid = zxid_of(record.data)
+        number = tr("no. {zxid}", zxid=zxid)
+        occupants.append(Occupant(Chip(f"{number} {_label(record)}"), f"zxid {zxid}", via=(MEMORY,)))
+    if len(records) > LATEST_TXNS:
+        occupants[0] = Occupant(Chip("…", "grey"))
+    return tuple(occupants)
+
+
+def _content(server: ServerView) -> str:
+    """A tree in a few words, such as ``/a = '1', /b``."""
+    nodes = [node for node in server.nodes if node.path != "/"]
+    text = tr(", ").join(f"{node.path} = {quoted(node.data)}" if node.data else node.path for node in nodes)
+    if len(text) > LONGEST_TREE:
+        return counted(len(nodes), "node")
+    return text or tr("empty")
 
 
 def _label(record: Logged) -> str:
@@ -127,7 +163,7 @@ def _label(record: Logged) -> str:
 def _note(view: View, journal: Sequence[Logged | Saved], snapshot_zxid: int) -> Chip:
     """The line below the board, which says what a restart would read. `snapshot_zxid` is 0 if there is no snapshot."""
     if SERVER not in view.processes:
-        return Chip(tr("The server is down. Only its files are left."), "red")
+        return Chip(tr("The server is down. Only its files are left."), "grey")
     if not journal:
         return Chip(tr("Nothing has been logged since the run began."), "grey")
     if snapshot_zxid:

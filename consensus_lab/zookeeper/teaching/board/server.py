@@ -3,15 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from consensus_lab.kernel import View
 from consensus_lab.language.sentences import counted, tr
-from consensus_lab.presentation.picture import Board, Chip, Diagram, Occupant, Pipe, Station
+from consensus_lab.presentation.picture import Board, Chip, Diagram, Occupant, Pipe, Standing, Station, Thought
 from consensus_lab.zookeeper.core.txns import decode_txn
-from consensus_lab.zookeeper.teaching.observed.reading import RECENT, ZooKeeperWorld, operation_name, saved_by_server
+from consensus_lab.zookeeper.teaching.observed.reading import (
+    RECENT,
+    ZooKeeperWorld,
+    configured_server,
+    operation_name,
+    saved_by_server,
+)
 from consensus_lab.zookeeper.teaching.observed.received_calls import ReceivedCall, calls_in
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
+from consensus_lab.zookeeper.teaching.simulation.live_server import ServerView
 from consensus_lab.zookeeper.teaching.simulation.wire import request_record
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 
@@ -19,7 +27,6 @@ PREP = "Prep"
 SYNC = "Sync"
 FINAL = "Final"
 READS = "reads"
-TREE = "tree"
 LONGEST_PATH = 4
 """The label of a request leaves out a longer path."""
 LATEST_CALLS = 5
@@ -29,47 +36,93 @@ LATEST_CALLS = 5
 def processors_board(view: View) -> Board:
     """Draw the chain of Prep, Sync and Final, with each recent request in the processor that has it now."""
     world = ZooKeeperWorld(view)
-    occupants = _occupants(world)
+    has_slow_disk = configured_server(view).detail.slow_sync
+    calls = _recent_calls(world, has_slow_disk=has_slow_disk)
+    occupants = _occupants(world, calls)
     stations = {
         PREP: Station(PREP, 0, 0, tuple(occupants[PREP]), tr("checks writes")),
         SYNC: Station(SYNC, 1, 0, tuple(occupants[SYNC]), tr("saves them to disk")),
         FINAL: Station(FINAL, 2, 0, tuple(occupants[FINAL]), tr("applies and answers"), rows=2),
-        READS: Station(tr("Reads"), 0, 1, tuple(occupants[READS]), tr("wait for their own client's writes"), columns=2),
-        TREE: Station(tr("Tree"), 2, 2, tuple(occupants[TREE])),
     }
-    pipes = (Pipe(PREP, SYNC), Pipe(SYNC, FINAL), Pipe(READS, FINAL), Pipe(FINAL, TREE))
+    pipes = [Pipe(PREP, SYNC), Pipe(SYNC, FINAL)]
+    if occupants[READS]:
+        stations[READS] = Station(tr("Reads"), 1, 1, tuple(occupants[READS]))
+        pipes.append(Pipe(READS, FINAL))
+    standings = {}
     if world.server_process is None:
         stations = {key: station._replace(is_absent=True) for key, station in stations.items()}
+    else:
+        # Without a slow disk, the simulated server applies a write at once, and only holds back what would reveal it.
+        visible = world.server if has_slow_disk else saved_by_server(view)
+        standings[SERVER] = Standing(facts=(_tree_chip(visible),))
     badges = {client.name: Chip() for client in world.clients}
-    return Board({**badges, SERVER: Chip()}, Diagram(stations, pipes, bands={0: tr("inside {node}", node=SERVER)}))
+    diagram = Diagram(stations, tuple(pipes), bands={0: tr("inside {node}", node=SERVER)})
+    reason = _reason(world, calls) if has_slow_disk and calls else ""
+    thought = Thought(SERVER, reason) if reason else None
+    return Board({**badges, SERVER: Chip()}, diagram, standings=standings, thought=thought)
 
 
-def _occupants(world: ZooKeeperWorld) -> dict[str, list[Occupant]]:
-    """What is in each station. Prep shows its verdicts on the writes that have not been applied yet."""
-    occupants: dict[str, list[Occupant]] = {key: [] for key in (PREP, SYNC, FINAL, READS, TREE)}
-    if world.server_process is None:
-        return occupants
+def _recent_calls(world: ZooKeeperWorld, *, has_slow_disk: bool) -> list[ReceivedCall]:
+    """The requests to draw, oldest first. `received_at` counts in the whole history, so it is a lasting key."""
     # With a slow disk, an answer can belong to a request from long ago. Pairing them needs the whole history.
-    has_slow_disk = world.server_process.detail.slow_sync
     entries = world.server_history(None if has_slow_disk else RECENT)  # one for each message that it has handled
-    skipped_entries = world.server_messages_handled - len(entries)
     calls = calls_in(entries)[-LATEST_CALLS:]
+    if has_slow_disk:  # An answer leaves the picture when the next request arrives.
+        calls = [call for call in calls if call.answer is None or call.answered_at >= calls[-1].received_at]
+    skipped_entries = world.server_messages_handled - len(entries)
+    return [replace(call, received_at=skipped_entries + call.received_at) for call in calls]
+
+
+def _occupants(world: ZooKeeperWorld, calls: Sequence[ReceivedCall]) -> dict[str, list[Occupant]]:
+    """What is in each station. Prep keeps nothing, and shows only its verdict on the newest request."""
+    occupants: dict[str, list[Occupant]] = {key: [] for key in (PREP, SYNC, FINAL, READS)}
     for call in sorted(calls, key=lambda call: call.answered_at):
         station, chip = _place_of(call, world.unwritten_records(), world.held_messages())
-        # The request's position in the whole history stays the same in the next picture.
-        key = f"request {skipped_entries + call.received_at}"
-        route = (PREP, SYNC, FINAL) if call.record else (READS, FINAL)
-        occupants[station].append(Occupant(chip._replace(fleeting=True), key, via=route[: route.index(station)]))
-        if call.record and station == SYNC:
-            occupants[PREP].append(Occupant(_verdict(call.client, call.record)))
-
-    # Without a slow disk, the simulated server applies a write at once, and only holds back what would reveal it.
-    visible = world.server if has_slow_disk else saved_by_server(world.simulated)
-    paths = [node.path for node in visible.nodes if node.path != "/"]
-    is_short = len(paths) <= 3 and all(len(path) <= LONGEST_PATH for path in paths)
-    content = tr(", ").join(paths) if is_short else counted(len(paths), "node")
-    occupants[TREE].append(Occupant(Chip(content) if paths else Chip(tr("empty"), "grey"), via=(FINAL,)))
+        key = f"request {call.received_at}"
+        route = (PREP, SYNC, FINAL) if call.record else (FINAL,)
+        via = () if station == READS else route[: route.index(station)]
+        occupants[station].append(Occupant(chip._replace(fleeting=True), key, via))
+        if station == SYNC and call is calls[-1]:
+            verdict = Chip(tr("rejected"), "red") if _is_rejected(call) else Chip(tr("allowed"))
+            occupants[PREP].append(Occupant(verdict._replace(text=f"{call.client}: {verdict.text}")))
     return occupants
+
+
+def _tree_chip(server: ServerView) -> Chip:
+    paths = [node.path for node in server.nodes if node.path != "/"]
+    is_short = len(paths) <= 2 and all(len(path) <= LONGEST_PATH for path in paths)
+    content = tr(", ").join(paths) if is_short else counted(len(paths), "node")
+    return Chip(tr("tree: {content}", content=content or tr("empty")))
+
+
+def _reason(world: ZooKeeperWorld, calls: Sequence[ReceivedCall]) -> str:
+    """Why the requests are where they are, in the words of a server with a slow disk. Empty if nothing is special."""
+    newest = calls[-1]
+    waiting = [call for call in calls if call.record and call.answer is None and not call.is_cut_off]
+    if not waiting or newest.is_cut_off:
+        return ""
+    if not world.unwritten_records():
+        return tr("Everything in Sync is on disk now, so Final may answer.")
+    if newest.record is None and any(call.client == newest.client for call in waiting):
+        return tr("{node} must see its own write, so its read waits for that.", node=newest.client)
+    path = getattr(newest.request, "path", "")
+    for call in waiting:
+        if call.record is None or not isinstance(call.request, m.Create) or _is_rejected(call):
+            continue
+        if getattr(decode_txn(call.record.data).txn, "path", "") != path:
+            continue
+        if _is_rejected(newest) and newest.request == call.request:
+            return tr(
+                "{first} is already creating {path}, so I reject {node}'s create.",
+                first=call.client,
+                path=path,
+                node=newest.client,
+            )
+        if newest.error == "NONODE":
+            return tr(
+                "{path} is not in the tree yet, so {node}'s read does not find it.", path=path, node=newest.client
+            )
+    return ""
 
 
 def _operation_of(call: ReceivedCall) -> str:
@@ -103,26 +156,25 @@ def _place_of(
         station, state = FINAL, _answer_chip(call)
     elif call.record:  # a write, whose transaction is its record
         station = SYNC
-        state = Chip(tr("on disk"), "green", "hollow") if is_written else Chip(tr("saving"), "amber", "hollow")
-        if decode_txn(call.record.data).header.type == OpCode.error:
-            request = tr("{node}'s error", node=call.client)
+        state = Chip(tr("on disk"), "ink", "hollow") if is_written else Chip(tr("saving"), "amber", "hollow")
+        if _is_rejected(call):
+            request = tr("{node}'s rejection", node=call.client)
     else:
         station, state = READS, Chip(tr("waits"), "amber", "hollow")
     return station, state._replace(text=f"{request}: {state.text}")
 
 
-def _verdict(client: str, record: m.Logged) -> Chip:
-    """Whether a write has passed Prep's checks, and its zxid. A write that fails them gets one, too."""
-    header = decode_txn(record.data).header
-    if header.type == OpCode.error:
-        return Chip(f"{client}: {tr('fails, gets no. {zxid}', zxid=header.zxid)}", "red")
-    return Chip(f"{client}: {tr('ok, gets no. {zxid}', zxid=header.zxid)}")
+def _is_rejected(call: ReceivedCall) -> bool:
+    """Whether a write has failed Prep's checks, which turns it into a transaction that records the error."""
+    return call.record is not None and decode_txn(call.record.data).header.type == OpCode.error
 
 
 def _answer_chip(call: ReceivedCall) -> Chip:
     is_read = call.record is None
     if is_read and call.error == "NONODE":  # for a read, this is an ordinary result
         return Chip(tr("not found"), "green", "solid")
+    if call.error == "NODEEXISTS":
+        return Chip(tr("✗ name taken"), "red", "solid")
     if call.error:
         return Chip(tr("rejected"), "red", "solid")
     if isinstance(call.request, m.Create):

@@ -2,8 +2,8 @@
 
 A client's row shows what the server knows. What the client itself believes stands beside it::
 
-                     session    ends without a ping    owns
-    c1 connecting    [alive]    in 4 s                 [/mine]
+                     session    time left    owns
+    c1 connecting    [alive]    4 s          [/mine]
 """
 
 from __future__ import annotations
@@ -45,22 +45,33 @@ def sessions_board(view: View) -> Board:
         if any(session in deadlines for session in sessions[:-1]):
             standings[client.name] = Standing(facts=(Chip(tr("old session is alive"), "amber"),))
         elif _is_unaware_of_expiry(client):
-            standings[client.name] = Standing(facts=(stake(tr("not told")),))
+            standings[client.name] = Standing(facts=(stake(tr("unaware it ended")),))
+        elif _is_unaware_of_cut(client):
+            standings[client.name] = Standing(facts=(stake(tr("has not noticed")),))
         else:
             standings[client.name] = Standing(facts=tuple(silence_noticed_by(client)))
 
     headings = {
         SESSION: tr("session"),
-        DEADLINE: tr("ends if silent"),
+        DEADLINE: tr("time left"),
         OWNS: tr("owns"),
     }
     columns = {column: Column(Chip(headings[column])) for _, column in cells}
-    badges = {client.name: connection_chip(client.state) for client in world.clients}
+    badges = {client.name: _badge(client) for client in world.clients}
     badges[SERVER] = Chip(tr("at {seconds} s", seconds=f"{world.now:.1f}"))
     grid = Grid(tuple(client.name for client in world.clients), columns, cells)
     thoughts = [*map(_thought_about_expiry, world.clients), *map(thought_about_silence, world.clients)]
     thought = next(filter(None, thoughts), None)
     return Board(badges, grid, _note(world, deadlines), standings=standings, thought=thought)
+
+
+def _badge(client: Client) -> Chip:
+    return Chip(tr("cut off"), "amber") if _is_unaware_of_cut(client) else connection_chip(client.state)
+
+
+def _is_unaware_of_cut(client: Client) -> bool:
+    is_cut = bool(client.world.simulated.network.is_cut((client.name, SERVER)))
+    return is_cut and client.state is KeeperState.CONNECTED
 
 
 def deadlines_of(world: ZooKeeperWorld) -> Deadlines:
@@ -122,13 +133,23 @@ def _row(world: ZooKeeperWorld, session: int, deadlines: Deadlines) -> dict[int,
         return {SESSION: Chip(tr("none yet"), "grey", "dashed")}
     row = {SESSION: _session_chip(world, session)}
     if session in deadlines:
-        row[DEADLINE] = Chip(tr("in {seconds} s", seconds=ceil(deadlines[session] - world.now)))
-    paths = [node.path for node in world.server.nodes if node.owner == session]
-    if len(paths) == 1 and len(paths[0]) <= LONGEST_PATH:
-        row[OWNS] = Chip(paths[0], "teal", "hollow")
-    elif paths:
-        row[OWNS] = Chip(counted(len(paths), "node"), "teal", "hollow")
+        row[DEADLINE] = Chip(tr("{seconds} s", seconds=ceil(deadlines[session] - world.now)))
+    paths = _ephemeral_paths(world, session)
+    if paths:
+        is_named = len(paths) == 1 and len(paths[0]) <= LONGEST_PATH
+        text = paths[0] if is_named else counted(len(paths), "node")
+        is_deleted = world.server.has_ended(session)
+        row[OWNS] = Chip(text, "teal", "gone", label=tr("deleted")) if is_deleted else Chip(text, "teal", "hollow")
     return row
+
+
+def _ephemeral_paths(world: ZooKeeperWorld, session: int) -> list[str]:
+    """The nodes that a session owns, or that were deleted with it if it has ended recently."""
+    server = world.server
+    if server.has_ended(session):
+        earlier = (entry.before for entry in reversed(world.server_history()))
+        server = next((state for state in earlier if state.is_open(session)), server)
+    return [node.path for node in server.nodes if node.owner == session]
 
 
 def _session_chip(world: ZooKeeperWorld, session: int) -> Chip:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from itertools import takewhile
+
 from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Board, Chip, Item, Path, Standing, Tree
@@ -19,36 +21,74 @@ from consensus_lab.zookeeper.teaching.words.messages import NAMES
 LATEST_WRITES = 5
 LATEST_EVENTS = 3
 LONGEST_TABLE = 12
+FULL_LISTS = "full lists"
+"""The topic of the client's lists and of the older writes."""
 
 Lines = list[tuple[str, Item]]
 """The lines below one heading. Each has a key, by which it is sorted and recognized in the next round."""
 
 
 def watches_board(view: View) -> Board:
-    """Draw four lists: one client's watches, the server's watches, the latest writes, and that client's notifications.
+    """Draw the server's watches and its latest writes. What a client keeps and has received stands beside it.
 
     A watch that has fired is missing from the next picture, which makes the renderers strike it out.
     """
     world = ZooKeeperWorld(view)
     client = _latest_watcher(world)
+    return Board(
+        _badges(world, client),
+        watch_lists(view, FULL_LISTS),
+        standings={client.name: Standing(facts=_facts(client))},
+        details=frozenset({FULL_LISTS}),
+    )
+
+
+def watch_lists(view: View, topic: str = "") -> Tree:
+    """Both tables, the writes and the notifications, each below a heading. The lesser parts get this `topic`."""
+    world = ZooKeeperWorld(view)
+    client = _latest_watcher(world)
     lines_by_heading = [
-        (tr("watches that {node} keeps", node=client.name), _client_table(client)),
-        (tr("watches that zk keeps"), _server_table(world.server)),
+        (Chip(tr("watches that {node} keeps", node=client.name), topic=topic), _client_table(client)),
+        (Chip(tr("watches that zk keeps")), _server_table(world)),
     ]
-    writes = _writes(world)[-LATEST_WRITES:]
+    writes = _with_older_as(topic, _writes(world)[-LATEST_WRITES:])
     notifications = _notifications(client)[-LATEST_EVENTS:]
     if writes or notifications:
-        lines_by_heading.append((tr("latest writes"), writes))
-        lines_by_heading.append((tr("events received by {node}", node=client.name), notifications))
-    # The lists are drawn as a tree, with the headings at its top level.
+        lines_by_heading.append((Chip(tr("latest writes")), writes))
+        lines_by_heading.append((Chip(tr("events received by {node}", node=client.name), topic=topic), notifications))
     items: dict[Path, Item] = {}
     for number, (heading, lines) in enumerate(lines_by_heading):
         heading_key = str(number)
-        items[(heading_key,)] = Item(Chip(heading), "" if lines else tr("(now none)"))
+        items[(heading_key,)] = Item(heading, "" if lines else tr("(now none)"))
         for line_key, item in lines:
             items[heading_key, line_key] = item
-    standings = {client.name: Standing(facts=tuple(missed_nodes(client)))}
-    return Board(_badges(world, client), Tree(items), standings=standings)
+    return Tree(items)
+
+
+def _with_older_as(topic: str, writes: Lines) -> Lines:
+    """Give a topic to all writes but the last, and those just before it that have also fired no watch."""
+    in_gap = list(takewhile(lambda line: line[1].chip.look == "dashed", reversed(writes)))
+    shown = max(len(in_gap), 1)
+    older = [(key, item._replace(chip=item.chip._replace(topic=topic))) for key, item in writes[:-shown]]
+    # The latest ones reuse their keys, so that no room is kept for those that have left.
+    latest = [(f"latest {index}", item) for index, (_key, item) in enumerate(writes[-shown:])]
+    return [*older, *latest]
+
+
+def _facts(client: Client) -> tuple[Chip, ...]:
+    """The client's own table in a few words, and the number of its notifications."""
+    if not client.is_up:
+        return ()
+    watch_count = len(client.view.watches)
+    table = Chip(tr("has no watch"), "grey")
+    if watch_count:
+        table = Chip(tr("has a watch" if watch_count == 1 else "has {count} watches", count=watch_count), "teal")
+    facts = [*missed_nodes(client), table]
+    while_connected = [entry for entry in client.history(most=None) if entry.before.state is KeeperState.CONNECTED]
+    count = sum(isinstance(entry.received, m.Event) for entry in while_connected)
+    if count:
+        facts.append(Chip(tr("got 1 event" if count == 1 else "got {count} events", count=count), "violet"))
+    return tuple(facts)
 
 
 def _latest_watcher(world: ZooKeeperWorld) -> Client:
@@ -60,7 +100,7 @@ def _latest_watcher(world: ZooKeeperWorld) -> Client:
 
 
 def _badges(world: ZooKeeperWorld, watcher: Client) -> dict[Address, Chip]:
-    """The status label of each process. Only `watcher`, whose watches are shown, gets a label with text.
+    """The status label of each process. Only `watcher` gets one with text, while it has no connection.
 
     A process is drawn only if it has an entry here. The server gets one only while it is paused or down.
     """
@@ -69,7 +109,7 @@ def _badges(world: ZooKeeperWorld, watcher: Client) -> dict[Address, Chip]:
         wrongly_feels_connected = watcher.state is KeeperState.CONNECTED and not world.server.is_connected(watcher.name)
         if wrongly_feels_connected:
             badges[watcher.name] = Chip(tr("not connected"), "amber")
-        else:
+        elif watcher.state is not KeeperState.CONNECTED:
             badges[watcher.name] = connection_chip(watcher.state)
     if not world.is_running(SERVER):
         badges[SERVER] = Chip()
@@ -97,13 +137,15 @@ def _client_table(client: Client) -> Lines:
     return lines
 
 
-def _server_table(server: ServerView) -> Lines:
+def _server_table(world: ZooKeeperWorld) -> Lines:
     """The path of each watch that the server remembers, and the client that it will notify."""
     lines = []
-    for path, client in server.data_watches[:LONGEST_TABLE]:
-        item = Item(_watch_chip(path), tr("on a change, tell {node}", node=client))
+    for path, client in world.server.data_watches[:LONGEST_TABLE]:
+        item = Item(_watch_chip(path), tr("to tell {node}", node=client))
+        if (path, "persistent_recursive") in map(split_watch, Client(world, client).view.watches):
+            item = item._replace(detail=tr("and below: tell {node}", node=client))
         lines.append((f"{path} data {client}", item))
-    for path, client in server.child_watches[:LONGEST_TABLE]:
+    for path, client in world.server.child_watches[:LONGEST_TABLE]:
         item = Item(_watch_chip(path), tr("children: tell {node}", node=client))
         # The key is never shown. It has the word "names", so that a path's child watches sort after its data watches.
         lines.append((f"{path} names {client}", item))
@@ -123,14 +165,20 @@ def _writes(world: ZooKeeperWorld) -> Lines:
         if isinstance(write, m.SetData):
             label += f" {quoted(write.data)}"
         # The server fires watches when it applies a write, which is also when it answers.
-        events = entries[call.answered_at].outcome.events
-        if any(isinstance(event, WatchFired) for event in events):
+        entry = entries[call.answered_at]
+        if any(isinstance(event, WatchFired) for event in entry.outcome.events):
+            is_used_up = _watch_count(entry.after) < _watch_count(entry.before)
+            effect = tr("used up a watch") if is_used_up else tr("fired a watch")
             # A `fleeting` chip is not struck out when it later leaves the list.
-            item = Item(Chip(label, "amber", "solid", fleeting=True), tr("fires a watch"))
+            item = Item(Chip(label, "amber", "hollow", fleeting=True), effect)
         else:
-            item = Item(Chip(label, "grey", "dashed"), tr("nobody is told"))
+            item = Item(Chip(label, "grey", "dashed"), tr("fired no watch"))
         lines.append((f"{number:03}", item))  # keys are sorted as text, so the number is padded with zeros
     return lines
+
+
+def _watch_count(server: ServerView) -> int:
+    return len(server.data_watches) + len(server.child_watches)
 
 
 def _notifications(client: Client) -> Lines:

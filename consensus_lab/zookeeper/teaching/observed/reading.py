@@ -46,10 +46,10 @@ def configured_server(view: View) -> ZooKeeperServer:
     return server
 
 
-def saved_by_server(view: View) -> ServerView:
-    """The state that the server would have after a restart from its disk."""
+def saved_by_server(view: View, records: int | None = None) -> ServerView:
+    """The state that the server would have after a restart from its disk, or from only its first `records`."""
     server = configured_server(view)
-    return _after_restart(server.clients, server.nodes, tuple(view.journal(SERVER)))
+    return _after_restart(server.clients, server.nodes, tuple(view.journal(SERVER))[:records])
 
 
 @lru_cache(maxsize=16)  # most rounds leave the log as it is, and a story is drawn again for its still and each language

@@ -14,7 +14,7 @@ from consensus_lab.site.widgets import Panel, Shown, widget
 from consensus_lab.site.widgets.runs import played
 from consensus_lab.zookeeper.client import EventType, KeeperState, WatchedEvent, operations
 from consensus_lab.zookeeper.client.cnxn import AuthInfo
-from consensus_lab.zookeeper.teaching.board.watches import watches_board
+from consensus_lab.zookeeper.teaching.board.watches import watch_lists
 from consensus_lab.zookeeper.teaching.in_memory import NOW, InMemory
 from consensus_lab.zookeeper.teaching.observed.reading import Client, ZooKeeperWorld
 from consensus_lab.zookeeper.teaching.simulation.messages import Event
@@ -102,8 +102,7 @@ def which_events(panel: Panel) -> Shown:
         sentence = tr("{told} Its watch is still set.", told=received)
     else:
         sentence = tr("{told} Its watch is used up.", told=received)
-    board = watches_board(world)._replace(badges={})  # without the notes beside the nodes
-    return Shown(board, sentence)
+    return Shown(Board({}, watch_lists(world)), sentence)
 
 
 # -- events about the session ------------------------------------------------------------------------------------------

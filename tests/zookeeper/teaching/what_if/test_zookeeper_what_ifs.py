@@ -54,7 +54,7 @@ def test_a_holder_that_was_told_of_its_expiry_is_not_called_unaware():
 
 
 def test_an_old_session_is_shown_and_expires_under_its_own_name():
-    deck = branch("zookeeper/buckets", 3, "recover c2", rounds=1)
+    deck = branch("zookeeper/buckets", 4, "recover c2", rounds=1)
     assert [fact.text for fact in deck.scene(deck.last).board.standings["c2"].facts] == ["old session is alive"]
     assert flaws(deck.slide(deck.last)) == []
     assert "c1's session expires and c2's old session expires" in all_said(gone_on(deck, 3))
