@@ -10,7 +10,8 @@ def red_words(scene):
     """The red facts and boxes of a picture, each with its node. The value "red" is none of them."""
     chips = [(card.name, fact) for card in scene.cards for fact in card.standing.facts]
     chips += [(row, chip) for (row, _), chip in scene.board.body.cells.items()]
-    return {f"{node}: {chip.text}" for node, chip in chips if chip.tone == "red" and "red" not in chip.text.split()}
+    values = [chip for _, chip in chips if "red" in chip.text.split() and chip.look != "dashed"]
+    return {f"{node}: {chip.text}" for node, chip in chips if chip.tone == "red" and chip not in values}
 
 
 @pytest.mark.parametrize(
@@ -45,4 +46,4 @@ def test_a_run_without_harm_has_nothing_red(story):
 def test_the_store_says_why_a_write_waits_and_why_it_goes_on():
     deck = deck_of(load_scenario("transactions/deadlock").perform())
     assert "t1 must wait" in deck.scene(7).board.thought.text
-    assert "I run t2's waiting write" in deck.scene(10).board.thought.text
+    assert "I run t2's write" in deck.scene(10).board.thought.text

@@ -78,8 +78,7 @@ def board(view: View) -> Board:
 
 
 def _version_chip(version: m.Version) -> Chip:
-    text = tr("{number}, by {node}", number=version.number, node=version.node)
-    return Chip(text, "grey")
+    return Chip(f"{version.number} ({version.node})", "grey")
 
 
 def _harms(view: View, copy: Copy) -> Iterator[Chip]:

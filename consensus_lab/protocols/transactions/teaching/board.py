@@ -217,7 +217,7 @@ def _purpose(client: Process) -> Chip | None:
         case (m.Read(account), m.Read(again), m.Commit()) if account == again:
             text = tr("job: read {who} twice", who=owner_of(account))
         case (m.ReadAll(), m.ReadAll(), m.Commit()):
-            text = tr("job: read all twice")
+            text = tr("job: list twice")
         case (m.ReadAll(), m.Commit()):
             text = tr("job: add up all")
         case _ if program == TRANSFER:
