@@ -24,6 +24,7 @@ from consensus_lab.zookeeper.teaching.observed.reading import (
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from consensus_lab.zookeeper.teaching.simulation.live_server import ServerView
 from consensus_lab.zookeeper.teaching.simulation.messages import Logged, Saved
+from consensus_lab.zookeeper.teaching.words.conversations import words_in_context
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 
 MEMORY = "memory"
@@ -57,8 +58,9 @@ def files_board(view: View) -> Board:
     diagram = Diagram({MEMORY: _memory(world, reads), **files}, tuple(pipes), bands={1: tr("zk's disk")})
     badges = {client.name: Chip() for client in world.clients}
     badges[SERVER] = Chip()
+    note = _note(view, journal, snapshot_zxid)
     # A client's attempts to connect have nothing to do with the disk.
-    return Board(badges, diagram, _note(view, journal, snapshot_zxid), on_arrows={"Connect": ""}, thought=thought)
+    return Board(badges, diagram, note, on_arrows={"Connect": ""}, thought=thought, reworded=words_in_context(world))
 
 
 def _reads_at_restart(files: dict[str, Station]) -> list[Pipe]:

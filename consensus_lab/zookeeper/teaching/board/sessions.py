@@ -20,6 +20,7 @@ from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from consensus_lab.zookeeper.teaching.simulation.events import Cause, StateChanged
 from consensus_lab.zookeeper.teaching.simulation.live_server import NOBODY
+from consensus_lab.zookeeper.teaching.words.conversations import words_in_context
 
 # The keys of the columns, from left to right.
 SESSION, DEADLINE, OWNS = range(3)
@@ -62,7 +63,8 @@ def sessions_board(view: View) -> Board:
     grid = Grid(tuple(client.name for client in world.clients), columns, cells)
     thoughts = [*map(_thought_about_expiry, world.clients), *map(thought_about_silence, world.clients)]
     thought = next(filter(None, thoughts), None)
-    return Board(badges, grid, _note(world, deadlines), standings=standings, thought=thought)
+    note = _note(world, deadlines)
+    return Board(badges, grid, note, standings=standings, thought=thought, reworded=words_in_context(world))
 
 
 def _badge(client: Client) -> Chip:

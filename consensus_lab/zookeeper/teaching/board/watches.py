@@ -16,6 +16,7 @@ from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from consensus_lab.zookeeper.teaching.simulation.events import WatchFired
 from consensus_lab.zookeeper.teaching.simulation.live_client import split_watch
 from consensus_lab.zookeeper.teaching.simulation.live_server import ServerView
+from consensus_lab.zookeeper.teaching.words.conversations import words_in_context
 from consensus_lab.zookeeper.teaching.words.messages import NAMES
 
 LATEST_WRITES = 5
@@ -40,6 +41,7 @@ def watches_board(view: View) -> Board:
         watch_lists(view, FULL_LISTS),
         standings={client.name: Standing(facts=_facts(client))},
         details=frozenset({FULL_LISTS}),
+        reworded=words_in_context(world),
     )
 
 
@@ -70,9 +72,7 @@ def _with_older_as(topic: str, writes: Lines) -> Lines:
     in_gap = list(takewhile(lambda line: line[1].chip.look == "dashed", reversed(writes)))
     shown = max(len(in_gap), 1)
     older = [(key, item._replace(chip=item.chip._replace(topic=topic))) for key, item in writes[:-shown]]
-    # The latest ones reuse their keys, so that no room is kept for those that have left.
-    latest = [(f"latest {index}", item) for index, (_key, item) in enumerate(writes[-shown:])]
-    return [*older, *latest]
+    return [*older, *writes[-shown:]]
 
 
 def _facts(client: Client) -> tuple[Chip, ...]:
@@ -84,6 +84,8 @@ def _facts(client: Client) -> tuple[Chip, ...]:
     if watch_count:
         table = Chip(tr("has a watch" if watch_count == 1 else "has {count} watches", count=watch_count), "teal")
     facts = [*missed_nodes(client), table]
+    if any(isinstance(message, m.Event) for message in client.incoming()):
+        facts.append(Chip(tr("event on its way"), "amber"))
     while_connected = [entry for entry in client.history(most=None) if entry.before.state is KeeperState.CONNECTED]
     count = sum(isinstance(entry.received, m.Event) for entry in while_connected)
     if count:
