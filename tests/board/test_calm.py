@@ -18,36 +18,12 @@ from tests.board.what_if.mixes import Mixes
 SIZES = [(80, 24), (100, 30), (160, 45)]
 STORIES = list(scenario_files())
 SHORT_STORIES = [story for story in STORIES if "storm" not in story]
-CRAMPED_STORIES = {
-    "multi-paxos/hole",
-    "paxos/ballots-mixed",
-    "paxos/storm",
-    "raft/figure-8",
-    "replicated-commit/majority-lost",
-    "replicated-commit/votes-too-soon",
-    "three-phase-commit/backup-crashes",
-    "three-phase-commit/backup-finishes",
-    "three-phase-commit/coordinator-crashes-undecided",
-    "three-phase-commit/coordinator-recovers",
-    "three-phase-commit/course-aborts",
-    "three-phase-commit/course-pays-from-nothing",
-    "three-phase-commit/crash-while-telling",
-    "three-phase-commit/crashes-only",
-    "three-phase-commit/partition-splits",
-    "three-phase-commit/preack-missing",
-    "three-phase-commit/quorum-blocks",
-    "zab/acknowledges-before-it-logs",
-    "zab/isolated-leader",
-    "zookeeper/cut-and-expired",
-}
-"""In the smallest window, these need a third row for words that matter, or they would have to hide a column."""
 
 
 class Viewer:
     """Looks at one picture after another in each size of window, and notes what is wrong."""
 
-    def __init__(self, story):
-        self.is_cramped = story in CRAMPED_STORIES
+    def __init__(self):
         self.last_seen = {}
         self.complaints = []
 
@@ -57,8 +33,7 @@ class Viewer:
             faults = unrest(self.last_seen.get(size, seen), seen)
             if model.in_the_story:
                 faults += stubs(seen)
-                if size != (80, 24) or not self.is_cramped:
-                    faults += wordy(seen)
+                faults += wordy(seen)
                 # A question may take the row of speech.
                 if seen.scene.bubble and seen.speech_row() is None and not model.asking:
                     faults.append("hidden: the speech")
@@ -70,7 +45,7 @@ class Viewer:
 def complaints_about_story(story):
     """Click through a story, with its questions and their answers."""
     model = BoardModel(of_performance(load_scenario(story).perform()))
-    viewer = Viewer(story)
+    viewer = Viewer()
     viewer.look(model)
     while model.at < model.deck.last:
         model.forward()
@@ -81,17 +56,13 @@ def complaints_about_story(story):
 class Branch(Mixes):
     """Leaves a story in a random round, with the random actions of the mixes."""
 
-    def __init__(self, story):
-        super().__init__(story)
-        self.story = story
-
     def of_mix(self):
         session = of_performance(self.performance)
         session.polls.clear()
         self.model = model = BoardModel(session)
         self.is_right = False  # no claim about the protocol is checked here
         model.go(self.dice.randint(0, model.deck.last))
-        viewer = Viewer(self.story)
+        viewer = Viewer()
         viewer.look(model)
         seated = {*model.slide.frame.nodes, *model.slide.frame.rows}
         for _ in range(2):
