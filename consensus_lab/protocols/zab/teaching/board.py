@@ -1,14 +1,16 @@
 """The boards of ZAB. The usual one shows the logs side by side, with a color for each
 epoch, under a strip with the phases.
 
-``epochs`` lines up the accepted and the current epochs, and ``data`` adds each server's
-data. ``clients`` also adds its last answer to a client, and ``replies`` does so without
-the tallies. ``long`` leaves out the tallies to make room for the logs, and ``votes`` is
+``epochs`` lines up the current epochs and any later promises, and ``data`` adds each
+server's data. ``clients`` also says what each write contains and what each server last
+told a client, and ``replies`` does so without the tallies.
+
+``long`` leaves out the tallies to make room for the logs, and ``votes`` is
 the board of the election. The boxes of the logs are in `logs`, what stands beside a
 server is in `standings`, and the sentences under a board are in `words`.
 
 A story can introduce the topics ``epoch``, ``accepted``, ``phases``, ``window``,
-``looking`` and ``rivals``.
+``looking``, ``rivals``, ``answers``, ``unserved``, ``replaced`` and those in `remarks`.
 """
 
 from __future__ import annotations
@@ -41,21 +43,26 @@ from consensus_lab.protocols.zab.application import (
     Actions,
     Application,
     Counter,
+    Entered,
     KeyValueMap,
+    Removed,
+    Total,
 )
 from consensus_lab.protocols.zab.messages import ZabState, Zxid
 from consensus_lab.protocols.zab.peer import Peer
-from consensus_lab.protocols.zab.teaching.logs import Row, lacking_writes, rows_of
+from consensus_lab.protocols.zab.teaching.logs import Row, last_received, rows_of
 from consensus_lab.protocols.zab.teaching.positions import EpochStarts, Positions
+from consensus_lab.protocols.zab.teaching.remarks import REMARKS
 from consensus_lab.protocols.zab.teaching.standings import (
     RIVALS,
     epoch_chip,
+    is_only_elected,
     phases_of,
     standing_of,
 )
 from consensus_lab.protocols.zab.teaching.words import alarms, captions, thoughts
 from consensus_lab.protocols.zab.teaching.words.captions import RECENT
-from consensus_lab.protocols.zab.teaching.words.messages import promise_token
+from consensus_lab.protocols.zab.teaching.words.in_context import Words, words_of
 from consensus_lab.protocols.zab.variants import ReconfigPeer
 
 if TYPE_CHECKING:
@@ -74,11 +81,13 @@ Cells = dict[tuple[Address, ColumnKey], Chip]
 
 # Columns are sorted by their keys, and those of the logs come from `column_at`.
 # The first two of these columns stand left of the logs, and the others right.
-ACCEPTED: ColumnKey = (-1, 0)
-EPOCH: ColumnKey = (-1, 1)
+EPOCH: ColumnKey = (-1, 0)
+ACCEPTED: ColumnKey = (-1, 1)
 STATE: ColumnKey = (inf, 0)
 ANSWER: ColumnKey = (inf, 1)
 
+UNSERVED = "unserved"
+"""The topic of data that a server has rebuilt from writes that may not be committed."""
 MOST_LABELED = 2
 """With more transactions than this, there is no room for words such as "stored"."""
 MOST_LABELED_ROWS = 3
@@ -102,13 +111,17 @@ def board(view: View, earlier_starts: EpochStarts | None = None) -> Board:
 
 
 def epochs(view: View) -> Board:
-    """The logs, with both epochs of each server."""
+    """The logs, with each server's epoch, and any later one that it has accepted."""
     peers = remembered(view)
+    headings = {EPOCH: tr("now in")}
     cells: Cells = {}
     for me, peer in peers.items():
-        cells[me, ACCEPTED] = epoch_chip(view, me, peer.accepted_epoch, m.AcceptedEpoch)
         cells[me, EPOCH] = epoch_chip(view, me, peer.current_epoch, m.CurrentEpoch)
-    return _logs(view, peers, {ACCEPTED: tr("accepted"), EPOCH: tr("current")}, cells)
+        promised = peer.accepted_epoch
+        if promised != peer.current_epoch:
+            headings[ACCEPTED] = tr("promised")
+            cells[me, ACCEPTED] = epoch_chip(view, me, promised, m.AcceptedEpoch)
+    return _logs(view, peers, headings, cells)
 
 
 def data(view: View) -> Board:
@@ -119,15 +132,20 @@ def data(view: View) -> Board:
 
 def _data_heading(peers: Peers) -> str:
     application = next(iter(peers.values())).history.application
-    return tr("total") if isinstance(application, Counter) else tr("data")
+    if isinstance(application, KeyValueMap):
+        return tr("its keys")
+    return tr("its total") if isinstance(application, Counter) else tr("data")
 
 
 def _data_cells(view: View) -> Cells:
     """The data is in memory, so a server that is down has none."""
-    return {
-        (me, STATE): Chip(_state_text(peer.history.application))
-        for me, peer in running(view, Peer).items()
-    }
+    cells: Cells = {}
+    for me, peer in running(view, Peer).items():
+        is_serving = peer.zab_state is ZabState.BROADCAST
+        is_committed = peer.history.last_logged <= peer.last_committed
+        topic = "" if is_serving or is_committed else UNSERVED
+        cells[me, STATE] = Chip(_state_text(peer.history.application), topic=topic)
+    return cells
 
 
 def clients(view: View) -> Board:
@@ -144,25 +162,29 @@ def clients(view: View) -> Board:
     for me, peer in peers.items():
         if peer.unanswered or peer.waiting:  # it still owes a client an answer
             cells[me, ANSWER] = Chip(tr("not yet"), "amber")
-    headings = {STATE: _data_heading(peers), ANSWER: tr("last answer")}
+    headings = {STATE: _data_heading(peers), ANSWER: tr("told client")}
     return _logs(view, peers, headings, cells)
 
 
 def long(view: View) -> Board:
     """The board for long logs, which get the room that the tallies would take.
 
-    A short log may scroll out of sight, so a server that waits to be brought up to date
-    says where its log ends. That takes the place of its epoch.
+    In place of its epoch, a server that has got a DIFF says how many writes it lacks.
+    The arrows show the ways to catch up side by side, so no truncation is singled out.
     """
     logs = _without_tallies(board(view))
+    assert isinstance(logs.body, Grid)
+    peers = running(view, Peer)
     standings = dict(logs.standings)
-    for me, peer in running(view, Peer).items():
-        if peer.leads or peer.zab_state is not ZabState.SYNCHRONIZATION:
-            continue
-        end = Chip(tr("ends at {zxid}", zxid=str(peer.history.last_logged)))
-        is_waiting = peer.sync_mode is m.SyncMode.NONE and bool(peer.history.log)
-        standings[me] = standings[me]._replace(facts=(end,) if is_waiting else ())
-    return logs._replace(standings=standings)
+    for me, peer in peers.items():
+        leader = peers.get(str(peer.leader))
+        if leader and peer.sync_mode is m.SyncMode.DIFF:
+            count = len(leader.history.after(last_received(peer)))
+            text = tr("{count} behind", count=count) if count else tr("has all")
+            standings[me] = standings[me]._replace(facts=(Chip(text),))
+    grid = logs.body._replace(limit=None)
+    thought = thoughts.thought_in(view)
+    return logs._replace(body=grid, standings=standings, thought=thought)
 
 
 def replies(view: View) -> Board:
@@ -205,10 +227,11 @@ def _logs(
     rows = rows_of(view, peers, Positions(view, earlier_starts))
     has_room = EPOCH not in headings and len(peers) <= MOST_LABELED_ROWS
     cells = _log_cells(rows, may_label=has_room)
+    if has_room and ANSWER in headings:
+        cells |= _cells_with_contents(rows, peers)
     columns, title = _columns_and_title(rows, cells, headings)
 
-    leaders = [peer for peer in peers.values() if peer.leads]
-    leader = max(leaders, key=lambda peer: peer.epoch, default=None)
+    leader = _newest_leader(peers)
     # The window marks what the leader can send as a DIFF. A board with extra columns
     # is about something else, so it leaves the window out.
     window = None
@@ -219,25 +242,29 @@ def _logs(
         me: standing_of(view, me, peer, with_epochs=EPOCH not in headings)
         for me, peer in peers.items()
     }
-    note = _leader_note(leader) if leader else None
     labels = _arrow_labels(peers)
     # Real servers have no messages with these names, which belong to the simulator.
     simulated_names = {"WriteRequest", "Response"} & labels.keys()
     logs = Board(
         badges={me: _badge(peer, peers) for me, peer in peers.items()},
         body=grid,
-        note=note or _caution(view),
+        note=_leader_note(leader) or _caution(view),
         legend=_legend(cells),
         on_arrows=labels,
         standings=standings,
         phases=phases_of(view),
         thought=thoughts.thought_in(view),
-        details=frozenset({"window", RIVALS, *simulated_names}),
+        details=frozenset({"window", RIVALS, *REMARKS, *simulated_names}),
         lingering=election.OLD_VOTES | {m.Closed.__name__},
-        reworded=_reworded(view, peers, leader),
+        reworded=_reworded(view, peers),
     )
     truncation = _truncation(view)
     return _with_truncation(logs, grid, rows, *truncation) if truncation else logs
+
+
+def _newest_leader(peers: Peers) -> Peer | None:
+    leaders = [peer for peer in peers.values() if peer.leads]
+    return max(leaders, key=lambda peer: peer.epoch, default=None)
 
 
 def _columns_and_title(
@@ -246,6 +273,8 @@ def _columns_and_title(
     zxids = sorted({box.zxid for row in rows.values() for box in row.values()})
     log_keys = sorted({key for _, key in cells})
     columns = {key: Column(Chip(heading)) for key, heading in headings.items()}
+    if ANSWER in columns:
+        columns[ANSWER] = columns[ANSWER]._replace(topic="answers")
     columns |= dict.fromkeys(log_keys, Column())
     title = _title(zxids)
     if headings:  # The title stands at the left of all columns, so it can't name these.
@@ -255,39 +284,11 @@ def _columns_and_title(
     return columns, title
 
 
-def _reworded(
-    view: View, peers: Peers, leader: Peer | None
-) -> dict[tuple[Address, str], tuple[Chip, str]]:
-    """The tokens and speech that depend on more than the message itself."""
-    reworded = _reworded_promises(view, leader) if leader else {}
+def _reworded(view: View, peers: Peers) -> dict[tuple[Address, str], Words]:
+    reworded: dict[tuple[Address, str], Words] = {}
     for me, peer in peers.items():
-        # A recorded write is answered with its own description, which is no result.
-        if isinstance(peer.history.application, Actions):
-            reworded[me, m.Response.__name__] = (Chip(tr("done"), "green"), tr("Done."))
+        reworded |= words_of(view, me, peer)
     return reworded
-
-
-def _reworded_promises(
-    view: View, leader: Peer
-) -> dict[tuple[Address, str], tuple[Chip, str]]:
-    """If a server has promised with a write that its leader lacks, silence the other
-    promises, so that this server gets the bubble. Spell out a request for a snapshot.
-    """
-    lacking = lacking_writes(view, leader)
-    is_reported = any(
-        peer.accepted_epoch == leader.epoch and peer.history.last_logged in lacking
-        for peer in running(view, Peer).values()
-    )
-    words = {}
-    for learner, handler in leader.handlers.items():
-        promise = handler.summary
-        key = (learner, m.ACKEPOCH.__name__)
-        if promise and promise.zxid.epoch > leader.epoch:  # No log has such a zxid.
-            speech = tr("I accept you as leader. Please send me a snapshot.")
-            words[key] = (promise_token(promise), speech)
-        elif promise and is_reported and promise.zxid not in lacking:
-            words[key] = (promise_token(promise), "")
-    return words
 
 
 def _look_words() -> dict[Look, str]:
@@ -315,6 +316,32 @@ def _log_cells(rows: Mapping[Address, Row], may_label: bool) -> Cells:
                 chip = chip._replace(label=tr("deleted"))
             cells[me, column_at(position)] = chip
     return cells
+
+
+def _cells_with_contents(rows: Mapping[Address, Row], peers: Peers) -> Cells:
+    """The entries of short logs, each labeled with what it does to the data."""
+    if any(len(row) > MOST_LABELED for row in rows.values()):
+        return {}
+    cells: Cells = {}
+    for me, row in rows.items():
+        txns = [*peers[me].history.log[-RECENT:], *peers[me].not_logged]
+        labels = {txn.zxid: _content(txn) for txn in txns}
+        for position, box in row.items():
+            label = labels.get(box.zxid)
+            if box.is_entry and label:
+                cells[me, column_at(position)] = box.chip._replace(label=label)
+    return cells
+
+
+def _content(txn: m.Txn) -> str:
+    match txn.body:
+        case Total(total):
+            return tr("total {total}", total=total)
+        case Entered(key):
+            return tr("set {key}", key=key)
+        case Removed(closed=True):
+            return tr("end session {session}", session=txn.session)
+    return ""
 
 
 def _title(zxids: Sequence[Zxid]) -> str:
@@ -403,6 +430,8 @@ def _badge(peer: Peer, peers: Peers) -> Chip:
         latest_epoch = max(other.current_epoch for other in peers.values())
         if latest_epoch > peer.epoch:
             return Chip(tr("old leader"), "red")
+    if is_only_elected(peer, peers.values()):
+        return Chip(tr("elected"), "amber")
     return election.badge(m.address_of(peer.sid), peer)
 
 
@@ -412,7 +441,7 @@ def _state_text(application: Application) -> str:
         keys = sorted(application.entries)
         if len(keys) > 2:
             keys = [*keys[:2], "…"]
-        return " ".join(keys) or tr("empty")
+        return " ".join(keys) or tr("none")
     if isinstance(application, Actions):
         return counted(len(application.done), "write")
     if isinstance(application, Counter):
@@ -434,19 +463,20 @@ def _answer_text(
         return tr("rejected")
     # Show the result only if it is a stored value: a counter's number, or a map's text.
     # A map answers with a number too, but that is a version or a count of keys.
-    value_type = int if isinstance(application, Counter) else str
-    return str(answer.result) if isinstance(answer.result, value_type) else tr("done")
+    if isinstance(application, Counter) and isinstance(answer.result, int):
+        return tr("total {total}", total=answer.result)
+    return answer.result if isinstance(answer.result, str) else tr("done")
 
 
 # -- the note under the logs -----------------------------------------------------------
 
 
-def _leader_note(leader: Peer) -> Chip | None:
+def _leader_note(leader: Peer | None) -> Chip | None:
     """Name the ACKs for the oldest uncommitted proposal, if there is one.
 
     Otherwise, in an ensemble whose members can change, name the voters.
     """
-    if leader.outstanding:
+    if leader and leader.outstanding:
         oldest = next(iter(leader.outstanding))
         acks = leader.outstanding[oldest]
         if acks:

@@ -30,6 +30,9 @@ from consensus_lab.protocols.zab.teaching.positions import (
 )
 from consensus_lab.protocols.zab.teaching.words.captions import RECENT
 
+REPLACED = "replaced"
+"""The topic of the writes that a snapshot has replaced, once its server is serving."""
+
 
 class Box(NamedTuple):
     """What a row shows at one position."""
@@ -59,6 +62,13 @@ def rows_of(
                     row[position] = box
         rows[me] = row
     return rows
+
+
+def last_received(peer: Peer) -> Zxid:
+    """The end of a server's history, including what it has not logged yet."""
+    if peer.not_logged:
+        return peer.not_logged[-1].zxid
+    return peer.received.zxid if peer.received else peer.history.last_logged
 
 
 def _length(peer: Peer, positions: Positions) -> int:
@@ -145,7 +155,7 @@ def _look(peer: Peer, zxid: Zxid, last_zxid_on_disk: Zxid) -> Look:
 
 
 def _at_stake(view: View, me: Address, peer: Peer, positions: Positions) -> list[Box]:
-    """The writes that a leader lacks, or that a learner's new snapshot has replaced."""
+    """The writes that a leader lacks, or that a learner has just discarded."""
     boxes = []
     for zxid in lacking_writes(view, peer):
         text = tr("lacks {zxid}", zxid=str(zxid))
@@ -153,10 +163,14 @@ def _at_stake(view: View, me: Address, peer: Peer, positions: Positions) -> list
     is_learner = peer.leader not in (None, me)
     has_entered = peer.current_epoch == peer.accepted_epoch
     if is_learner and has_entered and not peer.history.log:
-        for zxid in _log_before_snapshot(view, me):
+        topic = REPLACED if peer.zab_state is m.ZabState.BROADCAST else ""
+        for zxid in _just_removed(view, me, m.Snapshot):
             if positions.lacks(peer.history.base.zxid, zxid):
                 tone = tone_number(zxid.epoch)
-                boxes.append(Box(zxid, Chip(str(zxid), tone, "gone")))
+                boxes.append(Box(zxid, Chip(str(zxid), tone, "gone", topic=topic)))
+    if is_writing(view, me, m.Truncated):
+        for zxid in _just_removed(view, me, m.Truncated):
+            boxes.append(Box(zxid, Chip(str(zxid), tone_number(zxid.epoch), "gone")))
     return boxes
 
 
@@ -183,17 +197,19 @@ def lacking_writes(view: View, peer: Peer) -> list[Zxid]:
     return sorted(zxid for zxid in committed if zxid > peer.history.last_logged)
 
 
-def _log_before_snapshot(view: View, server: Address) -> list[Zxid]:
-    """The log that a snapshot has replaced, if the server has done nothing since."""
+def _just_removed(view: View, server: Address, record_class: type) -> list[Zxid]:
+    """The writes that a server's last record has removed, if it is of this class."""
     log: list[Zxid] = []
-    replaced: list[Zxid] = []
+    removed: list[Zxid] = []
     for record in records_of(view, server):
+        if isinstance(record, m.CurrentEpoch):  # That ends each synchronization.
+            continue
+        kept = log
         if isinstance(record, m.Snapshot):
-            replaced = log
-            log = []
-        elif not isinstance(record, m.CurrentEpoch):  # That comes with each snapshot.
-            replaced = []
-        if isinstance(record, m.Truncated):
-            log = [zxid for zxid in log if zxid <= record.zxid]
+            kept = []
+        elif isinstance(record, m.Truncated):
+            kept = [zxid for zxid in log if zxid <= record.zxid]
+        removed = log[len(kept) :] if isinstance(record, record_class) else []
+        log = kept
         log += logged_by(record)
-    return replaced
+    return removed

@@ -29,6 +29,8 @@ from consensus_lab.protocols.zab.learner_handler import Stage
 from consensus_lab.protocols.zab.messages import ZabState, Zxid
 from consensus_lab.protocols.zab.peer import Peer
 from consensus_lab.protocols.zab.teaching.disk_state import is_writing, last_on_disk
+from consensus_lab.protocols.zab.teaching.remarks import remarks_on
+from consensus_lab.protocols.zab.variants import ReconfigPeer
 
 PHASES = tuple(ZabState)
 """The phases in the order in which a server goes through them."""
@@ -43,19 +45,31 @@ ACKS = (m.PROPOSAL, m.ACK)
 
 
 def standing_of(view: View, me: Address, peer: Peer, with_epochs: bool) -> Standing:
-    """A server's rank, color, facts and tally. One that is down has only its epochs."""
+    """A server's rank, color, facts and tally."""
     tone = tone_number(peer.current_epoch)
     epochs = _epoch_facts(view, me, peer) if with_epochs else ()
+    remarks = tuple(remarks_on(view, me, peer))
     if me not in view.processes:
-        return Standing(tone=tone, facts=epochs)
+        return Standing(tone=tone, facts=(*epochs, *remarks))
     rank = rank_of(me, peer)
     tally = None
     if rank == "leader":
         tally = _leader_tally(view, me, peer)
     elif rank == "contender":
         tally = vote_tally(me, peer)
-    facts = (*_vote_facts(me, peer), *_rivalry_facts(view, peer), *epochs)
+    facts = (*_vote_facts(me, peer), *_rivalry_facts(view, peer), *epochs, *remarks)
+    if is_only_elected(peer, running(view, Peer).values()):
+        rank = "contender"
     return Standing(rank, tone, facts, tally)
+
+
+def is_only_elected(peer: Peer, servers: Collection[Peer]) -> bool:
+    """Whether an elected server has no epoch yet, while its predecessor still leads."""
+    if not peer.leads or peer.epoch_chosen:
+        return False
+    return any(
+        other.epoch_chosen and other.epoch <= peer.current_epoch for other in servers
+    )
 
 
 def _vote_facts(me: Address, peer: Peer) -> tuple[Chip, ...]:
@@ -78,13 +92,13 @@ def _rivalry_facts(view: View, peer: Peer) -> tuple[Chip, ...]:
     """
     leaders = [node for node, server in running(view, Peer).items() if server.leads]
     if leaders and peer.state is m.State.FOLLOWING and peer.leader not in leaders:
-        return (Chip(tr("led by {node}", node=peer.leader)),)
+        return (Chip(tr("thinks {node} leads", node=peer.leader)),)
     if len(leaders) < 2:
         return ()
     if peer.state is m.State.FOLLOWING:
         return (Chip(tr("led by {node}", node=peer.leader), topic=RIVALS),)
     if peer.leads and peer.zab_state is not ZabState.BROADCAST:
-        return (Chip(tr("not serving"), "amber", topic=RIVALS),)
+        return (Chip(tr("not in charge"), "amber", topic=RIVALS),)
     return ()
 
 
@@ -120,12 +134,22 @@ def _leader_tally(view: View, me: Address, leader: Peer) -> Tally | None:
     if leader.entered - {me}:
         return _confirmations(leader)
     if leader.epoch_chosen:
-        arrived = tr("{count} promised", count=len(leader.electing))
-        return tally_of(leader.quorum, leader.electing, arrived, about=PROMISES)
+        return _promises(leader)
     if leader.connecting - {me}:
         arrived = tr("{count} reported", count=len(leader.connecting))
         return tally_of(leader.quorum, leader.connecting, arrived, about=REPORTS)
     return vote_tally(me, leader)
+
+
+def _promises(leader: Peer) -> Tally:
+    """The leader stops counting at a quorum, but later promises have arrived, too."""
+    voters = set(leader.electing)
+    if leader.zab_state is ZabState.SYNCHRONIZATION:
+        for name, handler in leader.handlers.items():
+            if handler.summary and handler.summary.current_epoch != -1:
+                voters |= {name} & leader.quorum.members
+    arrived = tr("{count} promised", count=len(voters))
+    return tally_of(leader.quorum, voters, arrived, about=PROMISES)
 
 
 def _confirmations(leader: Peer) -> Tally:
@@ -141,6 +165,8 @@ def _broadcast_tally(view: View, me: Address, leader: Peer) -> Tally | None:
     """
     if leader.outstanding:
         oldest = next(iter(leader.outstanding))
+        if len(leader.outstanding) > 1 and not leader.outstanding[oldest]:
+            return None
         return _acks(leader, oldest, leader.outstanding[oldest])
 
     servers = running(view, Peer)
@@ -167,6 +193,12 @@ def _acks(leader: Peer, zxid: Zxid, voters: Collection[Address]) -> Tally:
     else:
         arrived = tr("{count} for {zxid}", count=len(voters), zxid=str(zxid))
     tally = tally_of(leader.quorum, voters, arrived, about=ACKS)
+    if isinstance(leader, ReconfigPeer) and leader.configuration and leader.proposed:
+        new = leader.proposed.quorum
+        if leader.configuration.quorum.reached(voters) and not new.reached(voters):
+            count = len(new.members & set(voters))
+            arrived = tr("new voters: {count}", count=count)
+            tally = tally_of(new, voters, arrived, about=ACKS)
     return tally._replace(slot=zxid.counter)
 
 

@@ -62,9 +62,7 @@ def _epoch_token(zxid: m.Zxid, sign: str = "") -> Chip:
 
 
 def _info_speech(info: m.FOLLOWERINFO | m.OBSERVERINFO) -> str:
-    if info.zxid.epoch == 0:
-        return tr("I have not accepted any epoch yet.")
-    return tr("The last epoch that I accepted is {epoch}.", epoch=info.zxid.epoch)
+    return tr("The last epoch that I promised is {epoch}.", epoch=info.zxid.epoch)
 
 
 shown(
@@ -92,7 +90,7 @@ shown(
 def promise_token(ack: m.ACKEPOCH) -> Chip:
     """A promise, which says where its sender's log ends if that has any write."""
     if ack.current_epoch == -1:
-        return Chip(tr("as before"), "amber")
+        return Chip(tr("no promise"), "amber")
     if ack.zxid.counter == 0:
         return Chip(tr("promise"), "green")
     return Chip(tr("up to {zxid}", zxid=str(ack.zxid)), "green")
@@ -100,7 +98,7 @@ def promise_token(ack: m.ACKEPOCH) -> Chip:
 
 def _ackepoch_speech(ack: m.ACKEPOCH) -> str:
     if ack.current_epoch == -1:
-        return tr("I accepted this epoch before, so this is no new promise.")
+        return tr("I had already promised your epoch, so do not count me.")
     if ack.zxid == m.ZERO:
         return tr("I accept you as leader. My log is empty.")
     if ack.zxid.counter == 0:  # it is no write, but the start of an epoch
@@ -116,15 +114,20 @@ shown(m.ACKEPOCH, token=promise_token, speech=_ackepoch_speech)
 
 # -- phase 2, synchronization ----------------------------------------------------------
 
-shown(
-    m.DIFF,
-    token=lambda _: Chip(tr("keep log")),
-    speech=lambda _: tr("Keep your log, and add any writes that I send with this."),
-)
+
+def _diff_speech(diff: m.DIFF) -> str:
+    if diff.zxid.counter == 0:  # it is no write, but the start of an epoch
+        return tr("Your log needs no change.")
+    return tr(
+        "I will send you any writes that you lack, up to {zxid}.", zxid=str(diff.zxid)
+    )
+
+
+shown(m.DIFF, token=lambda _: Chip(tr("catch up")), speech=_diff_speech)
 shown(
     m.SNAP,
     token=lambda snap: Chip(tr("snapshot"), tone_number(snap.zxid.epoch)),
-    speech=lambda _: tr("Replace all your data with this copy of mine."),
+    speech=lambda _: tr("Delete your log and data, and take this snapshot of my data."),
 )
 
 
@@ -141,7 +144,7 @@ shown(m.TRUNC, token=lambda _: Chip(tr("truncate"), "amber"), speech=_trunc_spee
 
 def _newleader_speech(newleader: m.NEWLEADER) -> str:
     epoch = newleader.zxid.epoch
-    return tr("That was my whole log. Now enter epoch {epoch}.", epoch=epoch)
+    return tr("Enter epoch {epoch} with me. Any newer writes will follow.", epoch=epoch)
 
 
 shown(m.NEWLEADER, token=lambda new: _epoch_token(new.zxid), speech=_newleader_speech)
@@ -166,6 +169,12 @@ def _proposal_token(proposal: m.PROPOSAL) -> Chip:
 
 
 def _proposal_speech(proposal: m.PROPOSAL) -> str:
+    if isinstance(proposal.txn.body, m.Members):
+        return tr(
+            "Store write {zxid}, which makes {who} the voters.",
+            zxid=str(proposal.txn.zxid),
+            who=tr(", ").join(proposal.txn.body.voters),
+        )
     return tr("Store write {zxid}.", zxid=str(proposal.txn.zxid))
 
 
@@ -209,7 +218,7 @@ def _inform_speech(inform: m.INFORM) -> str:
 
 shown(
     m.INFORM,
-    token=lambda sent: _write_token(sent.txn.zxid),
+    token=lambda sent: _commit_token(sent.txn.zxid),
     speech=_inform_speech,
 )
 
@@ -363,7 +372,7 @@ shown(
 )
 shown(
     m.ConnectionLoss,
-    token=lambda _: Chip(tr("unknown"), "amber"),
+    token=lambda _: Chip(tr("no result"), "amber"),
     speech=lambda _: tr("I cannot tell whether your request was done."),
 )
 
@@ -383,7 +392,7 @@ shown(
 
 
 def _activation_speech(_: object) -> str:
-    return tr("The new list of members is committed. Use it.")
+    return tr("The new list of voters is committed. Use it.")
 
 
 shown(

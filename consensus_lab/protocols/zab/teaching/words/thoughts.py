@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.facts import Arrival
+from consensus_lab.presentation.facts import Arrival, Names
 from consensus_lab.presentation.picture import Thought
 from consensus_lab.protocols.election.teaching.standings import vote_tally
 from consensus_lab.protocols.election.teaching.words.thoughts import (
@@ -18,8 +18,10 @@ from consensus_lab.protocols.reading import running
 from consensus_lab.protocols.zab.messages import (
     ACK,
     COMMIT,
+    FOLLOWERINFO,
     TRUNC,
     ReadRequest,
+    SyncRequest,
     ZabState,
     Zxid,
 )
@@ -31,7 +33,7 @@ Peers = Mapping[Address, Peer]
 
 
 def reaction(step: Arrival) -> str | None:
-    """What a server thinks of its own ACK, or of an order that it does not obey."""
+    """What a server thinks of its own ACK, or of a message that it does not heed."""
     peer = step.new
     if not isinstance(peer, Peer):
         return None
@@ -40,6 +42,13 @@ def reaction(step: Arrival) -> str | None:
             return tr(
                 "Write {zxid} is on my own disk, so I count myself.", zxid=str(zxid)
             )
+        case FOLLOWERINFO(zxid) if not step.old.epoch_chosen:
+            if peer.epoch_chosen and peer.epoch == zxid.epoch:
+                return tr(
+                    "{node} has already promised epoch {epoch}, but I pick {epoch} anyway.",
+                    node=step.sender,
+                    epoch=peer.epoch,
+                )
         case COMMIT(zxid) if peer.alarm and _lacks(step.old, zxid):
             return tr(
                 "I can't commit {zxid}, which I never got. I disconnect.",
@@ -67,25 +76,61 @@ def thought_in(view: View) -> Thought | None:
         _why_it_rejects(view, peers)
         or _why_it_gives_up(view, peers)
         or _why_it_joins_a_rival(peers)
+        or _why_it_joins_late(view, peers)
+        or _why_it_picks_its_epoch(peers)
         or _thought_of_a_winner(peers)
         or _thought_of_a_voter(peers)
         or _why_it_waits(peers)
     )
 
 
+def rejected_by(view: View, leader: Peer) -> Address | None:
+    """A server that has accepted a new leader's epoch, and was dropped as ahead."""
+    is_counting = leader.epoch_chosen and leader.zab_state is ZabState.DISCOVERY
+    if not is_counting or type(leader) is not Peer:  # A subclass may reject nobody.
+        return None
+    lacking = lacking_writes(view, leader)
+    for name, peer in running(view, Peer).items():
+        has_left = peer.accepted_epoch == leader.epoch and peer.leader is None
+        if has_left and peer.history.last_logged in lacking:
+            return name
+    return None
+
+
 def _why_it_rejects(view: View, peers: Peers) -> Thought | None:
-    """Why a new leader has lost a server that had accepted its epoch."""
+    for me, leader in peers.items():
+        if rejected_by(view, leader):
+            return Thought(me, tr("I reject any server whose log is ahead of mine."))
+    return None
+
+
+def _why_it_picks_its_epoch(peers: Peers) -> Thought | None:
+    """How a leader has found the epoch that it has yet to propose to anyone."""
     for me, leader in peers.items():
         is_counting = leader.epoch_chosen and leader.zab_state is ZabState.DISCOVERY
-        if not is_counting or type(leader) is not Peer:  # A subclass may reject nobody.
+        if not is_counting or type(leader) is not Peer:  # A subclass may pick another.
             continue
-        lacking = lacking_writes(view, leader)
-        for peer in peers.values():
-            has_left = peer.accepted_epoch == leader.epoch and peer.leader is None
-            if has_left and peer.history.last_logged in lacking:
-                return Thought(
-                    me, tr("I reject any server whose log is ahead of mine.")
-                )
+        if sum(peer.accepted_epoch >= leader.epoch for peer in peers.values()) == 1:
+            text = tr(
+                "The highest epoch that I heard of is {highest}, so I pick {epoch}.",
+                highest=leader.epoch - 1,
+                epoch=leader.epoch,
+            )
+            return Thought(me, text)
+    return None
+
+
+def _why_it_joins_late(view: View, peers: Peers) -> Thought | None:
+    """Why a server follows a leader that lacks one of its committed writes."""
+    for me, peer in peers.items():
+        leader = peers.get(str(peer.leader))
+        if not leader or leader.epoch_chosen or peer.leader not in peer.out_of_election:
+            continue
+        if peer.history.last_logged in lacking_writes(view, leader):
+            text = tr(
+                "I hear that {node} is elected, so I follow it.", node=peer.leader
+            )
+            return Thought(me, text)
     return None
 
 
@@ -110,6 +155,8 @@ def _why_it_gives_up(view: View, peers: Peers) -> Thought | None:
         return Thought(
             me, tr("My epoch has no write numbers left. I give up as leader.")
         )
+    if peer.current.candidate == me and peer.accepted_epoch > peer.current_epoch:
+        return Thought(me, tr("I did not get enough promises. I give up as leader."))
     # A subclass may have further reasons to step down.
     if type(peer) is Peer and peer.current.candidate == me:
         return Thought(me, tr("Too few servers follow me, so I give up as leader."))
@@ -124,9 +171,14 @@ def _why_it_joins_a_rival(peers: Peers) -> Thought | None:
     for name, leader in leaders.items():
         for me, peer in peers.items():
             is_latecomer = me not in leaders and me not in leader.recvset
-            if is_latecomer and peer.leader == name and not leader.epoch_chosen:
+            if not is_latecomer or peer.leader != name or leader.epoch_chosen:
+                continue
+            tally = vote_tally(me, peer)
+            if tally and tally.reached:
                 text = tr(
-                    "The votes that reached me elect {node}, so I follow it.", node=name
+                    "The votes of {who} elect {node}, so I follow it.",
+                    who=Names(tally.counted),
+                    node=name,
                 )
                 return Thought(me, text)
     return None
@@ -172,7 +224,8 @@ def _why_it_waits(peers: Peers) -> Thought | None:
             return Thought(me, text)
         for requests in peer.unanswered.values():
             if len(requests) > 1 and isinstance(requests[-1], ReadRequest):
-                return Thought(
-                    me, tr("This read must wait for its client's earlier request.")
-                )
+                text = tr("This read must wait until its client's write is committed.")
+                if isinstance(requests[0], SyncRequest):
+                    text = tr("This read must wait: its client asked me to sync first.")
+                return Thought(me, text)
     return None
