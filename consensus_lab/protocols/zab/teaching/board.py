@@ -319,16 +319,16 @@ def _log_cells(rows: Mapping[Address, Row], may_label: bool) -> Cells:
 
 
 def _cells_with_contents(rows: Mapping[Address, Row], peers: Peers) -> Cells:
-    """The entries of short logs, each labeled with what it does to the data."""
+    """The stored entries of short logs, each labeled with what it does to the data."""
     if any(len(row) > MOST_LABELED for row in rows.values()):
         return {}
     cells: Cells = {}
     for me, row in rows.items():
-        txns = [*peers[me].history.log[-RECENT:], *peers[me].not_logged]
+        txns = peers[me].history.log[-RECENT:]
         labels = {txn.zxid: _content(txn) for txn in txns}
         for position, box in row.items():
             label = labels.get(box.zxid)
-            if box.is_entry and label:
+            if box.is_entry and label and box.chip.look != "dashed":
                 cells[me, column_at(position)] = box.chip._replace(label=label)
     return cells
 

@@ -39,7 +39,7 @@ RIVALS = "rivals"
 
 # The messages that each of a leader's tallies is about.
 REPORTS = (m.FOLLOWERINFO,)
-PROMISES = (m.LEADERINFO, m.ACKEPOCH)
+PROMISES = (m.LEADERINFO, m.ACKEPOCH, m.Closed)
 CONFIRMATIONS = (m.NEWLEADER, m.ACK)
 ACKS = (m.PROPOSAL, m.ACK)
 

@@ -108,8 +108,8 @@ def test_the_four_ways_are_in_one_picture():
     shown = decisive("four-ways")
     cells = shown.body.cells
     at = deck("four-ways").decisive
-    assert tokens("four-ways", at) == {"n1": "keep log", "n2": "keep log", "n3": "snapshot", "n4": "truncate"}
-    assert shown.body.brace[:2] == (column_at(4), column_at(7))
+    assert tokens("four-ways", at) == {"n1": "catch up", "n2": "catch up", "n3": "snapshot", "n4": "truncate"}
+    assert deck("four-ways").scene(at - 1).board.body.brace[:2] == (column_at(4), column_at(7))
     later = deck("four-ways").scene(at + 1).board.body.cells
     assert [chip.text for (me, _), chip in later.items() if me == "n2" and chip.new] == ["2.2", "2.3"]
     assert [chip.text for (me, _), chip in cells.items() if me == "n3"] == ["1.1", "1.2", *["snapshot 2.3"] * 5]
@@ -145,7 +145,8 @@ def test_the_strip_follows_a_latecomer_while_the_others_broadcast():
 def test_votes_are_drawn_only_while_the_strip_says_election(story):
     scenes = [deck(story).scene(at) for at in range(deck(story).last + 1)]
     with_votes = [scene for scene in scenes if "Notification" in bright_messages(scene)]
-    assert {scene.board.phases.current for scene in with_votes} == {0}
+    elections = [scene for scene in scenes if scene.bubble and "vote" in scene.bubble.text]
+    assert {scene.board.phases.current for scene in [*with_votes, *elections]} == {0}
 
 
 def test_a_tally_counts_the_acks_that_have_arrived_and_stays_after_the_commit():
@@ -208,7 +209,7 @@ def test_the_accepted_epoch_stands_beside_the_current_one():
 
 def test_a_stale_read_is_seen_beside_the_answered_write():
     cells = decisive("stale-read").body.cells
-    assert (cells["n1", ANSWER].text, cells["n3", ANSWER].text) == ("0", "5")
+    assert (cells["n1", ANSWER].text, cells["n3", ANSWER].text) == ("total 0", "total 5")
 
 
 @pytest.mark.parametrize("name", BOARDS)
@@ -222,7 +223,11 @@ def test_every_board_draws_servers_that_are_down_or_observe(name):
 def test_beside_two_leaders_the_board_says_who_follows_whom_and_who_does_not_serve(story):
     scene = deck(story).scene(4)
     facts = [" ".join(fact.text for fact in card.standing.facts) for card in scene.cards]
-    assert facts == ["led by n5", "led by n4", "led by n5", "not serving", ""]
+    assert facts == ["led by n5 had voted for n4", "led by n4", "led by n5", "", ""]
+    assert [(card.badge.text, card.standing.rank) for card in scene.cards[3:]] == [
+        ("elected", "contender"),
+        ("leader", "leader"),
+    ]
     assert scene.bubble[:2] == ("n4", "I have enough votes, so I am elected.")
 
 
@@ -248,13 +253,13 @@ def test_a_commit_is_said_to_have_a_quorum_of_acks_only_if_it_has_one(variant, s
     [
         ("write-order", 6, "Too few servers follow me"),
         ("compares-the-logs", 11, "whose log is ahead of mine"),
-        ("keeps-what-it-should-truncate", 5, "but I keep them"),
+        ("keeps-what-it-should-truncate", 6, "but I keep them"),
         ("leaves-out-a-proposal", 6, "which I never got"),
         ("compares-the-logs", 6, "elect n4, so I follow it"),
         ("normal", 11, "I count myself"),
         ("rollover", 3, "no write numbers left"),
         ("snapshot-that-cannot-be-cut", 8, "can't delete writes from a snapshot"),
-        ("snapshot-that-cannot-be-cut", 9, "Please send me a snapshot"),
+        ("snapshot-that-cannot-be-cut", 9, "Send me yours"),
         ("commits-in-the-queue", 6, "apply 1.2 later"),
         ("stale-read", 4, "This read must wait"),
     ],
@@ -263,10 +268,45 @@ def test_a_server_says_why_it_gives_up_or_waits(story, at, words):
     assert words in deck(story).scene(at).bubble.text
 
 
-def test_a_log_that_may_be_out_of_sight_has_its_end_beside_its_server():
-    assert deck("four-ways").scene(2).board.standings["n3"].facts[0].text == "ends at 1.2"
+@pytest.mark.parametrize(
+    ("story", "at", "words"),
+    [
+        ("normal", 5, "Both our logs are empty"),
+        ("late-joiner", 6, "the writes 1.2 to 2.1"),
+        ("leaves-out-a-proposal", 4, "every write that I have committed"),
+        ("acknowledged-anew", 7, "I will send it again"),
+        ("accepted-is-not-entered", 3, "is 5, so I pick 6"),
+        ("takes-a-used-epoch", 3, "already promised epoch 5"),
+        ("stale-read", 2, "Your write is done"),
+        ("stale-read", 3, "You read my total, which is 0"),
+        ("stale-read", 6, "After your sync"),
+        ("stale-read", 8, "After your write"),
+    ],
+)
+def test_speech_names_what_its_message_leaves_unsaid(story, at, words):
+    assert words in deck(story).scene(at).bubble.text
+
+
+@pytest.mark.parametrize(
+    ("story", "at", "node", "words"),
+    [
+        ("four-ways", 3, "n2", "2 behind"),
+        ("epoch-before-the-log", 7, "n1", "lacks 2.1"),
+        ("leaves-out-a-proposal", 4, "n1", "lacks 2.1"),
+        ("write-order", 4, "n1", "did not reach epoch 2"),
+        ("figure-eight", 3, "n3", "was leader"),
+        ("reconfiguration", 7, "n4", "now a voter"),
+    ],
+)
+def test_what_a_round_is_about_stands_beside_its_server(story, at, node, words):
+    [card] = [card for card in deck(story).scene(at).cards if card.name == node]
+    assert words in [fact.text for fact in card.standing.facts]
+
+
+def test_a_rejection_is_drawn():
+    assert tokens("compares-the-logs", 11) == {"n1": "rejected"}
 
 
 def test_the_alarm_speaks_of_writes_and_not_of_their_class():
     assert "the committed write 1.1 is on 1 of 3 disks" in deck("commits-on-one-disk").scene(3).brief_alarm
-    assert "write 1.2, which its leader n2 lacks" in deck("keeps-what-it-should-truncate").scene(6).brief_alarm
+    assert "write 1.2, which its leader n2 lacks" in deck("keeps-what-it-should-truncate").scene(7).brief_alarm

@@ -61,7 +61,7 @@ def _promises(view: View, me: Address, leader: Peer) -> Iterator[tuple[Address, 
         token = promise_token(promise)
         if promise.zxid.epoch > leader.epoch:  # No log has such a zxid.
             speech = tr(
-                "My snapshot holds too much. Please send me a snapshot of yours."
+                "My snapshot has writes that I must delete. Send me yours."
             )
             yield learner, (Chip(tr("snapshot?"), "amber"), speech)
         elif promise.current_epoch == -1:
@@ -106,6 +106,8 @@ def _diff(leader: Peer, learner: Peer, reported: m.Zxid) -> Words | None:
         speech = tr("Your log already matches mine, so I have no writes to send.")
         if later:
             speech = tr("You already have every write that I have committed.")
+        elif learner.history.last_logged != leader.history.last_logged:
+            return None  # A broken leader may send a DIFF where it should truncate.
         elif leader.history.last_logged == m.ZERO:
             speech = tr("Both our logs are empty, so I have no writes to send.")
         return Chip(tr("all set")), speech

@@ -45,7 +45,7 @@ def reaction(step: Arrival) -> str | None:
         case FOLLOWERINFO(zxid) if not step.old.epoch_chosen:
             if peer.epoch_chosen and peer.epoch == zxid.epoch:
                 return tr(
-                    "{node} has already promised epoch {epoch}, but I pick {epoch} anyway.",
+                    "{node} has already promised epoch {epoch}, but I pick it anyway.",
                     node=step.sender,
                     epoch=peer.epoch,
                 )
