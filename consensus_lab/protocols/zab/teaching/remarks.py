@@ -57,7 +57,7 @@ def _unentered_epoch(view: View, me: Address, peer: Peer) -> str:
     is_entering = peer.zab_state is ZabState.SYNCHRONIZATION
     if is_entering or peer.accepted_epoch <= peer.current_epoch:
         return ""
-    return tr("did not reach epoch {number}", number=peer.accepted_epoch)
+    return tr("not yet in epoch {number}", number=peer.accepted_epoch)
 
 
 def _old_vote(view: View, me: Address, peer: Peer) -> str:

@@ -293,7 +293,7 @@ def test_speech_names_what_its_message_leaves_unsaid(story, at, words):
         ("four-ways", 3, "n2", "2 behind"),
         ("epoch-before-the-log", 7, "n1", "lacks 2.1"),
         ("leaves-out-a-proposal", 4, "n1", "lacks 2.1"),
-        ("write-order", 4, "n1", "did not reach epoch 2"),
+        ("write-order", 4, "n1", "not yet in epoch 2"),
         ("figure-eight", 3, "n3", "was leader"),
         ("reconfiguration", 7, "n4", "now a voter"),
     ],

@@ -60,9 +60,7 @@ def _promises(view: View, me: Address, leader: Peer) -> Iterator[tuple[Address, 
             continue
         token = promise_token(promise)
         if promise.zxid.epoch > leader.epoch:  # No log has such a zxid.
-            speech = tr(
-                "My snapshot has writes that I must delete. Send me yours."
-            )
+            speech = tr("My snapshot has writes that I must delete. Send me yours.")
             yield learner, (Chip(tr("snapshot?"), "amber"), speech)
         elif promise.current_epoch == -1:
             yield learner, _repeated_promise(leader, promise)
