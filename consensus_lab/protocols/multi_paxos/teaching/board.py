@@ -13,6 +13,7 @@ from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.display import brief
 from consensus_lab.kernel.quorum import Majority
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.facts import Names
 from consensus_lab.presentation.picture import (
     PENCIL,
     QUIET,
@@ -49,7 +50,13 @@ MOST_SLOTS = 12
 """The table shows so many of the latest slots."""
 RECENT = 200
 """Only so many of the latest decisions are read, to draw a long run quickly."""
-DETAILS = frozenset({"vote-ballots", "client-table", "old-promise", "empty-tally"})
+LONGEST_STORE = 8
+"""A snapshot shows its contents if they have at most so many characters."""
+LINGERING = frozenset({"Reply", "Prepare", "Promise"})
+"""Slow replies only crowd the picture, as do the slow messages of an election."""
+DETAILS = frozenset(
+    {"vote-ballots", "client-table", "old-promise", "empty-tally", "known-choice"}
+)
 """The topics that a free board shows only on request.
 
 The other topics are ballot, chosen, store and lease.
@@ -86,7 +93,7 @@ def board(view: View) -> Board:
         if leader.ballot == highest_ballot:
             thought = _thought_on_taking_over(address, leader)
     legend = (
-        Chip(tr("no vote on disk"), look="dashed"),
+        Chip(tr("not on disk"), look="dashed"),
         Chip(tr("voted"), look="hollow"),
         Chip(tr("known to be chosen"), look="solid"),
     )
@@ -97,15 +104,8 @@ def board(view: View) -> Board:
         standings=standings,
         thought=thought,
         details=DETAILS,
-        lingering=_lingering(servers.values()),
+        lingering=LINGERING,
     )
-
-
-def _lingering(servers: Iterable[Server]) -> frozenset[str]:
-    """Slow replies only crowd the picture, as do the messages of a past election."""
-    if any(server.state is State.PREPARING for server in servers):
-        return frozenset({"Reply"})
-    return frozenset({"Reply", "Prepare", "Promise"})
 
 
 def phase(message: object) -> str | None:
@@ -117,6 +117,26 @@ def phase(message: object) -> str | None:
         m.HeartbeatDue | m.Commit | m.Confirm | m.Confirmed | m.LeaseEnds | m.GrantEnds
     )
     return QUIET if isinstance(message, periodic) else None
+
+
+def plain_witness(view: View, name: str) -> str | None:
+    """Say in everyday words that a result is wrong because its request ran twice."""
+    if name != "Result":
+        return None
+    events = [event for _, event in view.decisions]
+    applied = [event for event in events if isinstance(event, m.Chosen)]
+    for answer in events:
+        if not isinstance(answer, Returned) or isinstance(
+            answer.request.operation, m.Get
+        ):
+            continue
+        slots = [each.slot for each in applied if each.command == answer.request]
+        if slots and min(slots) < answer.reply.slot:
+            text = "{client} wanted {request} once, but it ran twice"
+            return tr(
+                text, client=answer.request.client, request=in_short(answer.request)
+            )
+    return None
 
 
 WORDING = captions.WORDING
@@ -146,13 +166,20 @@ def _grid(view: View, servers: dict[Address, Server], voters: Voters) -> Grid:
     }
 
     columns = {}
-    contested_slots = set()  # those with votes from more than one ballot
+    contested_slots = set()  # those with votes for more than one command
     for slot in slots:
         votes = [server.votes.get(slot) for server in servers.values()]
-        if len({vote.ballot for vote in votes if vote}) > 1:
+        if len({vote.command for vote in votes if vote}) > 1:
             contested_slots.add(slot)
-        foot = Chip(tr("chosen"), topic="chosen") if slot in chosen else Chip()
-        if slot in chosen and len({vote.command for vote in votes if vote}) > 1:
+        foot = Chip()
+        if slot in chosen:
+            count = len(voters[slot, chosen[slot]])
+            share = tr("{count} of {members}", count=count, members=len(servers))
+            # Once a server knows it, its solid box says the same.
+            is_known = any(_knows_choice(server, slot) for server in servers.values())
+            topic = "known-choice" if is_known else "chosen"
+            foot = Chip(tr("chosen"), label=share, topic=topic)
+        if slot in chosen and slot in contested_slots:
             # The word alone would seem to belong to the box in the lowest row.
             command = _command_on_disk(view, servers, slot, chosen[slot])
             foot = foot._replace(label=command_chip(command, "plain").text)
@@ -163,10 +190,14 @@ def _grid(view: View, servers: dict[Address, Server], voters: Voters) -> Grid:
         # Newest first, so that searching it for a recent record ends quickly.
         on_disk = tuple(reversed(view.journal(address)))
         for slot in slots:
-            chip = _cell(server, slot, on_disk, slot in contested_slots, slot in chosen)
+            chip = _cell(server, slot, on_disk, slot in contested_slots)
             if chip.text:
                 cells[address, slot] = chip
     return Grid(tuple(servers), columns, cells, title=tr("log slot"))
+
+
+def _knows_choice(server: Server, slot: int) -> bool:
+    return slot in server.decisions or slot <= server.snapshot.slot
 
 
 def _command_on_disk(
@@ -190,17 +221,14 @@ def _cell(
     slot: int,
     on_disk: Sequence[object],
     is_contested: bool,
-    is_chosen: bool,
 ) -> Chip:
     """What a server has in a slot: its snapshot, a decision, a vote, or nothing.
 
     `on_disk` are the server's records. A slot `is_contested` if the servers' votes in
-    it come from different ballots. Only then does the ballot of a vote matter.
+    it are for different commands. Only then does the ballot of a vote matter.
     """
     if slot <= server.snapshot.slot:
-        # With `joins`, the neighboring slots of the snapshot are drawn as one bar.
-        chip = Chip(tr("snapshot"), "grey", "solid", joins=True)
-        return chip if server.snapshot in on_disk else not_on_disk(chip)
+        return _snapshot_chip(server.snapshot, on_disk)
     vote = server.votes.get(slot)
     decision = server.decisions.get(slot)
     if decision is not None and (vote is None or vote.command != decision):
@@ -209,18 +237,38 @@ def _cell(
         is_hole = slot < _last_slot(server)
         return Chip(tr("hole"), "red", "dashed") if is_hole else Chip()
 
-    if is_chosen and decision is None:
-        # An unwritten vote must not hide an earlier one that has helped to choose.
+    if decision is None:
+        # An unwritten vote must not hide an earlier one for the same command.
         vote = _stored_vote_like(vote, on_disk) or vote
     chip = command_chip(vote.command, "solid" if decision else "hollow", vote.ballot)
     if decision is None and vote not in on_disk:
         if not is_contested:  # In the border, the pencil doesn't widen the column.
             return chip._replace(tone="amber", look="dashed", label=PENCIL)
         chip = not_on_disk(chip)
+    if _has_skipped(server, slot):
+        return chip._replace(tone="grey", label=tr("skipped"))
     if not is_contested:
         return chip._replace(label=brief(vote.ballot), label_topic="vote-ballots")
     label = tr("ballot {ballot}", ballot=brief(vote.ballot))
     return chip._replace(label=label, label_topic="ballot")
+
+
+def _snapshot_chip(snapshot: m.Snapshot, on_disk: Sequence[object]) -> Chip:
+    """With `joins`, the neighboring slots of a snapshot are drawn as one bar."""
+    chip = Chip(tr("snapshot"), "grey", "solid", joins=True)
+    if snapshot not in on_disk:
+        chip = not_on_disk(chip)
+    store = " ".join(f"{key}={brief(value)}" for key, value in snapshot.store)
+    return chip._replace(label=store) if len(store) <= LONGEST_STORE else chip
+
+
+def _has_skipped(server: Server, slot: int) -> bool:
+    """Whether a server has passed a slot whose request it had executed earlier."""
+    request = server.decisions.get(slot)
+    if slot > server.applied or not isinstance(request, m.Request):
+        return False
+    reply = server.client_table.get(request.client)
+    return reply is not None and reply.number == request.number and reply.slot < slot
 
 
 def _stored_vote_like(vote: m.Accept, on_disk: Sequence[object]) -> m.Accept | None:
@@ -264,13 +312,18 @@ def _standing(view: View, address: Address, server: Server, voters: Voters) -> S
     elif rank == "leader" and hasattr(server, "holds_lease"):
         facts.append(Chip(tr("no valid lease"), "grey", topic="lease"))
     elif rank == "member" and getattr(server, "granted", False):  # Most grant none.
-        facts.append(Chip(tr("bound by a lease"), "amber", topic="lease"))
+        facts.append(Chip(tr("lease: backs no rival"), "amber", topic="lease"))
+    if isinstance(server, ReadIndexServer) and server.leads and server.reads:
+        facts.append(Chip(tr("may not answer yet"), "amber"))
     ballot = server.promised if rank == "member" else server.ballot
     tone = tone_number(ballot.number)
     topic = "ballot" if _do_ballots_compete(view) else "old-promise"
     if rank != "member":
         text = tr("ballot {ballot}", ballot=brief(ballot))
         facts.append(Chip(text, tone, topic=topic))
+    elif ballot.proposer == address and server.seen > ballot:
+        order = f"{brief(ballot)} < {brief(server.seen)}"
+        facts.append(Chip(tr("lost: {order}", order=order), tone, topic=topic))
     elif ballot != BOTTOM and address in view.processes:
         text = tr("promised {ballot}", ballot=brief(ballot))
         facts.append(Chip(text, tone, topic=topic))
@@ -300,7 +353,7 @@ def _applied_facts(server: Server) -> list[Chip]:
         facts.append(Chip(text, tone_of(text), topic="store"))
     first_open = server.applied + 1
     if not server.leads and any(slot > first_open for slot in server.decisions):
-        facts.append(Chip(tr("lacks slot {slot}", slot=first_open), "red", "dashed"))
+        facts.append(Chip(tr("stuck at slot {slot}", slot=first_open), "red", "dashed"))
     return facts
 
 
@@ -349,7 +402,7 @@ def _client_badge(view: View, address: Address, client: Client) -> Chip:
         text = tr("done: {request}", request=request)
     # An old answer must not outshine the request that another client is making now.
     is_old = any(other.request for other in running(view, Client).values())
-    return Chip(text, "grey" if is_old else tone_of(result or request, "green"))
+    return Chip(text, "grey" if is_old else tone_of(result))
 
 
 def _thought_on_taking_over(address: Address, leader: Server) -> Thought | None:
@@ -367,14 +420,21 @@ def _thought_on_taking_over(address: Address, leader: Server) -> Thought | None:
     reported = leader.votes_told()
     for slot in inherited:
         if slot not in reported and leader.proposals[slot].command == m.NOOP:
-            text = "Slot {slot} has no reported vote, so I propose no-op: do nothing."
-            return Thought(address, tr(text, slot=slot))
+            text = "{who} report no vote in slot {slot}. I propose no-op: do nothing."
+            who = Names(sorted(leader.promises))
+            return Thought(address, tr(text, who=who, slot=slot))
     command = leader.proposals[first_open].command
     votes = sorted(reported.get(first_open, ()), key=lambda vote: vote.ballot)
     if not votes or votes[-1].command != command:
         return None  # A wrong rule has chosen this command for another reason.
-    text = "{command} may already be chosen in slot {slot}, so I propose it again."
-    return Thought(address, tr(text, command=in_short(command), slot=first_open))
+    sources = [
+        node for node, told in leader.promises.items() if votes[-1] in told.votes
+    ]
+    if address in sources:
+        text = "I voted for {command}. It may be chosen, so I propose it again."
+    else:
+        text = "{who} voted for {command}. It may be chosen, so I propose it again."
+    return Thought(address, tr(text, who=Names(sources), command=in_short(command)))
 
 
 # -- tallies: what has arrived at a server ---------------------------------------------
@@ -441,6 +501,8 @@ def _read_tally(address: Address, leader: ReadIndexServer) -> Tally:
     awaited = min((read.round for read in leader.reads.values()), default=leader.round)
     rounds = leader.heard  # the latest round that each server has confirmed
     tally = _tally(address, leader, [who for who in rounds if rounds[who] >= awaited])
+    if set(tally.counted) <= {address}:
+        tally = tally._replace(topic="empty-tally")
     text = tr("confirmed by {count}", count=len(tally.counted))
     return _with_text(tally, text, "Confirmed")
 

@@ -45,7 +45,7 @@ from consensus_lab.protocols.reading import (
 
 MOST_BALLOTS = 4
 """So many ballots fit into a small terminal."""
-MOST_COMPARED = 3
+MOST_COMPARED = 2
 """The title puts so many of the highest ballots in order."""
 
 
@@ -57,8 +57,8 @@ def table(view: View) -> Grid:
     cells: dict[tuple[str, Ballot], Chip] = {}
     if not keys:  # This stands where the first vote will most likely appear.
         first = Ballot(1, min(addresses(view, Proposer), default=""))
-        columns[first] = Column(Chip(tr("vote"), label=tr("last")))
-        cells = {(node, first): Chip(tr("none"), "grey") for node in acceptors}
+        columns[first] = Column()
+        cells = {(node, first): Chip(tr("no vote"), "grey") for node in acceptors}
 
     chosen = invariants.chosen(view)
     # A vote that makes room for a later ballot is not deleted, and must not look so.
@@ -89,10 +89,11 @@ def _current_ballots(view: View) -> set[Ballot]:
 def _title(in_columns: Collection[Ballot], beside_nodes: Collection[Ballot]) -> str:
     """Say how to read a ballot, or which of several is higher."""
     shown = sorted({*in_columns, *beside_nodes})
-    columns_show_the_order = len(shown) == len(in_columns) > 1
     if not shown:
         return ""
-    if len(shown) > 1 and not columns_show_the_order:
+    if len(in_columns) > 1:
+        return tr("(ballots from low to high)")
+    if len(shown) > 1:
         order = " < ".join(map(brief, shown[-MOST_COMPARED:]))
         return tr("(ballot {order})", order=order)
     number, who = shown[-1]
@@ -129,9 +130,26 @@ def column_keys(view: View) -> dict[Ballot, Ballot]:
     )
     # A table that cannot be complete anyway leaves more room for the messages.
     most = MOST_BALLOTS if len(needed | on_disk) <= MOST_BALLOTS else MOST_BALLOTS - 1
+    if most < MOST_BALLOTS:
+        others = [ballot for ballot in others if not _is_repeated(view, ballot)]
     room = max(most - len(needed), 0)
     shown = sorted([*needed, *others[:room]])
     return dict(zip(shown, sorted(needed | on_disk), strict=False))
+
+
+def _is_repeated(view: View, ballot: Ballot) -> bool:
+    """Whether the last votes only repeat a ballot that no proposer is still using."""
+    for proposer in running(view, Proposer).values():
+        in_use = {proposer.ballot, *_ballots_of(proposer.promises.values())}
+        if proposer.leads and ballot in in_use:
+            return False
+    acceptors = _acceptors(view)
+    for voter, vote in invariants.votes(view):
+        last = acceptors[voter].accepted
+        is_same = isinstance(last, Accept) and last.value == vote.value
+        if vote.ballot == ballot and not is_same:
+            return False
+    return True
 
 
 def _ballots_on_disk(view: View) -> set[Ballot]:
@@ -213,16 +231,23 @@ def _vote_cell(
     values = list(dict.fromkeys(brief(vote.value) for vote in votes))
     if len(values) > 1:  # Only a wrong rule uses one ballot for two values.
         return Chip(" + ".join(values), "amber", "hollow", label=tr("vote"))
+    if votes and _follows_higher_vote(view, address, votes[0]):
+        return vote_chip(votes[0].value)._replace(label=tr("late"))
     last = acceptor.accepted
     if last and last.ballot == ballot:
         if votes:
             return vote_chip(votes[0].value)
         return _unwritten_vote(view, address, last)
     if not votes:
-        is_lost = _has_crashed(view, address) and _is_counted(view, address, ballot)
-        return Chip(tr("forgot"), "red", "dashed") if is_lost else None
+        return _forgotten_vote(view, address, ballot)
     older = vote_chip(votes[0].value)
     return older if votes[0] in chosen else older._replace(tone="grey")
+
+
+def _follows_higher_vote(view: View, address: Address, vote: Accept) -> bool:
+    """Only a wrong rule votes in a lower ballot than before."""
+    votes = list(records(view, address, Accept))
+    return any(earlier.ballot > vote.ballot for earlier in votes[: votes.index(vote)])
 
 
 def _unwritten_vote(view: View, address: Address, vote: Accept) -> Chip:
@@ -234,13 +259,15 @@ def _unwritten_vote(view: View, address: Address, vote: Accept) -> Chip:
     return not_on_disk(chip)._replace(label=tr("vote"))
 
 
-def _is_counted(view: View, address: Address, ballot: Ballot) -> bool:
-    """Whether a learner has counted a vote of this acceptor in this ballot."""
+def _forgotten_vote(view: View, address: Address, ballot: Ballot) -> Chip | None:
+    """A vote that a learner has counted, and that its acceptor has lost in a crash."""
+    if not _has_crashed(view, address):
+        return None
     for learner in running(view, Learner).values():
-        counted = [vote for vote, voters in learner.votes.items() if address in voters]
-        if ballot in _ballots_of(counted):
-            return True
-    return False
+        for vote, voters in learner.votes.items():
+            if address in voters and ballot in _ballots_of([vote]):
+                return Chip(brief(vote.value), "red", "dashed", label=tr("forgot"))
+    return None
 
 
 def vote_chip(value: object) -> Chip:
@@ -283,11 +310,9 @@ def _foot(view: View, ballot: Ballot, chosen: Sequence[Accept]) -> Chip:
     voters = list(voters_by_proposal(view, ballot).values())
     if len(voters) != 1:
         return Chip()  # Votes for different values do not add up.
-    quorum = accept_quorum_of(view)
-    if isinstance(quorum, Majority) and len(_ballots_on_disk(view)) > 1:
-        # The counts of several ballots would seem to add up.
-        return Chip(tr("need {needed}", needed=quorum.needed), "grey")
-    return Chip(_share(voters[0], quorum), "grey")
+    if len(_ballots_on_disk(view)) > 1:
+        return Chip()  # The counts of several ballots would seem to add up.
+    return Chip(_share(voters[0], accept_quorum_of(view)), "grey")
 
 
 def _share(some: Collection[Address], quorum: Quorum) -> str:

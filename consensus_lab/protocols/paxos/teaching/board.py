@@ -53,12 +53,15 @@ def board(view: View) -> Board:
     standings = {}
     for node, process in view.processes.items():
         badges[node] = value_badge(process) or badges[node]
-        standings[node] = standing_of(process)
+        standings[node] = standing_of(view, process)
     for node, promise in ballots.promises(view).items():
+        fact = promise
         if latest_choice and table.in_fact and node in latest_choice.unheard:
-            continue  # The picture shows only what the proposer knows.
+            # The picture shows only what the proposer knows.
+            proposer = latest_choice.proposal.ballot.proposer
+            fact = Chip(tr("unknown to {who}", who=proposer), "grey")
         standing = standings.get(node, Standing())
-        standings[node] = standing._replace(facts=(promise, *standing.facts))
+        standings[node] = standing._replace(facts=(fact, *standing.facts))
     note = _note_on_missing_role(view) or _note_on_quorums(view)
     return Board(
         badges,
@@ -68,15 +71,28 @@ def board(view: View) -> Board:
         thought=thought,
         details=frozenset({ROLES, FULL_TALLY}),
         lingering=_lingering(view),
+        reworded=_abandoned_proposals(view),
     )
+
+
+def _abandoned_proposals(view: View) -> dict[tuple[Address, str], tuple[Chip, str]]:
+    """Mark the proposals of those who are back in phase 1 and have no column."""
+    with_votes = {ballot.proposer for ballot in ballots.column_keys(view)}
+    token = Chip(tr("old ballot"), "grey", "hollow")
+    return {
+        (node, "Accept"): (token, tr("Vote for my proposal."))
+        for node, proposer in running(view, Proposer).items()
+        if proposer.state is State.PREPARING and node not in with_votes
+    }
 
 
 def _lingering(view: View) -> frozenset[str]:
     """The messages that would only crowd the picture while they stay in flight."""
     names = {"Accepted", "Decided"}  # These only spread the news.
     proposers = running(view, Proposer).values()
-    if not any(proposer.state is State.PREPARING for proposer in proposers):
-        names.add("Prepare")  # Nobody waits for the answers any more.
+    is_awaited = any(proposer.state is State.PREPARING for proposer in proposers)
+    if not is_awaited or len(ballots.all_ballots(view)) > 1:
+        names.add("Prepare")  # Those of different ballots look alike.
     if not _is_promise_expected(view):
         names.add("Promise")
     return frozenset(names)
@@ -216,7 +232,7 @@ def plain_witness(view: View, name: str) -> str | None:
     chosen_values = [proposal.value for proposal in invariants.chosen(view)]
     for decision in view.decisions:
         if decision.value not in chosen_values:
-            text = "{who} wrongly believes that {value} is safely chosen"
+            text = "{who} learned {value}, but too few disks hold {value} in one ballot"
             return tr(text, who=decision.node, value=brief(decision.value))
     return None
 

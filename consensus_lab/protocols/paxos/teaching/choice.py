@@ -97,12 +97,13 @@ def _reason(choice: Choice) -> str:
     if choice.highest.value != choice.proposal.value:  # Its rule is wrong.
         text = "{who} reported {value} with the highest ballot, but I propose {other}."
     elif choice.is_certain:
-        text = "{who} reported votes for {value}. It is chosen, so I propose it."
+        text = "{who} reported votes for {value}, so I must propose {value} again."
     elif choice.is_precaution:
         text = "If {who} also voted for {value}, it is chosen. So I propose {value}."
         who = choice.unheard
     else:
-        text = "The highest vote I heard of is {value}, from {who}. I propose it."
+        text = "I propose {value}, the highest vote that {who} reported."
+        who = tuple(sorted(choice.proposer.promises))
     return tr(text, who=Names(who), value=reported, other=proposed)
 
 
@@ -111,8 +112,10 @@ def as_the_proposer_sees_it(table: Grid, choice: Choice) -> Grid:
     proposer = choice.proposer
     vote = choice.highest
     # A server that plays all roles knows more than its promises have told it.
-    if vote is None or not choice.is_precaution or isinstance(proposer, Learner):
+    if vote is None or isinstance(proposer, Learner):
         return table
+    if not choice.is_precaution:
+        return _with_unheard_votes_faded(table, choice)
 
     ((key, column),) = table.columns.items()
     possible_voters = tuple(sorted(choice.reporters + choice.unheard))
@@ -126,6 +129,14 @@ def as_the_proposer_sees_it(table: Grid, choice: Choice) -> Grid:
     )
 
 
+def _with_unheard_votes_faded(table: Grid, choice: Choice) -> Grid:
+    cells = {
+        (node, key): chip._replace(tone="grey") if node in choice.unheard else chip
+        for (node, key), chip in table.cells.items()
+    }
+    return table._replace(cells=cells)
+
+
 def _known_cell(choice: Choice, acceptor: Address, vote: Accept) -> Chip:
     """Whether an acceptor has cast this vote, as far as the proposer can tell."""
     if acceptor in choice.unheard:
@@ -134,4 +145,4 @@ def _known_cell(choice: Choice, acceptor: Address, vote: Accept) -> Chip:
     reported = choice.proposer.promises[acceptor]
     if isinstance(reported, Accept) and reported.ballot == vote.ballot:
         return ballots.vote_chip(reported.value)
-    return Chip(tr("none"), "grey")
+    return Chip(tr("no vote"), "grey")

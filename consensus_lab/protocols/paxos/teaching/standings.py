@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from consensus_lab.kernel import Address, Process
+from consensus_lab.kernel import Address, Process, View
 from consensus_lab.kernel.display import brief
 from consensus_lab.kernel.quorum import Quorum
 from consensus_lab.language.sentences import counted, tr
@@ -14,13 +14,17 @@ from consensus_lab.presentation.picture import (
     Tally,
     tone_of,
 )
+from consensus_lab.protocols.paxos import invariants
+from consensus_lab.protocols.paxos.acceptor import Acceptor
 from consensus_lab.protocols.paxos.learner import Learner
-from consensus_lab.protocols.paxos.messages import State
+from consensus_lab.protocols.paxos.messages import Ballot, State
 from consensus_lab.protocols.paxos.proposer import Proposer
-from consensus_lab.protocols.paxos.teaching.ballots import tally
+from consensus_lab.protocols.paxos.teaching.ballots import tally, voters_by_proposal
+from consensus_lab.protocols.paxos.variants import DistinguishedProposer
+from consensus_lab.protocols.reading import running
 
 FULL_TALLY = "full-tally"
-"""The topic of a full tally that gives way to later news."""
+"""The topic of a tally or a ballot that gives way to later news."""
 
 
 def value_badge(process: Process) -> Chip | None:
@@ -41,31 +45,76 @@ def value_badge(process: Process) -> Chip | None:
     return Chip(text, tone_of(value, "violet"))
 
 
-def standing_of(process: Process) -> Standing:
+def standing_of(view: View, process: Process) -> Standing:
     """Describe a node in each of its roles. A server plays all three."""
     standing = Standing()
     if isinstance(process, Proposer) and process.chosen is None:
-        if process.leads:
-            facts = (_fact_of_attempt(process),)
-            standing = Standing(
-                "contender", "violet", facts, _tally_of_promises(process)
-            )
-        elif process.state is State.DEFERRING:
-            standing = Standing(facts=(Chip(tr("forwarded it"), "grey"),))
+        standing = _standing_of_proposer(view, process)
     if isinstance(process, Learner):
-        standing = standing._replace(tally=_tally_of_votes(process) or standing.tally)
+        standing = standing._replace(
+            facts=(*standing.facts, *_facts_of_learner(view, process)),
+            tally=_tally_of_votes(view, process) or standing.tally,
+        )
     return standing
 
 
-def _fact_of_attempt(proposer: Proposer) -> Chip:
-    """A proposer's ballot, unless it knows of a higher one or has dropped its value."""
+def _standing_of_proposer(view: View, proposer: Proposer) -> Standing:
+    if proposer.leads:
+        facts = (_fact_of_attempt(view, proposer),)
+        return Standing(
+            "contender", "violet", facts, _tally_of_promises(view, proposer)
+        )
+    if (
+        isinstance(proposer, DistinguishedProposer)
+        and proposer.state is State.DEFERRING
+    ):
+        text = tr("leaves it to {who}", who=proposer.proposers[0])
+        return Standing(facts=(Chip(text, "grey"),))
+    return Standing()
+
+
+def _facts_of_learner(view: View, learner: Learner) -> tuple[Chip, ...]:
+    if _has_mixed_ballots(view, learner):
+        return (Chip(tr("miscounted"), "red", "dashed"),)
+    if learner.audience:
+        return (Chip(tr("distinguished")),)
+    return ()
+
+
+def _has_mixed_ballots(view: View, learner: Learner) -> bool:
+    """Whether a learner's value is not chosen, and has a quorum only across ballots."""
+    if learner.chosen in (None, *(vote.value for vote in invariants.chosen(view))):
+        return False
+    counts = [
+        who for vote, who in learner.votes.items() if vote.value == learner.chosen
+    ]
+    quorum = learner.accept_quorum
+    voters = {voter for count in counts for voter in count}
+    return quorum.reached(voters) and not any(map(quorum.reached, counts))
+
+
+def _is_outbid(view: View, ballot: Ballot, supporters: Collection[Address]) -> bool:
+    """Whether one of a ballot's supporters has since promised a higher ballot."""
+    acceptors = running(view, Acceptor)
+    return any(
+        acceptors[node].promised > ballot for node in acceptors if node in supporters
+    )
+
+
+def _fact_of_attempt(view: View, proposer: Proposer) -> Chip:
+    """A proposer's ballot, unless something else says more about its attempt."""
     if proposer.seen > proposer.ballot:
         return Chip(brief(proposer.seen), "amber", label=tr("outbid by"))
     if _has_given_up_its_value(proposer):
         return Chip(tr("gave up {value}", value=brief(proposer.value)), "grey")
+    owner = proposer.ballot.proposer
+    if isinstance(proposer, DistinguishedProposer) and owner == proposer.proposers[0]:
+        return Chip(tr("distinguished"))
     # Messages of its earlier ballots may still be on their way.
     text = "now ballot {ballot}" if proposer.tries else "ballot {ballot}"
-    return Chip(tr(text, ballot=brief(proposer.ballot)), "grey")
+    has_column = bool(voters_by_proposal(view, proposer.ballot))
+    topic = FULL_TALLY if has_column else ""
+    return Chip(tr(text, ballot=brief(proposer.ballot)), "grey", topic=topic)
 
 
 def _has_given_up_its_value(proposer: Proposer) -> bool:
@@ -74,13 +123,14 @@ def _has_given_up_its_value(proposer: Proposer) -> bool:
     return bool(proposer.value != proposer.proposal.value)
 
 
-def _tally_of_promises(proposer: Proposer) -> Tally | None:
+def _tally_of_promises(view: View, proposer: Proposer) -> Tally | None:
     """Count the promises that have arrived. The table may show more than these."""
     if not proposer.promises:
         return None
     amount = counted(len(proposer.promises), "promise")
     count = _brief_tally(amount, proposer.promise_quorum, proposer.promises)
-    if _has_given_up_its_value(proposer):
+    is_stale = not count.reached and _is_outbid(view, proposer.ballot, count.counted)
+    if is_stale or _has_given_up_its_value(proposer):
         count = count._replace(topic=FULL_TALLY)
     return count._replace(about=frozenset({"Prepare", "Promise", "Nack"}))
 
@@ -90,7 +140,7 @@ def _brief_tally(amount: str, quorum: Quorum, answered: Collection[Address]) -> 
     return tally(amount, quorum, answered)._replace(text=amount)
 
 
-def _tally_of_votes(learner: Learner) -> Tally | None:
+def _tally_of_votes(view: View, learner: Learner) -> Tally | None:
     """Count the votes that have arrived for one proposal.
 
     That is the one which taught the learner its value, or else the highest.
@@ -113,6 +163,7 @@ def _tally_of_votes(learner: Learner) -> Tally | None:
     voters = learner.votes[proposal]
     amount = tr("{count} for {value}", count=len(voters), value=brief(proposal.value))
     count = _brief_tally(amount, quorum, voters)
-    if any(vote.ballot > proposal.ballot for vote in learner.votes):
-        count = count._replace(topic=FULL_TALLY)  # It would seem to count those votes.
+    is_stale = not count.reached and _is_outbid(view, proposal.ballot, voters)
+    if is_stale or any(vote.ballot > proposal.ballot for vote in learner.votes):
+        count = count._replace(topic=FULL_TALLY)  # It would seem to count later votes.
     return count._replace(about=frozenset({"Accepted"}))

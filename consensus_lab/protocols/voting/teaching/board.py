@@ -66,6 +66,7 @@ def board(view: View) -> Board:
             thought = _reason_for_value(newest, asker)
         if not groups:
             groups = _feared_majority(asker)
+            cells = _feared_votes(asker, voted_ballots) | cells
     title = tr("ballot") if ballots_matter else tr("proposal of")
     grid = Grid(
         acceptors,
@@ -77,13 +78,16 @@ def board(view: View) -> Board:
     badges = {node: _badge(proposer) for node, proposer in proposers.items()}
     badges |= {node: Chip(tr("acceptor"), "grey") for node in acceptors}
     standings = {node: _standing(proposer) for node, proposer in proposers.items()}
+    lingering = {"Ask", "Accepted", "Refused"}
+    if len(voted_ballots) > 1 and chosen(view):  # The race has been decided.
+        lingering.add("Accept")
     return Board(
         badges,
         grid,
         standings=standings,
         thought=thought,
         details=frozenset({EMPTY_TALLY}),
-        lingering=frozenset({"Ask", "Accepted", "Refused"}),
+        lingering=frozenset(lingering),
     )
 
 
@@ -208,7 +212,11 @@ def _reason_for_value(node: Address, proposer: AsksFirst) -> Thought | None:
     vote = _followed_vote(proposer)
     if vote:
         text = "The highest reported vote is for {value}, so I propose {value}."
-        return Thought(node, tr(text, value=vote.value))
+        ballots = {each.ballot for each in _first_reports(proposer).values() if each}
+        if len(ballots) > 1:
+            text = "Ballot {high} is higher than ballot {low}, so I propose its value, {value}."
+        order = {"high": vote.ballot, "low": min(ballots)}
+        return Thought(node, tr(text, value=vote.value, **order))
     votes = [vote for vote in _first_reports(proposer).values() if vote]
     if votes and proposer.proposal:  # Its rule is wrong, or a newer report has come.
         highest = max(votes, key=lambda vote: vote.ballot)
@@ -230,6 +238,18 @@ def _feared_majority(proposer: AsksFirst) -> tuple[Group, ...]:
     text = tr("a majority for {value}?", value=vote.value)
     caption = Chip(text, tone_of(vote.value), "dashed")
     return (Group(vote.ballot, tuple(sorted(possible)), caption),)
+
+
+def _feared_votes(
+    proposer: AsksFirst, ballots: set[int]
+) -> dict[tuple[str, int], Chip]:
+    """A guess for each member of the feared majority, if its ballot has a column."""
+    vote = _followed_vote(proposer)
+    groups = _feared_majority(proposer)
+    if vote is None or vote.ballot not in ballots or not groups:
+        return {}
+    guess = Chip(f"{vote.value}?", "grey", "dashed", label=tr("maybe"))
+    return {(node, vote.ballot): guess for node in groups[0].rows}
 
 
 # -- rounds and their sentences --------------------------------------------------------

@@ -55,5 +55,7 @@ def _on_reply(step: Arrival) -> str:
             who=step.sender,
             result=result_of(request, step.message),
         )
-    text = "{who} confirms that my request {request} is done."
-    return tr(text, who=step.sender, request=m.in_short(request))
+    text = "{who} confirms that my request {request} ran in slot {slot}."
+    return tr(
+        text, who=step.sender, request=m.in_short(request), slot=step.message.slot
+    )

@@ -14,7 +14,7 @@ FIRST = 30
 
 
 @scenario(
-    "An adversary can prevent a decision forever",
+    "Nothing is decided until an adversary stops delaying messages",
     paxos.cast(learners=1),
     summary="All messages arrive and no node crashes, yet nothing is decided. "
     "This illustrates the theorem of Fischer, Lynch and Paterson.",
@@ -46,7 +46,7 @@ def adversary(stage: Stage) -> None:
     stage.fold(
         "From here on, the steps are picked at random, and a value is soon chosen."
     )
-    stage.draw("Accepted")
+    stage.draw("Decided")
     stage.picker = random_picker
     stage.run(until="l1 decided")
     stage.run(seconds=30)

@@ -94,6 +94,9 @@ def _promise_token(promise: Promise) -> Chip:
     vote = promise.accepted
     if isinstance(vote, Accept) and isinstance(vote.value, frozenset):
         return _value_token(vote)
+    if isinstance(vote, Accept):
+        text = tr("voted {value}", value=brief(vote.value))
+        return Chip(text, tone_of(vote.value, "violet"), label=tr("promise:"))
     return Chip(tr("promise"), "teal")
 
 

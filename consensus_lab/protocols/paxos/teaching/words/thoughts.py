@@ -11,6 +11,9 @@ from consensus_lab.protocols.paxos import messages as m
 def reaction(step: Arrival) -> str | None:
     """The receiver's reason for what it did. None if the picture needs none."""
     match step.message:
+        case m.Accept(ballot, value) if step.refusal and ballot == step.old.promised:
+            text = "I promised this very ballot, but my rule still rejects {value}."
+            return tr(text, value=brief(value))
         case m.Prepare() | m.Accept() if step.refusal:
             return reason_to_reject(step.message.ballot, step.old.promised)
         case m.Accept() if step.old.accepted and step.new.accepted == step.message:
