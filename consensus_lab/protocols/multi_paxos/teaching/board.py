@@ -93,7 +93,6 @@ def board(view: View) -> Board:
         if leader.ballot == highest_ballot:
             thought = _thought_on_taking_over(address, leader)
     legend = (
-        Chip(tr("not on disk"), look="dashed"),
         Chip(tr("voted"), look="hollow"),
         Chip(tr("known to be chosen"), look="solid"),
     )
@@ -306,15 +305,7 @@ def _standing(view: View, address: Address, server: Server, voters: Voters) -> S
         rank = "contender"
         tally = _promise_tally(address, server)
 
-    facts = _applied_facts(server)
-    if _has_valid_lease(view, address, server):
-        facts.append(Chip(tr("holds a lease"), "amber", topic="lease"))
-    elif rank == "leader" and hasattr(server, "holds_lease"):
-        facts.append(Chip(tr("no valid lease"), "grey", topic="lease"))
-    elif rank == "member" and getattr(server, "granted", False):  # Most grant none.
-        facts.append(Chip(tr("lease: backs no rival"), "amber", topic="lease"))
-    if isinstance(server, ReadIndexServer) and server.leads and server.reads:
-        facts.append(Chip(tr("may not answer yet"), "amber"))
+    facts = [*_applied_facts(server), *_facts_on_reads(view, address, server)]
     ballot = server.promised if rank == "member" else server.ballot
     tone = tone_number(ballot.number)
     topic = "ballot" if _do_ballots_compete(view) else "old-promise"
@@ -332,6 +323,19 @@ def _standing(view: View, address: Address, server: Server, voters: Voters) -> S
         text = tr("{client}'s request {number} done", client=client, number=number)
         facts.append(Chip(text, "grey", topic="client-table"))
     return Standing(rank, tone, tuple(facts), tally)
+
+
+def _facts_on_reads(view: View, address: Address, server: Server) -> list[Chip]:
+    """A server's part in a lease, or else that it has a read to answer."""
+    if _has_valid_lease(view, address, server):
+        return [Chip(tr("holds a lease"), "amber", topic="lease")]
+    if server.leads and hasattr(server, "holds_lease"):
+        return [Chip(tr("no valid lease"), "grey", topic="lease")]
+    if server.state is State.FOLLOWING and getattr(server, "granted", False):
+        return [Chip(tr("lease: backs no rival"), "amber", topic="lease")]
+    if isinstance(server, ReadIndexServer) and server.leads and server.reads:
+        return [Chip(tr("has a read to answer"), "amber")]
+    return []
 
 
 def _do_ballots_compete(view: View) -> bool:
@@ -420,9 +424,8 @@ def _thought_on_taking_over(address: Address, leader: Server) -> Thought | None:
     reported = leader.votes_told()
     for slot in inherited:
         if slot not in reported and leader.proposals[slot].command == m.NOOP:
-            text = "{who} report no vote in slot {slot}. I propose no-op: do nothing."
-            who = Names(sorted(leader.promises))
-            return Thought(address, tr(text, who=who, slot=slot))
+            text = "I heard of no vote in slot {slot}, so I propose no-op: do nothing."
+            return Thought(address, tr(text, slot=slot))
     command = leader.proposals[first_open].command
     votes = sorted(reported.get(first_open, ()), key=lambda vote: vote.ballot)
     if not votes or votes[-1].command != command:

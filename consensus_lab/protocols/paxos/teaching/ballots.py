@@ -58,7 +58,7 @@ def table(view: View) -> Grid:
     if not keys:  # This stands where the first vote will most likely appear.
         first = Ballot(1, min(addresses(view, Proposer), default=""))
         columns[first] = Column()
-        cells = {(node, first): Chip(tr("no vote"), "grey") for node in acceptors}
+        cells = {(node, first): no_vote_chip() for node in acceptors}
 
     chosen = invariants.chosen(view)
     # A vote that makes room for a later ballot is not deleted, and must not look so.
@@ -92,7 +92,7 @@ def _title(in_columns: Collection[Ballot], beside_nodes: Collection[Ballot]) -> 
     if not shown:
         return ""
     if len(in_columns) > 1:
-        return tr("(ballots from low to high)")
+        return tr("(lowest first)")
     if len(shown) > 1:
         order = " < ".join(map(brief, shown[-MOST_COMPARED:]))
         return tr("(ballot {order})", order=order)
@@ -272,6 +272,10 @@ def _forgotten_vote(view: View, address: Address, ballot: Ballot) -> Chip | None
 
 def vote_chip(value: object) -> Chip:
     return Chip(brief(value), tone_of(value, "violet"), "hollow", label=tr("vote"))
+
+
+def no_vote_chip() -> Chip:
+    return Chip(tr("none"), "grey", label=tr("vote"))
 
 
 def promise_chip(ballot: Ballot = BOTTOM) -> Chip:

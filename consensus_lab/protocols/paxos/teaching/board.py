@@ -232,7 +232,7 @@ def plain_witness(view: View, name: str) -> str | None:
     chosen_values = [proposal.value for proposal in invariants.chosen(view)]
     for decision in view.decisions:
         if decision.value not in chosen_values:
-            text = "{who} learned {value}, but too few disks hold {value} in one ballot"
+            text = "{who} learned {value}, but {value} lacks a quorum on disk"
             return tr(text, who=decision.node, value=brief(decision.value))
     return None
 

@@ -145,4 +145,4 @@ def _known_cell(choice: Choice, acceptor: Address, vote: Accept) -> Chip:
     reported = choice.proposer.promises[acceptor]
     if isinstance(reported, Accept) and reported.ballot == vote.ballot:
         return ballots.vote_chip(reported.value)
-    return Chip(tr("no vote"), "grey")
+    return ballots.no_vote_chip()

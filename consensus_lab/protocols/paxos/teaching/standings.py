@@ -33,7 +33,8 @@ def value_badge(process: Process) -> Chip | None:
         value = process.chosen
         text = tr("learned {value}", value=brief(value))
     elif not isinstance(process, Proposer):
-        return None
+        is_distinguished = isinstance(process, Learner) and bool(process.audience)
+        return Chip(tr("distinguished")) if is_distinguished else None
     elif process.proposal and process.state is State.PROPOSING:
         value = process.proposal.value
         text = tr("proposes {value}", value=brief(value))
@@ -76,7 +77,7 @@ def _standing_of_proposer(view: View, proposer: Proposer) -> Standing:
 def _facts_of_learner(view: View, learner: Learner) -> tuple[Chip, ...]:
     if _has_mixed_ballots(view, learner):
         return (Chip(tr("miscounted"), "red", "dashed"),)
-    if learner.audience:
+    if learner.audience and learner.chosen is not None:  # Until then, it is the badge.
         return (Chip(tr("distinguished")),)
     return ()
 
@@ -110,11 +111,12 @@ def _fact_of_attempt(view: View, proposer: Proposer) -> Chip:
     owner = proposer.ballot.proposer
     if isinstance(proposer, DistinguishedProposer) and owner == proposer.proposers[0]:
         return Chip(tr("distinguished"))
-    # Messages of its earlier ballots may still be on their way.
-    text = "now ballot {ballot}" if proposer.tries else "ballot {ballot}"
-    has_column = bool(voters_by_proposal(view, proposer.ballot))
-    topic = FULL_TALLY if has_column else ""
-    return Chip(tr(text, ballot=brief(proposer.ballot)), "grey", topic=topic)
+    # A column names it already, or a server needs the room for its promise.
+    has_column = proposer.proposal in list(voters_by_proposal(view, proposer.ballot))
+    topic = FULL_TALLY if has_column or isinstance(proposer, Acceptor) else ""
+    return Chip(
+        tr("ballot {ballot}", ballot=brief(proposer.ballot)), "grey", topic=topic
+    )
 
 
 def _has_given_up_its_value(proposer: Proposer) -> bool:

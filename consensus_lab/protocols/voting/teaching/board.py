@@ -211,12 +211,14 @@ def _followed_vote(proposer: AsksFirst) -> Accept | None:
 def _reason_for_value(node: Address, proposer: AsksFirst) -> Thought | None:
     vote = _followed_vote(proposer)
     if vote:
+        reports = _first_reports(proposer).values()
+        lowest = min(report.ballot for report in reports if report)
+        if lowest < vote.ballot:
+            text = "{value} is from ballot {high}, which beats {low}. I propose it."
+            reason = tr(text, value=vote.value, high=vote.ballot, low=lowest)
+            return Thought(node, reason)
         text = "The highest reported vote is for {value}, so I propose {value}."
-        ballots = {each.ballot for each in _first_reports(proposer).values() if each}
-        if len(ballots) > 1:
-            text = "Ballot {high} is higher than ballot {low}, so I propose its value, {value}."
-        order = {"high": vote.ballot, "low": min(ballots)}
-        return Thought(node, tr(text, value=vote.value, **order))
+        return Thought(node, tr(text, value=vote.value))
     votes = [vote for vote in _first_reports(proposer).values() if vote]
     if votes and proposer.proposal:  # Its rule is wrong, or a newer report has come.
         highest = max(votes, key=lambda vote: vote.ballot)

@@ -66,7 +66,7 @@ def test_a_vote_that_has_not_arrived_is_never_counted(fate):
 def test_a_hole_is_drawn_and_the_new_leader_says_why_it_gets_a_no_op():
     deck = story("hole")
     assert deck.scene(7).board.body.cells["s2", 2].text == "hole"
-    assert deck.scene(8).bubble.text == "Slot 2 has no reported vote, so I propose no-op: do nothing."
+    assert deck.scene(8).bubble.text == "I heard of no vote in slot 2, so I propose no-op: do nothing."
 
 
 def test_a_retry_is_marked_when_it_leaves_and_when_it_is_recognized():
@@ -77,9 +77,19 @@ def test_a_retry_is_marked_when_it_leaves_and_when_it_is_recognized():
     ]
 
 
+def test_a_repeated_request_is_marked_only_if_it_was_skipped():
+    assert story("request-in-two-slots").scene(8).board.body.cells["s3", 2].label == "skipped"
+    assert story("counted-twice").scene(8).board.body.cells["s3", 2].label == ""
+
+
+def test_a_snapshot_shows_a_small_store():
+    cells = story("promise-without-snapshot").scene(9).board.body.cells
+    assert [cells[server, 1].label for server in ("s2", "s3")] == ["x=red", "x=blue"]
+
+
 def test_an_old_answer_fades_while_another_client_asks():
     deck = story("lease")
-    assert [deck.scene(at).board.badges["c1"].tone for at in (1, 2)] == ["red", "grey"]
+    assert [deck.scene(at).board.badges["c1"].tone for at in (1, 2)] == ["ink", "grey"]
 
 
 def test_votes_show_their_ballots_only_where_these_differ():

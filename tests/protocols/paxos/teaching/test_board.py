@@ -131,10 +131,26 @@ def test_a_later_majority_for_the_same_value_says_that_it_is_not_the_first():
 def test_a_vote_that_is_never_written_is_unsaved_and_then_forgotten():
     cells = boards("vote-forgotten")[7].body.cells
     assert (cells["a1", FIRST].label, cells["a1", FIRST].text) == ("unsaved", "red")
-    assert cells["a2", FIRST].text == "forgot"
+    assert (cells["a2", FIRST].label, cells["a2", FIRST].text) == ("forgot", "red")
 
 
 def test_votes_in_different_ballots_do_not_seem_to_add_up():
     table = boards("four-ballots")[3].body
-    assert table.title == "(2.p1: p1's ballot 2)"
-    assert [column.foot.text for column in table.columns.values()] == ["need 2"] * 3
+    assert table.title == "(lowest first)"
+    assert [column.foot.text for column in table.columns.values()] == [""] * 3
+
+
+def test_promises_show_what_they_report_and_an_unreported_vote_fades():
+    scene = deck_of(performed("paxos/four-ballots")).scene(4)
+    assert {arrow.sender: arrow.token.text for arrow in scene.arrows} == {"a1": "voted red", "a3": "voted blue"}
+    assert scene.board.body.cells["a2", Ballot(2, "p1")].tone == "grey"
+
+
+def test_a_learner_is_marked_once_it_has_added_up_two_ballots():
+    facts = [board.standings["l1"].facts for board in boards("ballots-mixed")]
+    assert not facts[3]
+    assert facts[4][0].text == "miscounted"
+
+
+def test_a_vote_below_an_earlier_one_is_marked():
+    assert boards("vote-without-promise")[-1].body.cells["a3", FIRST].label == "late"

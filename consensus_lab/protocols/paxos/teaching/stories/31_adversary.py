@@ -11,6 +11,9 @@ STEPS = 150
 """The number of steps that the adversary chooses."""
 FIRST = 30
 """This many of those steps are shown round by round, and the rest as one round."""
+PREPARES = 13
+PROMISES = 6
+"""The steps in which both proposers first ask, and in which they get their answers."""
 
 
 @scenario(
@@ -29,7 +32,12 @@ def adversary(stage: Stage) -> None:
     )
     random_picker = stage.picker  # A picker chooses the steps. This one is used later.
     stage.picker = Adversary(stage.cast)
-    stage.run(steps=FIRST)
+    stage.run(steps=PREPARES)
+    stage.fold("Both proposers get their promises, but p1 has already been outbid.")
+    stage.draw("Promise")
+    stage.run(steps=PROMISES)
+    stage.rounds()
+    stage.run(steps=FIRST - PREPARES - PROMISES)
     stage.say(
         "One more vote would have chosen blue, so the adversary let p1's higher "
         "Prepare arrive first."
