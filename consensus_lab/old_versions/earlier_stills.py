@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 _SNAPSHOT = ('"n3 log: snap"', '"n3 log: snapshot"')
+_MEMBERS = ('facts = "members"', 'facts = "members follower-members"')
 
 REWORDED = {
+    "raft/membership-bug": _MEMBERS,
+    "raft/membership-fix": _MEMBERS,
     "raft/figure-8-without-rule": ('"s5 log: 1 3 y$"', '"s5 log: 1 3 y"'),
     "zab/proposal-discarded": _SNAPSHOT,
     "zab/isolated-leader": _SNAPSHOT,

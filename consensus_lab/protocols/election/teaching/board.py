@@ -291,7 +291,7 @@ def _cells(peers: Mapping[Address, Peer]) -> dict[tuple[str, int], Chip]:
 def _comparisons(
     view: View, initial_votes: Mapping[Address, Vote]
 ) -> dict[tuple[str, int], Chip]:
-    """The cells that say why servers have changed their votes, or else kept them."""
+    """The cells that say why servers have changed their votes, or have kept them."""
     electors = running(view, Elector)
     best = _field_texts(max(initial_votes.values()))
     changed = {}
@@ -305,7 +305,9 @@ def _comparisons(
             # "newer" would look wrong beside a row that is newer still.
             elif _field_texts(initial_votes[me])[column] == best[column]:
                 kept[me, column] = chip
-    return changed or kept
+    # If different fields have decided, the winner's mark would contradict one of them.
+    columns = {column for _, column in changed | kept}
+    return changed if changed and len(columns) > 1 else changed | kept
 
 
 def _quorum_cells(me: Address, quorum: Quorum) -> Row:
