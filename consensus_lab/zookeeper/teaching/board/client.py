@@ -49,7 +49,7 @@ def client_board(view: View) -> Board:
     in_events = _numbered(events, "event", len(entries), via=())
     stations = {
         "outgoing": Station(tr("outgoing queue"), 0, 0, in_outgoing, tr("not sent yet") if outgoing else ""),
-        "pending": Station(tr("pending queue"), 1, 0, in_pending, tr("sent to zk") if pending else ""),
+        "pending": Station(tr("pending queue"), 1, 0, in_pending, tr("no reply yet") if pending else ""),
         "finished": Station(tr("finished calls"), 2, 0, in_finished),
         "events": Station(tr("event thread"), 2, 1, in_events),
     }

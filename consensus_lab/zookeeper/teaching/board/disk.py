@@ -45,7 +45,7 @@ def files_board(view: View) -> Board:
     journal = view.journal(SERVER)
     snapshot_zxid = max((record.zxid for record in journal if isinstance(record, Saved)), default=0)
     files = _files(view, journal)
-    pipes = [Pipe(MEMORY, key) for key, file in files.items() if file.occupants]
+    pipes = [Pipe(MEMORY, key) for key, file in files.items() if file.occupants and SERVER in world.up]
     if snapshot_zxid:  # Only the newest file is written to.
         pipes = pipes[-1:]
     thought = None
@@ -55,7 +55,7 @@ def files_board(view: View) -> Board:
         thought = Thought(SERVER, tr("I rebuild my tree from the files on my disk."))
     elif journal and isinstance(journal[-1], Saved) and not world.unwritten_records():
         thought = Thought(SERVER, tr("I have logged write no. {zxid}, and now save my whole tree.", zxid=snapshot_zxid))
-    diagram = Diagram({MEMORY: _memory(world, reads), **files}, tuple(pipes), bands={1: tr("zk's disk")})
+    diagram = Diagram({MEMORY: _memory(world, reads), **files}, tuple(pipes), bands={1: tr("its disk")})
     badges = {client.name: Chip() for client in world.clients}
     badges[SERVER] = Chip()
     note = _note(view, journal, snapshot_zxid)
@@ -73,7 +73,7 @@ def _reads_at_restart(files: dict[str, Station]) -> list[Pipe]:
 
 def _memory(world: ZooKeeperWorld, reads: Sequence[Pipe]) -> Station:
     """The tree that clients can see, and the transactions that a crash would still take away."""
-    memory = Station(tr("zk's memory"), 0, 0, columns=3)
+    memory = Station(tr("the server's memory"), 0, 0, columns=3)
     if world.server_process is None:
         return memory._replace(purpose=tr("lost in the crash"), is_absent=True)
     # Without a slow disk, the simulated server applies a write at once, and only holds back what would reveal it.

@@ -68,9 +68,9 @@ def watch_lists(view: View, topic: str = "") -> Tree:
 
 
 def _with_older_as(topic: str, writes: Lines) -> Lines:
-    """Give a topic to all writes but the last, and those just before it that have also fired no watch."""
-    in_gap = list(takewhile(lambda line: line[1].chip.look == "dashed", reversed(writes)))
-    shown = max(len(in_gap), 1)
+    """Give a topic to all writes but the last, and those just before it that have had the same effect."""
+    effects = [item.detail for _key, item in reversed(writes)]
+    shown = len(list(takewhile(lambda effect: effect == effects[0], effects)))
     older = [(key, item._replace(chip=item.chip._replace(topic=topic))) for key, item in writes[:-shown]]
     return [*older, *writes[-shown:]]
 
