@@ -233,6 +233,43 @@ def test_a_partition_puts_each_side_with_its_verdict_on_one_side_of_the_tear(hei
     assert row_with(drawing, "no majority") > tear or re.search("▼ ✗[^▲]*no majority", text)
 
 
+def filled_texts(drawing):
+    return [span.text.strip() for line in drawing.lines for span in line if span.filled]
+
+
+def test_a_tear_is_unbroken_and_neither_speech_nor_verdicts_stand_in_it():
+    drawing = drawn(row_of("x"), bubble=Bubble("n1", "Who leads?"), **SPLIT)
+    tear = row_with(drawing, "SPLIT")
+    assert drawing.plain().splitlines()[tear].strip("╲╱ ") == "NETWORK SPLIT"
+    assert row_with(drawing, "a majority") < tear < row_with(drawing, "no majority")
+    assert row_with(drawing, "Who leads?") < box_of(drawing, "n1").y
+
+
+def test_a_restart_is_louder_than_a_timeout_or_an_old_crash():
+    down = Card("n3", "server", Chip("✗ down", "red"), "down")
+    cards = (CARDS[0]._replace(event="just restarted"), CARDS[1]._replace(event="timer ran out"), down)
+    assert filled_texts(drawn(row_of("x"), cards=cards)) == ["just restarted"]
+
+
+def test_a_repaired_link_is_a_line_without_a_tip_and_its_news_stands_near_the_nodes():
+    drawing = drawn(row_of("x"), height=40, event="It heals.", repairs=frozenset({("n1", "n2")}))
+    assert re.search(r"✓\)━+│ n2", drawing.plain())
+    assert row_with(drawing, "It heals.") == box_of(drawing, "n3").y + 4
+
+
+def test_a_brace_stands_above_the_lanes_and_a_rule_separates_them_from_the_feet():
+    grid = row_of("x")._replace(columns={0: Column(foot=Chip("chosen"))}, brace=Brace(0, 0, "kept"))
+    drawing = drawn(grid)
+    assert row_with(drawing, "kept") < box_of(drawing, "n1").y
+    assert set(drawing.plain().splitlines()[row_with(drawing, "chosen") - 1].strip()) == {"─"}
+
+
+def test_a_request_and_its_answer_do_not_cross():
+    drawing = drawn(row_of("x"), arrows=(message("n1", "n2"), message("n2", "n1")))
+    assert read_arrows(drawing) == {("n1", "n2"), ("n2", "n1")}
+    assert not re.search("━┃|┃━", drawing.plain())
+
+
 def test_a_one_way_cut_has_a_tip_and_a_two_way_cut_has_none():
     one_way = drawn(row_of("x"), cuts=frozenset({("n1", "n2")})).plain()
     assert re.search(r"\(link cut\)╌*✂│ n2", one_way)

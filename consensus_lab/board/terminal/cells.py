@@ -142,6 +142,7 @@ class Cells:
         hidden = [key for key in self.keys[self.end :] if key in self.grid.columns]
         if any(key not in self.grid.asides for key in hidden):
             return False
+        hidden = [key for key in self.grid.columns if key in self.grid.asides and key not in self.places]
         names = tr(", ").join(self.grid.columns[key].head.text for key in hidden)
         text = tr("(no room for {names})", names=names)
         left = room - width_of(text) - 4  # The title may stand two columns further left.

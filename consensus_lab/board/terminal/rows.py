@@ -18,6 +18,8 @@ from consensus_lab.presentation.picture import Grid
 
 LONGEST_TITLE = 30
 """A longer title of a grid stands above the heads of the columns, and not at their left."""
+ANSWER_ROWS = 2
+"""The rows that the answer to a question takes from the picture. No mere margin may push the speech into them."""
 TALLEST_IN_WING = 7
 """The most rows for a node in the wing, which is the column at the left for the nodes that have no lane."""
 
@@ -175,6 +177,8 @@ class RowPlanner:
         self.has_row_above_heads = has_labels or any(width_of(grid.title) > LONGEST_TITLE for grid in frame.grids)
         self.most_feet = max(map(feet_height, frame.grids))
         self.tallest_brace = max(brace_height(grid.brace) for grid in frame.grids)
+        self._without_verdicts = {scene.sides for scene in frame.scenes}
+        self._without_verdicts -= {scene.sides for scene in frame.scenes if scene.verdicts}
         self._rooms = [pair for pair in zip(frame.scenes, heights, strict=True) if isinstance(pair[0].board.body, Grid)]
         self._wing_bottom = min(height, *heights)
         self.shape = self._usual_shape()
@@ -198,6 +202,8 @@ class RowPlanner:
             rows = self._stacked(scene, shape)
             speech = self._speech_above_tear(scene)  # It needs no rows below the picture.
             spares += [self.height - rows.bottom, room + speech - rows.feet.stop]
+            if scene.bubble and (shape.has_margins or rows.brace):
+                spares.append(room + speech - ANSWER_ROWS - rows.bottom)
         return min(spares)
 
     def _speech_above_tear(self, scene: Scene) -> int:
@@ -286,14 +292,15 @@ class RowPlanner:
         lanes: dict[str, int] = {}
         wing_tops: dict[str, int] = {}
         tears: list[Tear] = []
+        verdict_rows = int(shape.has_margins and scene.sides not in self._without_verdicts)
         for place, side in enumerate(sides):
             if place:
                 is_at_top = shape.has_margins and place == 1
                 first = shape.phases + max(shape.offset - 1, 0) if is_at_top else y
                 speech = range(first, first + shape.speech_rows)
-                y = max(y, speech.stop) + int(shape.has_margins)
+                y = max(y, speech.stop) + verdict_rows
                 tears.append(Tear(y, sides[place - 1].number, side.number, speech))
-                y += 1 + int(shape.has_margins)
+                y += 1 + verdict_rows
             for number, lane in enumerate(side.lanes):
                 lanes[lane] = y + number * spacing.pitch + spacing.size // 2
             in_wing = side.wing if len(sides) > 1 else []

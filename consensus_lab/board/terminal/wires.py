@@ -272,7 +272,8 @@ class Router:
         if leaves[0].is_in_wing:
             ideal = leaves[0].port + run
         elif any(seat.is_in_wing for seat in ends):
-            ideal = gutter.start + 2
+            # Close to the wing, a branch would seem to come from the node beside it.
+            ideal = max(gutter.start + 2, min(gutter.start + 6, right - run - 1))
         else:
             ideal = right - run - 1
         # Two trunks side by side would be hard to tell apart.
