@@ -29,7 +29,7 @@ def arrows_in(scene):
 def test_a_fold_draws_its_last_messages_that_are_not_routine(tmp_path):
     deck = deck_for(tmp_path, f"fold s1 leads.\n{ELECTION}run for 0.2 s\n")
     assert arrows_in(deck.scene(1)) == {("s1", "AppendEntries", "arrived")}
-    assert deck.scene(1).bubble.text == "Store an empty entry at index 1, to mark the start of my term."
+    assert deck.scene(1).bubble.text == "Store a no-op (an empty entry) at index 1, to start my term."
 
 
 def test_an_author_chooses_the_messages_of_a_fold(tmp_path):
