@@ -285,7 +285,7 @@ def _columns_and_title(
 
 
 def _reworded(view: View, peers: Peers) -> dict[tuple[Address, str], Words]:
-    reworded: dict[tuple[Address, str], Words] = {}
+    reworded = election.reworded(view)
     for me, peer in peers.items():
         reworded |= words_of(view, me, peer)
     return reworded
