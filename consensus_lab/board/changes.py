@@ -8,7 +8,6 @@ Some events leave no trace on a board, such as a restart or a timeout. `with_eve
 
 from __future__ import annotations
 
-import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -16,7 +15,7 @@ from itertools import pairwise, product
 from typing import Any
 
 from consensus_lab.board.scenes import links_in_words
-from consensus_lab.board.slide import Arrow, Card, Scene, in_order
+from consensus_lab.board.slide import Card, Scene, in_order
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import (
@@ -36,10 +35,6 @@ from consensus_lab.presentation.picture import (
     Watch,
 )
 from consensus_lab.sim import Crash, World, WorldStep
-
-REMARK = re.compile(r"[(（].*?[)）] ?")
-QUOTED = re.compile(r"'[^']*'")
-"""The value in the detail of a tree's item."""
 
 
 def with_changes(old: Board, new: Board) -> Board:
@@ -82,7 +77,6 @@ def with_events(scene: Scene, before: World, noticed: Mapping[Address, str]) -> 
     Without that, a picture could not tell a node that has just crashed from one that has been down for long.
     `noticed` has the words for the events that only the steps of the round reveal, such as a timeout.
     """
-    scene = replace(scene, arrows=_arrows_in_context(scene))
     has_messages = any(not arrow.is_earlier for arrow in scene.arrows)
     cards = []
     for card in scene.cards:
@@ -99,34 +93,6 @@ def with_events(scene: Scene, before: World, noticed: Mapping[Address, str]) -> 
         if (scene.new_cuts | scene.repairs) <= unused:
             scene = replace(scene, new_cuts=frozenset(), repairs=frozenset())
     return replace(scene, cards=tuple(cards), event=_repair_in_words(scene), has_old_cuts=has_old_cuts)
-
-
-def _arrows_in_context(scene: Scene) -> tuple[Arrow, ...]:
-    """Apply the words that a board has for one message that has arrived, under a key like ``("zk -> c1", label)``.
-
-    Empty words mark a request that changes nothing. If it is a mere aside, it is left out together with its answer.
-    """
-    main_arrows = [arrow for arrow in scene.arrows if not arrow.is_routine and not arrow.is_earlier]
-    busy = {end for arrow in main_arrows for end in (arrow.sender, arrow.to)}
-    watches = scene.board.body.watches if isinstance(scene.board.body, Tree) else ()
-    woken = {watch.node for watch in watches if watch.fires}
-    arrows = []
-    needless_links = set()
-    for arrow in scene.arrows:
-        words = scene.board.reworded.get((f"{arrow.sender} -> {arrow.to}", arrow.label.removesuffix(" …")))
-        if words and arrow.fate == "arrived":
-            token, speech = words
-            if speech:
-                # A remark such as "(before the crash)" stays in front of the speech.
-                remark = REMARK.match(arrow.speech)
-                speech = remark[0] + speech if remark and not REMARK.match(speech) else speech
-                arrow = arrow._replace(token=token._replace(label=arrow.token.label), speech=speech)
-            elif busy and arrow.sender not in busy:
-                needless_links.add((arrow.sender, arrow.to))
-                if arrow.sender not in woken:
-                    needless_links.add((arrow.to, arrow.sender))
-        arrows.append(arrow)
-    return tuple(arrow for arrow in arrows if (arrow.sender, arrow.to) not in needless_links)
 
 
 def without_opening_crashes(scene: Scene, steps: Sequence[WorldStep]) -> Scene:
@@ -354,25 +320,9 @@ def _with_old_values(old: Tree, new: Tree) -> Tree:
     items = dict(new.items)
     for path, item in new.items.items():
         before = old.items.get(path)
-        if item.chip.new and before is not None and before.chip.look != "dashed":
-            items[path] = item._replace(detail=_transition(before.detail, item.detail))
+        if item.chip.new and item.content is not None and before is not None and before.chip.look != "dashed":
+            items[path] = item._replace(detail=item.content.in_words(before.content))
     return new._replace(items=items)
-
-
-def _transition(old: str, new: str) -> str:
-    """Join two details of an item, as in ``'3' → '4', version 0 → 1``. A version that is left out is 0."""
-    version = re.compile(tr("version {version}", version=r"(\d+)") + "(?!.*['\"])")  # not inside the value
-    old_version = version.search(old)
-    new_version = version.search(new)
-    old_number = old_version[1] if old_version else "0"
-    if new_version is None or new_version[1] == old_number:
-        return new
-    new = f"{new[: new_version.start(1)]}{old_number} → {new[new_version.start(1) :]}"
-    old_values = QUOTED.findall(old)
-    new_values = QUOTED.findall(new)
-    if len(old_values) == len(new_values) == 1 and old_values != new_values and '"' not in old + new:
-        return new.replace(new_values[0], f"{old_values[0]} → {new_values[0]}")
-    return new
 
 
 def _has_fired(watch: Watch, old: Tree, new: Tree, drawn: Mapping[Path, Item]) -> bool:

@@ -31,6 +31,19 @@ from consensus_lab.board.focus.network import with_calm_network
 from consensus_lab.board.focus.reactions import with_reaction
 from consensus_lab.board.groups import with_events_in_groups
 from consensus_lab.board.rounds import LATE, Sorter
+from consensus_lab.board.scenes.alarm import alarm_of
+from consensus_lab.board.scenes.arrows import (
+    arrows_of,
+    lost_with_connection,
+    not_overtaken,
+    still_in_flight,
+    still_to_arrive,
+    telling_arrivals,
+    with_counts,
+    with_mishaps,
+    without_backlog,
+)
+from consensus_lab.board.scenes.folds import last_answers, last_wave, losses_after, questions_before, requests_beside
 from consensus_lab.board.slide import Arrow, Frame, Scene, Slide
 from consensus_lab.board.style import elected_leaders, style_of
 from consensus_lab.board.topics import ALL_TOPICS, SIDES, Topics, changed_topics
@@ -386,7 +399,7 @@ class Deck:
             self._whole_scenes[at] = self._make_whole_scene(at)
         scene = replace(self._whole_scenes[at], details=details)
         if not details:
-            scene = replace(scene, arrows=scenes.without_backlog(scene.arrows, scene.board.lingering))
+            scene = replace(scene, arrows=without_backlog(scene.arrows, scene.board.lingering))
         scene = scenes.shown_with(self._topics(at, details), scene, self._stale_thought(at, details))
         texts = [self.sentence(at), self.narration(at)]
         question = self._question_after(at)
@@ -572,12 +585,12 @@ class Deck:
         if round_.opener != "fold":
             shown = set(round_.shown)
             hidden = [self.steps[number] for number in round_.numbers if number not in shown]
-            arrows += scenes.telling_arrivals(hidden, board, arrows)
+            arrows += telling_arrivals(hidden, board, arrows)
         elif arrows:
-            arrows += scenes.telling_arrivals(scenes.last_answers(self._steps_of(round_), arrows), board, arrows)
+            arrows += telling_arrivals(last_answers(self._steps_of(round_), arrows), board, arrows)
         if not self.is_burst(at):  # Before and after one, thousands of messages may be in flight.
-            arrows += scenes.still_in_flight(self.world(at - 1), world, arrows, self._style.phase)
-        arrows += scenes.still_to_arrive(world, arrows)
+            arrows += still_in_flight(self.world(at - 1), world, arrows, self._style.phase)
+        arrows += still_to_arrive(world, arrows)
         stale_links = self._links_with_swallowed_messages(at)
         return tuple(arrow for arrow in arrows if not (arrow.is_earlier and (arrow.sender, arrow.to) in stale_links))
 
@@ -598,7 +611,7 @@ class Deck:
         round_ = self.told(at)  # without heartbeats and repeated steps
         steps_with_worlds = [(self._recorded_world(number), self.steps[number]) for number in round_.shown]
         # A message gets no arrow if a newer one of its class has arrived before it on the same link.
-        shown_steps = list(scenes.not_overtaken(steps_with_worlds))
+        shown_steps = list(not_overtaken(steps_with_worlds))
         if round_.opener == "fold":  # the story's author has merged many steps into this round
             kind = self.telling.folds.get(round_.numbers[0], Fold()).drawn
             if kind == NO_MESSAGE:
@@ -609,16 +622,16 @@ class Deck:
         # If a fault has interrupted some messages, we draw those and no others.
         interrupted: list[Arrow] = []
         for before, step in steps_with_worlds:
-            interrupted += scenes.lost_with_connection(before, step)
+            interrupted += lost_with_connection(before, step)
         if interrupted:
             return tuple(interrupted)
         asides = self.telling.asides
         main_steps = [step for step in shown_steps if not isinstance(content_of(step.choice), asides)]
-        arrows = scenes.arrows_of(main_steps or shown_steps, self._steps_of(round_), world)
+        arrows = arrows_of(main_steps or shown_steps, self._steps_of(round_), world)
         main_arrows = [arrow for arrow in arrows if arrow.kind not in asides]
         if main_arrows:
             arrows = (*main_arrows, *(arrow._replace(speech="") for arrow in arrows if arrow.kind in asides))
-        return scenes.with_mishaps(scenes.with_counts(arrows, shown_steps, world), steps_with_worlds)
+        return with_mishaps(with_counts(arrows, shown_steps, world), steps_with_worlds)
 
     def _arrows_of_fold(self, round_: Round, shown: list[WorldStep], kind: str, world: World) -> tuple[Arrow, ...]:
         """The last messages of the class `kind`, with a few others that explain them.
@@ -626,13 +639,13 @@ class Deck:
         If the author names no class, the answers to the outside world are drawn, too.
         """
         steps = self._steps_of(round_)
-        wave = scenes.last_wave(steps if kind else shown, world, kind)
+        wave = last_wave(steps if kind else shown, world, kind)
         if not wave:
             return ()
-        arrows = scenes.arrows_of(wave, [] if kind else steps, world)
-        asides = scenes.requests_beside(wave, shown, world) or scenes.losses_after(wave, shown, world)
+        arrows = arrows_of(wave, [] if kind else steps, world)
+        asides = requests_beside(wave, shown, world) or losses_after(wave, shown, world)
         if not asides and len(arrows) == 1:
-            asides = scenes.questions_before(wave, shown, world)
+            asides = questions_before(wave, shown, world)
         return arrows + asides
 
     def _alarm(self, at: int, world: World, is_brief: bool = False) -> str:
@@ -642,7 +655,7 @@ class Deck:
         story_has_checked_it = 0 < cursor <= len(sound_steps) and sound_steps[cursor - 1].world is world
         if story_has_checked_it or (self.telling.is_checked and self.telling.is_checked()):
             return ""
-        alarm = scenes.alarm_of(world, self.steps[:cursor], self.rounds[at].on_branch, is_brief)
+        alarm = alarm_of(world, self.steps[:cursor], self.rounds[at].on_branch, is_brief)
         if alarm and self.variant and is_brief:
             # The title has the whole text, such as "broken: votes are not stored".
             kind = self.variant.replace("：", ":").partition(":")[0]

@@ -20,6 +20,8 @@ MOST_DRAWN_REPAIRS = 4
 """If more links than this are repaired at once, only words say so."""
 FAILURE = "failure"
 """The tone of faults and alarms while a picture is drawn. The renderers replace it with `Frame.failure`."""
+Sent = Literal["now", "earlier", "before the pause", "before the crash"]
+"""When a message was sent, as far as its speech must say so."""
 
 
 class Arrow(NamedTuple):
@@ -44,6 +46,7 @@ class Arrow(NamedTuple):
     is_always_drawn: bool = False  # it belongs to the round of the message that has caused it, as a reply does
     is_surplus: bool = False  # it is an answer that no tally counts, because the others were already enough
     is_faint: bool = False  # it is no part of the round's main event, so it may be left out if there is no room
+    sent: Sent = "now"
 
     @property
     def technical_name(self) -> str:

@@ -20,6 +20,7 @@ from collections.abc import Mapping
 from typing import Any, Literal, NamedTuple
 
 from consensus_lab.kernel import Address, Process, View
+from consensus_lab.language.sentences import tr
 
 Tone = Literal["ink", "grey", "red", "blue", "green", "amber", "teal", "violet", "pink", "olive", "brown"]
 Look = Literal["plain", "dashed", "hollow", "solid", "gone"]
@@ -142,12 +143,36 @@ class Grid(NamedTuple):
     lacks_earlier: bool = False  # whether columns may be missing at the left, so that the hidden ones cannot be counted
 
 
+class Content(NamedTuple):
+    """What an item of a tree holds, in parts, so that a picture can show what a write has replaced."""
+
+    value: str = ""
+    version: int | None = None  # None if it is not worth showing, which counts as 0
+    is_literal: bool = False  # `value` quotes the data, and does not merely describe it
+    label: str = ""  # a word before the value that says what it is, such as "load"
+    remarks: tuple[str, ...] = ()
+
+    def in_words(self, before: "Content | None" = None) -> str:
+        """The detail of the item. If it had another version `before`, that reads ``'3' → '4', version 0 → 1``."""
+        value = self.value
+        version = "" if self.version is None else str(self.version)
+        if version and before is not None and self.version != (before.version or 0):
+            version = f"{before.version or 0} → {version}"
+            if self.is_literal and before.is_literal and value != before.value:
+                value = f"{before.value} → {value}"
+        if self.label:
+            value = f"{self.label} {value}"
+        parts = (value, version and tr("version {version}", version=version), *self.remarks)
+        return tr(", ").join(part for part in parts if part)
+
+
 class Item(NamedTuple):
     """A node of a tree: its name, a few words beside it such as its data and version, and the node that owns it."""
 
     chip: Chip
     detail: str = ""
     owner: Address | None = None
+    content: Content | None = None  # the parts of `detail`, if the item can be written
 
 
 class Watch(NamedTuple):
@@ -270,6 +295,23 @@ class Thought(NamedTuple):
     topic: str = ""
 
 
+class Arrival(NamedTuple):
+    """A message that has arrived, identified by its link and the label of its arrow."""
+
+    sender: Address
+    to: Address
+    label: str
+
+
+class Meaning(NamedTuple):
+    """What one message means in its conversation. For example, a reply does not itself say what it answers."""
+
+    token: Chip = Chip()
+    speech: str = ""
+    is_dated: bool = False  # the speech already says when it was spoken
+    is_dispensable: bool = False  # a request that keeps its own words, and is left out of a round about other nodes
+
+
 class Board(NamedTuple):
     """What a teacher would draw of one state.
 
@@ -296,6 +338,7 @@ class Board(NamedTuple):
     lingering: frozenset[str] = frozenset()
     # Another token and speech for a message, by its sender and name, if the board knows more than the message says.
     reworded: Mapping[tuple[Address, str], tuple[Chip, str]] = {}
+    arrivals: Mapping[Arrival, Meaning] = {}  # like `reworded`, but for single messages, once they have arrived
 
 
 def tone_of(value: Any, otherwise: Tone = "ink") -> Tone:

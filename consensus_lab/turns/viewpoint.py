@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from consensus_lab.board import scenes
+from consensus_lab.board.scenes.arrows import arrows_of
 from consensus_lab.board.slide import Arrow, Card, Frame, Scene, Slide
 from consensus_lab.board.style import style_of
 from consensus_lab.board.topics import Topics
@@ -96,7 +97,7 @@ def _incoming(moment: Moment) -> tuple[Arrow, ...]:
     if isinstance(step.choice, Fire | Recover):
         return ()
     sender = step.choice.sender if isinstance(step.choice, Deliver) else CLIENT
-    arrows = [arrow for arrow in scenes.arrows_of([step], [], moment.world) if arrow.sender == sender]
+    arrows = [arrow for arrow in arrows_of([step], [], moment.world) if arrow.sender == sender]
     # Whether the protocol would reject the message is what the learner must find out.
     return tuple(arrow._replace(fate="arrived") for arrow in arrows)
 

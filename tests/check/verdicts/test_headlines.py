@@ -8,7 +8,7 @@ import pytest
 
 import consensus_lab
 from consensus_lab.board.deck import Deck
-from consensus_lab.board.scenes import alarm_of
+from consensus_lab.board.scenes.alarm import alarm_of
 from consensus_lab.check.fuzz.report import investigate
 from consensus_lab.grading.findings import plain_reason
 from consensus_lab.kernel import invariant

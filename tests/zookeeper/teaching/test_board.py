@@ -5,7 +5,7 @@ from functools import cache
 import pytest
 
 from consensus_lab.board.deck import Deck, deck_of
-from consensus_lab.board.scenes import last_answers
+from consensus_lab.board.scenes.folds import last_answers
 from consensus_lab.board.terminal import draw
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario

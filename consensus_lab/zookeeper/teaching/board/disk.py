@@ -60,7 +60,7 @@ def files_board(view: View) -> Board:
     badges[SERVER] = Chip()
     note = _note(view, journal, snapshot_zxid)
     # A client's attempts to connect have nothing to do with the disk.
-    return Board(badges, diagram, note, on_arrows={"Connect": ""}, thought=thought, reworded=words_in_context(world))
+    return Board(badges, diagram, note, on_arrows={"Connect": ""}, thought=thought, arrivals=words_in_context(world))
 
 
 def _reads_at_restart(files: dict[str, Station]) -> list[Pipe]:

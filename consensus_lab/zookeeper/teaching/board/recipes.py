@@ -39,9 +39,12 @@ def meaning_of(world: ZooKeeperWorld, node: Znode) -> str:
             return tr("no value yet")
         if parent == "/config":
             return tr("not published")
-    if parent == "/loads" and node.data.isdigit():
-        return tr("load {data}", data=quoted(node.data))
     return ""
+
+
+def label_of(node: Znode) -> str:
+    """The word that stands before a node's data. Empty if the recipe has none."""
+    return tr("load") if parent_of(node.path) == "/loads" and node.data.isdigit() else ""
 
 
 def is_unused(world: ZooKeeperWorld, node: Znode) -> bool:

@@ -64,7 +64,7 @@ def sessions_board(view: View) -> Board:
     thoughts = [*map(_thought_about_expiry, world.clients), *map(thought_about_silence, world.clients)]
     thought = next(filter(None, thoughts), None)
     note = _note(world, deadlines)
-    return Board(badges, grid, note, standings=standings, thought=thought, reworded=words_in_context(world))
+    return Board(badges, grid, note, standings=standings, thought=thought, arrivals=words_in_context(world))
 
 
 def _badge(client: Client) -> Chip:

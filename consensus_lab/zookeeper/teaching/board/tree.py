@@ -9,7 +9,18 @@ from math import ceil
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Board, Chip, Item, Path, Standing, Thought, Tree, Watch, not_on_disk
+from consensus_lab.presentation.picture import (
+    Board,
+    Chip,
+    Content,
+    Item,
+    Path,
+    Standing,
+    Thought,
+    Tree,
+    Watch,
+    not_on_disk,
+)
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS
 from consensus_lab.zookeeper.teaching.board import recipes
@@ -18,6 +29,7 @@ from consensus_lab.zookeeper.teaching.board.stakes import STALE, WAKE_UPS, outda
 from consensus_lab.zookeeper.teaching.observed import locks
 from consensus_lab.zookeeper.teaching.observed.answers import AnsweredCall, answered_calls, current_copy
 from consensus_lab.zookeeper.teaching.observed.reading import (
+    LONGEST_QUOTED_DATA,
     Client,
     ZooKeeperWorld,
     connection_chip,
@@ -83,7 +95,8 @@ def tree_board(view: View) -> Board:
         standings=standings,
         details=frozenset({"session", STALE, UNUSED, WAKE_UPS}),
         thought=_thought(world),
-        reworded=reworded | words_in_context(world),
+        reworded=reworded,
+        arrivals=words_in_context(world),
     )
 
 
@@ -162,36 +175,38 @@ def _item(world: ZooKeeperWorld, node: Znode) -> Item:
     elif is_receipt(node.path):
         chip = chip._replace(topic=RECEIPTS)
 
-    details = _content_in_words(world, node)
+    remarks = []
     if not node.is_open:  # its access control list does not allow everything to everybody
-        details.append(tr("restricted"))
+        remarks.append(tr("restricted"))
 
     # We draw no owner if that client only stands in for others in a grader's run, or if it has restarted since it
-    # created the node. A detail says whose node it is instead.
+    # created the node. A remark says whose node it is instead.
     drawn_owner = None
     if owner and owner == world.graders_client():
-        details.append(tr("another client's"))
+        remarks.append(tr("another client's"))
     elif _belongs_to_old_session(world, node):
-        details.append(tr("from before the crash") if names_owner else tr("{node}'s old session", node=owner))
+        remarks.append(tr("from before the crash") if names_owner else tr("{node}'s old session", node=owner))
     elif owner and not names_owner:
         drawn_owner = owner
-    return Item(chip, tr(", ").join(details), drawn_owner)
+    content = _content(world, node)._replace(remarks=tuple(remarks))
+    return Item(chip, content.in_words(), drawn_owner, content)
 
 
-def _content_in_words(world: ZooKeeperWorld, node: Znode) -> list[str]:
+def _content(world: ZooKeeperWorld, node: Znode) -> Content:
     """A node's data and version, as far as they matter to its recipe."""
     if QUEUE_ENTRY.search(node.path):
-        return []
+        return Content()
     text = node.data.decode(errors="replace")
     if text.startswith("version-") and any(other.path == f"{node.path}/{text}" for other in world.server.nodes):
-        return [tr("points to {name}", name=text)]
-    words = [quoted(node.data)] if node.data else []
-    if meaning := recipes.meaning_of(world, node):
-        words = [meaning]
+        return Content(tr("points to {name}", name=text))
     # Version 0 is worth showing only if a client has just tried to write the node.
-    if node.version or _has_recent_set_data(world, node.path):
-        words.append(tr("version {version}", version=node.version))
-    return words
+    version = node.version if node.version or _has_recent_set_data(world, node.path) else None
+    if meaning := recipes.meaning_of(world, node):
+        return Content(meaning, version)
+    if not node.data:
+        return Content(version=version)
+    is_literal = len(node.data) <= LONGEST_QUOTED_DATA
+    return Content(quoted(node.data), version, is_literal, recipes.label_of(node))
 
 
 def _is_node_of_holder(client: Client, node: Znode) -> bool:

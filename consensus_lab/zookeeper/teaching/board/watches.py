@@ -41,7 +41,7 @@ def watches_board(view: View) -> Board:
         watch_lists(view, FULL_LISTS),
         standings={client.name: Standing(facts=_facts(client))},
         details=frozenset({FULL_LISTS}),
-        reworded=words_in_context(world),
+        arrivals=words_in_context(world),
     )
 
 

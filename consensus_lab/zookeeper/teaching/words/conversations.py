@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from consensus_lab.kernel.display import message_text
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Chip
+from consensus_lab.presentation.picture import Arrival, Chip, Meaning
 from consensus_lab.zookeeper.client.states import EventType
 from consensus_lab.zookeeper.recipes.configuration import Configuration
 from consensus_lab.zookeeper.recipes.coordination import console_and_workers
@@ -17,30 +17,27 @@ from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from consensus_lab.zookeeper.teaching.words import messages as words
 
-Words = tuple[Chip, str]
-"""The token and the speech of a message."""
-DISPENSABLE: Words = (Chip(), "")
-"""A request with these words is left out of a round that is about another client."""
+DISPENSABLE = Meaning(is_dispensable=True)
 LATEST = 4
 """A round draws no message of a client that is older than this many calls."""
 
 
-def words_in_context(world: ZooKeeperWorld) -> dict[tuple[str, str], Words]:
-    """The entries for `Board.reworded`, by link and label. Of two messages with one label, the later one counts."""
-    found: dict[tuple[str, str], Words | None] = {}
+def words_in_context(world: ZooKeeperWorld) -> dict[Arrival, Meaning]:
+    """The entries for `Board.arrivals`. Of two messages with one label, the later one counts."""
+    found: dict[Arrival, Meaning | None] = {}
     for client in world.clients:
         for label, better in _answers(client):
-            found[f"{SERVER} -> {client.name}", label] = better
+            found[Arrival(SERVER, client.name, label)] = better
         requests = [sent for entry in client.history_without_pings() for sent in entry.outcome.sent]
         for request in requests[-LATEST:]:
-            found[f"{client.name} -> {SERVER}", message_text(request)] = _request_words(client, request)
+            found[Arrival(client.name, SERVER, message_text(request))] = _request_words(client, request)
     return {key: better for key, better in found.items() if better}
 
 
-def _request_words(client: Client, request: object) -> Words | None:
+def _request_words(client: Client, request: object) -> Meaning | None:
     match request:
         case m.GetData(path=path) if client.world.recipe is console_and_workers and path.startswith("/progress/"):
-            return Chip(tr("my progress?")), tr("Which command did I run last? Read {path}.", path=path)
+            return Meaning(Chip(tr("my progress?")), tr("Which command did I run last? Read {path}.", path=path))
         case m.Read(watch=False):
             return DISPENSABLE
         case m.Delete(path=path) if words.is_receipt(path):
@@ -48,46 +45,47 @@ def _request_words(client: Client, request: object) -> Words | None:
         case m.Delete(path=path) if words.ticket_name(path) and client.has_recipe:
             is_own = path.rpartition("/")[2].startswith((f"{client.name}_", f"{client.name}-"))
             if is_own and locks.has_released_lock(client) and path == client.deleted_paths(most=None)[-1]:
-                return Chip(tr("delete"), look="hollow"), tr("I release the lock: delete my ticket.")
+                return Meaning(Chip(tr("delete"), look="hollow"), tr("I release the lock: delete my ticket."))
     return None
 
 
-def _answers(client: Client) -> Iterator[tuple[str, Words | None]]:
+def _answers(client: Client) -> Iterator[tuple[str, Meaning | None]]:
     """Yield the labels of the latest messages to a client, each with its better words, if there are any."""
     for call in answered_calls(client)[-LATEST:]:
         yield message_text(call.answer), _answer_words(client, call)
     for entry in client.history_without_pings():
         match entry.received:
             case m.Connected(session=session) if session:
-                resumed = Chip(tr("resumed"), "green"), tr("You are connected again, and your session has survived.")
+                speech = tr("You are connected again, and your session has survived.")
+                resumed = Meaning(Chip(tr("resumed"), "green"), speech)
                 yield message_text(entry.received), resumed if session == entry.before.session else None
             case m.Event(type=EventType.CHILD) as event:
                 is_leaving = any(call.startswith(f"delete {event.path}/") for call in entry.before.pending)
-                leftover = Chip(tr("own watch"), "grey"), words.event_speech(event)
+                leftover = Meaning(Chip(tr("own watch"), "grey"), words.event_speech(event))
                 yield event.on_arrow(), leftover if is_leaving else None
 
 
-def _answer_words(client: Client, call: AnsweredCall) -> Words | None:
+def _answer_words(client: Client, call: AnsweredCall) -> Meaning | None:
     world = client.world
     match call:
         case (m.GetChildren(), m.Reply(names)) if world.server.has_ended(client.session):
             if first := words.first_in_line(names):
                 speech = tr("(before the session ended) {node} is first in line.", node=first)
-                return Chip(tr("old reply"), "amber"), speech
+                return Meaning(Chip(tr("old reply"), "amber"), speech, is_dated=True)
         case (m.Read(path=path), m.Refused(error="NONODE")):
             token = tr("none yet") if world.recipe is console_and_workers else tr("not there")
-            return Chip(token), tr("{path} does not exist.", path=words.spoken_path(path))
+            return Meaning(Chip(token), tr("{path} does not exist.", path=words.spoken_path(path)))
         case (m.Create(), m.Reply(path)) if world.recipe is Configuration:
-            return Chip(tr("created"), "green"), tr("Done: {path}", path=path)
+            return Meaning(Chip(tr("created"), "green"), tr("Done: {path}", path=path))
         case (m.SetData(path=path), m.Reply()):
-            return Chip(tr("ok"), "green"), tr("Your write to {path} is done.", path=path)
+            return Meaning(Chip(tr("ok"), "green"), tr("Your write to {path} is done.", path=path))
         case (m.GetData(path=path), m.Reply((b"", _))):
-            return Chip(tr("no value"), "green"), tr("{path} holds no value.", path=path)
+            return Meaning(Chip(tr("no value"), "green"), tr("{path} holds no value.", path=path))
         case (m.GetData(path=path), m.Reply((bytes() as data, _)) as reply):
             speech = tr("{path} holds {data}.", path=words.spoken_path(path), data=quoted(data))
             if words.QUEUE_ENTRY.search(path):
-                return Chip(tr("its content"), "green"), speech
+                return Meaning(Chip(tr("its content"), "green"), speech)
             if world.recipe is Configuration and data.startswith(b"version-"):
-                return Chip(tr("the pointer"), "green"), speech
-            return words.reply_token(reply), speech
+                return Meaning(Chip(tr("the pointer"), "green"), speech)
+            return Meaning(words.reply_token(reply), speech)
     return None
