@@ -63,7 +63,7 @@ def test_a_bubble_does_not_stand_beside_another_node_than_its_speaker():
 
 
 def test_a_chosen_slot_names_its_command_if_the_votes_differ():
-    foot = deck("multi-paxos/own-log-not-trusted").scene(5).board.body.columns[1].foot
+    foot = deck("multi-paxos/own-log-not-trusted").scene(6).board.body.columns[1].foot
     assert (foot.label, foot.text) == ("x=blue", "chosen")
 
 

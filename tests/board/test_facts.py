@@ -147,7 +147,7 @@ def test_no_box_depends_on_a_write_that_a_crash_can_lose(name):
                 # A box that says the same when the write is lost shows an earlier write.
                 at_stake = [now[key] for key in differing if claim_of(now[key]) != claim_of(lost.get(key))]
                 assert not [chip for chip in at_stake if chip.look in ("hollow", "solid") and chip.tone != "amber"]
-                pencils += sum(PENCIL in chip.text for chip in at_stake)
+                pencils += sum(PENCIL in chip.label + chip.text for chip in at_stake)
     assert pencils
 
 
