@@ -59,6 +59,19 @@ class Picture(NamedTuple):
     height: int
 
 
+class _Draft(NamedTuple):
+    """A picture whose key still waits for the common height."""
+
+    canvas: Canvas
+    key: Piece
+    height: int
+    hides_flight: bool  # a faint message in flight was left out
+
+
+Pictures = dict[tuple[int, bool], Picture]
+"""By the id of a scene, and by whether a question follows. A question may be about any message in flight."""
+
+
 def svg(slide: Slide, size: Size = WIDE, *, standalone: bool = False) -> str:
     """The picture of a slide. A `standalone` one has its style in it, as a file needs."""
     parts, height = picture(slide, size)
@@ -83,41 +96,50 @@ def picture(slide: Slide, size: Size = WIDE) -> Picture:
     key = ("svg", size, language())
     if key not in frame.layouts:
         frame.layouts[key] = _pictures(frame, size)
-    pictures: dict[int, Picture] = frame.layouts[key]
-    if id(slide.scene) not in pictures:
+    pictures: Pictures = frame.layouts[key]
+    wanted = (id(slide.scene), slide.question is not None)
+    if wanted not in pictures:
         pictures = _pictures(Frame((*frame.scenes, slide.scene), story=frame.story), size)
-    return pictures[id(slide.scene)]
+    return pictures[wanted]
 
 
-def _pictures(frame: Frame, size: Size) -> dict[int, Picture]:
-    """Draw all scenes of a frame. The keys are the ids of the scenes."""
+def _pictures(frame: Frame, size: Size) -> Pictures:
+    """Draw all scenes of a frame."""
     scenes, frames = _staged(frame)
     strips = _strips(scenes, size)
     plans = _plans_of_branch(frames, size, strips, frame.story) if frame.story else _plans(frames, size, strips, {})
 
-    canvases = [Canvas(plans[type(scene.board.body)].size) for scene in scenes]
-    keys = []
-    height = 0
-    for scene, canvas, strip in zip(scenes, canvases, strips, strict=True):
+    drafts = {}
+    for original, scene, strip in zip(frame.scenes, scenes, strips, strict=True):
         plan = plans[type(scene.board.body)]
-        bottom, fates = _draw(canvas, scene, plan)
-        if strip.height and strip.height + LINE_GAP > plan.top:  # the story of this branch has kept no room for it
-            canvas.put("phases", strip, size.margin, bottom + LINE_GAP)
-            bottom += strip.height + 2 * LINE_GAP
-        else:
-            canvas.put("phases", strip, size.margin, LINE_GAP)
-        key = key_of(scene, size, fates, has_marks=not size.is_narrow and any(map(MARKED.search, canvas.parts())))
-        if size.is_narrow and bottom + key.height > TALLEST_ON_PHONE and not scene.details:
-            key = notice_of(scene.variant, size)
-        keys.append(key)
-        height = max(height, ceil(bottom + (key.height + LINE_GAP if key.height else 0)))
+        drafts[id(original), False] = _draft(scene, plan, strip, size, keeps_flight=False)
+        if drafts[id(original), False].hides_flight:
+            drafts[id(original), True] = _draft(scene, plan, strip, size, keeps_flight=True)
+    height = max((draft.height for draft in drafts.values()), default=0)
 
-    pictures = {}
-    for scene, canvas, key in zip(frame.scenes, canvases, keys, strict=True):
+    pictures: Pictures = {}
+    for (scene_id, has_question), (canvas, key, _, _) in drafts.items():
         canvas.put("key", key, size.margin, height - key.height - 2)
         parts = [_with_tone_of_failure(part, frame.failure) if FAILURE in part else part for part in canvas.parts()]
-        pictures[id(scene)] = Picture(parts, height)
+        pictures[scene_id, has_question] = Picture(parts, height)
+        pictures.setdefault((scene_id, True), pictures[scene_id, False])
     return pictures
+
+
+def _draft(scene: Scene, plan: Plan, strip: Piece, size: Size, *, keeps_flight: bool) -> _Draft:
+    canvas = Canvas(plan.size)
+    bottom, traffic = _draw(canvas, scene, plan, keeps_flight=keeps_flight)
+    if strip.height and strip.height + LINE_GAP > plan.top:  # the story of this branch has kept no room for it
+        canvas.put("phases", strip, size.margin, bottom + LINE_GAP)
+        bottom += strip.height + 2 * LINE_GAP
+    else:
+        canvas.put("phases", strip, size.margin, LINE_GAP)
+    has_marks = not size.is_narrow and any(map(MARKED.search, canvas.parts()))
+    key = key_of(scene, size, {arrow.fate for arrow in traffic.arrows}, has_marks=has_marks)
+    if size.is_narrow and bottom + key.height > TALLEST_ON_PHONE and not scene.details:
+        key = notice_of(scene.variant, size)
+    hides_flight = any(arrow.fate == "flying" and arrow not in traffic.arrows for arrow in scene.arrows)
+    return _Draft(canvas, key, ceil(bottom + (key.height + LINE_GAP if key.height else 0)), hides_flight)
 
 
 @lru_cache(maxsize=1 << 8)
@@ -173,18 +195,18 @@ def _plans_of_branch(frames: dict[type, Frame], size: Size, strips: list[Piece],
     return plans
 
 
-def _draw(canvas: Canvas, scene: Scene, plan: Plan) -> tuple[float, set[str]]:
-    """Draw all of a scene but its phases and its key. Return where it ends, and the fates of the messages in sight."""
+def _draw(canvas: Canvas, scene: Scene, plan: Plan, *, keeps_flight: bool) -> tuple[float, Traffic]:
+    """Draw all of a scene but its phases and its key. Return the height at which it ends, and its traffic."""
     size = canvas.size
     stage = plan.draw(canvas, scene)
     draw_bubble(canvas, scene, stage.speech)
     has_headline = draw_headline(canvas, scene, stage.speech)
     traffic = Traffic(canvas, stage, scene)
-    traffic.draw()
+    traffic.draw(keeps_flight=keeps_flight)
     y = stage.channel.bottom
     notes = notes_of(scene, size, has_bar=traffic.has_bar, has_headline=has_headline)
     for name, piece in (("notes", notes), ("alarm", alarm_of(scene, size))):
         if piece.height:
             canvas.put(name, piece, (size.width - piece.width) / 2, y + 2, classes=name)
             y += piece.height + 2 + LINE_GAP
-    return y, {arrow.fate for arrow in traffic.arrows}
+    return y, traffic

@@ -132,7 +132,8 @@ class Traffic:
         self._points = LinePoints()
         self._taken: list[Box] = []
 
-    def draw(self) -> None:
+    def draw(self, *, keeps_flight: bool) -> None:
+        """With `keeps_flight`, a message in flight stays even if it is in the way."""
         self._draw_repairs()
         if not self.arrows and not self._cuts:
             return
@@ -143,6 +144,8 @@ class Traffic:
             cut_ways, lines = self._lay_lines()
             tokens = self._place_tokens(lines)
             unwanted = _in_the_way(lines, tokens, self._points)
+            if keeps_flight:
+                unwanted = {index for index in unwanted if lines[index].arrow.fate != "flying"}
             if not unwanted:
                 break
             self.arrows = [arrow for index, arrow in enumerate(self.arrows) if index not in unwanted]

@@ -83,10 +83,11 @@ def _key_in(
     samples = [(_box_sample(chip), chip.text) for chip in legend]
     samples += [(sample_of(name), short_meanings[name]) for name in names]
     if has_marks:
-        samples.insert(0, (Piece(rectangle(Box(0, 0, 18, 14), "mark", 4), 18, 14), f"= {tr('just changed')}"))
+        samples.insert(0, (Piece(rectangle(Box(0, 0, 14, 14), "mark", 4), 14, 14), tr("just changed")))
     room = size.inner - SAMPLE_WIDTH - 6
     entries = [row([sample, text(words, size.least, "grey", room)], gap=6) for sample, words in samples]
-    return column([flow(entries, size.inner, gap=10 if size.is_narrow else 16), notice_of(variant, size)], gap=3)
+    is_tight = size.is_narrow or row(entries, gap=16).width > size.inner
+    return column([flow(entries, size.inner, gap=10 if is_tight else 16), notice_of(variant, size)], gap=3)
 
 
 def notice_of(variant: str, size: Size) -> Piece:

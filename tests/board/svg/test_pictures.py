@@ -3,6 +3,7 @@
 import re
 from dataclasses import replace
 from itertools import pairwise, permutations
+from unittest.mock import Mock
 
 import pytest
 
@@ -27,6 +28,7 @@ from consensus_lab.presentation.picture import (
     Tree,
     Watch,
 )
+from consensus_lab.scenarios.narration import Poll
 from tests.board.svg.reading import SVG, Reading, classes_of, faults_of, jumps_in
 
 each_size = pytest.mark.parametrize("size", [WIDE, NARROW], ids=["wide", "narrow"])
@@ -352,11 +354,14 @@ def test_a_pause_is_the_headline_only_when_it_begins():
     assert ["n2: paused" in words(slide, WIDE) for slide in rounds] == [False, True, False]
 
 
-def test_a_faint_arrow_that_would_cross_a_bright_one_is_left_out_of_the_picture_and_its_key():
+def test_a_faint_arrow_that_would_cross_a_bright_one_is_left_out_unless_a_question_follows():
     arrows = (Arrow("n1", "n3", "Put", "Put", "arrived"), Arrow("n2", "n4", "Ping", "Ping", "flying", is_faint=True))
     reading = read(scene(log(FIVE, 2), FIVE, arrows=arrows))
     assert [part.get("data-to") for part in reading.with_class("arrow")] == ["n3"]
     assert "in flight" not in reading.words
+    (slide,) = slides(scene(log(FIVE, 2), FIVE, arrows=arrows))
+    asking = slide._replace(question=Mock(spec=Poll))
+    assert len(Reading(svg(asking)).with_class("arrow")) == 2
 
 
 def test_requests_and_replies_of_several_clients_keep_their_tokens_and_do_not_cross():
