@@ -80,7 +80,9 @@ def with_events(scene: Scene, before: World, noticed: Mapping[Address, str]) -> 
     has_messages = any(not arrow.is_earlier for arrow in scene.arrows)
     cards = []
     for card in scene.cards:
-        event = _change_of_status(card, before) or noticed.get(card.name, "")
+        event = _change_of_status(card, before)
+        if not event and card.status != "paused":  # A paused node notices nothing.
+            event = noticed.get(card.name, "")
         if not event and not has_messages and _has_written(card, before):
             event = tr("saved to disk")
         cards.append(card._replace(event=event))
@@ -167,9 +169,11 @@ def _change_of_status(card: Card, before: World) -> str:
         return ""
     if card.status == "down":
         return tr("just went down") if machine.up else ""
+    if card.status == "paused":
+        return "" if machine.paused else tr("just paused")
     if not machine.up:
         return tr("just restarted")
-    return tr("just woke up") if machine.paused and card.status == "up" else ""
+    return tr("just woke up") if machine.paused else ""
 
 
 def _standing_with_changes(old: Standing, new: Standing, old_badge: Chip) -> Standing:

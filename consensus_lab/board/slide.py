@@ -72,6 +72,11 @@ class Card(NamedTuple):
     is_bystander: bool = False  # it takes no part in this round and no sentence names it, so it may fade
     event: str = ""  # what has happened to it in this round without any message, such as "just restarted"
 
+    @property
+    def has_just_stopped(self) -> bool:
+        """Whether it has crashed or paused in this round. Its badge shows that, so the event needs no line."""
+        return bool(self.event) and self.status != "up"
+
 
 class Bubble(NamedTuple):
     """The one speech bubble of a round."""

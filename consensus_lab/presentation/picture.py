@@ -149,7 +149,7 @@ class Content(NamedTuple):
     value: str = ""
     version: int | None = None  # None if it is not worth showing, which counts as 0
     is_literal: bool = False  # `value` quotes the data, and does not merely describe it
-    label: str = ""  # a word before the value that says what it is, such as "load"
+    template: str = "{}"  # the words around the value, such as "load {}"
     remarks: tuple[str, ...] = ()
 
     def in_words(self, before: "Content | None" = None) -> str:
@@ -160,9 +160,7 @@ class Content(NamedTuple):
             version = f"{before.version or 0} → {version}"
             if self.is_literal and before.is_literal and value != before.value:
                 value = f"{before.value} → {value}"
-        if self.label:
-            value = f"{self.label} {value}"
-        parts = (value, version and tr("version {version}", version=version), *self.remarks)
+        parts = (self.template.format(value), version and tr("version {version}", version=version), *self.remarks)
         return tr(", ").join(part for part in parts if part)
 
 

@@ -30,7 +30,7 @@ def test_a_fold_draws_a_message_that_has_outlived_its_sender():
 def test_a_token_counts_the_requests_for_which_it_stands():
     arrows = deck("zookeeper/four-kinds-of-znode").scene(1).arrows
     assert [(arrow.token.label, arrow.token.text) for arrow in arrows if arrow.sender == "c1"] == [
-        ("4 times", "create")
+        ("4 times:", "create")
     ]
 
 

@@ -33,7 +33,7 @@ def without_false_arrivals(scene: Scene) -> Scene:
     arrived = [arrow for arrow in scene.arrows if arrow.fate == "arrived"]
     receivers = {arrow.to for arrow in arrived}
     hidden = [arrow for arrow in scene.arrows if arrow.is_earlier and arrow.to in receivers]
-    arrows = [arrow for arrow in scene.arrows if arrow not in hidden or _is_rest_of_wave(arrow, arrived)]
+    arrows = [arrow for arrow in scene.arrows if arrow not in hidden or _is_rest_of_wave(arrow, arrived, scene)]
     return replace(scene, arrows=tuple(arrows))
 
 
@@ -52,13 +52,17 @@ def without_leftovers(scene: Scene, narration: str) -> Scene:
     is_beside_the_point = bool(affected) and any(affected.isdisjoint((arrow.sender, arrow.to)) for arrow in older)
     if len(names) == 1 and (is_narrated or not (bright or is_beside_the_point)):
         return scene
-    arrows = [arrow for arrow in scene.arrows if not arrow.is_earlier or _is_rest_of_wave(arrow, bright)]
+    arrows = [arrow for arrow in scene.arrows if not arrow.is_earlier or _is_rest_of_wave(arrow, bright, scene)]
     return replace(scene, arrows=tuple(arrows))
 
 
-def _is_rest_of_wave(older: Arrow, wave: Sequence[Arrow]) -> bool:
+def _is_rest_of_wave(older: Arrow, wave: Sequence[Arrow], scene: Scene) -> bool:
+    """Whether it is the same message as one of the wave, or an answer like those that its receiver is counting."""
     alike = [arrow for arrow in wave if arrow.kind is older.kind and arrow.token.text == older.token.text]
-    return any(arrow.to == older.to or (arrow.sender, arrow.label) == (older.sender, older.label) for arrow in alike)
+    is_counting = scene.board.standings.get(older.to, Standing()).tally is not None
+    if is_counting and any(arrow.to == older.to for arrow in alike):
+        return True
+    return any(arrow.label == older.label and (arrow.to == older.to or arrow.sender == older.sender) for arrow in alike)
 
 
 def _with_tallies_of_receivers(cards: Sequence[Card], bright: Sequence[Arrow]) -> tuple[Card, ...]:

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from consensus_lab.board.slide import Scene
+from consensus_lab.board.slide import Card, Scene
+from consensus_lab.language.sentences import tr
 
 
 def with_calm_network(scene: Scene) -> Scene:
@@ -14,10 +15,16 @@ def with_calm_network(scene: Scene) -> Scene:
     bright = [arrow for arrow in scene.arrows if not arrow.is_faint]
     # A cut explains why a node sends nothing to another, or why it has waited in vain.
     senders = {arrow.sender for arrow in bright}
-    listeners = {card.name for card in scene.cards if card.status == "up" and (card.event or card.standing.tally)}
+    listeners = {card.name for card in scene.cards if _may_have_waited(card)}
     relevant = {(sender, to) for sender, to in scene.cuts if sender in senders or to in listeners}
     relevant |= {(arrow.sender, arrow.to) for arrow in scene.arrows}
     relevant |= {(to, sender) for sender, to in relevant}  # or a link would seem to be cut in one direction only
     scene = replace(scene, idle_cuts=scene.cuts - scene.new_cuts - relevant)
     is_repair_used = any((arrow.sender, arrow.to) in scene.repairs for arrow in bright)
     return replace(scene, event="") if scene.cuts and not is_repair_used else scene
+
+
+def _may_have_waited(card: Card) -> bool:
+    """Whether a missing message could explain a node's event or its count. It never explains why a node is back."""
+    is_back = card.event in (tr("just restarted"), tr("just woke up"))
+    return card.status == "up" and not is_back and bool(card.event or card.standing.tally)

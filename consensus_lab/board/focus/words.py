@@ -8,6 +8,7 @@ from dataclasses import replace
 
 from consensus_lab.board.slide import Card, Scene
 from consensus_lab.board.text import width_of
+from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Chip, Tally
 
 MOST_LINES = 2
@@ -19,7 +20,7 @@ SEPARATOR = " · "
 def lines_of(card: Card) -> list[list[Chip] | Tally]:
     """The lines beside a node: first its badge and its facts, then its event, and then its tally.
 
-    The event of a node that is down gets no line, because it takes the place of the badge.
+    The event of a node that is down or paused gets no line, because its badge shows it.
     """
     rows: list[list[Chip]] = []
     for chip in (card.badge, *card.standing.facts):
@@ -30,7 +31,7 @@ def lines_of(card: Card) -> list[list[Chip] | Tally]:
         else:
             rows.append([chip])
     lines: list[list[Chip] | Tally] = [*rows]
-    if card.event and card.status != "down":
+    if card.event and not card.has_just_stopped:
         lines.append([Chip(card.event, "amber", new=True)])
     if card.standing.tally:
         lines.append(card.standing.tally)
@@ -65,9 +66,10 @@ def _by_urgency(card: Card, caption: str) -> list[Chip | Tally | str]:
     """The event, the tally and the facts of a node. A red fact is what is at stake, and news comes before the rest."""
     facts = card.standing.facts
     tallies = [card.standing.tally] if card.standing.tally else []
+    has_only_saved = card.event == tr("saved to disk")  # which matters less than the count that it has raised
     return [
         *(fact for fact in facts if fact.tone == "red" and fact.look == "dashed"),
-        *(tally for tally in tallies if tally.newly_counted and tally.reached),
+        *(tally for tally in tallies if tally.newly_counted and (tally.reached or has_only_saved)),
         card.event,
         *(tally for tally in tallies if tally.newly_counted or tally.against),
         *(fact for fact in facts if fact.new),

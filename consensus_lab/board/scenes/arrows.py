@@ -88,7 +88,8 @@ def with_counts(arrows: Sequence[Arrow], steps: Sequence[WorldStep], after: Worl
     for arrow in arrows:
         count = counts[arrow.sender, arrow.to, arrow.token]
         if count > 1 and is_client(arrow.sender, after) and arrow.fate == "arrived" and not arrow.token.label:
-            arrow = arrow._replace(token=arrow.token._replace(label=tr("{count} times", count=count), label_topic=""))
+            label = tr("twice:") if count == 2 else tr("{count} times:", count=count)
+            arrow = arrow._replace(token=arrow.token._replace(label=label, label_topic=""))
         counted.append(arrow)
     return tuple(counted)
 

@@ -127,3 +127,25 @@ def test_a_new_cut_is_drawn_without_the_old_ones():
 def test_a_node_that_is_down_from_the_start_is_no_event():
     card = deck_of(load_scenario("election/late-joiner").perform()).scene(1).cards[0]
     assert (card.name, card.status, card.event) == ("n1", "down", "")
+
+
+def test_a_pause_is_an_event_once_and_takes_no_line():
+    deck = deck_of(load_scenario("zab/storm"))
+    cards = (card for at in range(deck.last + 1) for card in deck.scene(at).cards if card.status == "paused")
+    first = next(cards)
+    assert first.event == "just paused"
+    assert lines_of(first) == lines_of(first._replace(event=""))
+    assert not next(cards).has_just_stopped
+
+
+def test_a_new_count_is_kept_before_the_write_that_has_raised_it():
+    tally = VOTES._replace(reached=False)
+    card = Card("a", "", Chip("leader"), standing=Standing(tally=tally), event="saved to disk")
+    scene = focused(replace(picture(), cards=(card,)), [""])
+    assert lines_of(scene.cards[0]) == [[card.badge], tally]
+
+
+def test_the_older_request_of_a_rival_is_no_part_of_the_wave():
+    rival = arrow("c", "b", "Store", is_earlier=True)._replace(fate="flying", label="Store 1")
+    scene = without_false_arrivals(picture(arrow("a", "b", "Store"), rival))
+    assert [each.sender for each in scene.arrows] == ["a"]

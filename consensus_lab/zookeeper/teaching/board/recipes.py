@@ -42,9 +42,9 @@ def meaning_of(world: ZooKeeperWorld, node: Znode) -> str:
     return ""
 
 
-def label_of(node: Znode) -> str:
-    """The word that stands before a node's data. Empty if the recipe has none."""
-    return tr("load") if parent_of(node.path) == "/loads" and node.data.isdigit() else ""
+def template_of(node: Znode) -> str:
+    """The words around a node's data, for `Content.template`."""
+    return tr("load {data}", data="{}") if parent_of(node.path) == "/loads" and node.data.isdigit() else "{}"
 
 
 def is_unused(world: ZooKeeperWorld, node: Znode) -> bool:

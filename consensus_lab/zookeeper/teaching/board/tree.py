@@ -206,7 +206,7 @@ def _content(world: ZooKeeperWorld, node: Znode) -> Content:
     if not node.data:
         return Content(version=version)
     is_literal = len(node.data) <= LONGEST_QUOTED_DATA
-    return Content(quoted(node.data), version, is_literal, recipes.label_of(node))
+    return Content(quoted(node.data), version, is_literal, recipes.template_of(node))
 
 
 def _is_node_of_holder(client: Client, node: Znode) -> bool:
