@@ -248,7 +248,8 @@ def _route_stubs(router: Router, arrows: Sequence[Arrow], at_sender: bool) -> li
         groups.setdefault((node, node == arrow.to, arrow.fate, token), []).append(arrow)
     unplaced = []
     for (node, *_), group in groups.items():
-        if not router.route_stub(node, group):
+        is_paired = sum(other == node for other, *_ in groups) == 2
+        if not router.route_stub(node, group, is_paired):
             unplaced += group
     return unplaced
 

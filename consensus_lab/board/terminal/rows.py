@@ -189,6 +189,8 @@ class RowPlanner:
         phase_rows = (2, 1) if any(scene.board.phases for scene in self.frame.scenes) else (0,)
         whole = [(scene, room) for scene, room in self._rooms if not is_torn(scene, self.frame)]
         for spacing, phases, has_feet_apart in product(SPACINGS, phase_rows, (True, False)):
+            if spacing == SPACINGS[0] and self.tallest_brace and not has_feet_apart:
+                continue  # A brace above the heads is worth more than the gaps between the lanes.
             shape = Shape(spacing, phases, wing_pitch=4 if self.has_words_below else 3, has_feet_apart=has_feet_apart)
             spare = self._spare(shape, self._rooms)
             if spare >= 0 or (spacing.size == 1 and phases < 2 and whole and self._spare(shape, whole) >= 0):

@@ -346,8 +346,11 @@ class Router:
 
     # -- stubs ---------------------------------------------------------------------------------------------------------
 
-    def route_stub(self, node: Address, arrows: Sequence[Arrow]) -> bool:
-        """One short line at a node for several messages, with the names of their other ends."""
+    def route_stub(self, node: Address, arrows: Sequence[Arrow], is_paired: bool = False) -> bool:
+        """One short line at a node for several messages, with the names of their other ends.
+
+        If it `is_paired` with another stub, it leaves the middle row free, so that their tokens do not touch.
+        """
         seat, arrow = self.stage.seats[node], arrows[0]
         is_inbound = arrow.to == node
         others = list(dict.fromkeys(each.sender if is_inbound else each.to for each in arrows))
@@ -356,7 +359,7 @@ class Router:
         texts = _token_texts(arrow) if have_equal_tokens else [""]
         for text in texts[:1] if arrow.is_faint else texts:
             wires = []
-            for cells, name_at in self._stubs(seat, others[0], name, text):
+            for cells, name_at in self._stubs(seat, others[0], name, text, is_paired):
                 path = cells[::-1] if is_inbound else cells
                 stretch = path[-2:0:-1]
                 token_at = self._place_on(stretch, text, False) or self._place_on(stretch, text, may_touch=True)
@@ -385,7 +388,9 @@ class Router:
             if around_name.stop <= self.stage.gutter.stop and self.is_free([*cells, *product(around_name, [y])]):
                 yield cells, (name_left, y)
 
-    def _stubs(self, seat: Seat, other: Address, name: str, token: str) -> Iterator[tuple[list[Cell], Cell]]:
+    def _stubs(
+        self, seat: Seat, other: Address, name: str, token: str, is_paired: bool
+    ) -> Iterator[tuple[list[Cell], Cell]]:
         """The free places for a stub, the best first: its cells from the box on, and the first cell of its name."""
         if seat.is_in_wing and other == CLIENT and other not in self.stage.seats:
             yield from self._stubs_above(seat, name, token)
@@ -399,7 +404,10 @@ class Router:
         outward = 1 if seat.is_in_wing else -1
         # A line from outside may have its name above or below its end. Between nodes, that would be confusing.
         name_rows = (0,) if other in self.stage.seats else (0, -1, 1)
-        for name_row, y, length in product(name_rows, self._port_rows(seat), lengths):
+        rows = self._port_rows(seat)
+        if is_paired and name and seat.box.height > 1:
+            rows.sort(key=lambda row: (row == seat.box.middle, row))
+        for name_row, y, length in product(name_rows, rows, lengths):
             cells = [(x, y) for x in _between(seat.port_in(y), seat.port + outward * (length - 1))]
             end = cells[-1][0]
             if name_row:
