@@ -65,7 +65,7 @@ def needed(scene):
     for card in (as_written(card, scene) for card in scene.cards):
         if is_in_two_groups(card, scene):
             yield tr("in both quorums")
-        elif card.event and card.status != "down":  # Below a box, there is room only for one of the event and the role.
+        elif card.event and not card.has_just_stopped:  # Below a box, there is room for the event or the role.
             yield from card.event.split()
         else:
             yield from card.badge.text.removeprefix("★ ").split()

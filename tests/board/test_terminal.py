@@ -88,8 +88,8 @@ def test_columns_that_are_out_of_sight_are_counted():
 def test_with_details_the_log_stays_in_sight_and_the_columns_that_give_way_are_named():
     slide = deck_of(load_scenario("raft/normal").perform()).slide(4, details=True)
     text = draw(slide, 80, 24).plain()
-    assert re.search(r"\(no room for next, match, timer\) +log index +1\n", text)
-    assert text.count("▐start") == 5
+    assert re.search(r"\(no room for next, timer\) +log index +1 +match\n", text)
+    assert text.count("▐no-op") == 5
 
 
 def test_the_key_explains_no_box_that_has_scrolled_away():
@@ -249,6 +249,12 @@ def test_a_restart_is_louder_than_a_timeout_or_an_old_crash():
     down = Card("n3", "server", Chip("✗ down", "red"), "down")
     cards = (CARDS[0]._replace(event="just restarted"), CARDS[1]._replace(event="timer ran out"), down)
     assert filled_texts(drawn(row_of("x"), cards=cards)) == ["just restarted"]
+
+
+def test_a_pause_is_loud_only_in_its_own_round():
+    paused = [Card(node, "server", Chip("‖ paused", "amber"), "paused") for node in NODES]
+    paused[0] = paused[0]._replace(event="just paused")
+    assert filled_texts(drawn(row_of("x"), cards=tuple(paused))) == ["‖ paused"]
 
 
 def test_a_repaired_link_is_a_line_without_a_tip_and_its_news_stands_near_the_nodes():

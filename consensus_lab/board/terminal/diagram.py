@@ -131,14 +131,14 @@ class DiagramPlan:
         box = Area(left, NODE_HEIGHT * row, box_width([card.name]), 1)
         draw_node(canvas, card, box)
         badge = card.badge if card.badge.text else Chip(card.role, "grey")
-        has_news = card.event and card.status != "down"  # The badge already reports a crash.
+        has_news = card.event and not card.has_just_stopped  # The badge already reports a crash or a pause.
         remarks = [Chip(card.event, "amber")] if has_news else card.standing.facts
         if width_of(badge.text) > room - box.width - 2:
             remarks = [badge]
             badge = Chip()
-        has_crashed = card.status == "down" and bool(card.event)
-        is_remark_loud = has_new_fault(card) and not (has_crashed and badge.text)
-        canvas.write(box.right + 1, box.top, Span(badge.text, tone_in(badge), bold=has_crashed, filled=has_crashed))
+        has_stopped = card.has_just_stopped
+        is_remark_loud = has_new_fault(card) and not (has_stopped and badge.text)
+        canvas.write(box.right + 1, box.top, Span(badge.text, tone_in(badge), bold=has_stopped, filled=has_stopped))
         for remark in remarks[:1]:
             for y, line in enumerate(wrapped(remark.text, room - 2)[:2], box.bottom):
                 canvas.write(left, y, Span(line, tone_in(remark), bold=True, filled=is_remark_loud))

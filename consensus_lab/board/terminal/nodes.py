@@ -69,8 +69,10 @@ def with_role(card: Card) -> Card:
 def _role(card: Card) -> Chip:
     """The badge as it is written. A leader has its role in capitals, and its star in its box."""
     badge = card.badge
+    if card.has_just_stopped:
+        return badge._replace(look="solid")
     if card.status == "down":
-        return badge._replace(look="solid") if card.event else badge._replace(new=True)
+        return badge._replace(new=True)
     text = badge.text.removeprefix(f"{STAR} ") if card.standing.rank == "leader" else badge.text
     if text == card.name:  # such as the coordinator, whose box says it already
         return Chip()
@@ -84,7 +86,8 @@ def _phrases_of_chip(chip: Chip, width: int, is_faded: bool) -> list[Phrase]:
     spans = inline(chip, is_faded)
     if length_of(spans) <= width:
         return [Phrase(spans)]
-    return _word_by_word(Span(labeled(chip), "grey" if is_faded else tone_in(chip), chip.new or chip.look == "solid"))
+    is_solid = chip.look == "solid"
+    return _word_by_word(Span(labeled(chip), "grey" if is_faded else tone_in(chip), chip.new or is_solid, is_solid))
 
 
 def _word_by_word(span: Span) -> list[Phrase]:
@@ -214,7 +217,7 @@ def _briefer(card: Card) -> Iterator[Card]:
         for shorter in (tally._replace(text=""), None):
             card = card._replace(standing=card.standing._replace(tally=shorter))
             yield card
-    if card.status != "down" and (card.event or facts):
+    if card.status != "down" and not card.has_just_stopped and (card.event or facts):
         yield card._replace(badge=Chip())
     yield _with_facts(card, [])._replace(event="")
 
