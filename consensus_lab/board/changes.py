@@ -80,9 +80,7 @@ def with_events(scene: Scene, before: World, noticed: Mapping[Address, str]) -> 
     has_messages = any(not arrow.is_earlier for arrow in scene.arrows)
     cards = []
     for card in scene.cards:
-        event = _change_of_status(card, before)
-        if not event and card.status != "paused":  # A paused node notices nothing.
-            event = noticed.get(card.name, "")
+        event = _change_of_status(card, before) or noticed.get(card.name, "")
         if not event and not has_messages and _has_written(card, before):
             event = tr("saved to disk")
         cards.append(card._replace(event=event))

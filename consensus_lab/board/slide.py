@@ -9,6 +9,7 @@ from itertools import accumulate
 from typing import Any, Literal, NamedTuple
 
 from consensus_lab.kernel import Address
+from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import COLOUR_WORD, Board, Chip, Grid, Path, Standing, Tone, Tree
 from consensus_lab.scenarios.narration import Poll
 
@@ -75,7 +76,7 @@ class Card(NamedTuple):
     @property
     def has_just_stopped(self) -> bool:
         """Whether it has crashed or paused in this round. Its badge shows that, so the event needs no line."""
-        return bool(self.event) and self.status != "up"
+        return bool(self.event) if self.status == "down" else self.event == tr("just paused")
 
 
 class Bubble(NamedTuple):

@@ -18,8 +18,8 @@ def test_the_one_answer_of_a_fold_is_drawn_with_its_question_among_the_details()
 
 
 def test_a_fold_draws_the_request_of_each_client():
-    scene = deck("zookeeper/queue").scene(3)
-    assert (links(scene)["c1", "zk"], links(scene)["c2", "zk"]) == ("GetData", "Multi")
+    scene = deck("zookeeper/configuration").scene(1)
+    assert (links(scene)["c1", "zk"], links(scene)["c2", "zk"]) == ("Create", "GetData")
 
 
 def test_a_fold_draws_a_message_that_has_outlived_its_sender():
@@ -28,9 +28,9 @@ def test_a_fold_draws_a_message_that_has_outlived_its_sender():
 
 
 def test_a_token_counts_the_requests_for_which_it_stands():
-    arrows = deck("zookeeper/four-kinds-of-znode").scene(1).arrows
+    arrows = deck("zookeeper/a-small-tree").scene(1).arrows
     assert [(arrow.token.label, arrow.token.text) for arrow in arrows if arrow.sender == "c1"] == [
-        ("4 times:", "create")
+        ("3 times:", "create")
     ]
 
 

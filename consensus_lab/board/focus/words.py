@@ -20,7 +20,7 @@ SEPARATOR = " · "
 def lines_of(card: Card) -> list[list[Chip] | Tally]:
     """The lines beside a node: first its badge and its facts, then its event, and then its tally.
 
-    The event of a node that is down or paused gets no line, because its badge shows it.
+    The event of a node that has just crashed or paused gets no line, because its badge shows it.
     """
     rows: list[list[Chip]] = []
     for chip in (card.badge, *card.standing.facts):

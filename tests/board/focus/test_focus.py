@@ -130,7 +130,7 @@ def test_a_node_that_is_down_from_the_start_is_no_event():
 
 
 def test_a_pause_is_an_event_once_and_takes_no_line():
-    deck = deck_of(load_scenario("zab/storm"))
+    deck = deck_of(load_scenario("zab/storm").perform())
     cards = (card for at in range(deck.last + 1) for card in deck.scene(at).cards if card.status == "paused")
     first = next(cards)
     assert first.event == "just paused"
