@@ -23,6 +23,7 @@ class Row(NamedTuple):
     label: str
     chips: tuple[Chip, ...]
     is_marked: bool = False  # the student's code and the requirement differ here
+    is_in_grid: bool = False  # the `label` of each chip is the head of its column, which it shares with other rows
 
 
 class Action(NamedTuple):
@@ -40,6 +41,26 @@ class Panel(NamedTuple):
 
     rows: tuple[Row, ...] = ()
     actions: tuple[Action, ...] = ()
+
+    def grid(self) -> list[tuple[str, list[Chip]]]:
+        """The head and the chips of each column. A shorter head comes first, so that 9 stands before 10."""
+        chips = [chip for row in self.rows if row.is_in_grid for chip in row.chips]
+        heads = sorted({chip.label for chip in chips}, key=lambda head: (len(head), head))
+        return [(head, [chip for chip in chips if chip.label == head]) for head in heads]
+
+    def begins_grid(self, row: Row) -> bool:
+        return row.is_in_grid and row is next(each for each in self.rows if each.is_in_grid)
+
+    def without_grid(self) -> Panel:
+        """For a panel that is too narrow for its columns: each chip names its own."""
+        return self._replace(rows=tuple(map(outside_grid, self.rows)))
+
+
+def outside_grid(row: Row) -> Row:
+    if not row.is_in_grid:
+        return row
+    chips = [chip._replace(text=f"{chip.label}: {chip.text}", label="") if chip.label else chip for chip in row.chips]
+    return Row(row.label, tuple(chips), row.is_marked)
 
 
 class PathLine(NamedTuple):
@@ -127,7 +148,7 @@ class Comparison(NamedTuple):
         """The whole picture as a text, for a reader who cannot see it."""
         sentences = []
         for heading, _, panel in self.titled_panels():
-            parts = [f"{row.label} = {_row_in_words(row)}" for row in panel.rows]
+            parts = [f"{row.label} = {_row_in_words(row)}" for row in panel.without_grid().rows]
             parts += [action_in_words(action) for action in panel.actions]
             sentences.append(f"{heading}: {'; '.join(parts)}.")
         if self.path.lines:
@@ -180,8 +201,8 @@ def _read_panel(data: Any) -> Panel:
 
 
 def _read_row(data: Any) -> Row:
-    label, chips, is_marked = data
-    return Row(str(label), tuple(map(_read_chip, chips)), bool(is_marked))
+    label, chips, is_marked, *is_in_grid = data  # A stored picture may lack the last.
+    return Row(str(label), tuple(map(_read_chip, chips)), bool(is_marked), any(is_in_grid))
 
 
 def _read_chip(data: Any) -> Chip:

@@ -80,16 +80,13 @@ def test_the_lower_picture_keeps_every_mark_and_every_change(early_vote):
 
 def test_the_picture_of_a_proposer_has_the_promise_and_the_last_vote_of_each_acceptor(tmp_path):
     drawn = picture("03", "the first instead of max(told", tmp_path)
-    assert row(drawn.yours, "a1") == [
-        ("promised 2.p1", "plain"),
-        ("last vote", "plain"),
-        ("blue in ballot 1.p1", "hollow"),
-    ]
-    assert row(drawn.yours, "a2") == [
-        ("promised 2.p1", "plain"),
-        ("last vote", "plain"),
-        ("red in ballot 1.p2", "hollow"),
-    ]
+    assert row(drawn.yours, "a1") == [("2.p1", "plain"), ("blue", "hollow")]
+    assert row(drawn.yours, "a2") == [("2.p1", "plain"), ("red", "hollow")]
+    assert [head for head, _ in drawn.yours.grid()] == ["promised", "ballot 1.p1", "ballot 1.p2"]
+    text = "\n".join("".join(span.text for span in line) for line in draw_comparison(drawn, 80))
+    assert "a1 2.p1     [blue]" in text
+    assert "a2 2.p1            [red]" in text
+    assert "a2 = promised: 2.p1, ballot 1.p2: red" in drawn.in_words()
     assert "promises" not in drawn.labels
 
 

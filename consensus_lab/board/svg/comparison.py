@@ -95,9 +95,13 @@ class _Painter:
 
     def stages(self, heading: str, panel: Panel, labels: Sequence[str]) -> list[Callable[[], None]]:
         """The functions that draw the panel part by part. All panels have equally many, so they can keep in step."""
+        if sum(self._grid_widths(panel)) > self._room:
+            panel = panel.without_grid()
         rows = {row.label: row for row in panel.rows}
         stages: list[Callable[[], None]] = [partial(self._heading, heading, has_rows=bool(rows))]
-        stages += [partial(self._row, rows.get(label)) for label in labels]
+        for label in labels:
+            row = rows.get(label)
+            stages.append(partial(self._grid_row, panel, row) if row and row.is_in_grid else partial(self._row, row))
         return [*stages, partial(self._actions, panel.actions, has_rule=bool(rows))]
 
     def finished(self) -> list[str]:
@@ -161,6 +165,36 @@ class _Painter:
         if row.is_marked:
             self._highlight(first_part, top)
         self.y += SPACE
+
+    def _grid_widths(self, panel: Panel) -> list[int]:
+        """The widths of the rows' labels and of each column, with the space after it."""
+        widths = [max((block(row.label, SMALL_FONT).width for row in panel.rows if row.is_in_grid), default=0)]
+        for head, chips in panel.grid():
+            word_widths = [block(word, SMALL_FONT).width for word in head.split()]
+            widths.append(max(word_widths + [self._size_of(chip)[0] for chip in chips]))
+        return [width + SPACE for width in widths]
+
+    def _grid_row(self, panel: Panel, row: Row) -> None:
+        """Draw each chip of a row in its column. The first such row has the heads above it."""
+        label_width, *widths = self._grid_widths(panel)
+        heads = [head for head, _ in panel.grid()]
+        head_lines = max((len(head.split()) for head in heads), default=0) if panel.begins_grid(row) else 0
+        line_height = SMALL_FONT + 4
+        top = self.y + head_lines * line_height
+        self._parts.append(write(block(row.label, SMALL_FONT), self._left, top + NODE_HEIGHT / 2, "grey", 0))
+        chips = {chip.label: chip._replace(label="") for chip in row.chips}
+        x = self._left + label_width
+        for head, width in zip(heads, widths, strict=True):
+            box = Box(x, top, x + width - SPACE, top + NODE_HEIGHT)
+            for index, word in enumerate(head.split()[:head_lines]):
+                y = self.y + index * line_height + SMALL_FONT / 2
+                self._parts.append(write(block(word, SMALL_FONT), box.middle[0], y, "grey"))
+            if head in chips:
+                self._chip(chips[head], box, row.is_marked)
+            else:
+                self._parts.append(rectangle(box, "plate grey", 5))
+            x += width
+        self.y = top + NODE_HEIGHT + SPACE
 
     def _size_of(self, chip: Chip) -> tuple[int, int]:
         words = block(chip.text, FONT, chip.tone != "grey", self._room - 12)

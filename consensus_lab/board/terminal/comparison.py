@@ -72,12 +72,15 @@ def _panels(comparison: Comparison, width: int, with_speech: bool) -> list[Line]
 
     # Take the lowest picture. In a tie the first one wins, whose panels are equally wide.
     pictures = []
+    with_grids = []  # those that are wide enough for their grids
     for left_share, middle_share in SHARES:
         right = max(NARROWEST_PANEL, round(room * (1 - left_share - middle_share)))
         left = round((room - right) * left_share / (left_share + middle_share))
         left = min(max(left, NARROWEST_PANEL), room - right - NARROWEST_PANEL)
         pictures.append(_side_by_side(comparison, [left, room - left - right, right], with_speech))
-    return min(pictures, key=len)
+        if sum(_grid_widths(comparison.before)) <= left and sum(_grid_widths(comparison.yours)) <= room - left - right:
+            with_grids.append(pictures[-1])
+    return min(with_grids or pictures, key=len)
 
 
 def _columns(comparison: Comparison, widths: Sequence[int], with_speech: bool) -> list[list[list[Line]]]:
@@ -106,6 +109,22 @@ def _padded(line: Line, width: int) -> Line:
     return [*line, Span(" " * (width - _width_of_line(line)))]
 
 
+def _grid_widths(panel: Panel) -> list[int]:
+    """The widths of the rows' labels and of each column, with the space before it. A head has a line for each word."""
+    widths = [max((width_of(printable(row.label)) for row in panel.rows if row.is_in_grid), default=0)]
+    for head, chips in panel.grid():
+        texts = [*head.split(), *(f"[{chip.text}]" for chip in chips)]
+        widths.append(max(width_of(printable(text)) for text in texts))
+    return [width + 1 for width in widths]
+
+
+def _grid_line(cells: Sequence[Span], widths: Sequence[int]) -> Line:
+    line: Line = []
+    for cell, width in zip(cells, widths, strict=True):
+        line += _padded([Span(" "), cell._replace(text=printable(cell.text))], width)
+    return line
+
+
 class _Column:
     """Draws the parts of one panel. `tone` is that of its heading and its marks."""
 
@@ -117,9 +136,11 @@ class _Column:
 
     def blocks(self, heading: str, panel: Panel, labels: Sequence[str]) -> list[list[Line]]:
         """The heading, a block for each of the labels, which is empty if the panel lacks that row, and the actions."""
-        rows = {row.label: row for row in panel.rows}
+        if sum(_grid_widths(panel)) > self._width:
+            panel = panel.without_grid()
+        rows = {row.label: self._grid_row(panel, row) if row.is_in_grid else self._row(row) for row in panel.rows}
         blocks = [[self._heading(heading)]]
-        blocks += [self._row(rows[label]) if label in rows else [] for label in labels]
+        blocks += [rows.get(label, []) for label in labels]
         action_lines = [line for action in panel.actions for line in self._action(action)]
         if labels and action_lines:
             action_lines.insert(0, [Span("╌" * self._width, "grey")])
@@ -151,6 +172,20 @@ class _Column:
                 else:
                     line += [Span(gap), piece._replace(text=text)]
         return lines
+
+    def _grid_row(self, panel: Panel, row: Row) -> list[Line]:
+        """A row with each chip in its column. The first such row has the heads above it."""
+        widths = _grid_widths(panel)
+        heads = [head for head, _ in panel.grid()]
+        lines = []
+        if panel.begins_grid(row):
+            for words in zip_longest(*(head.split() for head in heads), fillvalue=""):
+                lines.append(_grid_line([Span(word, "grey") for word in ("", *words)], widths))
+        cells = dict.fromkeys(heads, Span(""))
+        for chip in row.chips:
+            is_gone = chip.look == "gone"
+            cells[chip.label] = Span(f"({chip.text})", "grey") if is_gone else self._chip(chip, row.is_marked)
+        return [*lines, _grid_line([Span(row.label, "grey"), *cells.values()], widths)]
 
     def _chips(self, row: Row) -> list[Span]:
         """A value that is replaced comes first in its row. Here it follows the new one, so that the label fits that."""

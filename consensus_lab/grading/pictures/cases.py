@@ -10,12 +10,13 @@ from traceback import walk_tb
 from consensus_lab.grading.pictures.demands import action_due, actions_done, speech_of
 from consensus_lab.grading.pictures.paths import PathTracer
 from consensus_lab.grading.pictures.recording import Moment, Recording
-from consensus_lab.grading.pictures.rows import abridged, compared_rows, first_sentence
+from consensus_lab.grading.pictures.rows import abridged, compared_rows, first_sentence, in_grid
 from consensus_lab.grading.pictures.values import (
     SCALARS,
     Reader,
     State,
     cut,
+    has_grid,
     hidden_fields,
     is_collection,
     names_in_code,
@@ -110,6 +111,10 @@ class _CasePicture:
 
     def draw(self, headline: str, promise: str) -> Comparison:
         rows_before, rows_after, rows_required = self._rows()
+        if has_grid(self._moment.judged):
+            labels = own_rows(self._moment.judged)
+            rows_before = in_grid(rows_before, labels)
+            rows_after = in_grid(rows_after, labels)
         if self._only_answers:
             rows_after = []
         done = self._readable(list(self._actions_done()))

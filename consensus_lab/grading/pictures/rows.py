@@ -8,7 +8,7 @@ from itertools import groupby, zip_longest
 
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.lines import repeated
-from consensus_lab.presentation.comparison import Action, Row
+from consensus_lab.presentation.comparison import Action, Row, outside_grid
 from consensus_lab.presentation.picture import Chip
 
 MOST_CHIPS = 6
@@ -56,6 +56,16 @@ def compared_rows(
         if due:
             rows_required.append(Row(label, _faded_if_in(new, _window(due, start)), is_marked=True))
     return rows_before, rows_after, rows_required
+
+
+def in_grid(rows: Iterable[Row], labels: Collection[str]) -> list[Row]:
+    """Put the rows with these labels into a grid, if each of their chips has a column to itself."""
+    placed = []
+    for row in rows:
+        heads = {chip.label for chip in row.chips if chip.label}
+        candidate = row._replace(is_in_grid=row.label in labels)
+        placed.append(candidate if len(heads) == len(row.chips) else outside_grid(candidate))
+    return placed
 
 
 def unless_unchanged(old: Chips, new: Chips) -> Chips:

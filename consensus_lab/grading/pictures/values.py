@@ -53,6 +53,12 @@ def own_rows(judged: object) -> dict[str, object]:
 
 
 @singledispatch
+def has_grid(judged: object) -> bool:
+    """Whether the `own_rows` form a grid, in which the label of a chip is the head of its column."""
+    return False
+
+
+@singledispatch
 def hidden_fields(judged: object) -> tuple[str, ...]:
     """The fields that a picture leaves out unless they are demanded, because `own_rows` say the same better."""
     return ()

@@ -1,7 +1,7 @@
 """How the picture of a failing exercise shows Paxos. Importing this module sets it up.
 
-As on the board, each acceptor has its promise and its last vote. The picture of a
-proposer or a learner has a row for each acceptor, with what that node knows of it.
+As on the board, a grid has a row for each acceptor and a column for each ballot with a
+vote. That of a proposer or a learner holds only what that node knows.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ from collections.abc import Collection, Mapping, Set
 from consensus_lab.grading.pictures.values import (
     chips_of,
     facts_of_case,
+    has_grid,
     hidden_fields,
     own_rows,
 )
@@ -50,15 +51,19 @@ def _chip_of_ballot(ballot: m.Ballot, index: int) -> Chip | None:
     return Chip(tr("none yet"), "grey") if ballot == m.BOTTOM else None
 
 
+@has_grid.register
+def _has_grid(node: Acceptor | Proposer | Learner) -> bool:
+    return True
+
+
 def _vote_box(vote: object) -> Chip:
-    """A vote in words. It lacks its value's color, because red marks the mistake."""
+    """A vote in its ballot's column. It has no color, because red marks the mistake."""
     if vote is None:
         return Chip(tr("none"), "grey")
     if not isinstance(vote, m.Accept | m.Accepted):  # A student may store anything.
         return Chip(short(vote))
-    value = short(vote.value)
-    text = tr("{value} in ballot {ballot}", value=value, ballot=short(vote.ballot))
-    return Chip(text, look="hollow")
+    head = tr("ballot {ballot}", ballot=short(vote.ballot))
+    return Chip(short(vote.value), look="hollow", label=head)
 
 
 def _rows(
@@ -88,9 +93,11 @@ def _rows_of_proposer(proposer: Proposer) -> dict[str, object]:
     promises: object = proposer.promises
     if not isinstance(promises, Mapping):
         return {"promises": promises}
-    promise = Chip(tr("promised {ballot}", ballot=short(proposer.ballot)))
-    label = Chip(tr("last vote"), "grey")
-    known = {node: [promise, label, _vote_box(vote)] for node, vote in promises.items()}
+    promise = Chip(short(proposer.ballot), label=tr("promised"))
+    known = {
+        node: [promise] if vote is None else [promise, _vote_box(vote)]
+        for node, vote in promises.items()
+    }
     return _rows(proposer.promise_quorum.members, known) if known else {}
 
 
@@ -110,7 +117,7 @@ def _rows_of_learner(learner: Learner) -> dict[str, object]:
         if not isinstance(vote, m.Accepted) or not isinstance(voters, Set):
             return {"votes": votes}
         for voter in voters:
-            known.setdefault(voter, [Chip(tr("vote"), "grey")]).append(_vote_box(vote))
+            known.setdefault(voter, []).append(_vote_box(vote))
     return _rows(learner.accept_quorum.members, known)
 
 
