@@ -11,19 +11,15 @@ from consensus_lab.board.svg.symbols import marked
 from consensus_lab.language.sentences import tr
 
 
-def _change_of_status(card: Card) -> str:
-    """The words for a crash, pause, restart or wake-up in this round. Empty if the node has had none."""
-    if card.status == "paused" and card.badge.new:
-        return card.event or card.badge.text.removeprefix("‖ ")
-    is_back = card.event in (tr("just restarted"), tr("just woke up"))
-    return card.event if is_back or card.status != "up" else ""
+def _has_new_status(card: Card) -> bool:
+    return card.has_just_stopped or card.event in (tr("just restarted"), tr("just woke up"))
 
 
 def main_events(scene: Scene) -> dict[str, str]:
     """The events that stand out, by their nodes. A change of status always does, and others only if nobody speaks."""
-    changes = {card.name: _change_of_status(card) for card in scene.cards if card.event or card.status == "paused"}
-    if scene.bubble or any(changes.values()):
-        return {name: words for name, words in changes.items() if words}
+    changes = {card.name: card.event for card in scene.cards if card.event and _has_new_status(card)}
+    if scene.bubble or changes:
+        return changes
     return {card.name: card.event for card in scene.cards if card.event}
 
 

@@ -188,8 +188,9 @@ def _quiet(chip: Chip) -> Chip:
 def _badge(card: Card, size: Size, room: float, align: float) -> Piece:
     """What a node is now. Without a badge that is its role in the cast, unless its name says the same."""
     badge = card.badge
-    if card.event and card.status == "down" and badge.text:
-        badge = badge._replace(text=card.event, new=True)
+    if card.has_just_stopped and badge.text:
+        # The badge of a paused node may also say what it holds, so its words stay.
+        badge = badge._replace(text=card.event if card.status == "down" else badge.text, new=True)
     if card.standing.rank == "leader":
         badge = badge._replace(text=badge.text.removeprefix("★ "))  # the crown says that
     if card.status != "up":

@@ -74,9 +74,8 @@ def staged(scenes: Sequence[Scene]) -> Frame:
             if CLIENT in (arrow.sender, arrow.to):
                 partner = arrow.to if arrow.sender == CLIENT else arrow.sender
         on_sides = _with_clients_on_sides(scene, partner)
-        if prepared:
-            on_sides = _with_new_pauses(_without_marks_of_passing_time(on_sides, prepared[-1]), prepared[-1])
-        prepared.append(_with_sliding_axis(_with_facts_from_grid(_with_unwritten_records(on_sides))))
+        calm = _without_marks_of_passing_time(on_sides, prepared[-1]) if prepared else on_sides
+        prepared.append(_with_sliding_axis(_with_facts_from_grid(_with_unwritten_records(calm))))
     return Frame(tuple(prepared))
 
 
@@ -102,18 +101,6 @@ def _with_clients_on_sides(scene: Scene, partner: str) -> Scene:
     if bubble and bubble.speaker == CLIENT and (side := side_of(bubble.to, scene)) is not None:
         bubble = bubble._replace(speaker=clients[side])
     return replace(scene, arrows=tuple(arrows), sides=sides, bubble=bubble)
-
-
-def _with_new_pauses(scene: Scene, before: Scene) -> Scene:
-    """Mark the badge of a paused node as new in the round in which its pause begins."""
-    paused = {card.name for card in scene.cards if card.status == "paused"}
-    paused -= {card.name for card in before.cards if card.status == "paused"}
-    if not paused:
-        return scene
-    cards = [
-        card._replace(badge=card.badge._replace(new=True)) if card.name in paused else card for card in scene.cards
-    ]
-    return replace(scene, cards=tuple(cards))
 
 
 def _with_unwritten_records(scene: Scene) -> Scene:

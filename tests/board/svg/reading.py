@@ -212,7 +212,9 @@ def _needed(scene: Scene, is_whole: bool) -> Iterator[str]:
     if scene.details:
         yield from (chip.text for chip in (scene.board.note, *scene.board.legend))
     for card in scene.cards:
-        yield from (guest_name(card.name), card.event, card.badge.text.lstrip("★✗‖ "))
+        yield from (guest_name(card.name), card.badge.text.lstrip("★✗‖ "))
+        if card.status != "paused":  # A new pause highlights the badge instead.
+            yield card.event
         yield from (chip.text for chip in card.standing.facts if chip.gauge is None)
         yield card.standing.tally.text if card.standing.tally else ""
     body = scene.board.body

@@ -350,8 +350,10 @@ def test_a_repair_or_a_new_cut_is_drawn_and_takes_the_empty_row_of_speech(size):
 def test_a_pause_is_the_headline_only_when_it_begins():
     talking = scene(log(FIVE[:2], 1), bubble=Bubble("n1", "Hello."))
     paused = replace(talking, bubble=None, cards=(talking.cards[0], Card("n2", "", Chip("‖ paused"), "paused")))
-    rounds = slides(talking, paused, replace(paused))
-    assert ["n2: paused" in words(slide, WIDE) for slide in rounds] == [False, True, False]
+    pausing = replace(paused, cards=(paused.cards[0], paused.cards[1]._replace(event="just paused")))
+    rounds = slides(talking, pausing, paused)
+    assert ["n2: just paused" in words(slide, WIDE) for slide in rounds] == [False, True, False]
+    assert ["words n2" in highlighted(Reading(svg(slide))) for slide in rounds] == [False, True, False]
 
 
 def test_a_faint_arrow_that_would_cross_a_bright_one_is_left_out_unless_a_question_follows():
