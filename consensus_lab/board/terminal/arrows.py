@@ -164,11 +164,14 @@ def _with_stubs_last(
     """Lay the faint trunks first, so that they go around a line from outside. None if that does not show all."""
     if any(arrow.sender in stage.seats and arrow.to in stage.seats for arrow in bright):
         return None
-    router = Router(canvas, stage)
-    _route_faint(router, scene, faint)
-    _route_stubs(router, bright, at_sender=False)
-    is_calm = not router.clashes and len(router.nets) < MOST_WITH_FAINT
-    return router if is_calm and _shows_whole(router, [*bright, *faint]) else None
+    for leaning in ((0, 0), (1, 0)):
+        router = Router(canvas, stage, leaning)
+        _route_faint(router, scene, faint)
+        _route_stubs(router, bright, at_sender=False)
+        is_calm = not router.clashes and len(router.nets) < MOST_WITH_FAINT
+        if is_calm and _shows_whole(router, [*bright, *faint]):
+            return router
+    return None
 
 
 def _route_some(router: Router, scene: Scene, fans: list[Fan]) -> list[Arrow]:

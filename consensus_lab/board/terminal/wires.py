@@ -153,7 +153,8 @@ def fans_of(arrows: Sequence[Arrow], wing: Collection[Address]) -> list[Fan]:
 class Router:
     """Lays wires on a canvas on which the nodes are already drawn. It draws nothing itself."""
 
-    def __init__(self, canvas: Canvas, stage: WiringSpace) -> None:
+    def __init__(self, canvas: Canvas, stage: WiringSpace, leaning: tuple[int, int] = (0, 0)) -> None:
+        self.leaning = leaning  # the one that each fan tries first; see LEANINGS
         self.canvas = canvas
         self.stage = stage
         self.nets: list[list[Wire]] = []  # the wires that are joined to each other, for each fan and each stub
@@ -227,7 +228,7 @@ class Router:
     def _ways(self, fan: Fan, keeps_left: bool) -> Iterator[tuple[int, tuple[int, int]]]:
         """The trunks and the leanings to try. To save time, a line leans only with the most promising trunks."""
         trunks = sorted(self._trunks(fan)) if keeps_left else list(self._trunks(fan))
-        yield from ((x, (0, 0)) for x in trunks)
+        yield from ((x, self.leaning) for x in trunks)
         is_worth_it = len(self.nets) == 1 or not all(arrow.is_faint for arrow in fan.arrows)
         if self.nets and trunks and is_worth_it:
             promising = {trunks[0], min(trunks), *(x + step for _, x in self._fans.values() for step in (-2, 2))}
