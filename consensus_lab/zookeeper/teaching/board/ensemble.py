@@ -76,7 +76,8 @@ def znodes(view: View) -> Board:
         columns[path] = Column(Chip(path))
     grid = Grid(tuple(servers), columns, dict(sorted(cells.items())), title=tr("each server's copy"))
     legend = (Chip(tr("persistent"), "ink", "hollow"), Chip(tr("ephemeral"), "teal", "hollow"))
-    return logs(view)._replace(body=grid, legend=legend, details=frozenset({"accepted", "phases"}))
+    board = logs(view)
+    return board._replace(body=grid, legend=legend, details=board.details | {"accepted", "phases"})
 
 
 def _row_of(server: WholeServer) -> dict[str, Chip]:
