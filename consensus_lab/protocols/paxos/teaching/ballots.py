@@ -45,8 +45,6 @@ from consensus_lab.protocols.reading import (
 
 MOST_BALLOTS = 4
 """So many ballots fit into a small terminal."""
-MOST_COMPARED = 2
-"""The title puts so many of the highest ballots in order."""
 
 
 def table(view: View) -> Grid:
@@ -74,7 +72,7 @@ def table(view: View) -> Grid:
         tuple(acceptors),
         columns,
         cells,
-        title=_title(keys, _current_ballots(view)),
+        title=key_to({*keys, *_current_ballots(view)}),
         groups=_frames(view, keys),
     )
 
@@ -86,18 +84,19 @@ def _current_ballots(view: View) -> set[Ballot]:
     return (promised | led) - {BOTTOM}
 
 
-def _title(in_columns: Collection[Ballot], beside_nodes: Collection[Ballot]) -> str:
-    """Say how to read a ballot, or which of several is higher."""
-    shown = sorted({*in_columns, *beside_nodes})
-    if not shown:
+def key_to(ballots: Collection[Ballot]) -> str:
+    """Say how to read the highest of these ballots, and put them in order."""
+    if not ballots:
         return ""
-    if len(in_columns) > 1:
-        return tr("(lowest first)")
-    if len(shown) > 1:
-        order = " < ".join(map(brief, shown[-MOST_COMPARED:]))
-        return tr("(ballot {order})", order=order)
-    number, who = shown[-1]
-    return tr("({number}.{who}: {who}'s ballot {number})", number=number, who=who)
+    names = [brief(ballot) for ballot in sorted(ballots)[-MOST_BALLOTS:]]
+    number, who = max(ballots)
+    meaning = tr("{who}'s ballot {number}", who=who, number=number)
+    if len(names) > 2:
+        return f"{' < '.join(names)} (= {meaning})"
+    key = f"{names[-1]} = {meaning}"
+    if len(names) == 1:
+        return key
+    return tr("{key}, higher than {lower}", key=key, lower=names[0])
 
 
 def _acceptors(view: View) -> dict[Address, Acceptor]:
@@ -207,6 +206,29 @@ def _promise_of(view: View, address: Address, acceptor: Acceptor) -> Chip:
     return chip if promised in on_disk else not_on_disk(chip)
 
 
+def lapse_of(view: View, address: Address) -> Chip | None:
+    """What a running node should remember and does not, because its rule is wrong."""
+    process = view.processes[address]
+    if isinstance(process, Acceptor) and isinstance(process.accepted, Accept):
+        last = process.accepted
+        highest = invariants.highest(list(records(view, address, Accept)))
+        if highest and highest.ballot > last.ballot and highest.value != last.value:
+            return Chip(
+                tr("overwrote {value}", value=brief(highest.value)), "red", "dashed"
+            )
+    if not isinstance(process, Proposer) or not _has_crashed(view, address):
+        return None
+    if list(records(view, address, Round)):
+        return None
+    if process.ballot == BOTTOM:
+        has_begun = any(ballot.proposer == address for ballot in all_ballots(view))
+        return Chip(tr("crash erased ballot"), "red", "dashed") if has_begun else None
+    proposals = voters_by_proposal(view, process.ballot)
+    if process.leads and any(each != process.proposal for each in proposals):
+        return Chip(tr("reuses its ballot"), "red", "dashed")
+    return None
+
+
 def _has_crashed(view: View, address: Address) -> bool:
     machine = getattr(view, "machines", {}).get(address)  # only in a simulated world
     return machine is not None and (not machine.up or bool(machine.since))
@@ -232,7 +254,7 @@ def _vote_cell(
     if len(values) > 1:  # Only a wrong rule uses one ballot for two values.
         return Chip(" + ".join(values), "amber", "hollow", label=tr("vote"))
     if votes and _follows_higher_vote(view, address, votes[0]):
-        return vote_chip(votes[0].value)._replace(label=tr("late"))
+        return vote_chip(votes[0].value)._replace(label=tr("late vote"))
     last = acceptor.accepted
     if last and last.ballot == ballot:
         if votes:
@@ -266,7 +288,7 @@ def _forgotten_vote(view: View, address: Address, ballot: Ballot) -> Chip | None
     for learner in running(view, Learner).values():
         for vote, voters in learner.votes.items():
             if address in voters and ballot in _ballots_of([vote]):
-                return Chip(brief(vote.value), "red", "dashed", label=tr("forgot"))
+                return Chip(tr("forgotten"), "amber", label=tr("vote"))
     return None
 
 
@@ -305,7 +327,7 @@ def _foot(view: View, ballot: Ballot, chosen: Sequence[Accept]) -> Chip:
     values = [vote.value for vote in chosen if vote.ballot == ballot]
     if len(values) > 1:
         return Chip(
-            tr("✓ {values} are chosen", values=Names(map(brief, values))), "amber"
+            tr("✗ {values} are chosen", values=Names(map(brief, values))), "amber"
         )
     if values:
         earlier_values = [vote.value for vote in chosen if vote.ballot < ballot]

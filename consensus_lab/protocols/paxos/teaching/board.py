@@ -54,6 +54,8 @@ def board(view: View) -> Board:
     for node, process in view.processes.items():
         badges[node] = value_badge(process) or badges[node]
         standings[node] = standing_of(view, process)
+        if lapse := ballots.lapse_of(view, node):
+            standings[node] = standings[node]._replace(facts=(lapse,))
     for node, promise in ballots.promises(view).items():
         fact = promise
         if latest_choice and table.in_fact and node in latest_choice.unheard:
@@ -82,8 +84,13 @@ def _abandoned_proposals(view: View) -> dict[tuple[Address, str], tuple[Chip, st
     return {
         (node, "Accept"): (token, tr("Vote for my proposal."))
         for node, proposer in running(view, Proposer).items()
-        if proposer.state is State.PREPARING and node not in with_votes
+        if _is_retrying(proposer) and node not in with_votes
     }
+
+
+def _is_retrying(proposer: Proposer) -> bool:
+    number, _ = proposer.ballot
+    return proposer.state is State.PREPARING and number > 1
 
 
 def _lingering(view: View) -> frozenset[str]:
@@ -93,6 +100,8 @@ def _lingering(view: View) -> frozenset[str]:
     is_awaited = any(proposer.state is State.PREPARING for proposer in proposers)
     if not is_awaited or len(ballots.all_ballots(view)) > 1:
         names.add("Prepare")  # Those of different ballots look alike.
+    if len(proposers) > 1 and all(map(_is_retrying, proposers)):
+        names.add("Accept")  # In this duel, every proposal has been abandoned.
     if not _is_promise_expected(view):
         names.add("Promise")
     return frozenset(names)
@@ -232,7 +241,12 @@ def plain_witness(view: View, name: str) -> str | None:
     chosen_values = [proposal.value for proposal in invariants.chosen(view)]
     for decision in view.decisions:
         if decision.value not in chosen_values:
-            text = "{who} learned {value}, but {value} lacks a quorum on disk"
+            votes = invariants.votes(view)
+            voters = {node for node, vote in votes if vote.value == decision.value}
+            if ballots.accept_quorum_of(view).reached(voters):
+                text = "{who} learned {value}, whose votes are in different ballots"
+                return tr(text, who=decision.node, value=brief(decision.value))
+            text = "{who} learned {value}, but too few votes for it are saved"
             return tr(text, who=decision.node, value=brief(decision.value))
     return None
 

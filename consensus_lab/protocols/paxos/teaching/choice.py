@@ -91,20 +91,39 @@ def thought_of(choice: Choice) -> Thought:
 def _reason(choice: Choice) -> str:
     proposed = brief(choice.proposal.value)
     if choice.highest is None:
-        return tr("No promise reports a vote, so I propose {value}.", value=proposed)
+        text = "{who} reported no earlier vote, so I may propose {value}."
+        return tr(text, who=Names(sorted(choice.proposer.promises)), value=proposed)
     reported = brief(choice.highest.value)
-    who = choice.reporters
+    who = Names(choice.reporters)
     if choice.highest.value != choice.proposal.value:  # Its rule is wrong.
         text = "{who} reported {value} with the highest ballot, but I propose {other}."
-    elif choice.is_certain:
+        return tr(text, who=who, value=reported, other=proposed)
+    if choice.is_certain:
         text = "{who} reported votes for {value}, so I must propose {value} again."
-    elif choice.is_precaution:
+        return tr(text, who=who, value=reported)
+    if choice.is_precaution:
         text = "If {who} also voted for {value}, it is chosen. So I propose {value}."
-        who = choice.unheard
-    else:
-        text = "I propose {value}, the highest vote that {who} reported."
-        who = tuple(sorted(choice.proposer.promises))
-    return tr(text, who=Names(who), value=reported, other=proposed)
+        return tr(text, who=Names(choice.unheard), value=reported)
+    return _reason_to_adopt(choice, choice.highest)
+
+
+def _reason_to_adopt(choice: Choice, highest: Accept) -> str:
+    """Compare the highest reported vote with one for another value, if there is one."""
+    value = brief(highest.value)
+    for node, vote in sorted(choice.proposer.promises.items()):
+        if not isinstance(vote, Accept):
+            continue
+        if vote.ballot < highest.ballot and vote.value != highest.value:
+            return tr(
+                "{who}'s {value} has a higher ballot than {rival}'s {other}, "
+                "so I take {value}.",
+                who=choice.reporters[0],
+                value=value,
+                rival=node,
+                other=brief(vote.value),
+            )
+    text = "{who} reported a vote for {value}, so I propose {value}."
+    return tr(text, who=Names(choice.reporters), value=value)
 
 
 def as_the_proposer_sees_it(table: Grid, choice: Choice) -> Grid:
@@ -115,7 +134,7 @@ def as_the_proposer_sees_it(table: Grid, choice: Choice) -> Grid:
     if vote is None or isinstance(proposer, Learner):
         return table
     if not choice.is_precaution:
-        return _with_unheard_votes_faded(table, choice)
+        return _with_unheard_votes_faded(table, choice, vote)
 
     ((key, column),) = table.columns.items()
     possible_voters = tuple(sorted(choice.reporters + choice.unheard))
@@ -129,11 +148,14 @@ def as_the_proposer_sees_it(table: Grid, choice: Choice) -> Grid:
     )
 
 
-def _with_unheard_votes_faded(table: Grid, choice: Choice) -> Grid:
-    cells = {
-        (node, key): chip._replace(tone="grey") if node in choice.unheard else chip
-        for (node, key), chip in table.cells.items()
-    }
+def _with_unheard_votes_faded(table: Grid, choice: Choice, highest: Accept) -> Grid:
+    """Fade the unreported votes that would seem to contradict the proposer."""
+    cells = dict(table.cells)
+    framed = {group.column for group in table.groups}
+    for (node, key), chip in table.cells.items():
+        is_other_value = chip.text != brief(highest.value)
+        if node in choice.unheard and is_other_value and key not in framed:
+            cells[node, key] = chip._replace(tone="grey")
     return table._replace(cells=cells)
 
 

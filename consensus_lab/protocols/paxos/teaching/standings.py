@@ -76,7 +76,7 @@ def _standing_of_proposer(view: View, proposer: Proposer) -> Standing:
 
 def _facts_of_learner(view: View, learner: Learner) -> tuple[Chip, ...]:
     if _has_mixed_ballots(view, learner):
-        return (Chip(tr("miscounted"), "red", "dashed"),)
+        return (Chip(tr("mixed ballots"), "red", "dashed"),)
     if learner.audience and learner.chosen is not None:  # Until then, it is the badge.
         return (Chip(tr("distinguished")),)
     return ()

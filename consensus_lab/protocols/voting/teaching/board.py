@@ -67,7 +67,7 @@ def board(view: View) -> Board:
         if not groups:
             groups = _feared_majority(asker)
             cells = _feared_votes(asker, voted_ballots) | cells
-    title = tr("ballot") if ballots_matter else tr("proposal of")
+    title = tr("ballot (number.proposer)") if ballots_matter else tr("proposal of")
     grid = Grid(
         acceptors,
         columns,
@@ -250,8 +250,9 @@ def _feared_votes(
     groups = _feared_majority(proposer)
     if vote is None or vote.ballot not in ballots or not groups:
         return {}
-    guess = Chip(f"{vote.value}?", "grey", "dashed", label=tr("maybe"))
-    return {(node, vote.ballot): guess for node in groups[0].rows}
+    guess = Chip(f"{vote.value}?", "grey", "dashed", label=tr("no reply"))
+    silent = [node for node in groups[0].rows if node not in proposer.reports]
+    return {(node, vote.ballot): guess for node in silent}
 
 
 # -- rounds and their sentences --------------------------------------------------------

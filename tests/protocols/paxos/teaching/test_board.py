@@ -44,7 +44,7 @@ def test_the_true_table_stays_unless_a_proposer_adopts_a_single_doubtful_vote(st
     ("story", "at", "node", "text"),
     [
         ("race-with-promises", 7, "a2", "I reject ballot 1.p1, because I promised the higher 1.p2."),
-        ("all-learners", 5, "p1", "a1's promise comes late. I already have enough."),
+        ("all-learners", 5, "p1", "a1's promise comes late. I have enough, from a2 and a3."),
         ("learner-asks", 10, "p1", "a2's promise is for an older ballot of mine, so I ignore it."),
         ("nack", 6, "p1", "I have waited too long for a result, so I begin ballot 4.p1."),
     ],
@@ -82,7 +82,7 @@ def test_two_chosen_values_are_both_framed():
 
 def test_a_duel_shows_promises_and_no_empty_ballots():
     board = boards("duel")[7]
-    assert board.body.title == "(ballot 1.p1 < 1.p2)"
+    assert board.body.title == "1.p2 = p2's ballot 1, higher than 1.p1"
     assert [chip.text for chip in board.body.cells.values()] == ["none"] * 3
     assert [board.standings[node].facts[0].text for node in board.body.rows] == ["promised 1.p2"] * 3
 
@@ -131,12 +131,12 @@ def test_a_later_majority_for_the_same_value_says_that_it_is_not_the_first():
 def test_a_vote_that_is_never_written_is_unsaved_and_then_forgotten():
     cells = boards("vote-forgotten")[7].body.cells
     assert (cells["a1", FIRST].label, cells["a1", FIRST].text) == ("unsaved", "red")
-    assert (cells["a2", FIRST].label, cells["a2", FIRST].text) == ("forgot", "red")
+    assert (cells["a2", FIRST].label, cells["a2", FIRST].text) == ("vote", "forgotten")
 
 
 def test_votes_in_different_ballots_do_not_seem_to_add_up():
     table = boards("four-ballots")[3].body
-    assert table.title == "(lowest first)"
+    assert table.title == "1.p1 < 1.p2 < 2.p1 (= p1's ballot 2)"
     assert [column.foot.text for column in table.columns.values()] == [""] * 3
 
 
@@ -149,8 +149,37 @@ def test_promises_show_what_they_report_and_an_unreported_vote_fades():
 def test_a_learner_is_marked_once_it_has_added_up_two_ballots():
     facts = [board.standings["l1"].facts for board in boards("ballots-mixed")]
     assert not facts[3]
-    assert facts[4][0].text == "miscounted"
+    assert facts[4][0].text == "mixed ballots"
 
 
 def test_a_vote_below_an_earlier_one_is_marked():
-    assert boards("vote-without-promise")[-1].body.cells["a3", FIRST].label == "late"
+    assert boards("vote-without-promise")[-1].body.cells["a3", FIRST].label == "late vote"
+
+
+@pytest.mark.parametrize(
+    ("story", "at", "node", "lapse"),
+    [
+        ("ballot-reused", 8, "p1", "crash erased ballot"),
+        ("ballot-reused", 9, "p1", "reuses its ballot"),
+        ("vote-without-promise", 4, "a3", "overwrote blue"),
+    ],
+)
+def test_a_lapse_of_memory_is_marked_when_it_happens(story, at, node, lapse):
+    before, after = boards(story)[at - 1 : at + 1]
+    assert lapse not in str(before.standings)
+    assert after.standings[node].facts[-1].text == lapse
+
+
+def test_a_proposer_credits_each_vote_to_the_acceptor_that_reported_it():
+    assert boards("highest-wins")[12].thought.text == "a2's blue has a higher ballot than a1's red, so I take blue."
+    assert boards("vote-without-promise")[7].thought.text == "a3 reported a vote for red, so I propose red."
+
+
+def test_the_duplicate_of_a_counted_promise_is_not_called_late():
+    deck = branch("paxos/ballot-reused", 4, "deliver a1 -> p1 Promise", rounds=0)
+    assert "comes late" not in draw(deck.slide(deck.last), 80, 24).plain()
+
+
+def test_a_reused_ballot_is_not_called_old():
+    deck = branch("paxos/ballot-reused", 4, "crash p1", "recover p1", "submit p1 Propose(blue)", rounds=0)
+    assert not deck.scene(deck.last).board.reworded

@@ -108,7 +108,8 @@ def _promise_speech(promise: Promise) -> str:
     if isinstance(vote.value, frozenset):
         return tr("I will reject lower ballots. Here are the votes that I hold.")
     return tr(
-        "I promise. My last vote was for {value}, in ballot {ballot}.",
+        "I will reject ballots below {promised}. I last voted {value}, in {ballot}.",
+        promised=brief(promise.ballot),
         value=brief(vote.value),
         ballot=brief(vote.ballot),
     )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from consensus_lab.kernel.display import brief
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.facts import Arrival
+from consensus_lab.presentation.facts import Arrival, Names
 from consensus_lab.protocols.paxos import messages as m
 
 
@@ -18,6 +18,12 @@ def reaction(step: Arrival) -> str | None:
             return reason_to_reject(step.message.ballot, step.old.promised)
         case m.Accept() if step.old.accepted and step.new.accepted == step.message:
             return _on_lower_vote(step.message, step.old.accepted)
+        case m.Accept(ballot, value) if step.new.accepted == step.message:
+            if ballot < step.old.promised:  # Only a wrong rule accepts it.
+                text = (
+                    "I promised {who} to reject lower ballots, but I vote for {value}."
+                )
+                return tr(text, who=step.old.promised.proposer, value=brief(value))
         case m.Promise() if step.new == step.old:
             return _on_late_promise(step)
         case m.Overdue() if step.sends(m.Prepare):
@@ -55,6 +61,9 @@ def _on_late_promise(step: Arrival) -> str | None:
     if step.message.ballot < proposer.ballot:
         text = "{who}'s promise is for an older ballot of mine, so I ignore it."
         return tr(text, who=step.sender)
+    if step.message.ballot != proposer.ballot or step.sender in proposer.promises:
+        return None  # It is for a forgotten ballot, or it is a duplicate.
     if proposer.promise_quorum.reached(proposer.promises):
-        return tr("{who}'s promise comes late. I already have enough.", who=step.sender)
+        text = "{who}'s promise comes late. I have enough, from {others}."
+        return tr(text, who=step.sender, others=Names(sorted(proposer.promises)))
     return None
