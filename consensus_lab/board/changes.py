@@ -42,7 +42,7 @@ def with_changes(old: Board, new: Board) -> Board:
 
     New chips get a mark. A chip that has vanished stays for one round, struck out. A watch that was used up fires.
     """
-    badges = {node: _marked_if_new(old.badges.get(node), badge) for node, badge in new.badges.items()}
+    badges = {node: _badge_with_change(old, node, badge) for node, badge in new.badges.items()}
     standings = {
         node: _standing_with_changes(old.standings.get(node, Standing()), standing, old.badges.get(node, Chip()))
         for node, standing in new.standings.items()
@@ -78,13 +78,14 @@ def with_events(scene: Scene, before: World, noticed: Mapping[Address, str]) -> 
     `noticed` has the words for the events that only the steps of the round reveal, such as a timeout.
     """
     has_messages = any(not arrow.is_earlier for arrow in scene.arrows)
+    cuts_before = frozenset(link for link, _ in before.network.cuts)
+    has_other_news = has_messages or bool(scene.cuts - cuts_before)
     cards = []
     for card in scene.cards:
         event = _change_of_status(card, before) or noticed.get(card.name, "")
-        if not event and not has_messages and _has_written(card, before):
+        if not event and not has_other_news and _has_written(card, before):
             event = tr("saved to disk")
         cards.append(card._replace(event=event))
-    cuts_before = frozenset(link for link, _ in before.network.cuts)
     has_old_cuts = bool(cuts_before) and scene.cuts == cuts_before
     scene = replace(scene, new_cuts=scene.cuts - cuts_before, repairs=cuts_before - scene.cuts)
     if has_messages:  # Clients never talk to each other, so the links between them explain no message.
@@ -172,6 +173,13 @@ def _change_of_status(card: Card, before: World) -> str:
     if not machine.up:
         return tr("just restarted")
     return tr("just woke up") if machine.paused else ""
+
+
+def _badge_with_change(old: Board, node: Address, badge: Chip) -> Chip:
+    """Mark a new badge, unless its words have only moved up from among the node's facts."""
+    old_facts = old.standings.get(node, Standing()).facts
+    has_moved = any((fact.label, fact.text) == (badge.label, badge.text) for fact in old_facts)
+    return badge if has_moved else _marked_if_new(old.badges.get(node), badge)
 
 
 def _standing_with_changes(old: Standing, new: Standing, old_badge: Chip) -> Standing:

@@ -26,7 +26,7 @@ from consensus_lab.board.changes import (
 )
 from consensus_lab.board.focus import focused
 from consensus_lab.board.focus.event import without_false_arrivals, without_leftovers
-from consensus_lab.board.focus.highlights import with_few_highlights
+from consensus_lab.board.focus.highlights import with_few_highlights, with_quiet_absentees, without_pencils_on_nodes
 from consensus_lab.board.focus.network import with_calm_network
 from consensus_lab.board.focus.reactions import with_reaction
 from consensus_lab.board.groups import with_events_in_groups
@@ -394,10 +394,13 @@ class Deck:
             self._scenes[at, details] = self._make_scene(at, details)
         return self._scenes[at, details]
 
-    def _make_scene(self, at: int, details: bool) -> Scene:
+    def _whole_scene(self, at: int) -> Scene:
         if at not in self._whole_scenes:
             self._whole_scenes[at] = self._make_whole_scene(at)
-        scene = replace(self._whole_scenes[at], details=details)
+        return self._whole_scenes[at]
+
+    def _make_scene(self, at: int, details: bool) -> Scene:
+        scene = replace(self._whole_scene(at), details=details)
         if not details:
             scene = replace(scene, arrows=without_backlog(scene.arrows, scene.board.lingering))
         scene = scenes.shown_with(self._topics(at, details), scene, self._stale_thought(at, details))
@@ -409,9 +412,11 @@ class Deck:
         # A viewer who has to predict or choose what happens next must see what is in flight.
         if details or self.rounds[at].on_branch:
             return scene
-        scene = without_false_arrivals(scene)
+        scene = with_quiet_absentees(without_false_arrivals(scene))
+        if at and scene.alarm and scene.has_news_of_nodes:
+            scene = replace(scene, has_old_alarm=scene.alarm == self._whole_scene(at - 1).alarm)
         if self.rounds[at].opener == "fold":
-            scene = with_few_highlights(scene)
+            scene = with_few_highlights(scene if question else without_pencils_on_nodes(scene))
         return scene if question else with_calm_network(without_leftovers(scene, self.narration(at)))
 
     def _stale_thought(self, at: int, details: bool) -> Thought | None:
@@ -482,6 +487,7 @@ class Deck:
         scene = replace(scenes.with_goals(scene, self.telling.goals), variant=self.variant)
         if at:
             scene = with_events(scene, self.world(at - 1), self._noticed(at))
+            scene = replace(scene, resets=self._resets(at), crashed_leaders=self._crashed_leaders(at))
             scene = with_events_in_groups(scene, self.world(at - 1), world, self._steps_of(self.rounds[at]))
             scene = with_phase_of_arrows(scene, self._board(at - 1))
             steps = [(self._recorded_world(number), self.steps[number]) for number in self.rounds[at].numbers]
@@ -525,6 +531,20 @@ class Deck:
         for node in self._rebooted(at):
             words[node] = tr("crashed, restarted")
         return words
+
+    def _resets(self, at: int) -> frozenset[tuple[Address, Address]]:
+        """The connections that break in the round `at`. Two clients have no connection to lose."""
+        links = _broken_connections(self._steps_of(self.rounds[at]))
+        processes = self.start.cast.processes
+        return frozenset(link for link in links if any(processes[end].role != "client" for end in link))
+
+    def _crashed_leaders(self, at: int) -> frozenset[Address]:
+        """The nodes that were drawn as elected leaders before the round `at`, and are down after it."""
+        old = self._board(at - 1)
+        lanes = old.body.rows if isinstance(old.body, Grid) else ()
+        crashed = [node for node in elected_leaders(self.world(at - 1)) if not self.world(at).machines[node].up]
+        leaders = [node for node in lanes if old.standings.get(node, Standing()).rank == "leader"]
+        return frozenset(crashed).intersection(leaders)
 
     def _savers(self, at: int) -> set[Address]:
         """The only node that writes in the round `at`, if its box was drawn as unwritten and the headline names it."""

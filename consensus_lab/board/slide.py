@@ -17,7 +17,7 @@ Fate = Literal["arrived", "refused", "lost", "flying", "held"]
 """What has become of a message by the end of a round. One that is "held" waits at a cut link."""
 DASHED = ("lost", "flying", "held")
 """The fates of the messages that have not arrived. Their arrows are dashed."""
-MOST_DRAWN_REPAIRS = 4
+MOST_DRAWN_REPAIRS = 2
 """If more links than this are repaired at once, only words say so."""
 FAILURE = "failure"
 """The tone of faults and alarms while a picture is drawn. The renderers replace it with `Frame.failure`."""
@@ -120,6 +120,23 @@ class Scene:
     new_cuts: frozenset[tuple[Address, Address]] = frozenset()  # those of `cuts` that were made in this round
     idle_cuts: frozenset[tuple[Address, Address]] = frozenset()  # those that are neither drawn nor listed
     repairs: frozenset[tuple[Address, Address]] = frozenset()  # the links that were cut until this round
+    resets: frozenset[tuple[Address, Address]] = frozenset()  # the connections that broke in this round
+    crashed_leaders: frozenset[Address] = frozenset()  # the nodes that were leading until they crashed in this round
+    has_old_alarm: bool = False  # the round before had the same alarm, and this round is about something else
+
+    @property
+    def drawn_alarm(self) -> str:
+        """The words of the alarm. All of them stand only among the details."""
+        words = self.brief_alarm if self.alarm and self.brief_alarm and not self.details else self.alarm
+        return tr("(earlier) {speech}", speech=words) if words and self.has_old_alarm else words
+
+    @property
+    def drawn_resets(self) -> list[tuple[Address, Address]]:
+        """The pair of nodes whose broken connection gets a line, if the picture has no other lines."""
+        running = {card.name for card in self.cards if card.status != "down"}
+        pairs = {(min(link), max(link)) for link in self.resets if running.issuperset(link)}
+        has_other_lines = self.arrows or self.sides or self.drawn_cuts
+        return list(pairs) if len(pairs) == 1 and not has_other_lines else []
 
     @property
     def has_news_of_nodes(self) -> bool:
@@ -129,7 +146,7 @@ class Scene:
     @property
     def drawn_repairs(self) -> list[tuple[Address, Address]]:
         """The pairs of nodes whose link gets a line, because its repair is the only event of the round."""
-        if not self.event or self.arrows or self.has_news_of_nodes or self.sides or self.drawn_cuts:
+        if not self.event or self.bubble or self.arrows or self.has_news_of_nodes or self.sides or self.drawn_cuts:
             return []
         drawn = {card.name for card in self.cards}
         whole = [(one, other) for one, other in self.repairs if (other, one) not in self.cuts]

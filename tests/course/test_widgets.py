@@ -4,7 +4,6 @@ import re
 
 import pytest
 
-from consensus_lab.board.svg.footer import alarm_in
 from consensus_lab.site.build import SOURCES
 from consensus_lab.site.pages import expand
 from consensus_lab.site.sources import BuildFailed
@@ -43,7 +42,7 @@ def test_a_leader_that_waits_for_every_disk_has_no_tally_that_says_enough():
 def test_the_outcome_of_a_transaction_has_no_speech_and_no_alarm():
     _, slides = positions_of("crash-in-two-phases")
     assert any(slide.scene.brief_alarm for slide in slides.values())
-    assert not any(slide.scene.bubble or alarm_in(slide.scene) for slide in slides.values())
+    assert not any(slide.scene.bubble or slide.scene.drawn_alarm for slide in slides.values())
 
 
 def test_a_disconnected_client_is_said_to_get_its_event_later():

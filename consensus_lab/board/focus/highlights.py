@@ -26,6 +26,29 @@ def with_few_highlights(scene: Scene) -> Scene:
     return _highlighting_only(actors, scene) if _count_highlights(scene) > MOST_HIGHLIGHTS else scene
 
 
+def with_quiet_absentees(scene: Scene) -> Scene:
+    """An old pause is gray. And a node that was already down has not changed, even if the board rewords its row."""
+    cards = []
+    for card in scene.cards:
+        if card.status == "paused" and not card.event and card.badge.tone == "amber":
+            card = card._replace(badge=card.badge._replace(tone="grey"))
+        cards.append(card)
+    scene = replace(scene, cards=tuple(cards))
+    grid = scene.board.body
+    if not isinstance(grid, Grid):
+        return scene
+    down = {card.name for card in cards if card.status == "down" and not card.event}
+    cells = {(row, key): chip._replace(new=False) if row in down else chip for (row, key), chip in grid.cells.items()}
+    return replace(scene, board=scene.board._replace(body=grid._replace(cells=cells)))
+
+
+def without_pencils_on_nodes(scene: Scene) -> Scene:
+    """Beside speech, a pencil stays only on a fact or in a cell, where it shows what is not on disk yet."""
+    if scene.bubble is None:
+        return scene
+    return replace(scene, cards=tuple(card._replace(writing=False) for card in scene.cards))
+
+
 def _count_highlights(scene: Scene) -> int:
     chips = [chip for card in scene.cards for chip in (card.badge, *card.standing.facts)]
     if isinstance(scene.board.body, Grid):

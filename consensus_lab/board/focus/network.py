@@ -16,6 +16,7 @@ def with_calm_network(scene: Scene) -> Scene:
     # A cut explains why a node sends nothing to another, or why it has waited in vain.
     senders = {arrow.sender for arrow in bright}
     listeners = {card.name for card in scene.cards if _may_have_waited(card)}
+    listeners -= {node for link in scene.resets for node in link}  # The broken connection explains their events.
     relevant = {(sender, to) for sender, to in scene.cuts if sender in senders or to in listeners}
     relevant |= {(arrow.sender, arrow.to) for arrow in scene.arrows}
     relevant |= {(to, sender) for sender, to in relevant}  # or a link would seem to be cut in one direction only

@@ -297,6 +297,8 @@ def cuts_in_words(scene: Scene) -> str:
         return tr("✂ Some links are still cut.")
     if cuts == scene.new_cuts:
         return tr("✂ Just cut in the network: {links}", links=links_in_words(cuts))
+    if (scene.has_old_cuts or scene.repairs) and not scene.new_cuts:
+        return tr("✂ Still cut from before: {links}", links=links_in_words(cuts))
     return tr("✂ Cut in the network: {links}", links=links_in_words(cuts))
 
 

@@ -351,7 +351,7 @@ def with_mishaps(arrows: Sequence[Arrow], steps: Sequence[tuple[World, WorldStep
     for before, step in steps:
         if isinstance(step.choice, Deliver):
             envelope = step.choice.envelope(before)
-            mishap = tr("again") if envelope.copy else tr("delayed") if envelope.delays else ""
+            mishap = tr("duplicate") if envelope.copy else tr("delayed") if envelope.delays else ""
             mishaps[envelope.sender, envelope.to, type(envelope.message)] = mishap
     marked = []
     for arrow in arrows:

@@ -134,7 +134,8 @@ class Traffic:
 
     def draw(self, *, keeps_flight: bool) -> None:
         """With `keeps_flight`, a message in flight stays even if it is in the way."""
-        self._draw_repairs()
+        self._draw_links("repair", self.scene.drawn_repairs, "check", "green")
+        self._draw_links("reset", self.scene.drawn_resets, "cross", FAILURE)
         if not self.arrows and not self._cuts:
             return
         if self.has_bar:
@@ -214,12 +215,13 @@ class Traffic:
         svg = cut_line(way, self._place_of_cut(sender, to, way), is_one_way=is_one_way)
         self.canvas.add(f"cut {sender} {to}", svg, layer=Layer.LINES, owner=NETWORK, classes="cut", data=data)
 
-    def _draw_repairs(self) -> None:
-        repairs = [Link(*pair) for pair in self.scene.drawn_repairs if set(pair) <= self.stage.seats.keys()]
-        for link, way in zip(repairs, routes_of(self.stage, repairs), strict=True):
+    def _draw_links(self, name: str, pairs: Sequence[tuple[str, str]], sign: str, tone: str) -> None:
+        """Join each pair of nodes by a line that has a sign in its middle."""
+        links = [Link(*pair) for pair in pairs if set(pair) <= self.stage.seats.keys()]
+        for link, way in zip(links, routes_of(self.stage, links), strict=True):
             x, y = way.at(0.5)
-            svg = path(way.outline, "link green") + disc(x, y, 9, "solid green") + icon("check", "ground", 8, x, y)
-            self.canvas.add(f"repair {link.sender} {link.to}", svg, layer=Layer.LINES, owner=NETWORK)
+            svg = path(way.outline, f"link {tone}") + disc(x, y, 9, f"solid {tone}") + icon(sign, "ground", 8, x, y)
+            self.canvas.add(f"{name} {link.sender} {link.to}", svg, layer=Layer.LINES, owner=NETWORK)
 
     def _place_tokens(self, lines: Sequence[Line]) -> dict[int, Token]:
         """Find room for the tokens, by the indexes of their lines. The quoted one goes first, faint ones last."""

@@ -45,15 +45,10 @@ def notes_of(scene: Scene, size: Size, *, has_bar: bool, has_headline: bool) -> 
     return column(lines, align=0.5, gap=3)
 
 
-def alarm_in(scene: Scene) -> str:
-    """The words of the alarm. All of them stand only among the details."""
-    if scene.alarm and scene.brief_alarm and not scene.details:
-        return scene.brief_alarm
-    return scene.alarm
-
-
 def alarm_of(scene: Scene, size: Size) -> Piece:
-    words = text(alarm_in(scene), size.small, "ground", size.inner - 28, bold=True, align=0.5)
+    if scene.has_old_alarm:
+        return text(scene.drawn_alarm, size.small, FAILURE, size.inner, align=0.5)
+    words = text(scene.drawn_alarm, size.small, "ground", size.inner - 28, bold=True, align=0.5)
     if not words.height:
         return Piece()
     box = Box(0, 0, words.width + 28, words.height + 14)
@@ -65,8 +60,10 @@ def key_of(scene: Scene, size: Size, fates: set[str], *, has_marks: bool) -> Pie
     legend = scene.board.legend if scene.details else legend_of_cells(scene.board)
     legend = [entry if size.is_narrow else _in_tone_of_cells(entry, scene) for entry in legend]
     unwritten = tr("not on disk yet")
-    facts = [fact.text for card in scene.cards for fact in card.standing.facts]
-    if any(PENCIL in fact and unwritten not in fact for fact in facts):
+    chips = [fact for card in scene.cards for fact in card.standing.facts]
+    if not any(entry.look == "dashed" for entry in legend):
+        chips += chips_of(scene)
+    if any(PENCIL in chip.text and unwritten not in chip.text for chip in chips):
         legend.append(Chip(f"{PENCIL} {unwritten}", "amber"))
     names: list[str] = [fate for fate in FATES_IN_KEY if fate in fates]
     if any(chip.gauge is not None for card in scene.cards for chip in card.standing.facts):

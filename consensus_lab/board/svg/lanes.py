@@ -11,11 +11,11 @@ from collections.abc import Hashable, Sequence
 from dataclasses import dataclass, field
 from itertools import pairwise
 
+from consensus_lab.board.focus.news import main_events
 from consensus_lab.board.slide import Card, Frame, Scene
 from consensus_lab.board.svg.bubble import speech_height
 from consensus_lab.board.svg.ground import TEAR, draw_sides, lane_outline, verdict_words
 from consensus_lab.board.svg.measures import GAP, Measures
-from consensus_lab.board.svg.news import main_events
 from consensus_lab.board.svg.nodes import draw_node, fading, is_person, is_prominent, only_looks_of, tone_of_node
 from consensus_lab.board.svg.parts import NETWORK, Canvas, Layer, Piece
 from consensus_lab.board.svg.seats import Company, Seat, Seating, is_outside, seat_name, shared_rows, side_of

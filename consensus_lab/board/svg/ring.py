@@ -8,8 +8,8 @@ from __future__ import annotations
 from itertools import combinations
 from math import cos, pi, sin
 
+from consensus_lab.board.focus.news import main_events
 from consensus_lab.board.slide import Card, Scene
-from consensus_lab.board.svg.news import main_events
 from consensus_lab.board.svg.nodes import draw_node, fading, words_of
 from consensus_lab.board.svg.parts import Canvas, Layer, Piece, clamp, column, grown, meets_box, meets_point
 from consensus_lab.board.svg.seats import Company, Seat, Seating

@@ -90,6 +90,7 @@ def draw_messages(canvas: Canvas, stage: WiringSpace, scene: Scene, travel: floa
         _draw_token(canvas, wire, _tone(wire.arrow, scene), travel)
     for net in router.nets:
         _draw_tips(canvas, stage, scene, net, travel)
+    _draw_directions(canvas, [wire for wire in wires if _is_at_rest(wire.arrow, travel)])
     _draw_lines(canvas, stage, scene, router.nets, travel)
     for net in router.nets:
         _count_at_tear(canvas, stage, scene, net, travel)
@@ -268,6 +269,8 @@ def _route_cuts(router: Router, scene: Scene) -> None:
             kind = TwoWayCut if is_two_way else OneWayCut
             token = Chip("✂", "red", label=tr("link cut")) if is_two_way else Chip(tr("link cut"), "red")
             cuts.append(Arrow(sender, to, "", "", "held", kind=kind, token=token))
+    for one, other in scene.drawn_resets:
+        cuts.append(Arrow(one, other, "", "", "held", kind=TwoWayCut, token=Chip(tr("link broke"), "red")))
     fans = fans_of([cut for cut in cuts if cut.sender in seats and cut.to in seats], router.stage.wing)
     if len(fans) <= 2:
         for fan in fans:
@@ -373,6 +376,19 @@ def _draw_tips(canvas: Canvas, stage: WiringSpace, scene: Scene, net: list[Wire]
                     break
 
 
+def _draw_directions(canvas: Canvas, wires: Sequence[Wire]) -> None:
+    """The cross of a lost message points nowhere, so a small arrowhead follows its token."""
+    for wire in wires:
+        places = [place for place, cell in enumerate(wire.path) if cell in wire.token_cells]
+        if wire.arrow.fate != "lost" or not places:
+            continue
+        onward = wire.path[places[-1] :][:3]
+        is_level = len(onward) == 3 and onward[0][1] == onward[2][1]
+        if is_level and all(other.token_at == wire.token_at for other in wires if onward[1] in other.path):
+            sign = "▸" if _direction(onward[0], onward[1]) == "r" else "◂"
+            canvas.write_if_unused(*onward[1], Span(sign, bold=True))
+
+
 def _strokes(wire: Wire, stage: WiringSpace) -> Iterator[tuple[Cell, set[str]]]:
     """Each cell of a wire, with the directions in which the line leaves it."""
     path = wire.path
@@ -418,6 +434,9 @@ def _count_at_tear(canvas: Canvas, stage: WiringSpace, scene: Scene, net: list[W
     text = tr("{count} lost", count=len(net)) if first.arrow.fate == "lost" else tr("{count} stuck", count=len(net))
     receivers = tr(", ").join(sorted({wire.arrow.to for wire in net}))
     texts = [tr("{stopped} on the way to {nodes}", stopped=text, nodes=receivers), text]
+    if first.arrow.fate == "lost":
+        template = "message to {nodes} lost" if len(net) == 1 else "messages to {nodes} lost"
+        texts[0] = tr(template, nodes=receivers)
     x, y = first.path[-1]
     # Verdicts that have no rows of their own need the room in the tear.
     is_crowded = any(tear.speech.stop == y for tear in stage.tears)

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from itertools import accumulate
 
-from consensus_lab.board.slide import Scene, SideVerdict
+from consensus_lab.board.slide import FAILURE, Scene, SideVerdict
 from consensus_lab.board.terminal.canvas import Canvas, Line, Span, centered, length_of
 from consensus_lab.board.terminal.rows import Tear
 from consensus_lab.board.terminal.wires import WiringSpace
 from consensus_lab.board.text import shortened, width_of
+from consensus_lab.kernel import CLIENT
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Phases
 
@@ -71,7 +72,10 @@ def draw_tears(canvas: Canvas, scene: Scene, stage: WiringSpace, share: float, i
         if scene.verdicts and share >= 1:
             in_tear = _draw_beside_tear(canvas, scene, tear, stage.body.left, is_first=place == 0)
         is_crowded = len(in_tear) > 1
-        title = Span(f" {tr('SPLIT') if is_crowded else tr('NETWORK SPLIT')} ", bold=True, filled=True)
+        title = Span(f" {tr('SPLIT') if is_crowded else tr('NETWORK SPLIT')} ", bold=True, filled=is_new)
+        if scene.new_cuts and not in_tear and not scene.arrows:
+            words = tr("{down}, just now", down=tr("NETWORK SPLIT"))
+            title = Span(f" {words} ", FAILURE, bold=True, filled=True)
         for x in range(2, end - width_of(title.text)):
             if canvas.write_if_unused(x, tear.y, title):
                 break
@@ -95,15 +99,26 @@ def _draw_beside_tear(
 
     Returns the verdicts that have no room on their sides, each with a sign that points there.
     """
-    verdicts = [(scene.verdicts[tear.below], tear.y + 1, "▼ ")]
+    places = [(tear.below, tear.y + 1, "▼ ")]
     if is_first:
-        verdicts.append((scene.verdicts[tear.above], tear.y - 1, "▲ "))
+        places.append((tear.above, tear.y - 1, "▲ "))
     unplaced = []
-    for verdict, y, pointer in verdicts:
+    for side, y, pointer in places:
+        if not _needs_verdict(scene, side):
+            continue
+        verdict = scene.verdicts[side]
         is_for_speech = scene.bubble is not None and y in tear.speech
         if is_for_speech or not _write_near(canvas, left, y, verdict):
             unplaced.append((verdict, pointer))
     return unplaced
+
+
+def _needs_verdict(scene: Scene, side: int) -> bool:
+    """In an old partition, only the side on which somebody speaks has a verdict."""
+    if scene.details or scene.bubble is None or not scene.has_old_cuts:
+        return True
+    node = scene.bubble.to if scene.bubble.speaker == CLIENT else scene.bubble.speaker
+    return node in scene.sides[side]
 
 
 def _write_near(canvas: Canvas, left: int, y: int, verdict: SideVerdict) -> bool:

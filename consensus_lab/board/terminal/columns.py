@@ -375,6 +375,8 @@ def _spread(frame: Frame, columns: Columns, unbroken: Widths, width: int) -> Col
         gutter += take(min(max(USUAL_GUTTER - gutter, 4), spare // 3))
     if widths.box:
         words += take(min(SHORT_LINE + 3 - words, 5, spare // 3))
+    if wing and gutter:  # The trunks keep their distance from the wing.
+        gutter += take(min(3, spare // 2))
     # More of the rest stays at the right, where a branch adds its columns.
     margin = EDGE + spare // 3
     return columns._replace(wing=margin, widths=Widths(wing, gutter, widths.box, words), cell_widths=cells, gap=gap)

@@ -11,6 +11,7 @@ from consensus_lab.board.legend import box_in_words, chips_of, fate_words, legen
 from consensus_lab.board.slide import Arrow, Scene
 from consensus_lab.board.terminal.arrows import TIP_TONES, TIPS
 from consensus_lab.board.terminal.canvas import Area, Canvas, Span
+from consensus_lab.board.terminal.nodes import has_pencil_in_words
 from consensus_lab.board.text import width_of
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import PENCIL
@@ -28,7 +29,9 @@ def explain_signs(canvas: Canvas, scene: Scene, lines: Mapping[Arrow, Area], hei
         if fate == "flying":  # All dashed lines mean the same, and so many words would crowd them.
             is_explained = any(_write_beside(canvas, arrow, words, lines, height) for arrow in arrows)
         else:
-            written = [_write_beside(canvas, arrow, words, lines, height) for arrow in arrows]
+            # A bare "lost" may read as one phrase with the token below it.
+            texts = (tr("message lost"), words) if fate == "lost" else (words,)
+            written = [any(_write_beside(canvas, arrow, text, lines, height) for text in texts) for arrow in arrows]
             is_explained = all(written)
         if not is_explained and not all(arrow.is_faint for arrow in arrows):
             unexplained.append(f"{TIPS[fate][0]} {words}")
@@ -45,6 +48,7 @@ def _ends_in_tear(arrow: Arrow, scene: Scene) -> bool:
 def _write_beside(canvas: Canvas, arrow: Arrow, words: str, lines: Mapping[Arrow, Area], height: int) -> bool:
     """Write the words above or below a message's line, where they can't be taken for those of another line."""
     line = lines[arrow]
+    is_event = arrow.fate == "lost" and not arrow.is_faint
     width = width_of(words)
     lefts = range(line.left, max(line.right - width, line.left) + 1)
     rows_of_other_fates = {area.top for other, area in lines.items() if other.fate != arrow.fate}
@@ -53,13 +57,13 @@ def _write_beside(canvas: Canvas, arrow: Arrow, words: str, lines: Mapping[Arrow
             continue
         for x in sorted(lefts, key=lambda left: abs(left + width // 2 - line.center)):
             if canvas.is_unused(x - 1, y, width + 2):
-                return canvas.write(x, y, Span(words, TIP_TONES.get(arrow.fate, "grey")))
+                return canvas.write(x, y, Span(words, TIP_TONES.get(arrow.fate, "grey"), bold=is_event))
     return False
 
 
 def _meanings_of_boxes(scene: Scene) -> Iterator[str]:
     has_pencil = any(chip.text.startswith(PENCIL) for chip in chips_of(scene))
-    if has_pencil or any(card.writing for card in scene.cards):
+    if has_pencil or any(card.writing or has_pencil_in_words(card) for card in scene.cards):
         yield f"{PENCIL} {tr('not on disk yet')}"
     # An outline means something only in contrast to a filled box.
     has_solid_box = any(chip.look == "solid" for chip in chips_of(scene))

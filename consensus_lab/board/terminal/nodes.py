@@ -52,6 +52,10 @@ def has_new_fault(card: Card) -> bool:
     return card.event not in ("", tr("timer ran out"), tr("saved to disk"))
 
 
+def has_pencil_in_words(card: Card) -> bool:
+    return any(PENCIL in labeled(chip) for chip in (card.badge, *card.standing.facts))
+
+
 def _with_facts(card: Card, facts: list[Chip]) -> Card:
     return card._replace(standing=card.standing._replace(facts=tuple(facts)))
 
@@ -263,7 +267,7 @@ def _look_and_tone(card: Card) -> tuple[str, str]:
     if standing.rank == "leader":
         return "solid", standing.tone
     if card.status == "paused":
-        return "dashed", "amber"
+        return "dashed", "amber" if card.event else "grey"
     if has_new_fault(card):
         return "heavy", "amber"
     if standing.rank == "contender":
@@ -275,14 +279,15 @@ def draw_node(canvas: Canvas, card: Card, box: Area, is_lit: bool = False, is_sp
     """The box of a node. `is_lit` marks a node in which two groups meet."""
     look, tone = ("heavy", "amber") if is_lit and card.status == "up" else _look_and_tone(card)
     name = name_in_box(card.name)
+    has_pencil = card.writing and not has_pencil_in_words(card)
     if card.standing.rank == "leader" and card.status != "down":
-        name = f"{STAR}{name}" if card.writing else f"{STAR} {name}"
+        name = f"{STAR}{name}" if has_pencil else f"{STAR} {name}"
     if look == "solid" or is_speaking:  # The row of speech begins with the name in the same style.
         content = [Span(name, card.standing.tone, bold=True, filled=True)]
     else:
         is_faded = card.is_bystander or card.status == "down"
         content = [Span(name, "grey" if is_faded else "ink", bold=not is_faded)]
-    if card.writing:
+    if has_pencil:
         content.append(Span(PENCIL, tone if look == "solid" else "amber", filled=look == "solid"))
     draw_box(canvas, box, look, tone, content)
     canvas.spots.append(Spot(*box, card.name))

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from consensus_lab.board.focus.news import main_events, news_of_nodes
 from consensus_lab.board.slide import Arrow, Frame, Scene, Slide
 from consensus_lab.board.terminal.arrows import draw_messages, in_words
 from consensus_lab.board.terminal.bands import draw_tears
@@ -26,7 +27,7 @@ from consensus_lab.board.terminal.shapes import draw_label
 from consensus_lab.board.terminal.speech import MOST_ROWS, speech_lines
 from consensus_lab.board.terminal.tree import TreePlan, draw_outline, outline_width
 from consensus_lab.board.terminal.wires import WiringSpace
-from consensus_lab.board.text import wrapped
+from consensus_lab.board.text import width_of, wrapped
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.presentation.picture import Bytes, Diagram, Grid, Tree
 
@@ -252,8 +253,7 @@ def _draw_body(layout: Layout, index: int, width: int, height: int, moment: Mome
 def _still(layout: Layout, index: int, width: int, height: int) -> Still:
     """The last frame of a round. What stands below the nodes gets the rows that they leave."""
     scene, remarks = layout.frame.scenes[index], layout.remarks[index]
-    room = max(height - len(remarks), 1)
-    body_height = room
+    room = body_height = max(height - len(remarks), 1)
     body = _draw_body(layout, index, width, room, Moment(scene))
     tear = _tear_below_speaker(scene, body.stage)
     texts = paragraph(abridged(body.unplaced, width - 2, MOST_TEXT_LINES), width, "grey")
@@ -278,11 +278,27 @@ def _still(layout: Layout, index: int, width: int, height: int) -> Still:
         top = min(max(len(canvas.rows), body.stage.body.bottom) + 1, room - len(texts) - 1)
         _add_below(canvas, news, max(top, 0) + len(news))
         room += len(news)
+    _write_headline(canvas, scene, body.stage, room - len(texts))
     plan = layout.plans[type(scene.board.body)]
     in_sight = plan.in_sight(index) if isinstance(plan, GridPlan) and plan.loss < Loss.EVERYTHING else scene
     explain_signs(canvas, in_sight, body.lines, room - len(texts))
     _add_below(canvas, [*texts, *remarks], height)
     return Still(canvas, body_height, speech, remarks)
+
+
+def _write_headline(canvas: Canvas, scene: Scene, stage: WiringSpace, height: int) -> None:
+    """Say what has happened to the nodes in the row of speech on their side, if that row is free."""
+    tops = [stage.seats[node].box.top for node in main_events(scene) if node in stage.seats]
+    tears = {next((tear for tear in stage.tears if tear.y > top), None) for top in tops} or {None}
+    text = "  ·  ".join(news_of_nodes(scene))
+    if scene.bubble or not text or len(tears) > 1 or width_of(text) > canvas.width - 4:
+        return
+    tear = tears.pop()
+    used = len(canvas.rows)
+    y = tear.speech.start if tear else max(used, min(used + 1, height - 2))
+    if y < height:
+        headline = Span(f" {text} ", bold=True, filled=True)
+        canvas.write_if_unused((canvas.width - width_of(headline.text)) // 2, y, headline)
 
 
 def _tear_below_speaker(scene: Scene, stage: WiringSpace) -> Tear | None:

@@ -38,11 +38,11 @@ def remarks_of(scene: Scene, footnotes: str, width: int, room: int, is_torn: boo
     """
     warnings = news_of_network(scene, width, is_torn)
     if not is_torn and not scene.new_cuts:
-        tone_of_cuts = "grey" if scene.has_old_cuts or scene.event else FAILURE
+        tone_of_cuts = "grey" if scene.has_old_cuts or scene.repairs else FAILURE
         warnings += paragraph(cuts_in_words(scene), width, tone_of_cuts, bold=tone_of_cuts == FAILURE)
-    is_brief = scene.alarm and scene.brief_alarm and not scene.details
-    for text in wrapped(scene.brief_alarm if is_brief else scene.alarm, width - 2):
-        alarm = Span(text, FAILURE, bold=True, filled=True)
+    is_loud = not scene.has_old_alarm
+    for text in wrapped(scene.drawn_alarm, width - 2):
+        alarm = Span(text, FAILURE, bold=is_loud, filled=is_loud)
         warnings.append(centered([alarm], width, padding=alarm))
 
     lines = paragraph(footnotes, width, "grey")

@@ -10,7 +10,7 @@ A message from outside the picture gets a short line, a *stub*, which names its 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from itertools import product
+from itertools import chain, product
 from typing import NamedTuple
 
 from consensus_lab.board.slide import Arrow
@@ -277,6 +277,8 @@ class Router:
             ideal = max(gutter.start + 2, min(gutter.start + 6, right - run - 1))
         else:
             ideal = right - run - 1
+            if self.stage.wing:  # Shorter branches are better than a trunk that seems to begin at a client.
+                ideal = max(ideal, min(gutter.start + 7, right - run + 3))
         # Two trunks side by side would be hard to tell apart.
         trunks = {x for (x, _), shape in self._used.items() if shape == "│"}
         yield from sorted(columns, key=lambda x: (x - 1 in trunks or x + 1 in trunks, abs(x - ideal)))
@@ -393,8 +395,18 @@ class Router:
         self, seat: Seat, other: Address, name: str, token: str, is_paired: bool
     ) -> Iterator[tuple[list[Cell], Cell]]:
         """The free places for a stub, the best first: its cells from the box on, and the first cell of its name."""
-        if seat.is_in_wing and other == CLIENT and other not in self.stage.seats:
-            yield from self._stubs_above(seat, name, token)
+        beside = self._stubs_beside(seat, other, name, token, is_paired)
+        if not seat.is_in_wing or other != CLIENT or other in self.stage.seats:
+            return beside
+        above = self._stubs_above(seat, name, token)
+        # In the single row between two boxes, a stub would seem to join them.
+        is_wedged = any(each.is_in_wing and each.box.bottom == seat.box.top - 1 for each in self.stage.seats.values())
+        return chain(beside, above) if is_wedged else chain(above, beside)
+
+    def _stubs_beside(
+        self, seat: Seat, other: Address, name: str, token: str, is_paired: bool
+    ) -> Iterator[tuple[list[Cell], Cell]]:
+        """The free places for a stub in the gutter."""
         gutter = self.stage.gutter
         room = gutter.stop - seat.port if seat.is_in_wing else seat.port + 1 - gutter.start
         lengths = list(range(width_of(token) + 3, min(room, LONGEST_STUB) + 1))

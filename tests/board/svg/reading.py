@@ -12,7 +12,6 @@ from xml.etree import ElementTree
 
 from consensus_lab.board.slide import Scene, Slide
 from consensus_lab.board.svg import Size, svg
-from consensus_lab.board.svg.footer import alarm_in
 from consensus_lab.board.svg.seats import guest_name, is_outside
 from consensus_lab.board.svg.shapes import Box, Point
 from consensus_lab.kernel import CLIENT
@@ -190,7 +189,7 @@ def faults_of(slide: Slide, size: Size) -> list[str]:
     faults += [f"smaller than its size allows: {text.words}" for text in reading.texts if text.font < size.least]
     said = "".join("".join(words.split()) for words in reading.words)
     is_whole = not any(re.search(r"‹|›|and \d+ more|另有", words) for words in reading.words)
-    needed = [alarm_in(slide.scene), *_needed(slide.scene, is_whole)]
+    needed = [slide.scene.drawn_alarm, *_needed(slide.scene, is_whole)]
     faults += [f"missing: {text}" for text in needed if "".join(text.split()) not in said]
     if "bar" not in reading.parts:
         messages = [arrow for arrow in slide.scene.arrows if arrow.sender != arrow.to]
