@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from enum import Enum
 from functools import cache
 from pathlib import Path
@@ -111,14 +111,14 @@ def own_files() -> dict[Role, dict[str, bytes]]:
         if role is Role.LEFT_OUT:
             continue
         content = file.read_bytes()
-        if file.suffix == ".py" and not _is_read_by_people(file, role):
-            content = without_prose(content)
+        if file.suffix == ".py":
+            content = without_outer_prose(content) if _is_read_by_people(file, role) else without_prose(content)
         archives[role][path] = content
     return archives
 
 
 def _is_read_by_people(file: Path, role: Role) -> bool:
-    """Return whether a file must keep its comments and docstrings in the browser.
+    """Return whether a file's functions and classes must keep their prose in the browser.
 
     The editor shows the rules of subjects, and figures quote docstrings of the subjects and of the kernel. Neither
     concerns the code that draws a subject's board.
@@ -155,8 +155,49 @@ SPACES_PER_LEVEL = 4
 @cache
 def without_prose(source: bytes) -> bytes:
     """Return the same program without comments and docstrings. Each statement keeps its line, for tracebacks."""
+    without_docstrings = _blanked(source, _docstrings(ast.parse(source)))
+    return STRING_COMMENT_OR_INDENT.sub(_shortened, without_docstrings)
+
+
+@cache
+def without_outer_prose(source: bytes) -> bytes:
+    """Return the same program without the prose on the module, its constants and its fields, which no page shows.
+
+    Each function keeps its exact source and its line, and each class keeps its docstring.
+    """
+    texts = []
+    lines_of_functions: set[int] = set()
+    for statement in _outer_statements(ast.parse(source).body):
+        match statement:
+            case ast.Expr(ast.Constant(str())):
+                texts.append(statement)
+            case ast.FunctionDef() | ast.AsyncFunctionDef():
+                first = min((decorator.lineno for decorator in statement.decorator_list), default=statement.lineno)
+                lines_of_functions.update(range(first, (statement.end_lineno or first) + 1))
+
+    def unless_outer_comment(match: re.Match[bytes]) -> bytes:
+        if not match[0].startswith(b"#"):
+            return match[0]
+        line = match.string.count(b"\n", 0, match.start()) + 1
+        return match[0] if line in lines_of_functions else b""
+
+    return STRING_COMMENT_OR_INDENT.sub(unless_outer_comment, _blanked(source, texts))
+
+
+def _outer_statements(body: list[ast.stmt]) -> Iterator[ast.stmt]:
+    """Yield the statements of a module and of its classes, except for the docstrings of the classes."""
+    for statement in body:
+        if isinstance(statement, ast.ClassDef):
+            has_docstring = ast.get_docstring(statement) is not None
+            yield from _outer_statements(statement.body[1:] if has_docstring else statement.body)
+        else:
+            yield statement
+
+
+def _blanked(source: bytes, docstrings: Iterable[ast.Expr]) -> bytes:
+    """Return the source without the text of these docstrings, and with as many lines as before."""
     lines = source.splitlines()
-    for docstring in _docstrings(ast.parse(source)):
+    for docstring in docstrings:
         first = docstring.lineno - 1
         last = (docstring.end_lineno or docstring.lineno) - 1
         before = lines[first][: docstring.col_offset]
@@ -165,8 +206,7 @@ def without_prose(source: bytes) -> bytes:
         lines[first] = before + b'"-"' + after
         for index in range(first + 1, last + 1):
             lines[index] = b""
-    without_docstrings = b"\n".join([*lines, b""])
-    return STRING_COMMENT_OR_INDENT.sub(_shortened, without_docstrings)
+    return b"\n".join([*lines, b""])
 
 
 def _shortened(match: re.Match[bytes]) -> bytes:

@@ -100,7 +100,8 @@ def _own_parts(lessons: Iterable[Lesson]) -> Iterator[tuple[str, Files]]:
             ("simulator", sentences_in(language_code)),
             ("grader", sentences_of_grader(language_code)),
         ):
-            text = json.dumps(sentences, ensure_ascii=False)
+            # Two lists compress better than pairs, in which the languages alternate.
+            text = json.dumps([list(sentences), list(sentences.values())], ensure_ascii=False, separators=(",", ":"))
             yield f"{archive_name}-{language_code}", {f"consensus_lab/site/browser/{SENTENCES}": text.encode()}
 
 

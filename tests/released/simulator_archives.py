@@ -25,6 +25,7 @@ from consensus_lab.old_versions.archives import (
 )
 from consensus_lab.old_versions.problem_editions import SHEET_SENTENCES, WORDING
 from consensus_lab.scenarios.releases import release_number
+from consensus_lab.site.browser.worker import read_sentences
 from tests.released.story_archives import ROOT, base_of
 
 SURVEY = """
@@ -82,7 +83,10 @@ def files_of(release: str) -> dict[str, bytes]:
     # The survey also lists the files of any protocol that another package has installed on this machine.
     texts = {path: text for path, text in survey["parts"].pop("simulator").items() if path.startswith("consensus_lab/")}
     for part, sentences in survey["parts"].items():
-        (texts[sentences_file(part.removeprefix("simulator-"))],) = sentences.values()
+        (text,) = sentences.values()
+        if text.startswith("["):  # An archive holds a mapping, as the downloads of earlier releases did.
+            text = json.dumps(read_sentences(text), ensure_ascii=False)
+        texts[sentences_file(part.removeprefix("simulator-"))] = text
     texts[STYLE] = nested(survey["style"])
     texts["consensus_lab_entry_points.py"] = "GROUPS = {}\n"  # installed protocols always run on today's code
     return files | {path: text.encode() for path, text in texts.items()}

@@ -9,6 +9,7 @@ import pytest
 
 from consensus_lab.scenarios.descriptor import PACKAGE, built_in
 from consensus_lab.site import laboratory
+from consensus_lab.site.browser.worker import read_sentences
 from consensus_lab.site.downloads import Role, own_files, role_of, roles_of_course, without_prose
 from tests.conftest import REPO
 
@@ -152,8 +153,26 @@ def test_every_shortened_file_is_the_same_program():
                 assert statements(content) == statements(original), path
 
 
+def shown_prose(source: bytes) -> list[object]:
+    """The lines of each function and the docstring of each class."""
+    lines = source.splitlines()
+    shown: list[object] = []
+    for node in ast.walk(ast.parse(source)):
+        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
+            shown.append(lines[node.lineno - 1 : node.end_lineno])
+        elif isinstance(node, ast.ClassDef):
+            shown.append(ast.get_docstring(node))
+    return shown
+
+
 @pytest.mark.long
 def test_the_rules_that_a_reader_edits_keep_their_comments():
     simulator = own_files()[Role.SIMULATOR]
     for path in ("protocols/paxos/acceptor.py", "zookeeper/recipes/locks.py", "kernel/context.py"):
-        assert simulator[f"consensus_lab/{path}"] == (PACKAGE / path).read_bytes()
+        assert shown_prose(simulator[f"consensus_lab/{path}"]) == shown_prose((PACKAGE / path).read_bytes())
+
+
+@pytest.mark.long
+def test_the_worker_reads_the_downloaded_sentences_in_their_order():
+    (content,) = dict(laboratory._own_parts([]))["simulator-zh"].values()
+    assert list(read_sentences(content).items()) == list(laboratory.sentences_in("zh").items())

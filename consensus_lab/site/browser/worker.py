@@ -33,12 +33,18 @@ def prepare(language: str, lesson: str) -> None:
     _replace_clocks()  # This comes before the imports, because a library may keep a reference to a clock.
     sentences = Path(__file__).with_name(SENTENCES)
     if sentences.is_file():
-        speak(json.loads(sentences.read_bytes()), language)
+        speak(read_sentences(sentences.read_bytes()), language)
         translated("?")  # The first translation compiles the patterns of all sentences.
     if lesson:
         import_module(LESSONS).prepare(lesson)
     else:
         import_module(FIGURES).preload()
+
+
+def read_sentences(content: str | bytes) -> dict[str, str]:
+    """Read the file `SENTENCES`, which has a list of English sentences and a list of their translations."""
+    english, translations = json.loads(content)
+    return dict(zip(english, translations, strict=True))
 
 
 def _replace_clocks() -> None:
