@@ -130,9 +130,9 @@ def test_a_lost_connection_fails_the_pending_call_and_keeps_the_next_outgoing():
 
 def test_a_write_that_waits_in_sync_is_not_in_the_tree():
     board = decisive("processors")
-    assert held(board, "Sync") == ["c1 create /a: saving", "c2's rejection: saving"]
-    assert (held(board, "reads"), held(board, "Final")) == (["c1 exists /a: waits"], [])
-    assert held(after("processors", 6, "processors"), "Final") == ["c3 exists /a: not found"]
+    assert held(board, "Sync") == ["c1 create /a: saving", "error for c2: saving"]
+    assert (held(board, "reads"), held(board, "Final")) == (["c1 read /a: waits"], [])
+    assert held(after("processors", 6, "processors"), "Final") == ["c3 read /a: not found"]
     assert board.standings["zk"].facts[0].text == "tree: empty"
     assert after("processors", 8, "tree").body.items == {}
     end = after("processors", 15, "processors")

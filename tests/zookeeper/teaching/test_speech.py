@@ -6,6 +6,7 @@ from consensus_lab.board.deck import deck_of
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.zookeeper.teaching.board import tree_board
 from consensus_lab.zookeeper.teaching.simulation import messages as m
+from tests.board.what_if.test_branches import branch, gone_on, inject
 
 
 def boards_of(story):
@@ -46,10 +47,10 @@ def scene_of(story, at):
 @pytest.mark.parametrize(
     ("story", "at", "tokens"),
     [
-        ("fencing", 8, ["old reply", "ticket 0"]),
+        ("fencing", 9, ["old reply", "write, ticket 0"]),
         ("storm", 6, ["resumed"]),
         ("storm", 13, ["hello", "session 5"]),
-        ("double-barrier", 9, ["empty list", "list?"]),
+        ("double-barrier", 10, ["empty list", "list?"]),
         ("queue", 5, ["its content", "read"]),  # without the other client's delete of a receipt
     ],
 )
@@ -95,3 +96,43 @@ def test_a_client_says_why_it_becomes_the_master_and_why_it_stops():
         (bubble.speaker, bubble.text.partition(", so ")[2]) for bubble in bubbles if bubble and bubble.is_thought
     ]
     assert thoughts == [("c1", "I am the master."), ("c1", "I stop acting as master."), ("c2", "I am the master.")]
+
+
+def facts_of(board, node):
+    return [chip.text for chip in board.standings[node].facts]
+
+
+def test_a_client_that_meets_its_own_mark_after_a_lost_reply_is_not_too_late():
+    deck = branch("zookeeper/consumer-lost", 1, rounds=0)
+    while "c1 took …000" not in [item.chip.text for item in tree_board(deck.world(deck.last)).body.items.values()]:
+        assert deck.last < 10
+        gone_on(deck, 1)
+    inject(deck, "reset c1 -> zk")
+    gone_on(deck, 10)
+    for at in range(deck.last + 1):
+        assert "too late: it is taken" not in facts_of(tree_board(deck.world(at)), "c1")
+
+
+def test_a_restarted_server_does_not_claim_to_save_its_old_snapshot():
+    deck = branch("zookeeper/log-and-snapshot", 3, "crash zk", "recover zk", rounds=8)
+    thoughts = [deck.scene(at).board.thought for at in range(4, deck.last + 1)]
+    assert {thought.text for thought in thoughts if thought} == {"I rebuild my tree from the files on my disk."}
+
+
+def test_the_server_explains_a_deletion_only_in_the_round_of_the_expiry():
+    assert [at for at, board in enumerate(boards_of("consumer-lost")) if board.thought] == [8]
+
+
+@pytest.mark.parametrize(
+    ("story", "at", "node", "fact"),
+    [
+        ("two-tables", 1, "c1", "waits for the reply"),
+        ("two-tables", 3, "c1", "not told yet"),
+        ("two-tables", 5, "c1", "its watch is used up"),
+        ("two-tables", 6, "c1", "has a watch"),
+        ("come-and-gone", 4, "c1", "thinks it has a watch"),
+        ("buckets", 2, "c2", "no more pings"),
+    ],
+)
+def test_one_fact_explains_where_a_client_stands_with_the_server(story, at, node, fact):
+    assert facts_of(scene_of(story, at).board, node) == [fact]

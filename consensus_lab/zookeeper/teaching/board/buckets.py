@@ -5,7 +5,6 @@ from __future__ import annotations
 from math import ceil
 
 from consensus_lab.kernel import View
-from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import (
     Board,
@@ -25,6 +24,7 @@ from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from consensus_lab.zookeeper.teaching.simulation.events import SessionExpired
 from consensus_lab.zookeeper.teaching.simulation.live_server import NOBODY
 from consensus_lab.zookeeper.teaching.simulation.server_process import TICK_SECONDS
+from consensus_lab.zookeeper.teaching.simulation.wire import TIMEOUT
 
 TICKS_IN_SIGHT = 12
 END_OF_AXIS = TICKS_IN_SIGHT - 0.7
@@ -49,9 +49,7 @@ def buckets_board(view: View) -> Board:
         elif any(world.server.is_open(session) for session in sessions[:-1]):  # the client has restarted
             standings[client.name] = Standing(facts=(Chip(tr("old session is alive"), "amber"),))
         elif not client.is_up and any(map(world.server.is_open, sessions)):
-            crashed_at = world.simulated.machines[client.name].since / MICROSECOND
-            silence = tr("silent since {seconds} s", seconds=f"{crashed_at:.0f}")
-            standings[client.name] = Standing(facts=(Chip(silence, "amber"),))
+            standings[client.name] = Standing(facts=(Chip(tr("no more pings"), "amber"),))
     badges = {client.name: connection_chip(client.state) for client in world.clients}
     return Board({**badges, SERVER: Chip()}, _time_line(world), standings=standings, thought=_thought(world))
 
@@ -62,7 +60,10 @@ def _thought(world: ZooKeeperWorld) -> Thought | None:
     for entry in world.server_history(most=1):
         expired = [event for event in entry.outcome.events if isinstance(event, SessionExpired)]
         if len(expired) > 1:
-            return Thought(SERVER, tr("I round deadlines up to a tick, so these sessions end together."))
+            text = tr(
+                "I check only every {seconds} s, so these silent sessions end together.", seconds=f"{TICK_SECONDS:g}"
+            )
+            return Thought(SERVER, text)
         client, message = entry.received
         session = dict(world.server.connected).get(client, 0)
         if isinstance(message, m.REQUESTS) and session in deadlines:
@@ -90,7 +91,9 @@ def _time_line(world: ZooKeeperWorld) -> Diagram:
         time = f"{offset + tick * TICK_SECONDS:.0f}"
         is_emptied = tick <= now and world.is_running(SERVER)
         stations[str(tick)] = Station(time, column, 0, occupants, is_absent=is_emptied)
-    title = tr("When each session expires if its client stays silent (in seconds)")
+    title = tr("A session ends {seconds} s after its client's last message, rounded up", seconds=TIMEOUT // 1000)
+    if world.has_server_restarted() or offset:  # A restart or a pause has shifted the deadlines.
+        title = tr("When each session expires if its client stays silent (in seconds)")
     if not world.is_running(SERVER):
         title = tr("No session expires while the server is not running.")
     label = tr("now: {seconds} s", seconds=f"{world.now:.1f}")

@@ -53,7 +53,10 @@ def client_board(view: View) -> Board:
         "finished": Station(tr("finished calls"), 2, 0, in_finished),
         "events": Station(tr("event thread"), 2, 1, in_events),
     }
-    pipes = (Pipe("outgoing", "pending", tr("send thread")), Pipe("pending", "finished"))
+    # The label says which call has moved, because the pipe begins beside the next one.
+    has_moved_one = bool(entries) and len(_finished_calls(entries[-1])) == 1
+    last_call = _operation_of(entries[-1].before.pending[0]) if has_moved_one and pending else ""
+    pipes = (Pipe("outgoing", "pending", tr("send thread")), Pipe("pending", "finished", last_call))
     diagram = Diagram(stations, pipes, bands={0: tr("inside {node}", node=client.name)})
     reason = _reason_for(entries[-1]) if entries else ""
     thought = Thought(client.name, reason) if reason else None
@@ -71,7 +74,7 @@ def _reason_for(entry: ClientEntry) -> str:
     before = entry.before
     after = entry.after
     if isinstance(entry.received, m.Event):
-        return tr("zk reports a change, so my event thread calls the watcher.")
+        return tr("zk reports a change at {path}, so my event thread tells my program.", path=entry.received.path)
     if _finished_calls(entry):
         call = _call_label(before.pending[0])
         if isinstance(entry.received, m.Reply | m.Refused):
@@ -114,11 +117,14 @@ def _note(client: Client) -> Chip:
     return Chip(tr("Inside {node}. It has watchers for {paths}.", node=client.name, paths=tr(", ").join(paths)), "grey")
 
 
+def _operation_of(call: str) -> str:
+    return operation_name(OpCode[call.partition(" ")[0]])
+
+
 def _call_label(call: str) -> str:
     """Turn an entry of a queue, such as ``get_data /config watched``, into a label such as ``getData /config``."""
-    opcode_name, _, rest = call.partition(" ")
-    operation = operation_name(OpCode[opcode_name])
-    path = rest.removesuffix(" watched")
+    operation = _operation_of(call)
+    path = call.partition(" ")[2].removesuffix(" watched")
     if len(path) > LONGEST_PATH:
         return operation
     return f"{operation} {path}".rstrip()  # some calls have no path

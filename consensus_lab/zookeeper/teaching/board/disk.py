@@ -21,7 +21,9 @@ from consensus_lab.zookeeper.teaching.observed.reading import (
     quoted,
     saved_by_server,
 )
+from consensus_lab.zookeeper.teaching.observed.received_calls import calls_in
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
+from consensus_lab.zookeeper.teaching.simulation.events import SessionExpired
 from consensus_lab.zookeeper.teaching.simulation.live_server import ServerView
 from consensus_lab.zookeeper.teaching.simulation.messages import Logged, Saved
 from consensus_lab.zookeeper.teaching.words.conversations import words_in_context
@@ -45,7 +47,8 @@ def files_board(view: View) -> Board:
     journal = view.journal(SERVER)
     snapshot_zxid = max((record.zxid for record in journal if isinstance(record, Saved)), default=0)
     files = _files(view, journal)
-    pipes = [Pipe(MEMORY, key) for key, file in files.items() if file.occupants and SERVER in world.up]
+    has_written = _has_written_since_start(world)
+    pipes = [Pipe(MEMORY, key) for key, file in files.items() if file.occupants and has_written]
     if snapshot_zxid:  # Only the newest file is written to.
         pipes = pipes[-1:]
     thought = None
@@ -53,7 +56,7 @@ def files_board(view: View) -> Board:
     if reads:
         pipes = reads
         thought = Thought(SERVER, tr("I rebuild my tree from the files on my disk."))
-    elif journal and isinstance(journal[-1], Saved) and not world.unwritten_records():
+    elif has_written and journal and isinstance(journal[-1], Saved) and not world.unwritten_records():
         thought = Thought(SERVER, tr("I have logged write no. {zxid}, and now save my whole tree.", zxid=snapshot_zxid))
     diagram = Diagram({MEMORY: _memory(world, reads), **files}, tuple(pipes), bands={1: tr("its disk")})
     badges = {client.name: Chip() for client in world.clients}
@@ -76,6 +79,8 @@ def _memory(world: ZooKeeperWorld, reads: Sequence[Pipe]) -> Station:
     memory = Station(tr("the server's memory"), 0, 0, columns=3)
     if world.server_process is None:
         return memory._replace(purpose=tr("lost in the crash"), is_absent=True)
+    if world.has_server_restarted() and not _has_written_since_start(world):
+        memory = memory._replace(purpose=tr("rebuilt from the disk after the crash"))
     # Without a slow disk, the simulated server applies a write at once, and only holds back what would reveal it.
     visible = world.server if world.server_process.detail.slow_sync else saved_by_server(world.simulated)
     route: list[str] = []  # A rebuilt tree has come through each of these pipes, which lights them.
@@ -87,6 +92,13 @@ def _memory(world: ZooKeeperWorld, reads: Sequence[Pipe]) -> Station:
         text = tr("{write} (not on disk)", write=occupant.chip.text)
         occupants.append(occupant._replace(chip=Chip(text, "amber", "hollow")))
     return memory._replace(occupants=tuple(occupants))
+
+
+def _has_written_since_start(world: ZooKeeperWorld) -> bool:
+    """Whether the server has logged anything in its present life. Otherwise all of its files are from before."""
+    entries = world.server_history(most=None)
+    has_expired = any(isinstance(event, SessionExpired) for entry in entries for event in entry.outcome.events)
+    return has_expired or any(call.record for call in calls_in(entries))
 
 
 def _has_just_restarted(world: ZooKeeperWorld) -> bool:
@@ -112,7 +124,7 @@ def _files(view: View, journal: Sequence[Logged | Saved]) -> dict[str, Station]:
         return files
 
     saved = saved_by_server(view, records=len(journal) - len(logs[-1]))
-    tree = Occupant(Chip(_content(saved), "green"), f"snapshot {snapshot_zxid}", via=(MEMORY,))
+    tree = Occupant(Chip(_content(saved), "ink" if logs[-1] else "green"), f"snapshot {snapshot_zxid}", via=(MEMORY,))
     purpose = tr("the tree after no. {zxid}", zxid=snapshot_zxid)
     files = {FIRST_LOG: _log_file(logs[-2], column=0)}
     files[SNAPSHOT] = Station(f"snapshot.{snapshot_zxid:x}", 1, 1, (tree,), purpose)

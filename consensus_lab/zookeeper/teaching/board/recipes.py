@@ -31,14 +31,14 @@ def meaning_of(world: ZooKeeperWorld, node: Znode) -> str:
     if world.recipe is console_and_workers and parent == "/progress" and node.data.isdigit():
         return tr("ran command {number}", number=int(node.data))
     if world.recipe is each_has_its_own and not node.data:
-        return {"/ids": tr("the first way"), "/counter": tr("the second way")}.get(node.path, "")
+        return {"/ids": tr("numbers its children"), "/counter": tr("still empty")}.get(node.path, "")
     if world.recipe is Configuration and any(
         other.path == "/config" and not other.data for other in world.server.nodes
     ):
         if node.path == "/config":
-            return tr("no value yet")
+            return tr("still empty")
         if parent == "/config":
-            return tr("not published")
+            return tr("a draft")
     return ""
 
 
@@ -63,8 +63,8 @@ def progress_of(client: Client) -> Chip | None:
     if recipe is Barrier and client.ended:
         return Chip(tr("opened the barrier") if client.deleted_paths(most=None) else tr("has passed"), "green")
     is_idle = not (client.view.pending or client.view.holds or client.ended)
-    if recipe is DoubleBarrier and client.view.watches and is_idle:
-        return Chip(tr("waits to leave") if _has_worked(client) else tr("waits to start"), "amber")
+    if recipe is DoubleBarrier and client.view.watches and is_idle and not _has_worked(client):
+        return Chip(tr("waits to start"), "amber")
     if recipe is each_has_its_own:
         for call in answered_calls(client):
             write = write_with_receipt(call.request) if isinstance(call.request, m.Multi) else None
@@ -109,6 +109,8 @@ def _lost_race(client: Client) -> list[Chip]:
     if not calls or not all(other.is_up for other in client.world.clients):  # A crash matters more.
         return []
     last = calls[-1]
+    if any(call.request == last.request and not call.error for call in calls):
+        return []  # After a lost reply, the client has run into its own earlier write.
     if last.error == "BADVERSION":
         return [Chip(tr("too late: old version"), "red")]
     if last.error == "NODEEXISTS" and isinstance(last.request, m.Create) and is_mark(last.request.path):

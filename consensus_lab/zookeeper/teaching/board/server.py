@@ -46,7 +46,7 @@ def processors_board(view: View) -> Board:
     }
     pipes = [Pipe(PREP, SYNC), Pipe(SYNC, FINAL)]
     if occupants[READS]:
-        stations[READS] = Station(tr("Reads"), 1, 1, tuple(occupants[READS]))
+        stations[READS] = Station(tr("waiting reads"), 1, 1, tuple(occupants[READS]))
         pipes.append(Pipe(READS, FINAL))
     standings = {}
     if world.server_process is None:
@@ -130,9 +130,9 @@ def _operation_of(call: ReceivedCall) -> str:
         return "connect"
     opcode, _record = request_record(call.request)
     path = getattr(call.request, "path", "")
-    if 0 < len(path) <= LONGEST_PATH:
-        return f"{operation_name(opcode)} {path}"
-    return operation_name(opcode)
+    # The label "exists /a: not found" would seem to contradict itself.
+    operation = tr("read") if isinstance(call.request, m.Exists) else operation_name(opcode)
+    return f"{operation} {path}" if 0 < len(path) <= LONGEST_PATH else operation
 
 
 def _place_of(
@@ -158,7 +158,7 @@ def _place_of(
         station = SYNC
         state = Chip(tr("on disk"), "ink", "hollow") if is_written else Chip(tr("saving"), "amber", "hollow")
         if _is_rejected(call):
-            request = tr("{node}'s rejection", node=call.client)
+            request = tr("error for {node}", node=call.client)
     else:
         station, state = READS, Chip(tr("waits"), "amber", "hollow")
     return station, state._replace(text=f"{request}: {state.text}")
@@ -172,7 +172,7 @@ def _is_rejected(call: ReceivedCall) -> bool:
 def _answer_chip(call: ReceivedCall) -> Chip:
     is_read = call.record is None
     if is_read and call.error == "NONODE":  # for a read, this is an ordinary result
-        return Chip(tr("not found"), "green", "solid")
+        return Chip(tr("not found"), "ink", "solid")
     if call.error == "NODEEXISTS":
         return Chip(tr("✗ name taken"), "red", "solid")
     if call.error:

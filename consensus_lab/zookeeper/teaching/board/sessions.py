@@ -68,6 +68,8 @@ def sessions_board(view: View) -> Board:
 
 
 def _badge(client: Client) -> Chip:
+    if client.state is KeeperState.CONNECTING and client.world.simulated.network.is_cut((client.name, SERVER)):
+        return Chip(tr("cannot reach zk"), "amber")
     return Chip(tr("cut off"), "amber") if _is_unaware_of_cut(client) else connection_chip(client.state)
 
 

@@ -162,7 +162,7 @@ def _item(world: ZooKeeperWorld, node: Znode) -> Item:
     name = _name(world, node.path)
     names_owner = _is_drawn_as_ticket(world, node.path)
     if owner and is_mark(node.path) and not world.cast.parameters.get("caller"):
-        name = tr("{node}'s mark {entry}", node=owner, entry=name.removeprefix("entry-"))
+        name = tr("{node} took {entry}", node=owner, entry=name.removeprefix("entry-"))
         names_owner = True
     if owner and _is_node_of_holder(Client(world, owner), node):
         chip = Chip(name, "green", "solid")
@@ -297,7 +297,7 @@ def _standing(client: Client) -> Standing:
     if not client.is_up:
         return Standing(facts=tuple(_fate_of_silent_session(client)))
     is_stale = locks.is_stale_holder(client)
-    facts = [Chip(tr("session is over"), "red")] if is_stale else stakes_of(client) or _wait_for_own_orphan(client)
+    facts = [Chip(_loss_in_words(client), "red")] if is_stale else stakes_of(client) or _wait_for_own_orphan(client)
     place = _place_in_line(client)
     held_sections = locks.held_by(client)
     if not is_stale:
@@ -311,6 +311,10 @@ def _standing(client: Client) -> Standing:
     if held_sections and locks.is_lock(held_sections[0]):
         return Standing("leader", "red" if is_stale else "green", tuple(facts))
     return Standing(facts=tuple(facts))
+
+
+def _loss_in_words(holder: Client) -> str:
+    return tr("session is over") if holder.world.is_running(holder.name) else tr("paused, session over")
 
 
 def _nodes_lost_by_closing(client: Client) -> list[Chip]:
@@ -570,7 +574,7 @@ def _store_facts(world: ZooKeeperWorld, store: Store) -> tuple[Chip, ...]:
 
 
 def _thought(world: ZooKeeperWorld) -> Thought | None:
-    """Why a client has just taken a lock, or else why one has given up its connection."""
+    """Why a client has just taken a lock, why one has given up its connection, or why a node is gone."""
     clients = [client for client in world.clients if client.is_up]
     for client in filter(_has_just_found_itself_first, clients):
         held_locks = locks.held_by(client)
@@ -582,6 +586,22 @@ def _thought(world: ZooKeeperWorld) -> Thought | None:
         if _has_stepped_down(client):
             return Thought(client.name, tr("zk has been silent for too long, so I stop acting as master."))
         return thought_about_silence(client)
+    return _thought_about_expiry(world)
+
+
+def _thought_about_expiry(world: ZooKeeperWorld) -> Thought | None:
+    """Why the server has just deleted a node that nobody asked it to delete."""
+    for entry in world.server_history(most=1):
+        for event in entry.outcome.events:
+            if not isinstance(event, SessionExpired) or event.client == world.graders_client():
+                continue
+            if not any(node.owner == event.session for node in entry.before.nodes):
+                continue
+            if event.session != max(world.sessions_of(event.client), default=event.session):
+                text = tr("{node}'s old session has expired, so I delete what it owned.", node=event.client)
+            else:
+                text = tr("{node}'s session has expired, so I delete what it owned.", node=event.client)
+            return Thought(SERVER, text)
     return None
 
 

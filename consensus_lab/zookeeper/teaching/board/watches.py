@@ -6,7 +6,7 @@ from itertools import takewhile
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Board, Chip, Item, Path, Standing, Tree
+from consensus_lab.presentation.picture import Board, Chip, Item, Path, Standing, Thought, Tree
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.teaching.board.stakes import missed_nodes
 from consensus_lab.zookeeper.teaching.observed.reading import Client, ZooKeeperWorld, connection_chip, quoted
@@ -41,6 +41,7 @@ def watches_board(view: View) -> Board:
         watch_lists(view, FULL_LISTS),
         standings={client.name: Standing(facts=_facts(client))},
         details=frozenset({FULL_LISTS}),
+        thought=_thought(client),
         arrivals=words_in_context(world),
     )
 
@@ -54,9 +55,11 @@ def watch_lists(view: View, topic: str = "") -> Tree:
         (Chip(tr("watches that zk keeps")), _server_table(world)),
     ]
     writes = _with_older_as(topic, _writes(world)[-LATEST_WRITES:])
+    requests = [call.request for call in calls_in(world.server_history())]
+    is_watching_anew = bool(requests) and isinstance(requests[-1], m.Read) and requests[-1].watch
     notifications = _notifications(client)[-LATEST_EVENTS:]
     if writes or notifications:
-        lines_by_heading.append((Chip(tr("latest writes")), writes))
+        lines_by_heading.append((Chip(tr("latest writes"), topic=topic if is_watching_anew else ""), writes))
         lines_by_heading.append((Chip(tr("events received by {node}", node=client.name), topic=topic), notifications))
     items: dict[Path, Item] = {}
     for number, (heading, lines) in enumerate(lines_by_heading):
@@ -76,21 +79,48 @@ def _with_older_as(topic: str, writes: Lines) -> Lines:
 
 
 def _facts(client: Client) -> tuple[Chip, ...]:
-    """The client's own table in a few words, and the number of its notifications."""
+    """The client's own table in a few words. A watch that outlasts its events also gets their number."""
     if not client.is_up:
         return ()
-    watch_count = len(client.view.watches)
-    table = Chip(tr("has no watch"), "grey")
-    if watch_count:
-        table = Chip(tr("has a watch" if watch_count == 1 else "has {count} watches", count=watch_count), "teal")
-    facts = [*missed_nodes(client), table]
-    if any(isinstance(message, m.Event) for message in client.incoming()):
-        facts.append(Chip(tr("event on its way"), "amber"))
     while_connected = [entry for entry in client.history(most=None) if entry.before.state is KeeperState.CONNECTED]
     count = sum(isinstance(entry.received, m.Event) for entry in while_connected)
-    if count:
+    facts = [*missed_nodes(client), _table_chip(client)]
+    if count and any(kind.startswith("persistent") for _path, kind in map(split_watch, client.view.watches)):
         facts.append(Chip(tr("got 1 event" if count == 1 else "got {count} events", count=count), "violet"))
     return tuple(facts)
+
+
+def _table_chip(client: Client) -> Chip:
+    """What the client's table holds, or why it differs from the server's."""
+    if any(isinstance(message, m.Event) for message in client.incoming()):
+        return Chip(tr("not told yet"), "amber")
+    count = len(client.view.watches)
+    if count and not _is_watching(client.name, client.world.server):
+        return Chip(tr("thinks it has a watch"), "amber")
+    if count:
+        return Chip(tr("has a watch" if count == 1 else "has {count} watches", count=count), "teal")
+    if client.view.pending:
+        return Chip(tr("waits for the reply"))
+    with_watch = [entry for entry in client.history(most=None) if entry.before.watches]
+    is_used_up = bool(with_watch) and isinstance(with_watch[-1].received, m.Event)
+    return Chip(tr("its watch is used up") if is_used_up else tr("has no watch"), "grey")
+
+
+def _is_watching(name: Address, server: ServerView) -> bool:
+    return any(watcher == name for _path, watcher in (*server.data_watches, *server.child_watches))
+
+
+def _thought(client: Client) -> Thought | None:
+    """Why the server has just dropped a client's watch, or what the client expects although that watch is gone."""
+    world = client.world
+    if world.server.is_connected(client.name):
+        return None
+    if any(_is_watching(client.name, entry.before) for entry in world.server_history(most=1)):
+        return Thought(SERVER, tr("{node}'s connection is gone, so I drop its watch.", node=client.name))
+    if world.is_running(client.name) and client.state is KeeperState.CONNECTED and client.view.watches:
+        path, _kind = split_watch(client.view.watches[0])
+        return Thought(client.name, tr("I am still waiting for news of {path}.", path=path))
+    return None
 
 
 def _latest_watcher(world: ZooKeeperWorld) -> Client:
@@ -143,7 +173,7 @@ def _server_table(world: ZooKeeperWorld) -> Lines:
     """The path of each watch that the server remembers, and the client that it will notify."""
     lines = []
     for path, client in world.server.data_watches[:LONGEST_TABLE]:
-        item = Item(_watch_chip(path), tr("to tell {node}", node=client))
+        item = Item(_watch_chip(path), tr("(to tell {node})", node=client))
         if (path, "persistent_recursive") in map(split_watch, Client(world, client).view.watches):
             item = item._replace(detail=tr("and below: tell {node}", node=client))
         lines.append((f"{path} data {client}", item))

@@ -87,7 +87,8 @@ def has_released_lock(client: Client) -> bool:
     deleted_paths = client.deleted_paths(most=None)
     if not deleted_paths or not CONTENDER.search(deleted_paths[-1]) or has_left_election(client):
         return False
-    return any(entry.after.holds for entry in client.history(most=None))
+    # A recipe that declares no critical section shows that it holds the lock by writing to the store.
+    return any(entry.after.holds or isinstance(entry.received, m.Written) for entry in client.history(most=None))
 
 
 def line_of(lock: str, server: ServerView) -> list[Znode]:

@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from consensus_lab.kernel.display import message_text
-from consensus_lab.language.sentences import tr
+from consensus_lab.language.sentences import counted, tr
 from consensus_lab.presentation.picture import Arrival, Chip, Meaning
 from consensus_lab.zookeeper.client.states import EventType
+from consensus_lab.zookeeper.recipes.barriers import DoubleBarrier
 from consensus_lab.zookeeper.recipes.configuration import Configuration
 from consensus_lab.zookeeper.recipes.coordination import console_and_workers
 from consensus_lab.zookeeper.teaching.observed import locks
@@ -38,6 +39,8 @@ def _request_words(client: Client, request: object) -> Meaning | None:
     match request:
         case m.GetData(path=path) if client.world.recipe is console_and_workers and path.startswith("/progress/"):
             return Meaning(Chip(tr("my progress?")), tr("Which command did I run last? Read {path}.", path=path))
+        case m.Connect() if not client.world.is_running(client.name):
+            return DISPENSABLE
         case m.Read(watch=False):
             return DISPENSABLE
         case m.Delete(path=path) if words.is_receipt(path):
@@ -59,9 +62,10 @@ def _answers(client: Client) -> Iterator[tuple[str, Meaning | None]]:
                 speech = tr("You are connected again, and your session has survived.")
                 resumed = Meaning(Chip(tr("resumed"), "green"), speech)
                 yield message_text(entry.received), resumed if session == entry.before.session else None
-            case m.Event(type=EventType.CHILD) as event:
-                is_leaving = any(call.startswith(f"delete {event.path}/") for call in entry.before.pending)
-                leftover = Meaning(Chip(tr("own watch"), "grey"), words.event_speech(event))
+            case m.Event(type=EventType.CHILD) as event if client.has_recipe:
+                deletes = [call for call in entry.before.pending if call.startswith(f"delete {event.path}/")]
+                is_leaving = any(map(words.TICKET.search, deletes))
+                leftover = Meaning(Chip(tr("needless wake-up"), "grey"), words.event_speech(event))
                 yield event.on_arrow(), leftover if is_leaving else None
 
 
@@ -72,6 +76,9 @@ def _answer_words(client: Client, call: AnsweredCall) -> Meaning | None:
             if first := words.first_in_line(names):
                 speech = tr("(before the session ended) {node} is first in line.", node=first)
                 return Meaning(Chip(tr("old reply"), "amber"), speech, is_dated=True)
+        case (m.GetChildren(), m.Reply(names)) if world.recipe is DoubleBarrier and names:
+            speech = tr("Here is the list: {names}", names=tr(", ").join(names))
+            return Meaning(Chip(counted(len(names), "node"), "green"), speech)
         case (m.Read(path=path), m.Refused(error="NONODE")):
             token = tr("none yet") if world.recipe is console_and_workers else tr("not there")
             return Meaning(Chip(token), tr("{path} does not exist.", path=words.spoken_path(path)))
@@ -79,13 +86,17 @@ def _answer_words(client: Client, call: AnsweredCall) -> Meaning | None:
             return Meaning(Chip(tr("created"), "green"), tr("Done: {path}", path=path))
         case (m.SetData(path=path), m.Reply()):
             return Meaning(Chip(tr("ok"), "green"), tr("Your write to {path} is done.", path=path))
-        case (m.GetData(path=path), m.Reply((b"", _))):
-            return Meaning(Chip(tr("no value"), "green"), tr("{path} holds no value.", path=path))
         case (m.GetData(path=path), m.Reply((bytes() as data, _)) as reply):
-            speech = tr("{path} holds {data}.", path=words.spoken_path(path), data=quoted(data))
-            if words.QUEUE_ENTRY.search(path):
-                return Meaning(Chip(tr("its content"), "green"), speech)
-            if world.recipe is Configuration and data.startswith(b"version-"):
-                return Meaning(Chip(tr("the pointer"), "green"), speech)
-            return Meaning(words.reply_token(reply), speech)
+            return _data_words(world, path, data, words.reply_token(reply))
     return None
+
+
+def _data_words(world: ZooKeeperWorld, path: str, data: bytes, usual_token: Chip) -> Meaning:
+    if not data:
+        return Meaning(Chip(tr("it is empty"), "green"), tr("The data of {path} is empty.", path=path))
+    speech = tr("{path} holds {data}.", path=words.spoken_path(path), data=quoted(data))
+    if words.QUEUE_ENTRY.search(path):
+        return Meaning(Chip(tr("its content"), "green"), speech)
+    if world.recipe is Configuration and data.startswith(b"version-"):
+        return Meaning(Chip(tr("the pointer"), "green"), speech)
+    return Meaning(usual_token, speech)

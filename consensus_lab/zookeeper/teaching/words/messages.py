@@ -148,6 +148,8 @@ def _set_data_speech(request: m.SetData) -> str:
 def _read_token(request: m.Read) -> Chip:
     if isinstance(request, m.Exists):
         word = tr("watch") if request.watch else tr("exists?")
+        if request.watch and (ticket := TICKET.search(request.path)):
+            word = tr("watch ticket {number}", number=int(ticket["number"]))
     elif isinstance(request, m.GetChildren):
         word = tr("list+watch") if request.watch else tr("list?")
     else:
@@ -182,6 +184,8 @@ def _multi_token(request: m.Multi) -> Chip:
             return _delete_token(delete)
         case m.SetData() as set_data:
             return _set_data_token(set_data)
+    if len(request.writes) == 2 and all(isinstance(write, m.Delete) for write in request.writes):
+        return Chip(tr("delete both"), look="hollow")
     return Chip(tr("all or none"), look="hollow")
 
 
@@ -358,7 +362,7 @@ shown(m.HungUp, token=lambda _: Chip(tr("bye")), speech=lambda _: tr("I am closi
 
 
 def _write_token(write: m.Write) -> Chip:
-    return Chip(tr("ticket {token}", token=write.token), look="hollow")
+    return Chip(tr("write, ticket {token}", token=write.token), look="hollow")
 
 
 def _write_speech(write: m.Write) -> str:

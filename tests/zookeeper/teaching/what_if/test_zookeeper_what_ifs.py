@@ -45,7 +45,7 @@ def test_on_a_branch_of_the_checkers_cast_only_silent_sessions_expire():
 
 def test_a_star_does_not_vanish_without_a_word():
     assert "c1 is done with the lock, but" in all_said(free("zookeeper:lock", 4, "crash zk", 2))
-    assert "gave c1 the lock is lost" in all_said(branch("zookeeper/fencing", 5, "reset c1 -> zk", rounds=0))
+    assert "gave c1 the lock is lost" in all_said(branch("zookeeper/fencing", 6, "reset c1 -> zk", rounds=0))
 
 
 def test_a_holder_that_was_told_of_its_expiry_is_not_called_unaware():
