@@ -10,7 +10,8 @@ the board of the election. The boxes of the logs are in `logs`, what stands besi
 server is in `standings`, and the sentences under a board are in `words`.
 
 A story can introduce the topics ``epoch``, ``accepted``, ``phases``, ``window``,
-``looking``, ``rivals``, ``answers``, ``unserved``, ``replaced`` and those in `remarks`.
+``looking``, ``rivals``, ``answers``, ``unserved``, ``replaced``, ``stake``
+and those in `remarks`.
 """
 
 from __future__ import annotations
@@ -111,14 +112,19 @@ def board(view: View, earlier_starts: EpochStarts | None = None) -> Board:
 
 
 def epochs(view: View) -> Board:
-    """The logs, with each server's epoch, and any later one that it has accepted."""
+    """The logs, with each server's epoch, and the promises of unfinished epochs."""
     peers = remembered(view)
     headings = {EPOCH: tr("now in")}
+    unentered = {
+        peer.accepted_epoch
+        for peer in peers.values()
+        if peer.accepted_epoch != peer.current_epoch
+    }
     cells: Cells = {}
     for me, peer in peers.items():
         cells[me, EPOCH] = epoch_chip(view, me, peer.current_epoch, m.CurrentEpoch)
         promised = peer.accepted_epoch
-        if promised != peer.current_epoch:
+        if promised in unentered:
             headings[ACCEPTED] = tr("promised")
             cells[me, ACCEPTED] = epoch_chip(view, me, promised, m.AcceptedEpoch)
     return _logs(view, peers, headings, cells)
@@ -132,8 +138,6 @@ def data(view: View) -> Board:
 
 def _data_heading(peers: Peers) -> str:
     application = next(iter(peers.values())).history.application
-    if isinstance(application, KeyValueMap):
-        return tr("its keys")
     return tr("its total") if isinstance(application, Counter) else tr("data")
 
 
@@ -229,6 +233,7 @@ def _logs(
     cells = _log_cells(rows, may_label=has_room)
     if has_room and ANSWER in headings:
         cells |= _cells_with_contents(rows, peers)
+    cells |= _reconfigurations(rows, peers)
     columns, title = _columns_and_title(rows, cells, headings)
 
     leader = _newest_leader(peers)
@@ -278,7 +283,7 @@ def _columns_and_title(
     columns |= dict.fromkeys(log_keys, Column())
     title = _title(zxids)
     if headings:  # The title stands at the left of all columns, so it can't name these.
-        title = _example(zxids)
+        title = f"[{_example(zxids)}]" if zxids else ""
         for key in log_keys[:1]:
             columns[key] = Column(Chip(tr("log")))
     return columns, title
@@ -296,9 +301,9 @@ def _look_words() -> dict[Look, str]:
 
 
 def _legend(cells: Cells) -> tuple[Chip, ...]:
-    """The red box of a write that a leader lacks must not be taken for "in memory"."""
+    """The box of a missing or deleted write must not be taken for "in memory"."""
     words = _look_words()
-    if any(chip.tone == "red" for chip in cells.values()):
+    if any(chip.tone == "red" or chip.look == "gone" for chip in cells.values()):
         del words["dashed"]
     return tuple(Chip(word, look=look) for look, word in words.items())
 
@@ -308,18 +313,21 @@ def _log_cells(rows: Mapping[Address, Row], may_label: bool) -> Cells:
     are_short = all(len(row) <= MOST_LABELED for row in rows.values())
     cells: Cells = {}
     for me, row in rows.items():
+        deleted = sum(box.chip.look == "gone" for box in row.values())
         for position, box in row.items():
             chip = box.chip
             if may_label and are_short and box.is_entry and position == max(row):
                 chip = chip._replace(label=_look_words()[chip.look])
-            if may_label and are_short and chip.look == "gone":
+            if chip.joins and chip.look == "dashed":
+                chip = chip._replace(label=tr("in memory"))
+            if may_label and chip.look == "gone" and (are_short or deleted == 1):
                 chip = chip._replace(label=tr("deleted"))
             cells[me, column_at(position)] = chip
     return cells
 
 
 def _cells_with_contents(rows: Mapping[Address, Row], peers: Peers) -> Cells:
-    """The stored entries of short logs, each labeled with what it does to the data."""
+    """The committed entries of short logs, labeled with what they do to the data."""
     if any(len(row) > MOST_LABELED for row in rows.values()):
         return {}
     cells: Cells = {}
@@ -328,8 +336,21 @@ def _cells_with_contents(rows: Mapping[Address, Row], peers: Peers) -> Cells:
         labels = {txn.zxid: _content(txn) for txn in txns}
         for position, box in row.items():
             label = labels.get(box.zxid)
-            if box.is_entry and label and box.chip.look != "dashed":
+            if box.is_entry and label and box.chip.look == "solid":
                 cells[me, column_at(position)] = box.chip._replace(label=label)
+    return cells
+
+
+def _reconfigurations(rows: Mapping[Address, Row], peers: Peers) -> Cells:
+    """The entries that change the voters, labeled as such."""
+    cells: Cells = {}
+    for me, row in rows.items():
+        txns = peers[me].history.log[-RECENT:]
+        zxids = {txn.zxid for txn in txns if isinstance(txn.body, m.Members)}
+        for position, box in row.items():
+            if box.is_entry and box.zxid in zxids:
+                chip = box.chip._replace(label=tr("new voters"))
+                cells[me, column_at(position)] = chip
     return cells
 
 
@@ -337,6 +358,8 @@ def _content(txn: m.Txn) -> str:
     match txn.body:
         case Total(total):
             return tr("total {total}", total=total)
+        case Entered(key, owner=owner) if owner:
+            return tr("{session} owns {key}", session=owner, key=key)
         case Entered(key):
             return tr("set {key}", key=key)
         case Removed(closed=True):
@@ -430,8 +453,8 @@ def _badge(peer: Peer, peers: Peers) -> Chip:
         latest_epoch = max(other.current_epoch for other in peers.values())
         if latest_epoch > peer.epoch:
             return Chip(tr("old leader"), "red")
-    if is_only_elected(peer, peers.values()):
-        return Chip(tr("elected"), "amber")
+    if is_only_elected(peer, peers):
+        return Chip(tr("would-be leader"), "amber")
     return election.badge(m.address_of(peer.sid), peer)
 
 
@@ -441,7 +464,7 @@ def _state_text(application: Application) -> str:
         keys = sorted(application.entries)
         if len(keys) > 2:
             keys = [*keys[:2], "…"]
-        return " ".join(keys) or tr("none")
+        return " ".join(keys) or tr("empty")
     if isinstance(application, Actions):
         return counted(len(application.done), "write")
     if isinstance(application, Counter):

@@ -32,6 +32,8 @@ from consensus_lab.protocols.zab.teaching.words.captions import RECENT
 
 REPLACED = "replaced"
 """The topic of the writes that a snapshot has replaced, once its server is serving."""
+STAKE = "stake"
+"""The topic of the committed writes that a leader lacks, until it picks an epoch."""
 
 
 class Box(NamedTuple):
@@ -159,7 +161,8 @@ def _at_stake(view: View, me: Address, peer: Peer, positions: Positions) -> list
     boxes = []
     for zxid in lacking_writes(view, peer):
         text = tr("lacks {zxid}", zxid=str(zxid))
-        boxes.append(Box(zxid, Chip(text, "red", "dashed")))
+        topic = "" if peer.epoch_chosen else STAKE
+        boxes.append(Box(zxid, Chip(text, "red", "dashed", topic=topic)))
     is_learner = peer.leader not in (None, me)
     has_entered = peer.current_epoch == peer.accepted_epoch
     if is_learner and has_entered and not peer.history.log:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from itertools import islice
 
 from consensus_lab.kernel import Address, View
@@ -62,11 +62,37 @@ def _unentered_epoch(view: View, me: Address, peer: Peer) -> str:
 
 def _old_vote(view: View, me: Address, peer: Peer) -> str:
     """Whether a newly elected server has counted a voter that now follows another."""
-    for name, rival in running(view, Peer).items():
-        if rival.leads and not rival.epoch_chosen and peer.leader not in (None, name):
-            tally = vote_tally(name, rival)
-            if tally and me in tally.counted:
-                return tr("had voted for {node}", node=name)
+    servers = running(view, Peer)
+    for name, rival in servers.items():
+        if me in lost_voters(rival, servers):
+            return tr("outdated vote: {node}", node=name)
+    return ""
+
+
+def lost_voters(winner: Peer, servers: Mapping[Address, Peer]) -> set[Address]:
+    """The voters that a newly elected server has counted, but that follow another."""
+    if not winner.leads or winner.epoch_chosen:
+        return set()
+    me = m.address_of(winner.sid)
+    tally = vote_tally(me, winner)
+    gone = {name for name, peer in servers.items() if peer.leader not in (None, me)}
+    return gone.intersection(tally.counted) if tally else set()
+
+
+def _old_promise(view: View, me: Address, peer: Peer) -> str:
+    """Whether a server had promised an epoch before its last leader picked the same."""
+    name = str(peer.current.candidate)
+    leader = running(view, Peer).get(name)
+    epoch = peer.accepted_epoch
+    if (
+        leader is None
+        or leader.accepted_epoch != epoch
+        or leader.current_epoch == epoch
+    ):
+        return ""
+    at_first = initial_peers(view)
+    if at_first[name].accepted_epoch < epoch == at_first[me].accepted_epoch:
+        return tr("promised {epoch}, not to {node}", epoch=epoch, node=name)
     return ""
 
 
@@ -79,7 +105,8 @@ def _joining(view: View, me: Address, peer: Peer) -> str:
 
 
 def _waiting_requests(view: View, me: Address, peer: Peer) -> str:
-    return tr("client must wait") if peer.waiting else ""
+    is_stuck = peer.waiting and peer.zab_state is ZabState.ELECTION
+    return tr("no leader yet") if is_stuck else ""
 
 
 def _change_of_vote(view: View, me: Address, peer: Peer) -> str:
@@ -93,9 +120,11 @@ def _change_of_vote(view: View, me: Address, peer: Peer) -> str:
     is_voter = me in leader.configuration.quorum.members
     if leader.proposed and is_voter != (me in leader.proposed.quorum.members):
         return tr("to lose its vote") if is_voter else tr("to become a voter")
+    has_heard = is_voter == (me in peer.quorum.members)
     if is_voter and not was_voter:
-        has_heard = peer.state is m.State.FOLLOWING
-        return tr("now a voter") if has_heard else tr("to become a voter")
+        return tr("now a voter") if has_heard else tr("a voter, not told yet")
+    if was_voter and not is_voter and not has_heard:
+        return tr("has lost its vote")
     return ""
 
 
@@ -104,6 +133,7 @@ REMARKS = {
     "former-leader": _former_role,
     "unentered": _unentered_epoch,
     "old-votes": _old_vote,
+    "old-promise": _old_promise,
     "joining": _joining,
     "waiting": _waiting_requests,
     "voters": _change_of_vote,

@@ -29,7 +29,7 @@ from consensus_lab.protocols.zab.learner_handler import Stage
 from consensus_lab.protocols.zab.messages import ZabState, Zxid
 from consensus_lab.protocols.zab.peer import Peer
 from consensus_lab.protocols.zab.teaching.disk_state import is_writing, last_on_disk
-from consensus_lab.protocols.zab.teaching.remarks import remarks_on
+from consensus_lab.protocols.zab.teaching.remarks import lost_voters, remarks_on
 from consensus_lab.protocols.zab.variants import ReconfigPeer
 
 PHASES = tuple(ZabState)
@@ -39,7 +39,7 @@ RIVALS = "rivals"
 
 # The messages that each of a leader's tallies is about.
 REPORTS = (m.FOLLOWERINFO,)
-PROMISES = (m.LEADERINFO, m.ACKEPOCH, m.Closed)
+PROMISES = (m.ACKEPOCH, m.Closed)
 CONFIRMATIONS = (m.NEWLEADER, m.ACK)
 ACKS = (m.PROPOSAL, m.ACK)
 
@@ -52,23 +52,40 @@ def standing_of(view: View, me: Address, peer: Peer, with_epochs: bool) -> Stand
     if me not in view.processes:
         return Standing(tone=tone, facts=(*epochs, *remarks))
     rank = rank_of(me, peer)
+    servers = running(view, Peer)
     tally = None
-    if rank == "leader":
+    if rank == "leader" and not _has_outdated_win(peer, servers):
         tally = _leader_tally(view, me, peer)
-    elif rank == "contender":
+    elif rank == "contender" and not is_overtaken(peer, servers):
         tally = vote_tally(me, peer)
     facts = (*_vote_facts(me, peer), *_rivalry_facts(view, peer), *epochs, *remarks)
-    if is_only_elected(peer, running(view, Peer).values()):
+    if is_only_elected(peer, servers):
         rank = "contender"
     return Standing(rank, tone, facts, tally)
 
 
-def is_only_elected(peer: Peer, servers: Collection[Peer]) -> bool:
-    """Whether an elected server has no epoch yet, while its predecessor still leads."""
+def is_overtaken(voter: Peer, servers: Mapping[Address, Peer]) -> bool:
+    """Whether some leader has picked a later epoch than any that a voter knows."""
+    leaders = [peer for peer in servers.values() if peer.leads and peer.epoch_chosen]
+    return any(leader.epoch > voter.accepted_epoch for leader in leaders)
+
+
+def _has_outdated_win(peer: Peer, servers: Mapping[Address, Peer]) -> bool:
+    """Whether an elected server has no quorum without the voters that have left it."""
+    lost = lost_voters(peer, servers)
+    tally = vote_tally(m.address_of(peer.sid), peer) if lost else None
+    return tally is not None and not peer.quorum.reached(set(tally.counted) - lost)
+
+
+def is_only_elected(peer: Peer, servers: Mapping[Address, Peer]) -> bool:
+    """Whether an elected server has no epoch yet, while its votes are outdated or its
+    predecessor still leads.
+    """
     if not peer.leads or peer.epoch_chosen:
         return False
-    return any(
-        other.epoch_chosen and other.epoch <= peer.current_epoch for other in servers
+    return _has_outdated_win(peer, servers) or any(
+        other.epoch_chosen and other.epoch <= peer.current_epoch
+        for other in servers.values()
     )
 
 
@@ -97,6 +114,8 @@ def _rivalry_facts(view: View, peer: Peer) -> tuple[Chip, ...]:
         return ()
     if peer.state is m.State.FOLLOWING:
         return (Chip(tr("led by {node}", node=peer.leader), topic=RIVALS),)
+    if _has_outdated_win(peer, running(view, Peer)):
+        return (Chip(tr("won on outdated votes"), "amber", topic=RIVALS),)
     if peer.leads and peer.zab_state is not ZabState.BROADCAST:
         return (Chip(tr("not in charge"), "amber", topic=RIVALS),)
     return ()
@@ -197,7 +216,8 @@ def _acks(leader: Peer, zxid: Zxid, voters: Collection[Address]) -> Tally:
         new = leader.proposed.quorum
         if leader.configuration.quorum.reached(voters) and not new.reached(voters):
             count = len(new.members & set(voters))
-            arrived = tr("new voters: {count}", count=count)
+            names = " ".join(sorted(new.members))
+            arrived = tr("{count} of {voters}", count=count, voters=names)
             tally = tally_of(new, voters, arrived, about=ACKS)
     return tally._replace(slot=zxid.counter)
 

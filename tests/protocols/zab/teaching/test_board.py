@@ -88,9 +88,9 @@ def test_a_long_log_of_an_old_leader_does_not_hide_the_new_writes():
 
 
 @pytest.mark.parametrize("story", ["trusts-the-election", "compares-the-logs"])
-def test_a_new_leader_is_seen_to_lack_a_write_from_its_commit_on(story):
-    boards = [deck(story).scene(at).board for at in range(6, 11)]
-    assert [texts(shown.body, "n4")[1:] for shown in boards] == [[], *[["lacks 2.1"]] * 4]
+def test_a_new_leader_is_seen_to_lack_a_write_at_its_commit_and_when_it_matters(story):
+    boards = [deck(story).scene(at).board for at in range(6, 12)]
+    assert [texts(shown.body, "n4")[1:] for shown in boards] == [[], ["lacks 2.1"], [], [], [], ["lacks 2.1"]]
     assert "in memory" not in [chip.text for chip in boards[-1].legend]
 
 
@@ -223,9 +223,9 @@ def test_every_board_draws_servers_that_are_down_or_observe(name):
 def test_beside_two_leaders_the_board_says_who_follows_whom_and_who_does_not_serve(story):
     scene = deck(story).scene(4)
     facts = [" ".join(fact.text for fact in card.standing.facts) for card in scene.cards]
-    assert facts == ["led by n5 had voted for n4", "led by n4", "led by n5", "", ""]
+    assert facts == ["led by n5 outdated vote: n4", "led by n4", "led by n5", "won on outdated votes", ""]
     assert [(card.badge.text, card.standing.rank) for card in scene.cards[3:]] == [
-        ("elected", "contender"),
+        ("would-be leader", "contender"),
         ("leader", "leader"),
     ]
     assert scene.bubble[:2] == ("n4", "I have enough votes, so I am elected.")
@@ -252,13 +252,13 @@ def test_a_commit_is_said_to_have_a_quorum_of_acks_only_if_it_has_one(variant, s
     ("story", "at", "words"),
     [
         ("write-order", 6, "Too few servers follow me"),
-        ("compares-the-logs", 11, "whose log is ahead of mine"),
+        ("compares-the-logs", 11, "with a newer log"),
         ("keeps-what-it-should-truncate", 6, "but I keep them"),
         ("leaves-out-a-proposal", 6, "which I never got"),
         ("compares-the-logs", 6, "elect n4, so I follow it"),
         ("normal", 11, "I count myself"),
         ("rollover", 3, "no write numbers left"),
-        ("snapshot-that-cannot-be-cut", 8, "can't delete writes from a snapshot"),
+        ("snapshot-that-cannot-be-cut", 8, "can't delete the writes after 2.1"),
         ("snapshot-that-cannot-be-cut", 9, "Send me yours"),
         ("commits-in-the-queue", 6, "apply 1.2 later"),
         ("stale-read", 4, "This read must wait"),
@@ -295,12 +295,25 @@ def test_speech_names_what_its_message_leaves_unsaid(story, at, words):
         ("leaves-out-a-proposal", 4, "n1", "lacks 2.1"),
         ("write-order", 4, "n1", "not yet in epoch 2"),
         ("figure-eight", 3, "n3", "was leader"),
+        ("takes-a-used-epoch", 3, "n3", "promised 5, not to n2"),
+        ("reconfiguration", 6, "n2", "has lost its vote"),
+        ("reconfiguration", 6, "n4", "a voter, not told yet"),
         ("reconfiguration", 7, "n4", "now a voter"),
     ],
 )
 def test_what_a_round_is_about_stands_beside_its_server(story, at, node, words):
     [card] = [card for card in deck(story).scene(at).cards if card.name == node]
     assert words in [fact.text for fact in card.standing.facts]
+
+
+def test_a_server_that_joins_for_the_first_time_does_not_say_that_it_is_back():
+    told = branch("cast: ticking=no, logs=4.1+4.2+4.1, accepted=4+4+5\n\ncrash n3\nrun\nrecover n3\nrun\n")
+    _, speech = board(told.world(told.last)).reworded["n3", "ACKEPOCH"]
+    assert speech == "I know your epoch already. My last write is 4.1."
+
+
+def test_the_leader_is_among_those_that_have_promised():
+    assert deck("new-leader").scene(6).board.body.cells["n2", ACCEPTED].text == "epoch 2"
 
 
 def test_a_rejection_is_drawn():

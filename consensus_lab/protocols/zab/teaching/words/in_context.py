@@ -76,7 +76,7 @@ def _repeated_promise(leader: Peer, promise: m.ACKEPOCH) -> Words:
         )
         return promise_token(promise), speech
     zxid = str(promise.zxid)
-    speech = tr("I am back. My last write is {zxid}.", zxid=zxid)
+    speech = tr("I know your epoch already. My last write is {zxid}.", zxid=zxid)
     return Chip(tr("up to {zxid}", zxid=zxid), "green"), speech
 
 

@@ -88,12 +88,10 @@ shown(
 
 
 def promise_token(ack: m.ACKEPOCH) -> Chip:
-    """A promise, which says where its sender's log ends if that has any write."""
+    """A server that had accepted the epoch before promises nothing to this leader."""
     if ack.current_epoch == -1:
         return Chip(tr("no promise"), "amber")
-    if ack.zxid.counter == 0:
-        return Chip(tr("promise"), "green")
-    return Chip(tr("up to {zxid}", zxid=str(ack.zxid)), "green")
+    return Chip(tr("promise"), "green")
 
 
 def _ackepoch_speech(ack: m.ACKEPOCH) -> str:
@@ -317,6 +315,15 @@ def _session_speech(session: int, is_open: bool | None) -> str:
     return tr("Session {session} has ended.", session=session)
 
 
+def _revalidate_speech(sent: m.REVALIDATE) -> str:
+    if sent.valid is None:
+        return tr(
+            "A client wants to resume session {session}. Only you can allow that.",
+            session=sent.session,
+        )
+    return _session_speech(sent.session, sent.valid)
+
+
 shown(
     m.ConnectRequest,
     on_arrow=lambda request: tr("session {session}", session=request.session),
@@ -327,7 +334,7 @@ shown(
     m.REVALIDATE,
     on_arrow=lambda sent: f"REVALIDATE ({_session_token(sent.valid).text})",
     token=lambda sent: _session_token(sent.valid),
-    speech=lambda sent: _session_speech(sent.session, sent.valid),
+    speech=_revalidate_speech,
 )
 
 

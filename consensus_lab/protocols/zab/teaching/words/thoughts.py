@@ -27,7 +27,10 @@ from consensus_lab.protocols.zab.messages import (
 )
 from consensus_lab.protocols.zab.peer import Peer
 from consensus_lab.protocols.zab.teaching.logs import lacking_writes
-from consensus_lab.protocols.zab.teaching.standings import has_only_elected
+from consensus_lab.protocols.zab.teaching.standings import (
+    has_only_elected,
+    is_overtaken,
+)
 
 Peers = Mapping[Address, Peer]
 
@@ -52,6 +55,11 @@ def reaction(step: Arrival) -> str | None:
         case COMMIT(zxid) if peer.alarm and _lacks(step.old, zxid):
             return tr(
                 "I can't commit {zxid}, which I never got. I disconnect.",
+                zxid=str(zxid),
+            )
+        case TRUNC(zxid) if peer.needs_snapshot and not step.old.needs_snapshot:
+            return tr(
+                "I can't delete the writes after {zxid}: they are in my snapshot.",
                 zxid=str(zxid),
             )
         case TRUNC(zxid) if (
@@ -92,7 +100,8 @@ def rejected_by(view: View, leader: Peer) -> Address | None:
     lacking = lacking_writes(view, leader)
     for name, peer in running(view, Peer).items():
         has_left = peer.accepted_epoch == leader.epoch and peer.leader is None
-        if has_left and peer.history.last_logged in lacking:
+        is_dropped = has_left and name not in leader.handlers
+        if is_dropped and peer.history.last_logged in lacking:
             return name
     return None
 
@@ -100,7 +109,9 @@ def rejected_by(view: View, leader: Peer) -> Address | None:
 def _why_it_rejects(view: View, peers: Peers) -> Thought | None:
     for me, leader in peers.items():
         if rejected_by(view, leader):
-            return Thought(me, tr("I reject any server whose log is ahead of mine."))
+            return Thought(
+                me, tr("I reject a server with a newer log: I might erase its commits.")
+            )
     return None
 
 
@@ -140,12 +151,8 @@ def _why_it_gives_up(view: View, peers: Peers) -> Thought | None:
         return None
     me = thought.node
     peer = peers[me]
-    if peer.alarm:  # The message that has caused it says more.
+    if peer.alarm or peer.needs_snapshot:  # The message that has caused it says more.
         return None
-    if peer.needs_snapshot:
-        return Thought(
-            me, tr("I can't delete writes from a snapshot, so I disconnect.")
-        )
     last = peer.history.last_logged
     is_used_up = (
         last.epoch == peer.current_epoch
@@ -208,9 +215,7 @@ def _thought_of_a_voter(peers: Peers) -> Thought | None:
     if unconfirmed_report(thought.node, voter) is not None:
         return thought
     # The reason for this vote would take the bubble from the leader of a later epoch.
-    leaders = [peer for peer in peers.values() if peer.leads and peer.epoch_chosen]
-    is_overtaken = any(leader.epoch > voter.accepted_epoch for leader in leaders)
-    return None if is_overtaken else thought
+    return None if is_overtaken(voter, peers) else thought
 
 
 def _why_it_waits(peers: Peers) -> Thought | None:
@@ -224,7 +229,7 @@ def _why_it_waits(peers: Peers) -> Thought | None:
             return Thought(me, text)
         for requests in peer.unanswered.values():
             if len(requests) > 1 and isinstance(requests[-1], ReadRequest):
-                text = tr("This read must wait until its client's write is committed.")
+                text = tr("This read must wait: its client sent me a new write first.")
                 if isinstance(requests[0], SyncRequest):
                     text = tr("This read must wait: its client asked me to sync first.")
                 return Thought(me, text)
