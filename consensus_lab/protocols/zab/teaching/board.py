@@ -313,14 +313,13 @@ def _log_cells(rows: Mapping[Address, Row], may_label: bool) -> Cells:
     are_short = all(len(row) <= MOST_LABELED for row in rows.values())
     cells: Cells = {}
     for me, row in rows.items():
-        deleted = sum(box.chip.look == "gone" for box in row.values())
         for position, box in row.items():
             chip = box.chip
             if may_label and are_short and box.is_entry and position == max(row):
                 chip = chip._replace(label=_look_words()[chip.look])
             if chip.joins and chip.look == "dashed":
                 chip = chip._replace(label=tr("in memory"))
-            if may_label and chip.look == "gone" and (are_short or deleted == 1):
+            if may_label and are_short and chip.look == "gone":
                 chip = chip._replace(label=tr("deleted"))
             cells[me, column_at(position)] = chip
     return cells
