@@ -46,7 +46,7 @@ def screen(slide):
         ("paxos/highest-wins", 12, ["I propose blue, the highest vote", "gave up red", "1.p1"], "…"),
         ("election/later-epoch-wins", 2, ["n2 is in epoch 2 and I am only in 1", "1 (older)"], "…"),
         ("election/longer-log-wins", 1, ["1.9 (newer)", "1.4 (older)"], "…"),
-        ("election/finalize-wait", 3, ["waits for better votes"], "★"),
+        ("election/finalize-wait", 3, ["waits for late votes"], "★"),
         ("election/two-leaders", 6, ["vote n3"], "vote n1"),
         ("election/late-joiner", 9, ["LEADER", "round 3"], "n1, n2"),
         ("zab/snapshot-that-cannot-be-cut", 3, ["✎ epoch 3", "snapshot 2.4"], "enters"),

@@ -236,7 +236,8 @@ def badges_of_clients(view: View) -> dict[Address, Chip]:
 def _client_badge(awaited: list[str], last_saved: str) -> Chip:
     """`last_saved` is empty if no answer has come since the client's last command."""
     commands = list(dict.fromkeys(awaited))
-    if len(commands) > MOST_AWAITED:
+    are_three_letters = len(commands) == len("".join(commands)) == 3
+    if len(commands) > MOST_AWAITED and (last_saved or not are_three_letters):
         return Chip(tr("waits for {count} answers", count=len(commands)), "amber")
     if commands and last_saved:  # or the badge would seem to deny that answer
         names = tr(", ").join(commands)

@@ -21,10 +21,12 @@ from consensus_lab.kernel.quorum import Hierarchical, Majority, Quorum, Weighted
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import Names, Wording
 from consensus_lab.presentation.picture import (
+    Arrival,
     Board,
     Chip,
     Column,
     Grid,
+    Meaning,
     Standing,
     Tally,
     Thought,
@@ -89,7 +91,7 @@ def board(view: View) -> Board:
     """Draw a row for each server. A server that is down shows only its disk."""
     peers = remembered(view)  # A server that is down is rebuilt from its disk.
     initial_votes = {me: peer.initial_vote() for me, peer in peers.items()}
-    cells = _cells(peers) | _comparisons(view, initial_votes)
+    cells = _cells(view, peers) | _comparisons(view, initial_votes)
     headings = _headings()
     columns = {
         column: Column(Chip(headings[column]), topic=TOPICS.get(column, ""))
@@ -115,6 +117,7 @@ def board(view: View) -> Board:
         details=frozenset({OWN_VOTE, FLAW, HEARSAY}),
         lingering=OLD_VOTES | {Closed.__name__, Follow.__name__, Welcome.__name__},
         reworded=reworded(view),
+        arrivals=_old_welcomes(view),
     )
 
 
@@ -125,11 +128,23 @@ def reworded(view: View) -> dict[tuple[Address, str], tuple[Chip, str]]:
         if observer_facts(me, peer):  # It passes on a vote, which nobody counts.
             speech = tr("Who is the leader?")
             words[me, Notification.__name__] = (Chip(tr("who leads?")), speech)
-        if isinstance(peer, Peer) and peer.state is not State.LOOKING:
+        # A leader may close a silent connection and go on leading.
+        if isinstance(peer, Peer) and peer.state in (State.FOLLOWING, State.OBSERVING):
             token = Chip(tr("disconnect"), "grey")
             speech = tr("(sent earlier) I am closing our old connection.")
             words[me, Closed.__name__] = (token, speech)
     return words
+
+
+def _old_welcomes(view: View) -> dict[Arrival, Meaning]:
+    """A Welcome that leaves a server waiting was meant for an earlier connection."""
+    speech = tr("I am the leader, and you may follow me.")
+    meaning = Meaning(Chip(tr("old welcome"), "red"), speech)
+    return {
+        Arrival(peer.leader, me, Welcome.__name__): meaning
+        for me, peer in running(view, Peer).items()
+        if peer.leader is not None and not peer.established
+    }
 
 
 def _hidden_arrows(view: View) -> dict[str, str]:
@@ -228,13 +243,15 @@ def _standing(me: Address, peer: Elector, with_rounds: bool) -> Standing:
     """A running server's vote or leader, its round, and what it has counted."""
     facts = [*vote_facts(me, peer), *observer_facts(me, peer)]
     if peer.finalizing:  # it has counted a quorum, and waits for a better vote
-        facts.append(Chip(tr("waits for better votes"), topic="wait"))
+        facts.append(Chip(tr("waits for late votes"), topic="wait"))
     if peer.state is State.LEADING:
         if isinstance(peer, Peer) and not peer.established:
             facts.append(Chip(tr("awaits followers"), "amber"))
     elif peer.state is not State.LOOKING:
         is_joining = isinstance(peer, Peer) and not peer.established
-        text = tr("chose {node}" if is_joining else "led by {node}", node=peer.leader)
+        text = tr(
+            "waits for {node}" if is_joining else "led by {node}", node=peer.leader
+        )
         facts.append(Chip(text))
     if with_rounds:
         text = tr("round {number}", number=peer.logical_clock)
@@ -270,7 +287,7 @@ def _tally(me: Address, peer: Elector) -> Tally | None:
 # -- the cells of a row ----------------------------------------------------------------
 
 
-def _cells(peers: Mapping[Address, Peer]) -> dict[tuple[str, int], Chip]:
+def _cells(view: View, peers: Mapping[Address, Peer]) -> dict[tuple[str, int], Chip]:
     """What each voter has to offer. An observer does not stand for election."""
     has_begun = any(peer.recvset.keys() - {me} for me, peer in peers.items())
     cells = {}
@@ -279,9 +296,9 @@ def _cells(peers: Mapping[Address, Peer]) -> dict[tuple[str, int], Chip]:
         if vote == NOBODY:
             continue
         row = {column: Chip(text) for column, text in _field_texts(vote).items()}
-        row |= _quorum_cells(me, peer.quorum)
+        row |= _quorum_cells(view, me, peer.quorum)
         if peer.accepted_epoch != vote.peer_epoch:
-            aside = tr("(ignored)") if has_begun else ""
+            aside = tr("(not in its vote)") if has_begun else ""
             text = f"{peer.accepted_epoch} {aside}".strip()
             row[ACCEPTED] = Chip(text, "grey", aside=aside)
         cells.update({(me, column): chip for column, chip in row.items()})
@@ -310,7 +327,7 @@ def _comparisons(
     return changed if changed and len(columns) > 1 else changed | kept
 
 
-def _quorum_cells(me: Address, quorum: Quorum) -> Row:
+def _quorum_cells(view: View, me: Address, quorum: Quorum) -> Row:
     """A voter's group and weight. Weights are left out if they are all 1."""
     groups = quorum.groups if isinstance(quorum, Hierarchical) else (quorum,)
     row = {}
@@ -319,7 +336,9 @@ def _quorum_cells(me: Address, quorum: Quorum) -> Row:
         if me not in weights:
             continue
         if isinstance(quorum, Hierarchical):
-            row[GROUP] = Chip(str(number), tone_number(number))
+            count = sum(voter in view.processes for voter in weights)
+            aside = tr("({count} of {all} up)", count=count, all=len(weights))
+            row[GROUP] = Chip(f"{number} {aside}", tone_number(number), aside=aside)
         if set(weights.values()) != {1}:
             row[WEIGHT] = Chip(str(weights[me]))
             if not weights[me]:

@@ -39,10 +39,12 @@ from consensus_lab.protocols.raft.teaching.stakes import (
     forgotten_commit,
     overwritten_indexes,
     repair_facts,
+    with_earlier_commits,
     with_stakes,
 )
 from consensus_lab.protocols.raft.teaching.words import captions, thoughts
 from consensus_lab.protocols.raft.teaching.words.entries import (
+    name_of_change,
     name_of_entry,
     short_name,
     tone_of_term,
@@ -110,7 +112,8 @@ def board(
         for server in servers
     }
     committed = committed_entries(view)
-    for node, fact in forgotten_commit(view, committed).items():
+    past = forgotten_commit(view, committed)
+    for node, fact in (_crashed_leaders(view, on_disk) | past).items():
         standings[node] = standings[node]._replace(facts=(*standings[node].facts, fact))
     overwritten = overwritten_indexes(view, committed)
     boxes = {}
@@ -118,8 +121,13 @@ def board(
     for server in servers:
         log = dict(_log_cells(server, on_disk[server.me], is_narrow))
         has_unwritten_box |= any(box.look == "dashed" for box in log.values())
-        boxes[server.me] = with_stakes(view, log, server, committed, overwritten)
-    grid = _with_commits(_grid(boxes, leader, variables), committed, overwritten)
+        if server.me in view.processes:
+            boxes[server.me] = with_stakes(view, log, server, committed, overwritten)
+        else:
+            boxes[server.me] = with_earlier_commits(view, log, server, committed)
+    grid = _with_commits(
+        _grid(boxes, leader, variables), servers, committed, overwritten
+    )
     if is_narrow:
         grid = grid._replace(title=tr("log (t4 = term 4)"))
 
@@ -210,7 +218,10 @@ def _legend(has_unwritten_box: bool) -> tuple[Chip, ...]:
 
 
 def _with_commits(
-    grid: Grid, committed: dict[int, m.Entry], overwritten: set[int]
+    grid: Grid,
+    servers: list[Server],
+    committed: dict[int, m.Entry],
+    overwritten: set[int],
 ) -> Grid:
     """Mark how far any leader has committed. A server's box may still be hollow."""
     in_some_log = [index for index in committed if (LOG, index) in grid.columns]
@@ -225,6 +236,7 @@ def _with_commits(
         text = tr("committed {what} was overwritten", what=name)
         return grid._replace(brace=Brace(last, last, text, "committed"))
     is_contested = any(box.tone == "red" for box in grid.cells.values())
+    is_contested |= any(stakes.has_conflict(server, committed) for server in servers)
     if is_contested or (name and not is_known):
         return grid  # A brace would seem to contradict these boxes.
     return grid._replace(brace=Brace((LOG, 1), last, tr("committed"), "committed"))
@@ -265,12 +277,7 @@ def _name_at(server: Server, index: int) -> str:
     entry = entries_of(server)[index]
     if not entry.members:
         return name_of_entry(entry, index)
-    old_members = server.members_at(index - 1)
-    changes = []
-    for member in sorted(set(old_members) ^ set(entry.members)):
-        text = "add {server}" if member in entry.members else "remove {server}"
-        changes.append(tr(text, server=member))
-    return " ".join(changes)
+    return name_of_change(server.members_at(index - 1), entry.members)
 
 
 # -- what stands beside a node ---------------------------------------------------------
@@ -290,6 +297,15 @@ def _badge(server: Server, highest_won_term: int) -> Chip:
     if server.me in server.members:
         return Chip(tr("follower"), "grey")
     return Chip(tr("not a member"), "grey")
+
+
+def _crashed_leaders(view: View, on_disk: dict[Address, Server]) -> dict[Address, Chip]:
+    """A fact for each server that went down in a term that it had won."""
+    return {
+        node: Chip(tr("was leader"), "grey", topic="term")
+        for node, election in leaders(view)
+        if node not in view.processes and election.term == on_disk[node].current_term
+    }
 
 
 def _badge_of_reader(view: View) -> dict[Address, Chip]:
@@ -434,7 +450,7 @@ def _vote_tally(server: Server) -> Tally:
     else:
         votes = tr("1 vote") if count == 1 else tr("{count} votes", count=count)
     if tally.reached and server.hears(m.AddServer):  # Others may count other members.
-        text = tr("{votes} of {all}: wins", votes=votes, all=len(server.members))
+        text = tr("{count} of its {all} members", count=count, all=len(server.members))
         return tally._replace(text=text)
     if tally.reached:
         return tally._replace(text=tr("{votes}: a majority", votes=votes))
@@ -537,10 +553,11 @@ def _thought_of_new_leader(leader: Server) -> Thought | None:
     index = leader.last_log_index
     lagging = [peer for peer in leader.peers if leader.next_index.get(peer, 0) <= index]
     if not lagging and not any(leader.match_index.values()):
-        text = "A majority has voted for me, so I am the leader of term {term}."
-        return Thought(leader.me, tr(text, term=leader.current_term))
+        text = "With my own vote I have {count} of {all}, so I am the leader."
+        count = len(leader.votes_granted)
+        return Thought(leader.me, tr(text, count=count, all=len(leader.members)))
     if lagging and all(leader.next_index.get(peer) == index for peer in lagging):
-        text = "{who} {who:lacks|lack} my entry {index}, so I back up in my log."
+        text = "{who} lacked my entry {index}, so I try an earlier one."
         return Thought(leader.me, tr(text, who=Names(lagging), index=index))
     return None
 
@@ -550,10 +567,13 @@ def _doubt_about_old_entry(leader: Server) -> Thought | None:
     index = leader.last_log_index
     is_old = leader.last_log_term < leader.current_term
     on_a_majority = _count(leader, leader.holders_of(index), "copies", COPYING).reached
-    if not (is_old and on_a_majority and leader.commit_index < index):
+    is_open = max(leader.commit_index, compacted(leader)) < index
+    if not (is_old and on_a_majority and is_open):
         return None
-    text = "Entry {index} is not from my term, so its copies don't commit it."
-    return Thought(leader.me, tr(text, index=index), topic="old-entries")
+    text = "A majority has {what}, but it is from an old term. I can't commit it yet."
+    what = short_name(entries_of(leader)[index], index)
+    what = what or tr("entry {index}", index=index)
+    return Thought(leader.me, tr(text, what=what), topic="old-entries")
 
 
 # -- the note --------------------------------------------------------------------------

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import cast
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
@@ -11,7 +12,10 @@ from consensus_lab.protocols.raft import messages as m
 from consensus_lab.protocols.raft.invariants import announced, leaders
 from consensus_lab.protocols.raft.server import Server
 from consensus_lab.protocols.raft.surroundings import compacted, entries_of
-from consensus_lab.protocols.raft.teaching.words.entries import short_name
+from consensus_lab.protocols.raft.teaching.words.entries import (
+    name_of_change,
+    short_name,
+)
 from consensus_lab.protocols.reading import running
 from consensus_lab.protocols.replicated_log.invariants import Deliveries
 
@@ -50,20 +54,52 @@ def with_stakes(
     """A server's boxes by index, with red ones where it lacks a committed entry."""
     entries = entries_of(server)
     marked = dict(boxes)
+    # A gap behind a conflict would only distract from that conflict.
+    agrees = not has_conflict(server, committed)
     for index, entry in committed.items():
-        name = short_name(entry, index)
+        name = _committed_name(view, committed, index)
         own = entries.get(index, entry)
-        if index not in boxes and _is_gap_at_stake(view, server, entry):
+        if agrees and index not in boxes and _is_gap_at_stake(view, server, entry):
             text = tr("lacks {what}", what=name) if name else tr("missing")
             marked[index] = Chip(text, "red", "dashed")
-        if own == entry:
+        if own == entry or (own.command is None and _is_empty(entry)):
             continue
-        if index in overwritten:
-            if _has_ever_stored(view, server.me, index, entry):
-                marked[index] = _rewritten(boxes[index], short_name(own, index), name)
-        elif own.command is not None or not _is_empty(entry):
-            marked[index] = _conflicting(boxes[index], short_name(own, index), name)
+        own_name = "" if entry.members else short_name(own, index)
+        if index not in overwritten:
+            marked[index] = _conflicting(boxes[index], own_name, name)
+        elif _has_ever_stored(view, server.me, index, entry):
+            marked[index] = _rewritten(boxes[index], own_name, name)
     return marked
+
+
+def has_conflict(server: Server, committed: dict[int, m.Entry]) -> bool:
+    """Whether a server has another entry in the place of a committed one."""
+    entries = entries_of(server)
+    return any(entries.get(index, entry) != entry for index, entry in committed.items())
+
+
+def with_earlier_commits(
+    view: View, boxes: dict[int, Chip], server: Server, committed: dict[int, m.Entry]
+) -> dict[int, Chip]:
+    """The boxes of a server that is down. Those that it had applied stay filled."""
+    last_applied = Deliveries.of(view).length_at(server.me)
+    marked = dict(boxes)
+    for index, entry in entries_of(server).items():
+        if index <= last_applied and committed.get(index) == entry:
+            marked[index] = boxes[index]._replace(look="solid")
+    return marked
+
+
+def _committed_name(view: View, committed: dict[int, m.Entry], index: int) -> str:
+    """The short name of a committed command, or the name of a change."""
+    entry = committed[index]
+    if not entry.members:
+        return short_name(entry, index)
+    old_members = cast(Server, view.cast.fresh(view.cast.servers[0])).members
+    for earlier in sorted(committed):
+        if earlier < index:
+            old_members = committed[earlier].members or old_members
+    return name_of_change(old_members, entry.members)
 
 
 def _is_empty(entry: m.Entry) -> bool:
@@ -93,7 +129,10 @@ def _conflicting(box: Chip, name: str, committed_name: str) -> Chip:
     if name and committed_name and name != committed_name:
         text = tr("{own}, not {other}", own=name, other=committed_name)
         return box._replace(text=text, tone="red")
-    return box._replace(tone="red", label=tr("conflict"), label_topic="")
+    label = tr("conflict")
+    if committed_name and not name and box.text != committed_name:
+        label = tr("not {what}", what=committed_name)
+    return box._replace(tone="red", label=label, label_topic="")
 
 
 def _rewritten(box: Chip, name: str, committed_name: str) -> Chip:
@@ -101,11 +140,12 @@ def _rewritten(box: Chip, name: str, committed_name: str) -> Chip:
     if name and committed_name and name != committed_name:
         text = tr("{own}, was {other}", own=name, other=committed_name)
         return box._replace(text=text, tone="red")
-    return box._replace(tone="red", label=tr("rewritten"), label_topic="")
+    label = tr("was {what}", what=committed_name) if committed_name else tr("rewritten")
+    return box._replace(tone="red", label=label, label_topic="")
 
 
 def forgotten_commit(view: View, committed: dict[int, m.Entry]) -> dict[Address, Chip]:
-    """A fact for the server that made the last commit, if no box shows that commit."""
+    """A fact for the server that made the last commit, if no running one knows it."""
     if not committed:
         return {}
     index = max(committed)
@@ -143,7 +183,10 @@ def _lost_entry(view: View) -> str:
             is_owed = commit.term < election.term and commit.index > election.compacted
             if not is_owed or terms.get(commit.index) == commit.entry.term:
                 continue
-            name = short_name(commit.entry, commit.index)
+            committed = committed_entries(view) | {commit.index: commit.entry}
+            name = _committed_name(view, committed, commit.index)
+            if name and commit.entry.members:
+                name = f'"{name}"'
             if name:
                 text = "{leader} was elected without {what}, which was committed"
                 return tr(text, leader=leader, what=name)

@@ -99,7 +99,7 @@ def test_no_frame_leaves_out_a_follower_that_has_joined():
         ("vote-of-an-earlier-round", 6, "n3", "I join that round"),
         ("leader-lost", 4, "n2", "comes too late"),
         ("leader-lost", 6, "n2", "no connection to n3"),
-        ("two-leaders", 6, "n3", "Votes from n1 and n3 are enough"),
+        ("two-leaders", 6, "n3", "Enough votes have reached me"),
         ("welcome-of-an-earlier-connection", 7, "n1", "our old connection"),
         ("welcome-of-an-earlier-connection", 8, "n3", "n2 has left"),
         ("groups", 2, "n9", "5 votes, but a majority in only 1"),
@@ -135,4 +135,15 @@ def test_an_observer_is_not_seen_to_vote():
 
 def test_a_promised_epoch_is_called_ignored_only_after_the_question():
     told = deck("accepted-is-not-followed")
-    assert [told.scene(at).board.body.cells["n3", ACCEPTED].text for at in (0, 1)] == ["5", "5 (ignored)"]
+    assert [told.scene(at).board.body.cells["n3", ACCEPTED].text for at in (0, 1)] == ["5", "5 (not in its vote)"]
+
+
+def test_only_the_arrival_of_an_old_welcome_makes_a_server_ignore_it():
+    # The state would be the same if that Welcome had been lost.
+    assert board(deck("welcome-of-an-earlier-connection").world(6)).thought is None
+
+
+def test_a_leader_is_not_said_to_have_closed_a_connection_earlier():
+    reworded = board(deck("welcome-of-an-earlier-connection").world(7)).reworded
+    assert ("n1", "Closed") in reworded
+    assert ("n3", "Closed") not in reworded

@@ -110,14 +110,15 @@ def test_the_client_waits_until_a_majority_of_copies_is_confirmed():
 
 def test_the_viewer_sees_a_commit_of_which_no_running_server_knows():
     deck = story("election-restriction")
-    assert {chip.look for chip in column(deck, 3, (LOG, 2)).values()} == {"hollow"}
+    assert [chip.look for chip in column(deck, 3, (LOG, 2)).values()] == ["solid", "hollow", "hollow"]
+    assert "was leader" in facts(deck, 10, "s1")
     assert "had committed A" in facts(deck, 3, "s1")
 
 
 def test_a_majority_for_an_entry_of_an_old_term_is_no_success():
     deck = story("figure-8")
     assert (len(tally(deck, 8, "s1").counted), tally(deck, 8, "s1").reached) == (3, False)
-    assert "not from my term" in deck.scene(8).bubble.text
+    assert "from an old term" in deck.scene(8).bubble.text
     entries = column(deck, 8, (LOG, 2))
     assert [(entries[me].text, entries[me].label) for me in ("s1", "s5")] == [("A", "term 2"), ("B", "term 3")]
     assert entries["s1"].tone != entries["s5"].tone
@@ -358,10 +359,10 @@ def test_a_newcomer_is_said_to_catch_up_or_to_be_given_up():
 
 def test_identical_logs_are_not_said_to_conflict():
     deck = story("membership-bug")
-    assert column(deck, 8, (LOG, 3))["s1"].label == "conflict"
-    assert {row: box.label for row, box in column(deck, 9, (LOG, 2)).items() if box.tone == "red"} == {
-        "s2": "rewritten",
-        "s3": "rewritten",
+    assert column(deck, 8, (LOG, 3))["s1"].label == "not remove s1"
+    assert {row: box.label for row, box in column(deck, 9, (LOG, 3)).items() if box.tone == "red"} == {
+        "s2": "was remove s1",
+        "s3": "was remove s1",
     }
     assert "conflict" in {box.label for box in story("wrong-entry-kept").scene(3).board.body.cells.values()}
 
@@ -377,12 +378,12 @@ def test_the_brace_says_when_a_committed_entry_was_overwritten():
 @pytest.mark.parametrize(
     ("name", "at", "words"),
     [
-        ("figure-7", 1, "leader of term 8"),
-        ("figure-7", 3, "s2, s3, s6 and s7 lack my entry 10"),
+        ("figure-7", 1, "I have 4 of 7"),
+        ("figure-7", 3, "s2, s3, s6 and s7 lacked my entry 10"),
         ("figure-7", 4, "I lack s1's entry 5"),
         ("snapshot", 7, "replaced with a snapshot"),
         ("copy-miscounted", 4, "for entry 1, but I count it for entry 2"),
-        ("membership-bug", 6, "2 of my 3 members"),
+        ("membership-bug", 6, "2 of my members s2, s3 and s4"),
     ],
 )
 def test_a_server_says_what_a_bare_yes_or_no_cannot(name, at, words):

@@ -10,13 +10,12 @@ from typing import TYPE_CHECKING
 from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.quorum import Hierarchical
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.facts import Arrival, Names
+from consensus_lab.presentation.facts import Arrival
 from consensus_lab.presentation.picture import Thought
 from consensus_lab.protocols.election.elector import SHORTEST_TIMEOUT, Elector
 from consensus_lab.protocols.election.messages import (
     NOBODY,
     Closed,
-    Follow,
     Notification,
     State,
     Vote,
@@ -59,7 +58,7 @@ def thought_of_giving_up(view: View) -> Thought | None:
         return None
     leader = peer.current.candidate
     if leader == me:
-        return Thought(me, tr("I give up as leader, and start a new election."))
+        return Thought(me, tr("I was elected, but I give up and start a new election."))
     if isinstance(peer, Peer):  # A server of ZAB has further reasons to leave.
         text = "I have no connection to {node}, so I look for a leader again."
         return Thought(me, tr(text, node=leader))
@@ -71,21 +70,17 @@ def thought_of_giving_up(view: View) -> Thought | None:
 # -- ignoring a message ----------------------------------------------------------------
 
 
-def thought_of_ignoring(view: View) -> Thought | None:
-    """The rule by which a server has just ignored a message.
-
-    Such a message leaves no trace in the server, so the network tells us the moment.
-    """
-    return _ignores_old_welcome(view) or _flaw(view)
-
-
 def reaction(step: Arrival) -> str | None:
-    """What a server thinks of an untimely vote, or of losing its quorum."""
+    """What a server thinks of an untimely message, or of losing its quorum."""
     heard, old, new = step.message, step.old, step.new
     if isinstance(heard, Closed) and isinstance(old, Peer):
         has_given_up = old.state is State.LEADING and new.state is State.LOOKING
         text = "{node} has left. Too few follow me now, so I give up as leader."
         return tr(text, node=step.sender) if has_given_up else None
+    if isinstance(heard, Welcome) and isinstance(old, Peer):
+        is_ignored = heard != Welcome(old.connection) and not new.established
+        text = "I ignore a welcome that is meant for my old connection."
+        return tr(text) if is_ignored else None
     if not isinstance(heard, Notification) or not isinstance(old, Elector):
         return None
     if heard.state is not State.LOOKING or step.sender not in old.quorum.members:
@@ -107,24 +102,7 @@ def reaction(step: Arrival) -> str | None:
     return None
 
 
-def _ignores_old_welcome(view: View) -> Thought | None:
-    """The leader has welcomed a server whose latest request has yet to arrive."""
-    if _in_flight(view, Welcome):
-        return None
-    peers = running(view, Peer)
-    for sent in _in_flight(view, Follow):
-        peer, leader = peers.get(sent.sender), peers.get(sent.to)
-        if peer is None or leader is None or peer.leader != sent.to or peer.established:
-            continue
-        if sent.message != Follow(peer.connection) and sent.sender in leader.learners:
-            return Thought(
-                sent.sender,
-                tr("I ignore a welcome that is meant for my old connection."),
-            )
-    return None
-
-
-def _flaw(view: View) -> Thought | None:
+def thought_of_ignoring(view: View) -> Thought | None:
     """What a broken server ignores, once that has had its effect."""
     peers = running(view, Elector)
     has_leader = any(peer.state is State.LEADING for peer in peers.values())
@@ -200,10 +178,8 @@ def thought_of(
         me = max(reversed(converts), key=lambda convert: peers[convert].proposal)
         candidate = peers[peers[me].candidate]
         if candidate.finalizing and candidate.proposal == peers[me].proposal:
-            voters = supporters_of(candidate) & candidate.quorum.members
             text = tr(
-                "Votes from {who} are enough, unless a better one arrives.",
-                who=Names(sorted(voters - candidate.weightless)),
+                "Enough votes have reached me, but I wait a moment for late ones."
             )
             return Thought(candidate.candidate, text)
         return Thought(me, _why_adopted(peers[me].proposal, peers[me].initial_vote()))
@@ -232,7 +208,7 @@ def thought_of_hearsay(peers: Mapping[Address, Elector]) -> Thought | None:
     for me, peer in reversed(list(peers.items())):
         is_convert = peer.state is State.LOOKING and _has_adopted_a_vote(peer)
         if is_convert and peer.candidate not in peers:
-            text = "The best vote is for {node}. It doesn't say whether {node} is up."
+            text = "I adopt the vote for {node}, without knowing whether {node} is up."
             return Thought(me, tr(text, node=peer.candidate), HEARSAY)
     return None
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
+
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Tone
 from consensus_lab.protocols.raft import messages as m
@@ -29,6 +31,15 @@ def name_of_entry(entry: m.Entry, index: int) -> str:
         return tr("no-op")
     is_initial = entry.command == f"{entry.term}.{index}".encode()
     return "" if is_initial else name_of(entry.command)
+
+
+def name_of_change(old_members: Collection[str], members: Collection[str]) -> str:
+    """A name such as "add s5"."""
+    changes = []
+    for member in sorted(set(old_members) ^ set(members)):
+        text = "add {server}" if member in members else "remove {server}"
+        changes.append(tr(text, server=member))
+    return " ".join(changes)
 
 
 def short_name(entry: m.Entry, index: int) -> str:

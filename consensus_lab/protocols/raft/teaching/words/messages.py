@@ -47,6 +47,8 @@ def _entries_token(request: m.AppendEntries) -> Chip:
     index = request.prev_log_index + count
     if count > 1:
         text = tr("{count} entries", count=count)
+    elif last.members:
+        text = tr("members")
     elif last.command is None:
         text = tr("entry {index}", index=index)
     else:
@@ -57,7 +59,7 @@ def _entries_token(request: m.AppendEntries) -> Chip:
 def _heartbeat_token(request: m.AppendEntries) -> Chip:
     index = request.prev_log_index
     is_question = request.leader_commit < index
-    text = tr("have {index}?", index=index) if is_question else tr("alive")
+    text = tr("have {index}?", index=index) if is_question else tr("I lead")
     return Chip(text, tone_of_term(request.term))
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.facts import Arrival
+from consensus_lab.presentation.facts import Arrival, Names
 from consensus_lab.protocols.raft import messages as m
 from consensus_lab.protocols.raft.server import Server
 from consensus_lab.protocols.raft.surroundings import entries_of
@@ -20,6 +20,8 @@ def reaction(step: Arrival) -> str | None:
             text = "{sender} is in the newer term {term}, but I go on leading."
             return tr(text, sender=step.sender, term=new.current_term)
         text = "{sender} is in the newer term {term}, so I stop leading."
+        if isinstance(step.message, m.AppendEntriesReply) and not step.message.success:
+            text = "{sender} rejects me as leader: it is in term {term}. I step down."
         return tr(text, sender=step.sender, term=new.current_term)
     if isinstance(step.message, m.QuorumDue) and old.leads and not new.leads:
         return tr("No majority has answered me for too long, so I stop leading.")
@@ -37,7 +39,7 @@ def _conclusion_from_reply(step: Arrival, old: Server, new: Server) -> str | Non
             text = "{sender} needs entries that I have replaced with a snapshot."
             return tr(text, sender=follower)
         if new.next_index.get(follower, 0) < old.next_index.get(follower, 0):
-            text = "{sender} lacks an earlier entry, so I back up in my log."
+            text = "{sender} said no, so I try an earlier entry."
             return tr(text, sender=follower)
         return None
     counted = new.match_index.get(follower, 0)
@@ -47,8 +49,8 @@ def _conclusion_from_reply(step: Arrival, old: Server, new: Server) -> str | Non
     entry = entries_of(new).get(new.commit_index)
     if new.commit_index > old.commit_index and entry and entry.members:
         holders = set(new.holders_of(new.commit_index)) & set(new.members)
-        text = "The change is on {count} of my {all} members, so I commit it."
-        return tr(text, count=len(holders), all=len(new.members))
+        text = "The change is on {count} of my members {members}, so I commit it."
+        return tr(text, count=len(holders), members=Names(new.members))
     return None
 
 
@@ -60,7 +62,7 @@ def _why_rejected(step: Arrival, server: Server) -> str | None:
             own_term = server.current_term
             return tr(text, sender=step.sender, term=request.term, own=own_term)
         case m.RequestVote() | m.PreVote() if not server.is_up_to_date(request):
-            return votes.thought_of_outdated_log(step.sender)
+            return votes.thought_of_outdated_log(step.sender, request, server)
         case m.AppendEntries(prev_log_index=index, prev_log_term=term):
             if request.entries and not server.has_entry(index, term):
                 text = "I lack {sender}'s entry {index}, so I can't store what follows."

@@ -75,9 +75,20 @@ shown(
 # -- how a voter compares logs ---------------------------------------------------------
 
 
-def thought_of_outdated_log(candidate: str) -> str:
-    text = "{sender}'s log is less up to date than mine, so I say no."
-    return tr(text, sender=candidate)
+def thought_of_outdated_log(
+    candidate: str, request: m.RequestVote | m.PreVote, voter: Server
+) -> str | None:
+    """How a rejected log is behind. Under a wrong rule, it may not be behind at all."""
+    term, own_term = request.last_log_term, voter.last_log_term
+    if 0 < term < own_term:
+        text = "{sender}'s log ends in term {term} and mine in term {own}, so I say no."
+        return tr(text, sender=candidate, term=term, own=own_term)
+    if request.last_log_index < voter.last_log_index:
+        if term == own_term:
+            text = "{sender}'s log ends in the same term but is shorter, so I say no."
+            return tr(text, sender=candidate)
+        return tr("{sender}'s log is shorter than mine, so I say no.", sender=candidate)
+    return None
 
 
 def describe_last_entry(voter: Server) -> str:
