@@ -27,9 +27,9 @@ def test_a_commit_in_flight_does_not_look_like_a_write():
 
 def test_a_bubble_and_a_full_tally_are_about_the_same_slot():
     deciding, late = (deck("multi-paxos/pipeline").scene(at) for at in (5, 6))
-    assert deciding.bubble.text == "You have my vote in slot 3."
+    assert deciding.bubble.text == "I voted for x+1 in slot 3."
     assert tally_at(deciding, "s1").text.startswith("slot 3:")
-    assert late.bubble.text == "You have my vote in slot 1."
+    assert late.bubble.text == "I voted for x+1 in slot 1."
     assert tally_at(late, "s1") is None
 
 

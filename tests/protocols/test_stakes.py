@@ -46,4 +46,9 @@ def test_a_run_without_harm_has_nothing_red(story):
 def test_the_store_says_why_a_write_waits_and_why_it_goes_on():
     deck = deck_of(load_scenario("transactions/deadlock").perform())
     assert "t1 must wait" in deck.scene(7).board.thought.text
-    assert "I run t2's write" in deck.scene(10).board.thought.text
+    assert "t2's waiting write can run" in deck.scene(10).board.thought.text
+
+
+def test_a_lock_on_a_search_is_not_called_a_lock_on_an_account():
+    standings = deck_of(load_scenario("transactions/serializable").perform()).scene(7).board.standings
+    assert [standings[me].facts[0].text for me in ("t1", "t2")] == ["waits to write Eve", "locked the list"]

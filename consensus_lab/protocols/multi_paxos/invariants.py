@@ -506,18 +506,29 @@ def order_of_each_primary(view: View) -> str | None:
     If the primary has proposed a, b and c, a replica may have delivered a, or a and b,
     but not b alone, nor a and c.
     """
+    found = overtaken_request(view)
+    if found is None:
+        return None
+    replica, ballot, expected, actual = found
+    first = show(expected, beside=actual)
+    second = show(actual, beside=expected)
+    return (
+        f"{replica} delivers {second} without {first}, "
+        f"which {ballot.proposer} had proposed first"
+    )
+
+
+def overtaken_request(
+    view: View,
+) -> tuple[Address, m.Ballot, m.Request, m.Command] | None:
+    """A replica, a ballot, the request that was due, and the one delivered instead."""
     requests_by_ballot = _requests_by_first_ballot(view)
     for replica, commands in _commands_by_replica(view).items():
         for ballot, requests in requests_by_ballot.items():
             delivered = [command for command in commands if command in requests]
             for expected, actual in zip(requests, delivered, strict=False):
                 if actual != expected:
-                    first = show(expected, beside=actual)
-                    second = show(actual, beside=expected)
-                    return (
-                        f"{replica} delivers {second} without {first}, "
-                        f"which {ballot.proposer} had proposed first"
-                    )
+                    return replica, ballot, expected, actual
     return None
 
 

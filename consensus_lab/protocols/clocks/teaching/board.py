@@ -81,8 +81,9 @@ def _reason_to_run(view: View) -> Thought | None:
         return None
     time = replica.log[0].time
     commands = Names(sign_of(each.command) for each in replica.log if each.time == time)
-    sentence = "All clocks have reached {time}, so I can run {commands}."
-    return Thought(first, tr(sentence, time=time, commands=commands))
+    sentence = "{others} can send nothing older now, so I run {commands}."
+    others = Names(sorted(replica.others))
+    return Thought(first, tr(sentence, others=others, commands=commands))
 
 
 def _balance(view: View, me: Address) -> Iterator[Chip]:
@@ -106,14 +107,14 @@ def _badge(view: View, me: Address) -> Chip:
     time = replica.waiting()[0].time
     behind = [other for other in replica.others if replica.heard.get(other, 0) < time]
     if behind:
-        return Chip(tr("waits for {who}", who=" ".join(sorted(behind))), "amber")
+        return Chip(tr("must hear {who}", who=tr(", ").join(sorted(behind))), "amber")
     return Chip(tr("replica"))
 
 
 def _entry(view: View, stamped: Stamped, *, is_waiting: bool) -> Chip:
     command = sign_of(stamped.command)
     if is_waiting:
-        chip = _chip(view, tr("{command} waits", command=command), stamped, "hollow")
+        chip = _chip(view, tr("{command} queued", command=command), stamped, "hollow")
     else:
         chip = _chip(view, tr("ran {command}", command=command), stamped, "solid")
     stamp = tr("{origin}, time {time}", time=stamped.time, origin=stamped.origin)

@@ -78,7 +78,8 @@ def board(view: View) -> Board:
 
 
 def _version_chip(version: m.Version) -> Chip:
-    return Chip(f"{version.number} ({version.node})", "grey")
+    text = tr("by {node}", node=version.node)
+    return Chip(text, "grey", label=str(version.number))
 
 
 def _harms(view: View, copy: Copy) -> Iterator[Chip]:
@@ -113,7 +114,7 @@ def _reason_for_loss(view: View) -> Thought | None:
         old, new = answer.version, copy.version
         if _is_lost(old, copy) and old.order < new.order:
             text = tr(
-                "Both are version {number}, and {node} wins ties: {new} beats {old}.",
+                "Both have number {number}, and {node} wins ties: {new} beats {old}.",
                 number=new.number,
                 node=new.node,
                 old=old.value,
@@ -181,13 +182,15 @@ def _badge(copy: Copy) -> Chip:
 
 
 def reaction(step: Arrival) -> str | None:
-    """Explain why a copy sends its value once more."""
+    """Explain why a copy delays a read, or sends its value after a timeout."""
+    if isinstance(step.message, m.Read) and step.sends(m.Get):
+        return tr("Before I answer this read, I check the other copy.")
     if not isinstance(step.message, m.OtherOverdue):
         return None
     for send in step.sends(m.Put):
         version = send.message.version
         if not is_empty(version):
-            sentence = "The other copy has not confirmed {value}, so I send it again."
+            sentence = "The other copy has not confirmed {value}, so I send it now."
             return tr(sentence, value=version.value)
     return None
 

@@ -32,6 +32,8 @@ from consensus_lab.presentation.picture import (
 )
 from consensus_lab.protocols.multi_paxos import messages as m
 from consensus_lab.protocols.multi_paxos.client import Client
+from consensus_lab.protocols.multi_paxos.invariants import overtaken_request
+from consensus_lab.protocols.multi_paxos.key_value import Add
 from consensus_lab.protocols.multi_paxos.messages import (
     BOTTOM,
     LeaseEnds,
@@ -42,7 +44,10 @@ from consensus_lab.protocols.multi_paxos.messages import (
 from consensus_lab.protocols.multi_paxos.read_index import ReadIndexServer
 from consensus_lab.protocols.multi_paxos.server import Server
 from consensus_lab.protocols.multi_paxos.teaching.words import captions, thoughts
-from consensus_lab.protocols.multi_paxos.teaching.words.messages import command_chip
+from consensus_lab.protocols.multi_paxos.teaching.words.messages import (
+    command_chip,
+    named_vote,
+)
 from consensus_lab.protocols.reading import addresses, running
 from consensus_lab.sim import World
 
@@ -59,7 +64,7 @@ DETAILS = frozenset(
 )
 """The topics that a free board shows only on request.
 
-The other topics are ballot, chosen, store and lease.
+The other topics are ballot, chosen, store, stuck and lease.
 """
 
 Voters = dict[tuple[int, m.Ballot], set[Address]]
@@ -96,6 +101,11 @@ def board(view: View) -> Board:
         Chip(tr("voted"), look="hollow"),
         Chip(tr("known to be chosen"), look="solid"),
     )
+    arrivals = dict(
+        named_vote(address, server.votes[slot])
+        for address, server in servers.items()
+        for slot in sorted(server.votes)[-MOST_SLOTS:]
+    )
     return Board(
         badges,
         _grid(view, servers, voters),
@@ -104,6 +114,7 @@ def board(view: View) -> Board:
         thought=thought,
         details=DETAILS,
         lingering=LINGERING,
+        arrivals=arrivals,
     )
 
 
@@ -119,9 +130,17 @@ def phase(message: object) -> str | None:
 
 
 def plain_witness(view: View, name: str) -> str | None:
-    """Say in everyday words that a result is wrong because its request ran twice."""
-    if name != "Result":
-        return None
+    """Say in everyday words that a request ran too early, or twice."""
+    if name == "LocalPrimaryOrder" and (found := overtaken_request(view)):
+        replica, _, earlier, later = found
+        text = "{replica} ran {later} ahead of {earlier}"
+        return tr(
+            text, replica=replica, later=in_short(later), earlier=in_short(earlier)
+        )
+    return _repeated_execution(view) if name == "Result" else None
+
+
+def _repeated_execution(view: View) -> str | None:
     events = [event for _, event in view.decisions]
     applied = [event for event in events if isinstance(event, m.Chosen)]
     for answer in events:
@@ -131,9 +150,15 @@ def plain_witness(view: View, name: str) -> str | None:
             continue
         slots = [each.slot for each in applied if each.command == answer.request]
         if slots and min(slots) < answer.reply.slot:
-            text = "{client} wanted {request} once, but it ran twice"
+            text = (
+                "{client}'s single {request} ran twice, in slots {first} and {second}"
+            )
             return tr(
-                text, client=answer.request.client, request=in_short(answer.request)
+                text,
+                client=answer.request.client,
+                request=in_short(answer.request),
+                first=min(slots),
+                second=answer.reply.slot,
             )
     return None
 
@@ -192,7 +217,32 @@ def _grid(view: View, servers: dict[Address, Server], voters: Voters) -> Grid:
             chip = _cell(server, slot, on_disk, slot in contested_slots)
             if chip.text:
                 cells[address, slot] = chip
+    for slot in contested_slots:
+        cells |= _wrong_decisions(view, servers, voters, slot)
     return Grid(tuple(servers), columns, cells, title=tr("log slot"))
+
+
+def _wrong_decisions(
+    view: View, servers: dict[Address, Server], voters: Voters, slot: int
+) -> dict[tuple[str, int], Chip]:
+    """Mark what a broken server has decided, if a quorum chose something else."""
+    if any(slot <= server.snapshot.slot for server in servers.values()):
+        return {}  # Some of the votes have been deleted, so we can't tell.
+    quorum = next(iter(servers.values())).quorum
+    chosen = [
+        _command_on_disk(view, servers, slot, ballot)
+        for (voted_slot, ballot), who in voters.items()
+        if voted_slot == slot and quorum.reached(who)
+    ]
+    cells = {}
+    for address, server in servers.items():
+        decision = server.decisions.get(slot)
+        if chosen and decision is not None and decision not in chosen:
+            label = tr("not chosen")
+            cells[address, slot] = Chip(
+                in_short(decision), "red", "dashed", label=label
+            )
+    return cells
 
 
 def _knows_choice(server: Server, slot: int) -> bool:
@@ -234,7 +284,7 @@ def _cell(
         return command_chip(decision, "solid")  # It has learned this from the leader.
     if vote is None:
         is_hole = slot < _last_slot(server)
-        return Chip(tr("hole"), "red", "dashed") if is_hole else Chip()
+        return Chip(tr("hole"), "grey") if is_hole else Chip()
 
     if decision is None:
         # An unwritten vote must not hide an earlier one for the same command.
@@ -245,7 +295,7 @@ def _cell(
             return chip._replace(tone="amber", look="dashed", label=PENCIL)
         chip = not_on_disk(chip)
     if _has_skipped(server, slot):
-        return chip._replace(tone="grey", label=tr("skipped"))
+        return chip._replace(tone="grey", label=tr("not rerun"))
     if not is_contested:
         return chip._replace(label=brief(vote.ballot), label_topic="vote-ballots")
     label = tr("ballot {ballot}", ballot=brief(vote.ballot))
@@ -332,7 +382,7 @@ def _facts_on_reads(view: View, address: Address, server: Server) -> list[Chip]:
     if server.leads and hasattr(server, "holds_lease"):
         return [Chip(tr("no valid lease"), "grey", topic="lease")]
     if server.state is State.FOLLOWING and getattr(server, "granted", False):
-        return [Chip(tr("lease: backs no rival"), "amber", topic="lease")]
+        return [Chip(tr("elects nobody for now"), "amber", topic="lease")]
     if isinstance(server, ReadIndexServer) and server.leads and server.reads:
         return [Chip(tr("has a read to answer"), "amber")]
     return []
@@ -357,7 +407,8 @@ def _applied_facts(server: Server) -> list[Chip]:
         facts.append(Chip(text, tone_of(text), topic="store"))
     first_open = server.applied + 1
     if not server.leads and any(slot > first_open for slot in server.decisions):
-        facts.append(Chip(tr("stuck at slot {slot}", slot=first_open), "red", "dashed"))
+        text = tr("stuck at slot {slot}", slot=first_open)
+        facts.append(Chip(text, "red", "dashed", topic="stuck"))
     return facts
 
 
@@ -400,13 +451,16 @@ def _client_badge(view: View, address: Address, client: Client) -> Chip:
         return Chip()
     request = in_short(last_event.request)
     result = captions.result_of(last_event.request, last_event.reply)
-    if result:
+    operation = last_event.request.operation
+    if isinstance(operation, Add):
+        text = tr("{key} became {result}", key=operation.key, result=result)
+    elif result:
         text = tr("{request} gave {result}", request=request, result=result)
     else:
         text = tr("done: {request}", request=request)
     # An old answer must not outshine the request that another client is making now.
     is_old = any(other.request for other in running(view, Client).values())
-    return Chip(text, "grey" if is_old else tone_of(result))
+    return Chip(text, "grey" if is_old else "ink")
 
 
 def _thought_on_taking_over(address: Address, leader: Server) -> Thought | None:
@@ -424,7 +478,9 @@ def _thought_on_taking_over(address: Address, leader: Server) -> Thought | None:
     reported = leader.votes_told()
     for slot in inherited:
         if slot not in reported and leader.proposals[slot].command == m.NOOP:
-            text = "I heard of no vote in slot {slot}, so I propose no-op: do nothing."
+            text = (
+                "No promise reports a vote in slot {slot}, so I fill it with a no-op."
+            )
             return Thought(address, tr(text, slot=slot))
     command = leader.proposals[first_open].command
     votes = sorted(reported.get(first_open, ()), key=lambda vote: vote.ballot)
@@ -433,10 +489,10 @@ def _thought_on_taking_over(address: Address, leader: Server) -> Thought | None:
     sources = [
         node for node, told in leader.promises.items() if votes[-1] in told.votes
     ]
-    if address in sources:
-        text = "I voted for {command}. It may be chosen, so I propose it again."
+    if address in sources and all(vote.command == command for vote in votes):
+        text = "I lead now. I once voted for {command}, so I propose it again."
     else:
-        text = "{who} voted for {command}. It may be chosen, so I propose it again."
+        text = "{who} reported the newest vote, {command}, so I must propose that."
     return Thought(address, tr(text, who=Names(sources), command=in_short(command)))
 
 

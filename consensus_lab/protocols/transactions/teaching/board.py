@@ -82,6 +82,7 @@ def board(view: View) -> Board:
         fact = (
             _progress(me, client, blocked)
             or _lock_held(store, me, blocked)
+            or _commit_awaited(store, me, client)
             or _purpose(view.cast.processes[me])
         )
         standings[me] = Standing(facts=(fact,) if fact else ())
@@ -163,7 +164,8 @@ def _reads_chip(view: View, client: Client) -> Chip:
         return Chip(latest, "red", "dashed", label=label or tr("not final"))
     if any(asked == query and found != balances for asked, found in client.seen):
         return Chip(latest, "red", "dashed", label=label)
-    return Chip(latest, label=label)
+    is_repeated = client.seen[:-1] == client.seen[-1:]
+    return Chip(latest, label=tr("both times") if is_repeated else label)
 
 
 def _lost_update_cells(store: Store, clients: dict[Address, Client]) -> _Cells:
@@ -198,6 +200,10 @@ def _progress(me: Address, client: Client, blocked: list[Address]) -> Chip | Non
     others = [other for other in blocked if other != me]
     if me in blocked and others:  # There are only two, so each waits for the other.
         return Chip(tr("deadlock with {other}", other=others[0]), "red", "dashed")
+    statement = client.program[client.sent - 1] if client.is_running else None
+    if me in blocked and isinstance(statement, m.Write):
+        account = owner_of(statement.account)
+        return Chip(tr("waits to write {account}", account=account), "amber")
     if me in blocked:
         return Chip(tr("waits for a lock"), "amber")
     outcomes = {
@@ -238,13 +244,19 @@ def reaction(step: Arrival) -> str | None:
     waited, waiting = dict(step.old.waiting), dict(step.new.waiting)
     if step.sender in waiting and step.sender not in waited:
         return _reason_to_wait(step.new, step.sender)
+    writers = {writer for writer, _ in step.new.drafts.values()}
     for client, statement in waited.items():
-        is_released = client != step.sender and client not in waiting
-        if is_released and isinstance(statement, m.Write):
+        lock = _lock_in_the_way(step.old, client)
+        if (
+            lock
+            and isinstance(statement, m.Write)
+            and client in writers
+            and client not in waiting
+        ):
             return tr(
-                "{other} has ended and unlocked {account}, so I run {who}'s write.",
-                other=step.sender,
-                account=owner_of(statement.account),
+                "{other} has ended, so {who}'s waiting write can run: {change}.",
+                other=lock[0],
+                change=change_of(statement),
                 who=client,
             )
     return None
@@ -268,11 +280,11 @@ def _reason_to_wait(store: Store, client: Address) -> str | None:
         return None
     holder, account = lock
     sentence = "{other} has locked {account}, so {who} must wait."
-    return tr(sentence, other=holder, account=owner_of(account), who=client)
+    return tr(sentence, other=holder, account=account, who=client)
 
 
 def _lock_in_the_way(store: Store, client: Address) -> tuple[Address, str] | None:
-    """The holder and the account of a lock for which this client's statement waits."""
+    """Who holds the lock for which this client waits, and on what, in words."""
     statement = dict(store.waiting)[client]
     locks = [(writer, account) for account, (writer, _) in store.drafts.items()]
     if isinstance(statement, m.Write):
@@ -280,7 +292,17 @@ def _lock_in_the_way(store: Store, client: Address) -> tuple[Address, str] | Non
     for holder, account in locks:
         wanted = account if isinstance(statement, m.ReadAll) else statement.account
         if holder != client and account in (wanted, EVERY_ACCOUNT):
-            return holder, wanted
+            is_list = account == EVERY_ACCOUNT
+            return holder, tr("the list") if is_list else owner_of(account)
+    return None
+
+
+def _commit_awaited(store: Store, me: Address, client: Client) -> Chip | None:
+    """Mark a writer whose drafts are gone, and whose commit has no answer yet."""
+    has_written = any(isinstance(each, m.Write) for each in client.program)
+    has_draft = any(writer == me for writer, _ in store.drafts.values())
+    if has_written and not has_draft and m.Commit() in client.program[: client.sent]:
+        return Chip(tr("asked to commit"), "grey")
     return None
 
 
@@ -289,7 +311,7 @@ def _lock_held(store: Store, me: Address, blocked: list[Address]) -> Chip | None
     for other in blocked:
         lock = _lock_in_the_way(store, other)
         if lock and lock[0] == me:
-            return Chip(tr("has locked {account}", account=owner_of(lock[1])), "amber")
+            return Chip(tr("locked {account}", account=lock[1]), "amber")
     return None
 
 

@@ -7,7 +7,7 @@ import pytest
 from consensus_lab.board.deck import deck_of
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.protocols.multi_paxos.messages import Accepted
-from consensus_lab.protocols.multi_paxos.teaching.board import board
+from consensus_lab.protocols.multi_paxos.teaching.board import board, plain_witness
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim import Deliver
 from tests.board.what_if.test_branches import branch
@@ -26,7 +26,7 @@ def texts_of_tallies(deck):
 
 
 def test_an_unwritten_vote_does_not_hide_the_majority_that_has_chosen_a_slot():
-    grid = story("primary-order").scene(7).board.body
+    grid = story("primary-order").scene(7, details=True).board.body
     assert grid.columns[2].foot.text == "chosen"
     assert [grid.cells[server, 2].look for server in ("s1", "s2")] == ["hollow", "hollow"]
 
@@ -66,7 +66,7 @@ def test_a_vote_that_has_not_arrived_is_never_counted(fate):
 def test_a_hole_is_drawn_and_the_new_leader_says_why_it_gets_a_no_op():
     deck = story("hole")
     assert deck.scene(7).board.body.cells["s2", 2].text == "hole"
-    assert deck.scene(8).bubble.text == "I heard of no vote in slot 2, so I propose no-op: do nothing."
+    assert deck.scene(8).bubble.text == "No promise reports a vote in slot 2, so I fill it with a no-op."
 
 
 def test_a_retry_is_marked_when_it_leaves_and_when_it_is_recognized():
@@ -78,8 +78,18 @@ def test_a_retry_is_marked_when_it_leaves_and_when_it_is_recognized():
 
 
 def test_a_repeated_request_is_marked_only_if_it_was_skipped():
-    assert story("request-in-two-slots").scene(8).board.body.cells["s3", 2].label == "skipped"
+    assert story("request-in-two-slots").scene(8).board.body.cells["s3", 2].label == "not rerun"
     assert story("counted-twice").scene(8).board.body.cells["s3", 2].label == ""
+
+
+def test_a_wrong_decision_is_not_drawn_as_chosen():
+    chip = story("own-log-trusted").scene(8).board.body.cells["s3", 1]
+    assert (chip.text, chip.label, chip.look) == ("x=red", "not chosen", "dashed")
+
+
+def test_an_overtaken_request_is_not_called_missing_after_it_has_run():
+    world = story("primary-order").world(9)
+    assert plain_witness(world, "LocalPrimaryOrder") == "s2 ran total=6 ahead of total=5"
 
 
 def test_a_snapshot_shows_a_small_store():

@@ -6,10 +6,19 @@ A `token` travels along a message's line, and `speech` is what its sender would 
 
 from __future__ import annotations
 
+from consensus_lab.kernel import Address
 from consensus_lab.kernel.display import brief, message_text
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.labels import shown
-from consensus_lab.presentation.picture import Chip, Look, Tone, tone_number, tone_of
+from consensus_lab.presentation.picture import (
+    Arrival,
+    Chip,
+    Look,
+    Meaning,
+    Tone,
+    tone_number,
+    tone_of,
+)
 from consensus_lab.protocols.multi_paxos.key_value import Add, Get, Put
 from consensus_lab.protocols.multi_paxos.messages import (
     BOTTOM,
@@ -153,7 +162,16 @@ def _accepted_label(accepted: Accepted) -> str:
 
 
 def _accepted_speech(accepted: Accepted) -> str:
-    return tr("You have my vote in slot {slot}.", slot=accepted.slot)
+    return tr("I voted for your command in slot {slot}.", slot=accepted.slot)
+
+
+def named_vote(voter: Address, vote: Accept) -> tuple[Arrival, Meaning]:
+    """An Accepted message stands for a command, although it does not carry one."""
+    label = _accepted_label(Accepted(vote.ballot, vote.slot))
+    text = "I voted for {command} in slot {slot}."
+    speech = tr(text, command=in_short(vote.command), slot=vote.slot)
+    meaning = Meaning(Chip(tr("voted"), "green"), speech)
+    return Arrival(voter, vote.ballot.proposer, label), meaning
 
 
 shown(
