@@ -59,7 +59,9 @@ def with_events_in_groups(scene: Scene, before: World, after: World, steps: Sequ
 def _fault_among(servers: Sequence[Address], before: World, after: World) -> str:
     changed = [server for server in servers if before.machines[server].up != after.machines[server].up]
     crashed = [server for server in changed if before.machines[server].up]
-    if len(crashed) == 1 and len(servers) > 1 and leads(before.processes[crashed[0]]):
+    # A deposed leader may still believe that it leads.
+    leaders = [server for server in servers if before.machines[server].up and leads(before.processes[server])]
+    if len(crashed) == 1 and len(servers) > 1 and crashed == leaders:
         return tr("leader died")
     if crashed:
         return tr("{who} crashed", who=" ".join(crashed))

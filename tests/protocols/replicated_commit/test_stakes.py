@@ -3,6 +3,7 @@
 import pytest
 
 from consensus_lab.board.deck import deck_of
+from consensus_lab.protocols.replicated_commit.teaching.board import board
 from consensus_lab.scenarios.scenario import load_scenario
 
 
@@ -10,7 +11,7 @@ from consensus_lab.scenarios.scenario import load_scenario
     ("story", "expected"),
     [
         ("commits", set()),
-        ("votes-too-soon", {("p1", "forgot vote")}),
+        ("votes-too-soon", {("p1", "forgot its yes")}),
         ("timeout-beside-log", {("coordinator", "copies disagree")}),
     ],
 )
@@ -24,4 +25,11 @@ def test_a_group_shows_what_is_at_stake(story, expected):
 def test_a_balance_says_what_a_commit_has_yet_to_change():
     deck = deck_of(load_scenario("replicated-commit/commits").perform())
     facts = [[fact.text for fact in deck.scene(at).board.standings["p1"].facts] for at in (4, 6, 7)]
-    assert facts == [[], ["-30 pending"], []]
+    assert facts == [[], ["will be 70"], []]
+
+
+def test_a_vote_is_not_forgotten_while_its_sender_runs():
+    deck = deck_of(load_scenario("replicated-commit/votes-too-soon").perform())
+    world = deck.world(3)
+    assert world.machines["a1"].up
+    assert board(world).standings["p1"].facts == ()

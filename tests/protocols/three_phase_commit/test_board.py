@@ -58,7 +58,7 @@ def test_the_strip_goes_through_the_three_phases_in_order():
 
 def test_a_backup_keeps_the_name_of_its_bank():
     board = scenes("backup-crashes")[8].board
-    assert board.badges["p1"].text == "now backup"
+    assert board.badges["p1"].text == "took over"
     assert [fact.text for fact in board.standings["p1"].facts] == ["Ann's bank"]
 
 
@@ -74,7 +74,7 @@ def test_a_backup_keeps_the_name_of_its_bank():
 )
 def test_only_a_node_that_has_decided_as_a_backup_stays_marked(story, backups):
     cards = scenes(story)[-1].cards
-    marked = {card.name for card in cards for chip in (card.badge, *card.standing.facts) if chip.text == "was backup"}
+    marked = {card.name for card in cards for chip in (card.badge, *card.standing.facts) if chip.text == "took over"}
     assert marked == backups
 
 

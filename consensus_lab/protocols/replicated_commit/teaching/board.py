@@ -79,7 +79,7 @@ def board(view: View) -> Board:
             chip = _server_chip(view, group, server)
             cells[group, place] = chip._replace(topic=topic)
     columns = {place: Column(topic=SERVERS) for place in range(size)}
-    title = tr("the group's {count} servers", count=size) if size > 1 else ""
+    title = tr("{count} servers act as one node", count=size) if size > 1 else ""
     grid = Grid(tuple(groups), columns, cells, title=title)
 
     badges = {COORDINATOR: _leadership_chip(view)}
@@ -146,9 +146,9 @@ def _news_of_election(view: View) -> Thought | None:
         if isinstance(machine, TransactionManager) and not machine.begun:
             sentence = "Our group has elected {server} as its leader (★)."
             return Thought(group, tr(sentence, server=leader))
-        has_lost_server = len(replicas) < len(servers)
-        if isinstance(machine, Shard) and has_lost_server and not machine.participants:
-            sentence = "{server} leads us now, and it has no record of any vote."
+        is_blank = isinstance(machine, Shard) and not machine.participants
+        if is_blank and _has_forgotten_vote(view, group):
+            sentence = "Our server {server} leads now. It knows of no transfer."
             return Thought(group, tr(sentence, server=leader), topic=FORGOTTEN)
     return None
 
@@ -160,7 +160,7 @@ def _leadership_chip(view: View) -> Chip:
         return Chip(tr("no leader"), "amber")
     if len(leaders) > 1 or len(view.cast.groups[COORDINATOR]) == 1:
         return Chip()
-    return Chip(tr("led by {server}", server=leaders[0]))
+    return Chip(tr("led by {server}", server=leaders[0]), topic=SERVERS)
 
 
 def _facts_of(view: View, group: str) -> tuple[Chip, ...]:
@@ -178,19 +178,39 @@ def _facts_of(view: View, group: str) -> tuple[Chip, ...]:
     replica = most_advanced(view, group)
     if replica is None or not isinstance(replica.machine, Shard):
         return ()
-    committed = {event.tx for _, event in view.decisions if isinstance(event, Commit)}
-    unknown = committed - decided - replica.machine.participants.keys()
-    if unknown and leaders_of(view, group):
-        return (Chip(tr("forgot vote"), "red", "dashed", topic=FORGOTTEN),)
+    if _has_forgotten_vote(view, group):
+        return (Chip(tr("forgot its yes"), "red", "dashed", topic=FORGOTTEN),)
     lock = replica.machine.lock
-    if lock is not None and lock.change and lock.tx in committed:
-        return (Chip(tr("{change} pending", change=f"{lock.change:+}"), "amber"),)
+    if lock is not None and lock.change and lock.tx in _committed(view):
+        balance = replica.machine.balance + lock.change
+        return (Chip(tr("will be {balance}", balance=balance), "amber"),)
     if lock is not None:
         return (Chip(tr("locked"), "amber", topic=LOCKS),)
     if replica.machine.balance != OPENING_BALANCE:
         text = tr("was {balance}", balance=OPENING_BALANCE)
         return (Chip(text, "grey", topic=OPENING),)
     return ()
+
+
+def _committed(view: View) -> set[str]:
+    return {event.tx for _, event in view.decisions if isinstance(event, Commit)}
+
+
+def _has_forgotten_vote(view: View, group: str) -> bool:
+    """Whether a shard with a leader knows nothing of a committed transaction."""
+    unknown = _committed(view)
+    for node, event in view.decisions:
+        if node in view.cast.groups[group] and isinstance(event, Commit | Abort):
+            unknown.discard(event.tx)
+    for replica in replicas_of(view, group).values():
+        if type(replica) is Replica:
+            return False  # Each vote is in its group's log, if not yet applied.
+        assert isinstance(replica.machine, Shard)
+        unknown.difference_update(replica.machine.participants)
+        for entry in replica.heard:
+            if isinstance(entry.content, Lock):
+                unknown.discard(entry.content.tx)
+    return bool(unknown and leaders_of(view, group))
 
 
 def _account_chip(view: View, account: str, group: str) -> Chip:
@@ -227,7 +247,7 @@ def _server_chip(view: View, group: str, server: Address) -> Chip:
         chip = _manager_chip(view, replica, replica.machine)
     else:
         assert isinstance(replica.machine, Shard)
-        chip = _shard_chip(view, replica, replica.machine)
+        chip = _shard_chip(replica, replica.machine)
     is_leader = server in leaders_of(view, group)
     name = f"★ {server}" if is_leader else server
     return chip._replace(label=f"{name} {chip.label}".rstrip())
@@ -251,34 +271,24 @@ def _manager_chip(view: View, replica: Replica, manager: TransactionManager) -> 
         if isinstance(entry.content, Locked) and entry.content.tx == tx:
             voters.add(entry.sender)
     if voters:
-        text = tr("got {count} yes", count=len(voters))
-        is_logged = voters == attempt.coordinator.votes
-        return _about(tx, Chip(text, "amber", "hollow" if is_logged else "dashed"))
+        text = tr("{voters}: yes", voters=" ".join(sorted(voters)))
+        return _about(tx, Chip(text, "amber", "hollow"))
     return _about(tx, Chip(tr("waits"), "ink", "hollow"))
 
 
-def _shard_chip(view: View, replica: Replica, shard: Shard) -> Chip:
+def _shard_chip(replica: Replica, shard: Shard) -> Chip:
     """Who holds a shard's lock, or else what became of the latest transaction."""
     if shard.lock is not None:
         return _about(shard.lock.tx, Chip(tr("locked"), "amber", "hollow"))
     for entry in replica.heard:
         if isinstance(entry.content, Lock) and shard.is_new(entry.content.tx):
-            return _about(entry.content.tx, Chip(tr("unlogged"), "amber", "dashed"))
+            return _about(entry.content.tx, Chip(tr("saving…"), "amber", "hollow"))
     latest = max(shard.participants, key=number_of, default="")
     if latest and shard.participants[latest].state is State.COMMIT:
         return _outcome_chip(Commit(latest))
     if latest and shard.participants[latest].state is State.ABORT:
         return _outcome_chip(Abort(latest))
-    is_left_out = not latest and _has_any_shard_voted(view)
-    return Chip(tr("unaware") if is_left_out else tr("idle"), "grey", "hollow")
-
-
-def _has_any_shard_voted(view: View) -> bool:
-    for group in SHARDS.values():
-        for replica in replicas_of(view, group).values():
-            if isinstance(replica.machine, Shard) and replica.machine.participants:
-                return True
-    return False
+    return Chip(tr("no lock"), "grey", "hollow")
 
 
 def _outcome_chip(verdict: Commit | Abort) -> Chip:

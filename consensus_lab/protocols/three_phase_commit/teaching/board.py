@@ -170,12 +170,10 @@ def _part_of(participant: Participant) -> m.Part:
 
 def _role_of(view: View, node: Address, participant: Participant) -> str:
     """A participant's part in the termination protocol. Empty if it only follows."""
-    match _part_of(participant):
-        case m.Part.CANDIDATE:
-            return tr("candidate")
-        case m.Part.BACKUP:
-            return tr("now backup")
-    return tr("was backup") if _has_decided_as_backup(view, node) else ""
+    part = _part_of(participant)
+    if part is m.Part.BACKUP or _has_decided_as_backup(view, node):
+        return tr("took over")
+    return tr("candidate") if part is m.Part.CANDIDATE else ""
 
 
 def _has_decided_as_backup(view: View, node: Address) -> bool:
@@ -262,12 +260,12 @@ def _tally_of_preacks(view: View, coordinator: Coordinator) -> Tally:
 
 
 def _tally_of_confirmations(asked: Set[Address], confirmed: Set[Address]) -> Tally:
-    text = tr("{count} of {all} confirmed", count=len(confirmed), all=len(asked))
+    text = tr("{count} of {all} got it", count=len(confirmed), all=len(asked))
     return tally_of_all(text, asked, confirmed)._replace(about=_CONFIRMING)
 
 
 def _tally_of_quorum(quorum: Quorum, confirmed: Set[Address]) -> Tally:
-    amount = tr("{count} ready", count=len(confirmed))
+    amount = tr("{count} got it", count=len(confirmed))
     return tally(amount, quorum, confirmed)._replace(about=_CONFIRMING)
 
 
@@ -277,7 +275,7 @@ def _tally_of_backup(backup: TerminatingParticipant) -> Tally:
     if backup.awaited:
         told = {peer for peer, state in reports.items() if state is m.State.READY}
         return _tally_of_confirmations(told, told - backup.awaited)
-    text = tr("{count} reported", count=len(reports))
+    text = tr("{count} of {all} replied", count=len(reports), all=len(backup.peers))
     return tally_of_all(text, backup.peers, reports.keys())._replace(about=_REPORTING)
 
 
@@ -290,7 +288,7 @@ def _tally_toward_quorum(backup: QuorumParticipant) -> Tally:
 
     may_commit = bool(backup.reported(m.State.PRECOMMIT))
     quorum = backup.commit_quorum if may_commit else backup.abort_quorum
-    amount = tr("{count} reported", count=len(backup.reports))
+    amount = tr("{count} replied", count=len(backup.reports))
     return tally(amount, quorum, backup.reports)._replace(about=_REPORTING)
 
 
@@ -417,7 +415,9 @@ def _reason_for_proposing(view: View) -> Thought | None:
             continue
         proposes_abort = isinstance(process.proposal, m.PreAbort)
         if proposes_abort and not process.reported(m.State.PRECOMMIT):
-            text = tr("No report says that all voted yes. I propose to abort.")
+            text = tr(
+                "As far as I know, someone may have voted no. I propose to abort."
+            )
             return Thought(node, text)
     return None
 
@@ -482,15 +482,17 @@ def _reaction_to_report(step: Arrival) -> str | None:
     backup = step.new
     if not isinstance(backup, QuorumParticipant):
         return None
-    if _has_opposed_reports(backup):
+    # A subclass may wait although its reports are enough.
+    if type(backup) is QuorumParticipant and _has_opposed_reports(backup):
         return tr(
-            "{commits} for commit and {aborts} for abort: too few for either. I wait.",
-            commits=len(backup.reported(m.State.PRECOMMIT)),
-            aborts=len(backup.reported(m.State.PREABORT)),
+            "I hear {commits} for commit, {aborts} for abort. Too few to decide.",
+            commits=Names(sorted(backup.reported(m.State.PRECOMMIT))),
+            aborts=Names(sorted(backup.reported(m.State.PREABORT))),
         )
     were_in_doubt = step.old.state is step.message.state is m.State.READY
     if were_in_doubt and backup.state is m.State.ABORT:
-        return tr("{who} is in doubt, as I was. I decide to abort.", who=step.sender)
+        sentence = "The coordinator is silent, and {who} is in doubt too. I abort."
+        return tr(sentence, who=step.sender)
     return None
 
 

@@ -97,7 +97,7 @@ def board(view: View, promise: type = Prepared) -> Board:
     grid = lanes(view, promise, relied_on)
     for me in grid.rows:
         if me in relied_on and lacks_yes(view, me, processes[me], promise):
-            standings[me] = Standing(facts=(at_stake(Chip(tr("no yes on disk"))),))
+            standings[me] = Standing(facts=(at_stake(Chip(tr("yes not saved"))),))
         elif me not in view.processes and me in accounts_in(view):
             # The word "down" replaces its badge, so a fact says whose bank it is.
             standings[me] = Standing(facts=(badges[me]._replace(tone="grey"),))

@@ -110,7 +110,7 @@ def standing_of(
 def _facts_of_backup(backup: PaxosCommitCoordinator, decision: Chip) -> list[Chip]:
     facts = [decision._replace(topic=BACKUP_DECISIONS)]
     if yes_voters(backup) == backup.participants:
-        facts.append(Chip(tr("has votes"), "grey"))
+        facts.append(Chip(tr("all said yes"), "grey"))
     return facts
 
 
@@ -149,7 +149,7 @@ def _decision(view: View, me: Address, coordinator: AnyCoordinator) -> Chip:
         # A coordinator may forget a transaction that has ended, but the board does not.
         return _verdict_chip(announced, tr("had decided"))
     if state == "PRECOMMIT":
-        chip = Chip(tr("precommit"), "teal", "hollow")
+        chip = Chip(tr("leans to commit"), "teal", "hollow")
         return not_on_disk(chip) if is_writing else chip
     if state == "RECOVERING":
         return Chip(tr("in doubt"), "grey", "dashed")
@@ -196,7 +196,7 @@ def _tally_of_participants(
     # Only an acknowledgment can have come from a participant that has voted yes.
     has_acknowledgement = any(records(view, node, yes_record) for node in informed)
     if has_acknowledgement or (informed and not takes_votes(view)):
-        text = tr("{count} of {all} informed", count=len(informed), all=len(members))
+        text = tr("{count} of {all} replied", count=len(informed), all=len(members))
         return tally_of_all(text, members, informed)._replace(about=_INFORMING)
 
     voters = yes_voters(coordinator)

@@ -150,9 +150,9 @@ def _outcome_chip(
         case "INIT":
             return None
         case "PRECOMMIT":
-            chip = _undecided(tr("precommit"), "teal")
+            chip = _undecided(tr("to commit"), "teal")
         case "PREABORT":
-            chip = _undecided(tr("preabort"), "pink")
+            chip = _undecided(tr("to abort"), "pink")
         case "COMMIT":
             chip = Chip(tr("commit"), "green", "solid")
         case "ABORT":
@@ -167,10 +167,10 @@ def _outcome_chip(
     return chip
 
 
-def _undecided(state: str, tone: Tone) -> Chip:
+def _undecided(direction: str, tone: Tone) -> Chip:
     """A state of the middle phase. Green or red would make it look like an outcome."""
     # A `fleeting` chip is not shown as lost when the decision replaces it.
-    return Chip(state, tone, "hollow", fleeting=True, label=tr("undecided"))
+    return Chip(direction, tone, "hollow", fleeting=True, label=tr("leans"))
 
 
 def _vote_label(view: View, me: Address, participant: Voter, yes_record: type) -> str:

@@ -36,7 +36,7 @@ def _reply_speech(reply: m.Reply) -> str:
     if isinstance(reply.result, int):
         return tr("The balance is {balance}.", balance=reply.result)
     ann, bob = reply.result
-    return tr("Ann has {ann}, and Bob has {bob}.", ann=ann, bob=bob)
+    return tr("That makes {ann} for Ann and {bob} for Bob.", ann=ann, bob=bob)
 
 
 shown(m.Reply, token=lambda _: Chip(tr("result"), "green"), speech=_reply_speech)

@@ -27,12 +27,12 @@ shown(
 shown(
     m.PreCommit,
     token=lambda _: Chip(tr("precommit"), "teal", "hollow"),
-    speech=lambda _: tr("Everybody voted yes. Do not commit yet."),
+    speech=lambda _: tr("All voted yes. Lean toward commit, but don't commit yet."),
 )
 shown(
     m.PreAck,
-    token=lambda _: Chip(tr("confirmed"), "teal"),
-    speech=lambda _: tr("Now I know that everybody voted yes."),
+    token=lambda _: Chip(tr("got it"), "teal"),
+    speech=lambda _: tr("I got the precommit, so I know that all voted yes."),
 )
 shown(
     m.Ack,
@@ -57,44 +57,46 @@ shown(
 shown(
     m.Standing,
     token=lambda _: Chip(tr("I am up")),
-    speech=lambda _: tr("I am up, so you need not take over."),
+    speech=lambda _: tr("You asked if I am up. I am, so just wait."),
 )
 shown(
     m.StateRequest,
     token=lambda _: Chip(tr("state?")),
-    speech=lambda _: tr("No decision has come, so I take over. What do you know?"),
+    speech=lambda _: tr(
+        "No decision has come, so I act as coordinator. What do you know?"
+    ),
 )
 shown(
     m.PreAbort,
     token=lambda _: Chip(tr("preabort"), "pink", "hollow"),
-    speech=lambda _: tr("Prepare to abort: promise not to support a commit."),
+    speech=lambda _: tr("Lean toward abort, and promise not to support a commit."),
 )
 shown(
     m.PreAbortAck,
-    token=lambda _: Chip(tr("I agree"), "pink"),
-    speech=lambda _: tr("I have promised not to support a commit."),
+    token=lambda _: Chip(tr("got it"), "pink"),
+    speech=lambda _: tr("I lean toward abort, and will not support a commit."),
 )
 
 
 def precommit_of_backup() -> tuple[Chip, str]:
     """A backup names its role, which its node no longer shows after a crash."""
     token = Chip(tr("precommit"), "teal", "hollow")
-    return token, tr("Backup here: all voted yes. Get ready.")
+    return token, tr("I took over. Lean toward commit.")
 
 
 def _report_token(report: m.StateReport) -> Chip:
     if report.state is m.State.PRECOMMIT:
-        return Chip(tr("precommit"), "teal", "hollow")
+        return Chip(tr("leans commit"), "teal", "hollow")
     if report.state is m.State.PREABORT:
-        return Chip(tr("preabort"), "pink", "hollow")
+        return Chip(tr("leans abort"), "pink", "hollow")
     return Chip(tr("in doubt"), "grey", "dashed")
 
 
 def _report_speech(report: m.StateReport) -> str:
     if report.state is m.State.PRECOMMIT:
-        return tr("I was told that everybody voted yes.")
+        return tr("I lean toward commit: I was told that all voted yes.")
     if report.state is m.State.PREABORT:
-        return tr("I have promised not to support a commit.")
+        return tr("I lean toward abort, and will not support a commit.")
     return tr("I voted yes, and I know nothing more.")
 
 

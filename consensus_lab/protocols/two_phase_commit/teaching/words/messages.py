@@ -66,13 +66,14 @@ def recorded_abort() -> tuple[Chip, str]:
 
 def ack_before_crash() -> tuple[Chip, str]:
     """The Ack of a participant that is down by now."""
-    token = Chip(tr("old: got it"), "green")
+    token = Chip(tr("earlier: got it"), "green")
     return token, tr("I have received your decision.")
 
 
 def promise_with_votes() -> tuple[Chip, str]:
     """The Promise of Paxos Commit, whose board shows no ballots."""
-    return Chip(tr("promise"), "teal"), tr("I promise, and I report any votes I hold.")
+    speech = tr("I promise to follow you. Here is what I know of the banks' votes.")
+    return Chip(tr("promise"), "teal"), speech
 
 
 def new_ballot() -> tuple[Chip, str]:
