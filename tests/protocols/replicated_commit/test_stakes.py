@@ -5,6 +5,7 @@ import pytest
 from consensus_lab.board.deck import deck_of
 from consensus_lab.protocols.replicated_commit.teaching.board import board
 from consensus_lab.scenarios.scenario import load_scenario
+from consensus_lab.sim import Crash
 
 
 @pytest.mark.parametrize(
@@ -33,3 +34,8 @@ def test_a_vote_is_not_forgotten_while_its_sender_runs():
     world = deck.world(3)
     assert world.machines["a1"].up
     assert board(world).standings["p1"].facts == ()
+
+
+def test_the_crash_of_a_follower_brings_no_news_of_a_leader():
+    world = deck_of(load_scenario("replicated-commit/commits").perform()).world(3)
+    assert board(world.take(Crash("a3"))).thought is None

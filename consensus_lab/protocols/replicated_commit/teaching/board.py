@@ -271,7 +271,7 @@ def _manager_chip(view: View, replica: Replica, manager: TransactionManager) -> 
         if isinstance(entry.content, Locked) and entry.content.tx == tx:
             voters.add(entry.sender)
     if voters:
-        text = tr("{voters}: yes", voters=" ".join(sorted(voters)))
+        text = tr("both yes") if len(voters) > 1 else tr("one yes")
         return _about(tx, Chip(text, "amber", "hollow"))
     return _about(tx, Chip(tr("waits"), "ink", "hollow"))
 
