@@ -298,7 +298,7 @@ def _cells(view: View, peers: Mapping[Address, Peer]) -> dict[tuple[str, int], C
         row = {column: Chip(text) for column, text in _field_texts(vote).items()}
         row |= _quorum_cells(view, me, peer.quorum)
         if peer.accepted_epoch != vote.peer_epoch:
-            aside = tr("(not in its vote)") if has_begun else ""
+            aside = tr("(not in vote)") if has_begun else ""
             text = f"{peer.accepted_epoch} {aside}".strip()
             row[ACCEPTED] = Chip(text, "grey", aside=aside)
         cells.update({(me, column): chip for column, chip in row.items()})

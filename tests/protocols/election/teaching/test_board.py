@@ -135,7 +135,7 @@ def test_an_observer_is_not_seen_to_vote():
 
 def test_a_promised_epoch_is_called_ignored_only_after_the_question():
     told = deck("accepted-is-not-followed")
-    assert [told.scene(at).board.body.cells["n3", ACCEPTED].text for at in (0, 1)] == ["5", "5 (not in its vote)"]
+    assert [told.scene(at).board.body.cells["n3", ACCEPTED].text for at in (0, 1)] == ["5", "5 (not in vote)"]
 
 
 def test_only_the_arrival_of_an_old_welcome_makes_a_server_ignore_it():
