@@ -63,7 +63,9 @@ def board(view: View) -> Board:
             proposer = latest_choice.proposal.ballot.proposer
             fact = Chip(tr("unknown to {who}", who=proposer), "grey")
         standing = standings.get(node, Standing())
-        standings[node] = standing._replace(facts=(fact, *standing.facts))
+        is_broken = promise.tone == "red"  # Any other lapse only follows from that.
+        others = () if is_broken else standing.facts
+        standings[node] = standing._replace(facts=(fact, *others))
     note = _note_on_missing_role(view) or _note_on_quorums(view)
     return Board(
         badges,

@@ -181,5 +181,13 @@ def test_the_duplicate_of_a_counted_promise_is_not_called_late():
 
 
 def test_a_reused_ballot_is_not_called_old():
-    deck = branch("paxos/ballot-reused", 4, "crash p1", "recover p1", "submit p1 Propose(blue)", rounds=0)
+    deck = branch(
+        "paxos/ballot-reused",
+        4,
+        "crash p1",
+        "recover p1",
+        "fire l1 NothingLearned",
+        "deliver l1 -> p1 Inquire",
+        rounds=0,
+    )
     assert not deck.scene(deck.last).board.reworded
