@@ -85,7 +85,7 @@ def test_a_token_says_that_its_message_is_duplicated_or_delayed():
     def labels(story: str, at: int) -> list[str]:
         return [arrow.token.label for arrow in scene_of(story, at).arrows if not arrow.is_earlier]
 
-    assert [labels("ping/message-twice", at) for at in (2, 3, 4)] == [["duplicated:"], [""], ["again:"]]
+    assert [labels("ping/message-twice", at) for at in (2, 3, 4)] == [["duplicated:"], [""], ["duplicate:"]]
     assert labels("two-phase-commit/late-request", 3) == labels("two-phase-commit/late-request", 5) == ["delayed:"]
 
 

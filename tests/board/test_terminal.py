@@ -227,7 +227,7 @@ def test_a_partition_puts_each_side_with_its_verdict_on_one_side_of_the_tear(hei
     drawing = drawn(row_of("x"), height=height, arrows=(message("n1", "n2", "lost"),), **SPLIT)
     tear = row_with(drawing, "SPLIT")
     assert box_of(drawing, "n1").y < box_of(drawing, "n3").y < tear < box_of(drawing, "n2").y
-    assert row_with(drawing, "✗ 1 lost") == tear
+    assert re.search("✗ (1|message to n2) lost", drawing.plain().splitlines()[tear])
     text = drawing.plain()
     assert row_with(drawing, "a majority") < tear or re.search("▲ ✓[^▼]*a majority", text)
     assert row_with(drawing, "no majority") > tear or re.search("▼ ✗[^▲]*no majority", text)
@@ -248,13 +248,34 @@ def test_a_tear_is_unbroken_and_neither_speech_nor_verdicts_stand_in_it():
 def test_a_restart_is_louder_than_a_timeout_or_an_old_crash():
     down = Card("n3", "server", Chip("✗ down", "red"), "down")
     cards = (CARDS[0]._replace(event="just restarted"), CARDS[1]._replace(event="timer ran out"), down)
-    assert filled_texts(drawn(row_of("x"), cards=cards)) == ["just restarted"]
+    assert filled_texts(drawn(row_of("x"), cards=cards)) == ["just restarted", "n1: just restarted"]
 
 
 def test_a_pause_is_loud_only_in_its_own_round():
     paused = [Card(node, "server", Chip("‖ paused", "amber"), "paused") for node in NODES]
     paused[0] = paused[0]._replace(event="just paused")
-    assert filled_texts(drawn(row_of("x"), cards=tuple(paused))) == ["‖ paused"]
+    assert filled_texts(drawn(row_of("x"), cards=tuple(paused))) == ["‖ paused", "n1: just paused"]
+
+
+def test_an_old_alarm_stays_but_is_quiet():
+    drawing = drawn(row_of("x"), alarm="Two leaders.", has_old_alarm=True)
+    assert "(earlier) Two leaders." in drawing.plain()
+    assert not filled_texts(drawing)
+
+
+def test_a_new_partition_says_so_and_an_old_one_judges_only_the_side_of_the_speaker():
+    assert "SPLIT, just now" in drawn(row_of("x"), new_cuts=SPLIT["cuts"], **SPLIT).plain()
+    old = drawn(row_of("x"), has_old_cuts=True, bubble=Bubble("n2", "Who leads?"), **SPLIT).plain()
+    assert "no majority" in old
+    assert "a majority" not in old
+
+
+def test_a_broken_connection_has_a_line():
+    assert "(link broke)╌" in drawn(row_of("x"), resets=frozenset({("n1", "n2")})).plain()
+
+
+def test_a_lost_message_shows_its_direction():
+    assert re.search("▸╌*✗", drawn(row_of("x"), arrows=(message("n1", "n2", "lost"),)).plain())
 
 
 def test_a_repaired_link_is_a_line_without_a_tip_and_its_news_stands_near_the_nodes():

@@ -7,7 +7,7 @@ from consensus_lab.board.terminal.nodes import name_in_box
 from consensus_lab.board.text import letter_width, width_of
 from consensus_lab.language.sentences import tr
 
-OF_A_LINE = set("─│━╌┃┊┏╭┓╮┗╰┛╯┣├┫┤┳┬┻┴╋┼" + "▶◀▲▼▷◁△▽⊘✂✗")
+OF_A_LINE = set("─│━╌┃┊┏╭┓╮┗╰┛╯┣├┫┤┳┬┻┴╋┼" + "▶◀▲▼▷◁△▽▸◂⊘✂✗")
 
 
 def cells_of(drawing):

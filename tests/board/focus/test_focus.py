@@ -114,7 +114,7 @@ def test_only_the_nodes_of_the_event_and_the_stakes_stay_highlighted():
 def test_an_old_cut_is_mentioned_only_if_it_is_in_the_way_and_then_in_both_directions():
     cuts = frozenset({("a", "c"), ("c", "a"), ("c", "b")})
     scene = replace(picture(arrow("a", "b", "Store")), cuts=cuts, has_old_cuts=True)
-    assert cuts_in_words(with_calm_network(scene)) == "✂ Cut in the network: a ↔ c"
+    assert cuts_in_words(with_calm_network(scene)) == "✂ Still cut from before: a ↔ c"
 
 
 def test_a_new_cut_is_drawn_without_the_old_ones():
@@ -149,3 +149,11 @@ def test_the_older_request_of_a_rival_is_no_part_of_the_wave():
     rival = arrow("c", "b", "Store", is_earlier=True)._replace(fate="flying", label="Store 1")
     scene = without_false_arrivals(picture(arrow("a", "b", "Store"), rival))
     assert [each.sender for each in scene.arrows] == ["a"]
+
+
+def test_an_alarm_is_loud_when_it_is_raised_and_among_the_details():
+    deck = deck_of(load_scenario("paxos/vote-forgotten").perform())
+    alarmed = [at for at in range(deck.last + 1) if deck.scene(at).alarm]
+    assert not deck.scene(alarmed[0]).has_old_alarm
+    assert any(deck.scene(at).has_old_alarm for at in alarmed)
+    assert not any(deck.scene(at, details=True).has_old_alarm for at in alarmed)
