@@ -412,6 +412,8 @@ class Deck:
         # A viewer who has to predict or choose what happens next must see what is in flight.
         if details or self.rounds[at].on_branch:
             return scene
+        if SIDES in self._hidden_topics(at):
+            scene = replace(scene, verdicts=())
         scene = with_quiet_absentees(without_false_arrivals(scene))
         if at and scene.alarm and scene.has_news_of_nodes:
             scene = replace(scene, has_old_alarm=scene.alarm == self._whole_scene(at - 1).alarm)

@@ -23,8 +23,9 @@ def topics_drawn(deck):
 def test_each_topic_of_a_story_occurs_in_some_story_of_its_protocol(protocol):
     stories = [load_scenario(name) for name in scenario_files() if name.startswith(f"{protocol}/")]
     decks = [deck_of(story.perform()) for story in stories]
-    unknown = {topic for deck in decks for topics in deck.telling.topics.values() for topic in topics} - {NAMES, SIDES}
-    unknown |= {topic for deck in decks for topics in deck.telling.hidden_topics.values() for topic in topics} - {NAMES}
+    unknown = {topic for deck in decks for topics in deck.telling.topics.values() for topic in topics}
+    unknown |= {topic for deck in decks for topics in deck.telling.hidden_topics.values() for topic in topics}
+    unknown -= {NAMES, SIDES}
     for story, deck in zip(stories, decks, strict=True):
         unknown -= {name.lower() for name in story.words}
         if unknown:

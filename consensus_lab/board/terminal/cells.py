@@ -120,6 +120,8 @@ class Cells:
         if any(key != self.timers for key in self.shown):
             title = self.grid.title
             if width_of(title) > LONGEST_TITLE:
+                if self.canvas.is_unused(right, self.rows.head - 1, self.canvas.width - right):  # Avoid the gutter.
+                    right = max(right, min(self.line + width_of(title), self.canvas.width - 2))
                 self.labels.append(Label(max(right, width_of(title) + 1), self.rows.head - 1, title))
             elif not counts and not any(column.head.text for column in self.grid.columns.values()):
                 # The title takes the place of the heads.

@@ -36,6 +36,10 @@ class DiagramPlan:
         self.stations = [station for diagram in self.diagrams for station in diagram.stations.values()]
         self.nodes_per_row = max(min(len(self.nodes), (width - 2) // NODE_WIDTH), 1)
         self.strip_height = NODE_HEIGHT * ceil(len(self.nodes) / self.nodes_per_row)
+        below = AROUND_TIMELINE if self.diagrams[0].timeline or self.diagrams[0].ring else 0
+        is_roomy = self._rows(height - 2)[-1].stop + below < min(height - 2, *heights)
+        self.top = int(is_roomy and bool(self.nodes))  # An empty row sets the nodes apart from the title.
+        self.strip_height += self.top
         self.columns = self._columns()
         self.height = height
         self.loss = Loss.NOTHING if min(map(len, self.columns)) >= NARROWEST_BOX else Loss.EVERYTHING
@@ -128,7 +132,7 @@ class DiagramPlan:
         row, place = divmod(self.nodes.index(card.name), self.nodes_per_row)
         room = min((self.width - 2) // self.nodes_per_row, 2 * NODE_WIDTH)
         left = (self.width - room * self.nodes_per_row) // 2 + place * room
-        box = Area(left, NODE_HEIGHT * row, box_width([card.name]), 1)
+        box = Area(left, self.top + NODE_HEIGHT * row, box_width([card.name]), 1)
         draw_node(canvas, card, box)
         badge = card.badge if card.badge.text else Chip(card.role, "grey")
         has_news = card.event and not card.has_just_stopped  # The badge already reports a crash or a pause.

@@ -399,8 +399,8 @@ class Router:
         if not seat.is_in_wing or other != CLIENT or other in self.stage.seats:
             return beside
         above = self._stubs_above(seat, name, token)
-        # In the single row between two boxes, a stub would seem to join them.
-        is_wedged = any(each.is_in_wing and each.box.bottom == seat.box.top - 1 for each in self.stage.seats.values())
+        # Directly below another node or its words, a stub would seem to belong to that node.
+        is_wedged = seat.box.top > 1 and not self.canvas.is_unused(seat.box.left, seat.box.top - 2, seat.box.width)
         return chain(beside, above) if is_wedged else chain(above, beside)
 
     def _stubs_beside(

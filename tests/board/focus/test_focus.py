@@ -157,3 +157,9 @@ def test_an_alarm_is_loud_when_it_is_raised_and_among_the_details():
     assert not deck.scene(alarmed[0]).has_old_alarm
     assert any(deck.scene(at).has_old_alarm for at in alarmed)
     assert not any(deck.scene(at, details=True).has_old_alarm for at in alarmed)
+
+
+def test_a_story_can_put_the_verdicts_of_a_partition_behind_details():
+    deck = deck_of(load_scenario("zab/trusts-the-election").perform())
+    assert not deck.scene(deck.last).verdicts
+    assert deck.scene(deck.last, details=True).verdicts
