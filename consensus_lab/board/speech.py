@@ -66,9 +66,9 @@ def speech_of(message: Any, label: str) -> str:
 
 def bubble_of(scene: Scene, topics: Topics, earlier_thought: Thought | None = None) -> Bubble | None:
     """Choose the one bubble of a round. A thought that differs from that of the round before wins over all messages."""
-    running = {card.name for card in scene.cards if card.status == "up"}
+    stopped = {card.name for card in scene.cards if card.status != "up"}
     thought = scene.board.thought
-    if thought and thought != earlier_thought and thought.node in running:
+    if thought and thought != earlier_thought and thought.node not in stopped:
         return Bubble(thought.node, thought.text, is_thought=True)
 
     arrow = _most_telling_arrow(scene)
