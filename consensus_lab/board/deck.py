@@ -25,7 +25,8 @@ from consensus_lab.board.changes import (
     without_opening_crashes,
 )
 from consensus_lab.board.focus import focused
-from consensus_lab.board.focus.event import without_false_arrivals, without_leftovers
+from consensus_lab.board.focus.bystanders import with_bystanders
+from consensus_lab.board.focus.event import without_echoes, without_false_arrivals, without_leftovers
 from consensus_lab.board.focus.highlights import with_few_highlights, with_quiet_absentees, without_pencils_on_nodes
 from consensus_lab.board.focus.network import with_calm_network
 from consensus_lab.board.focus.reactions import with_reaction
@@ -404,14 +405,18 @@ class Deck:
         if not details:
             scene = replace(scene, arrows=without_backlog(scene.arrows, scene.board.lingering))
         scene = scenes.shown_with(self._topics(at, details), scene, self._stale_thought(at, details))
-        texts = [self.sentence(at), self.narration(at)]
         question = self._question_after(at)
-        if question:
-            texts += [question.question, *question.answers]
-        scene = focused(scene, texts)
-        # A viewer who has to predict or choose what happens next must see what is in flight.
-        if details or self.rounds[at].on_branch:
+        asked = [question.question, *question.answers] if question else []
+        scene = focused(scene, [self.sentence(at), self.narration(at), *asked])
+        if details:
             return scene
+        if not self.rounds[at].on_branch:
+            scene = self._calmed(scene, at)
+        return with_bystanders(scene, [self.sentence(at), *asked])
+
+    def _calmed(self, scene: Scene, at: int) -> Scene:
+        """A story's picture without its asides. A viewer who has to predict the next round sees what is in flight."""
+        question = self._question_after(at)
         if SIDES in self._hidden_topics(at):
             scene = replace(scene, verdicts=())
         scene = with_quiet_absentees(without_false_arrivals(scene))
@@ -419,7 +424,7 @@ class Deck:
             scene = replace(scene, has_old_alarm=scene.alarm == self._whole_scene(at - 1).alarm)
         if self.rounds[at].opener == "fold":
             scene = with_few_highlights(scene if question else without_pencils_on_nodes(scene))
-        return scene if question else with_calm_network(without_leftovers(scene, self.narration(at)))
+        return scene if question else with_calm_network(without_leftovers(without_echoes(scene), self.narration(at)))
 
     def _stale_thought(self, at: int, details: bool) -> Thought | None:
         """The thought that is no news in the round `at`. A thought is drawn when the reader can first see it."""

@@ -318,6 +318,10 @@ def tone_in(chip: Chip) -> str:
     return chip.tone
 
 
+def is_at_stake(chip: Chip) -> bool:
+    return chip.look == "dashed" and tone_in(chip) == FAILURE
+
+
 def bars(cells: Mapping[tuple[str, Any], Chip], row: str, keys: Sequence[Any]) -> list[tuple[int, int, Chip]]:
     """The boxes in one row of a grid, each as (index of its first column, number of columns, chip).
 

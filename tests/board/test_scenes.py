@@ -231,12 +231,12 @@ def test_messages_that_wait_at_a_cut_or_would_crowd_the_picture_are_a_detail():
 # -- nodes -------------------------------------------------------------------------------------------------------------
 
 
-def test_a_node_is_a_bystander_unless_it_takes_part_or_is_named():
+def test_a_node_is_a_bystander_unless_it_takes_part():
     def bystanders(script):
         return [card.name for card in told(script).scene(2).cards if card.is_bystander and card.name in NODES]
 
     assert bystanders(ASK) == ["c"]
-    assert bystanders(f"{ASK}> c must wait.") == []
+    assert bystanders(f"{ASK}> c must wait.") == ["c"]  # narration is no part of the picture
 
 
 def test_new_facts_and_newly_counted_answers_are_marked():

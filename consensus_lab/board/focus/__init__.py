@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from consensus_lab.board.changes import without_lines_in_diagram
-from consensus_lab.board.focus.bystanders import with_bystanders
 from consensus_lab.board.focus.event import with_one_event, with_surplus_explained
 from consensus_lab.board.focus.words import with_few_words
 from consensus_lab.board.slide import Scene
@@ -20,4 +19,4 @@ def focused(scene: Scene, texts: Sequence[str]) -> Scene:
     if not scene.details:
         scene = with_one_event(scene)
         scene = with_few_words(scene, " ".join(texts))
-    return without_lines_in_diagram(with_bystanders(scene, texts))
+    return without_lines_in_diagram(scene)

@@ -2,39 +2,68 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import replace
 
-from consensus_lab.board.slide import Card, Scene
+from consensus_lab.board.slide import Card, Scene, is_at_stake
 from consensus_lab.kernel import Address
 from consensus_lab.narrator.stuck import named_in
 from consensus_lab.presentation.facts import called
-from consensus_lab.presentation.picture import Grid
+from consensus_lab.presentation.picture import Chip, Diagram, Grid
 
 
 def with_bystanders(scene: Scene, texts: Iterable[str]) -> Scene:
-    """Mark the nodes that neither send, receive nor change in a round, and that none of its `texts` names.
+    """Mark the nodes that take no part in a round's event, have no highlight, and are named by none of its `texts`.
 
-    A round without messages, or with an alarm, is about the state of all nodes. It has no bystanders.
+    A round without an event, or with a new alarm that names nobody, is about all nodes. It has no bystanders.
+    Nor has a diagram, which lacks the arrows that would show who takes part.
     """
-    involved = {end for arrow in scene.arrows if not arrow.is_earlier for end in (arrow.sender, arrow.to)}
-    if not involved or scene.alarm:
+    actors = _actors(scene)
+    has_general_alarm = scene.alarm and not scene.has_old_alarm and not _named(scene.drawn_alarm, scene)
+    if not actors or has_general_alarm or isinstance(scene.board.body, Diagram):
         return scene
-    involved |= _marked_rows(scene)
-    if scene.bubble:
-        involved.add(scene.bubble.speaker)
-    text = " ".join([*texts, scene.stuck, scene.bubble.text if scene.bubble else ""])
-    nodes = [card.name for card in scene.cards]
-    involved.update(named_in(text, nodes))
-    involved.update(node for node in nodes if called(node) != node and called(node) in text)  # a translated name
-    cards = tuple(card._replace(is_bystander=card.name not in involved and _is_calm(card)) for card in scene.cards)
+    text = " ".join([*texts, scene.stuck, scene.drawn_alarm, scene.bubble.text if scene.bubble else ""])
+    others = {card.name for card in scene.cards} - actors
+    scene = _with_unmarked_stakes(scene, others)
+    others -= _named(text, scene) | _marked_rows(scene)
+    cards = tuple(card._replace(is_bystander=card.name in others and not _has_changed(card)) for card in scene.cards)
     return replace(scene, cards=cards)
 
 
-def _is_calm(card: Card) -> bool:
-    """Whether a node is a plain member, and nothing beside it has changed."""
-    has_changed = card.badge.new or any(fact.new for fact in card.standing.facts)
-    return card.standing.rank == "member" and not has_changed
+def _actors(scene: Scene) -> set[Address]:
+    """The nodes with a bright arrow, an event or the bubble. Failing those, the ends of the links that have changed."""
+    actors = {end for arrow in scene.arrows if not arrow.is_faint for end in (arrow.sender, arrow.to)}
+    actors |= {card.name for card in scene.cards if card.event}
+    if scene.bubble:
+        actors.add(scene.bubble.speaker)
+    return actors or {end for link in scene.new_cuts | scene.repairs | scene.resets for end in link}
+
+
+def _named(text: str, scene: Scene) -> set[Address]:
+    nodes = [card.name for card in scene.cards]
+    in_translation = {node for node in nodes if called(node) != node and called(node) in text}
+    return in_translation.union(named_in(text, nodes))
+
+
+def _with_unmarked_stakes(scene: Scene, nodes: Collection[Address]) -> Scene:
+    """What is at stake at these nodes stays red, but loses its highlight."""
+
+    def calmed(node: Address, chip: Chip) -> Chip:
+        return chip._replace(new=False) if node in nodes and is_at_stake(chip) else chip
+
+    cards = []
+    for card in scene.cards:
+        facts = tuple(calmed(card.name, fact) for fact in card.standing.facts)
+        cards.append(card._replace(standing=card.standing._replace(facts=facts)))
+    body = scene.board.body
+    if isinstance(body, Grid):
+        body = body._replace(cells={(row, key): calmed(row, chip) for (row, key), chip in body.cells.items()})
+    return replace(scene, cards=tuple(cards), board=scene.board._replace(body=body))
+
+
+def _has_changed(card: Card) -> bool:
+    tally = card.standing.tally
+    return card.badge.new or any(fact.new for fact in card.standing.facts) or bool(tally and tally.newly_counted)
 
 
 def _marked_rows(scene: Scene) -> set[Address]:
@@ -48,3 +77,18 @@ def _marked_rows(scene: Scene) -> set[Address]:
         if (chip.new or chip.settled or chip.look == "gone") and not is_timer:
             rows.add(row)
     return rows
+
+
+def in_quiet_words(card: Card) -> Card:
+    """A bystander's card as it is written: plain and gray, except for a fault, a timer and what is at stake."""
+    if not card.is_bystander:
+        return card
+    badge = _quiet(card.badge) if card.status == "up" else card.badge
+    facts = tuple(map(_quiet, card.standing.facts))
+    return card._replace(badge=badge, standing=card.standing._replace(facts=facts))
+
+
+def _quiet(chip: Chip) -> Chip:
+    if not chip.text or is_at_stake(chip) or chip.gauge is not None or chip.look == "gone":
+        return chip
+    return chip._replace(text=f"{chip.label} {chip.text}".strip(), label="", tone="grey", look="plain")

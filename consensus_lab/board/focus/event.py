@@ -37,6 +37,16 @@ def without_false_arrivals(scene: Scene) -> Scene:
     return replace(scene, arrows=tuple(arrows))
 
 
+def without_echoes(scene: Scene) -> Scene:
+    """Leave out a faint arrow whose token a bright one brings to the same node, unless that node counts them."""
+    counters = {card.name for card in scene.cards if card.standing.tally}
+    arrived = [arrow for arrow in scene.arrows if not arrow.is_faint and arrow.fate == "arrived"]
+    brought = {(arrow.to, arrow.token) for arrow in arrived if arrow.token.text and arrow.to not in counters}
+    asides = [arrow for arrow in scene.arrows if arrow.is_faint and arrow.fate in ("arrived", "flying")]
+    echoes = [arrow for arrow in asides if (arrow.to, arrow.token) in brought]
+    return replace(scene, arrows=tuple(arrow for arrow in scene.arrows if arrow not in echoes))
+
+
 def without_leftovers(scene: Scene, narration: str) -> Scene:
     """Leave out the older messages that are still in flight, unless they help to understand this round.
 

@@ -6,6 +6,7 @@ import re
 from collections.abc import Sequence
 from dataclasses import replace
 
+from consensus_lab.board.focus.bystanders import in_quiet_words
 from consensus_lab.board.slide import Card, Scene
 from consensus_lab.board.text import width_of
 from consensus_lab.language.sentences import tr
@@ -22,6 +23,7 @@ def lines_of(card: Card) -> list[list[Chip] | Tally]:
 
     The event of a node that has just crashed or paused gets no line, because its badge shows it.
     """
+    card = in_quiet_words(card)
     rows: list[list[Chip]] = []
     for chip in (card.badge, *card.standing.facts):
         if not chip.text:

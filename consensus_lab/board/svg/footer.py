@@ -6,7 +6,7 @@ from functools import cache, lru_cache
 
 from consensus_lab.board.legend import box_in_words, chips_of, fate_words, legend_of_cells
 from consensus_lab.board.scenes import cuts_in_words, timer_in_words
-from consensus_lab.board.slide import FAILURE, Scene
+from consensus_lab.board.slide import FAILURE, Scene, tone_in
 from consensus_lab.board.svg.arrows import cut_line, shaft
 from consensus_lab.board.svg.news import news_of_network
 from consensus_lab.board.svg.nodes import timer_ring
@@ -58,7 +58,7 @@ def alarm_of(scene: Scene, size: Size) -> Piece:
 def key_of(scene: Scene, size: Size, fates: set[str], *, has_marks: bool) -> Piece:
     """The last lines of a picture: what its marks mean, and how its protocol differs from the real one."""
     legend = scene.board.legend if scene.details else legend_of_cells(scene.board)
-    legend = [entry if size.is_narrow else _in_tone_of_cells(entry, scene) for entry in legend]
+    legend = [_in_tone_of_cells(entry, scene, size) for entry in legend]
     unwritten = tr("not on disk yet")
     chips = [fact for card in scene.cards for fact in card.standing.facts]
     if not any(entry.look == "dashed" for entry in legend):
@@ -91,18 +91,18 @@ def notice_of(variant: str, size: Size) -> Piece:
     return text(variant and f"⚠ {variant}", size.least, "amber", size.inner, bold=True)
 
 
-def _in_tone_of_cells(entry: Chip, scene: Scene) -> Chip:
+def _in_tone_of_cells(entry: Chip, scene: Scene, size: Size) -> Chip:
     """An entry of the legend that stands for boxes of any color takes that of those in sight.
 
-    If the boxes have several colors, the entry says in words that only their look matters.
+    If the boxes have several colors and there is room, the entry says in words that only their look matters.
     """
-    all_tones = {chip.tone for chip in chips_of(scene) if chip.look in ("hollow", "solid")}
-    if entry.tone == "ink" and (len(all_tones) > 1 or "red" in all_tones):
-        return entry._replace(text=box_in_words(entry))
-    tones = [chip.tone for chip in chips_of(scene) if chip.look == entry.look]
-    if entry.tone != "ink" or not tones or "red" in tones:  # a red sample would look like a failure
+    if entry.tone != "ink":
         return entry
-    return entry._replace(tone=tones[-1])
+    all_tones = {chip.tone for chip in chips_of(scene) if chip.look in ("hollow", "solid")}
+    if not size.is_narrow and (len(all_tones) > 1 or "red" in all_tones):
+        entry = entry._replace(text=box_in_words(entry))
+    tones = [chip.tone for chip in chips_of(scene) if chip.look == entry.look and tone_in(chip) != FAILURE]
+    return entry._replace(tone=tones[-1]) if tones else entry
 
 
 def _box_sample(chip: Chip) -> Piece:
@@ -110,6 +110,8 @@ def _box_sample(chip: Chip) -> Piece:
         return Piece()
     if chip.look == "plain":
         return Piece(disc(7, 7, 4, f"solid {chip.tone}"), 14, 14)
+    if chip.look in ("hollow", "solid"):  # Without its words, `boxed` would take the value red for a failure.
+        return Piece(rectangle(Box(0, 0, 18, 14), f"{chip.look} {chip.tone}", 3.5), 18, 14)
     return boxed(chip._replace(text="", label=""), Piece(), 18, 14)
 
 
@@ -138,7 +140,7 @@ def sample_of(name: str) -> Piece:
     x, y = SAMPLE_WIDTH / 2, SAMPLE_HEIGHT / 2
     way = curve((1, y), (x, y), (SAMPLE_WIDTH - 6, y))
     samples = {
-        "flying": shaft(way, 0.2, "flying", "grey") + disc(x - 9, y, 4, "solid grey"),
+        "flying": shaft(way, 0.2, "flying", "grey"),
         "cut": cut_line(curve((0, y), (x, y), (SAMPLE_WIDTH, y)), is_one_way=False),
         "leader": icon("crown", "ink", 8, x, y),
         "down": disc(x, y, 8, "dashed grey") + icon("cross", FAILURE, 6, x, y),

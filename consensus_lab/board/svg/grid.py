@@ -12,10 +12,10 @@ from functools import lru_cache
 from itertools import accumulate, groupby
 from typing import Any, NamedTuple
 
-from consensus_lab.board.slide import FAILURE, Frame, bars, tone_in
+from consensus_lab.board.slide import FAILURE, Frame, bars, is_at_stake, tone_in
 from consensus_lab.board.svg.parts import UNLIMITED, Canvas, Layer, Piece, clamp, column, moved, row, text
 from consensus_lab.board.svg.shapes import Box, Size, path, rectangle
-from consensus_lab.board.svg.symbols import PADDING, boxed, is_at_stake, tally_of, words_in_box
+from consensus_lab.board.svg.symbols import PADDING, boxed, tally_of, words_in_box
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Chip, Column, Grid, Group
 

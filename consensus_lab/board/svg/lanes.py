@@ -16,7 +16,7 @@ from consensus_lab.board.slide import Card, Frame, Scene
 from consensus_lab.board.svg.bubble import speech_height
 from consensus_lab.board.svg.ground import TEAR, draw_sides, lane_outline, verdict_words
 from consensus_lab.board.svg.measures import GAP, Measures
-from consensus_lab.board.svg.nodes import draw_node, fading, is_person, is_prominent, only_looks_of, tone_of_node
+from consensus_lab.board.svg.nodes import draw_node, is_person, is_prominent, only_looks_of, tone_of_node
 from consensus_lab.board.svg.parts import NETWORK, Canvas, Layer, Piece
 from consensus_lab.board.svg.seats import Company, Seat, Seating, is_outside, seat_name, shared_rows, side_of
 from consensus_lab.board.svg.shapes import Box, Size, line_height
@@ -358,8 +358,7 @@ class Lanes:
         elif name in self.rows and self.measures.choice.is_stacked:
             cells_y = box.bottom - self.size.air - 1 - self.table.cell_height / 2
             words_y = (box.top + cells_y - self.table.cell_height / 2) / 2
-        classes = fading(card) if card else ""
-        canvas.add(f"words {name}", words.svg, (left, words_y - words.height / 2), owner=name, classes=classes)
+        canvas.add(f"words {name}", words.svg, (left, words_y - words.height / 2), owner=name)
         if not isinstance(body, Grid) or name not in body.rows:
             return {}
         self.table.draw_cells(canvas, body, name, cells_y)
@@ -384,5 +383,5 @@ class Lanes:
         canvas.taken.append(box)
         seat = Seat("wing", wings.x, y, radius, wings.edge, radius, side)
         draw_node(canvas, card, seat, is_guest=self.company.is_guest(card.name))
-        canvas.put(f"words {card.name}", words, *at, card.name, fading(card))
+        canvas.put(f"words {card.name}", words, *at, card.name)
         return seat

@@ -5,9 +5,10 @@ from __future__ import annotations
 from functools import lru_cache
 from math import pi
 
+from consensus_lab.board.focus.bystanders import in_quiet_words
 from consensus_lab.board.focus.words import MOST_LINES, lines_of
 from consensus_lab.board.slide import FAILURE, Card, tone_in
-from consensus_lab.board.svg.parts import UNLIMITED, Canvas, Piece, centered, column, flow, text
+from consensus_lab.board.svg.parts import UNLIMITED, Canvas, Piece, centered, column, row, text, wrapped
 from consensus_lab.board.svg.seats import Seat, guest_name, is_outside
 from consensus_lab.board.svg.shapes import Size, around, path, rectangle
 from consensus_lab.board.svg.symbols import fact, icon, marked, tally_line
@@ -17,7 +18,7 @@ from consensus_lab.presentation.picture import Chip, Standing, Tally
 WORD_GAP = 9
 """Between two facts in one line."""
 WIDE_GAP = 15
-"""The same if there is room, so that the two do not read as one phrase."""
+"""The same if there is room."""
 NEARLY_OVER = 0.35
 """A timer with less than this share left is drawn in a stronger color."""
 
@@ -40,13 +41,11 @@ def tone_of_node(card: Card) -> str:
 
 
 def fading(card: Card) -> str:
-    """The class of the parts that show a node.
+    """The class of a node's shape and timer.
 
-    A fault never fades, because it explains what happens afterward. Nor does what the outside client has been told.
+    A fault never fades, because it explains what happens afterward. Nor does a fill, whose name needs the contrast.
     """
-    if is_outside(card.name) and card.badge.text:
-        return ""
-    return "bystander" if card.is_bystander and card.status == "up" else ""
+    return "bystander" if card.is_bystander and card.status == "up" and not is_prominent(card) else ""
 
 
 def draw_node(canvas: Canvas, card: Card, seat: Seat, *, is_guest: bool) -> None:
@@ -144,15 +143,16 @@ def words_of(card: Card, size: Size, room: float, align: float = 0, *, is_flat: 
 
 @lru_cache(maxsize=1 << 10)
 def only_words_of(card: Card) -> Card:
-    """The card without its timers and its fading."""
+    """The card without its timers."""
     facts = tuple(chip for chip in card.standing.facts if chip.gauge is None)
-    return card._replace(standing=card.standing._replace(facts=facts), is_bystander=False)
+    return card._replace(standing=card.standing._replace(facts=facts))
 
 
 @lru_cache(maxsize=1 << 12)
 def _words_in(spoken: str, card: Card, size: Size, room: float, align: float, is_flat: bool) -> Piece:
     """The language that is `spoken` only keeps the entries of the cache apart."""
     lines = lines_of(card)
+    card = in_quiet_words(card)
     if not card.badge.text and len(lines) < MOST_LINES:
         lines.insert(0, [card.badge])  # it becomes the node's role in the cast
     elif len(lines) == 1 and not isinstance(lines[0], Tally) and shows_name(card, size):
@@ -160,24 +160,34 @@ def _words_in(spoken: str, card: Card, size: Size, room: float, align: float, is
     pieces = []
     for line in lines:
         if isinstance(line, Tally):
-            pieces.append(tally_line(line, size, room, align))
+            pieces.append(tally_line(line, size, room, align, is_quiet=card.is_bystander))
             continue
         words = []
         for chip in line:
-            is_badge = chip is card.badge
+            is_badge = chip == card.badge
             words.append(
                 _badge(card, size, room, align) if is_badge else fact(_quiet(chip), size.small, size, room, align)
             )
         has_spare_room = not size.is_narrow and sum(each.width + WIDE_GAP for each in words) - WIDE_GAP <= room
-        pieces.append(flow(words, room, WIDE_GAP if has_spare_room else WORD_GAP, align))
+        pieces.append(_listed(words, room, WIDE_GAP if has_spare_room else WORD_GAP, align))
     pieces = [piece for piece in pieces if piece.height]
     if not shows_name(card, size):
-        name = text(guest_name(card.name), size.small, "ink", room, bold=True, align=align)
+        tone = "grey" if card.is_bystander else "ink"
+        name = text(guest_name(card.name), size.small, tone, room, bold=not card.is_bystander, align=align)
         if len(pieces) < MOST_LINES:
             pieces.insert(0, name)
         else:
-            pieces[0] = flow([name, pieces[0]], room, WORD_GAP, align)
-    return flow(pieces, room, WORD_GAP) if is_flat else column(pieces, align, gap=1)
+            pieces[0] = _listed([name, pieces[0]], room, WORD_GAP, align)
+    return _listed(pieces, room, WORD_GAP) if is_flat else column(pieces, align, gap=1)
+
+
+def _listed(pieces: list[Piece], room: float, gap: float, align: float = 0) -> Piece:
+    """Facts side by side, with a dot in each gap so that they do not read as one phrase."""
+    dot = Piece(path(f"M{gap / 2:.0f} 1h.1", "stroked grey"), gap, 2)
+    lines = []
+    for first, *others in wrapped(pieces, room, gap):
+        lines.append(row([first, *(part for other in others for part in (dot, other))]))
+    return column(lines, align, gap=2)
 
 
 def _quiet(chip: Chip) -> Chip:
@@ -201,7 +211,7 @@ def _badge(card: Card, size: Size, room: float, align: float) -> Piece:
         badge = Chip(card.role, "grey")
     if badge.text.lower() == guest_name(card.name).lower():
         return Piece()
-    is_bold = is_prominent(card) or badge.tone not in ("ink", "grey")
+    is_bold = (is_prominent(card) and not card.is_bystander) or badge.tone not in ("ink", "grey")
     tone = card.standing.tone if is_prominent(card) and badge.tone == "ink" else tone_in(badge)
     words = text(badge.text, size.small, tone, room, bold=is_bold, align=align)
     return marked(words) if badge.new else words

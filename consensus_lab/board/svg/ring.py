@@ -10,7 +10,7 @@ from math import cos, pi, sin
 
 from consensus_lab.board.focus.news import main_events
 from consensus_lab.board.slide import Card, Scene
-from consensus_lab.board.svg.nodes import draw_node, fading, words_of
+from consensus_lab.board.svg.nodes import draw_node, words_of
 from consensus_lab.board.svg.parts import Canvas, Layer, Piece, clamp, column, grown, meets_box, meets_point
 from consensus_lab.board.svg.seats import Company, Seat, Seating
 from consensus_lab.board.svg.shapes import Box, Point, Size, around
@@ -116,7 +116,7 @@ class Ring:
             box = self.boxes[name]
             left = box.left + (box.width - words.width) * self._align(name)
             top = clamp(y - words.height / 2, box.top, box.bottom - words.height)  # as near to the node as can be
-            canvas.put(f"words {name}", words, left, top + self.shift, name, fading(card))
+            canvas.put(f"words {name}", words, left, top + self.shift, name)
         whole = Box(0, self.top, self.size.width, self.bottom)
         return Seating(seats, whole, whole._replace(bottom=self.top + self.speech))
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import lru_cache
 
-from consensus_lab.board.slide import FAILURE, tone_in
+from consensus_lab.board.slide import FAILURE, is_at_stake, tone_in
 from consensus_lab.board.svg.parts import UNLIMITED, Piece, centered, column, flow, moved, text
 from consensus_lab.board.svg.shapes import Box, Size, around, path, rectangle
 from consensus_lab.presentation.picture import Chip, Tally
@@ -37,10 +37,6 @@ def icon(name: str, tone: str, radius: float, x: float = 0, y: float = 0) -> str
 
 def disc(x: float, y: float, radius: float, classes: str) -> str:
     return rectangle(around(x, y, 2 * radius, 2 * radius), classes, radius)
-
-
-def is_at_stake(chip: Chip) -> bool:
-    return chip.look == "dashed" and tone_in(chip) == FAILURE
 
 
 def marked(piece: Piece) -> Piece:
@@ -134,9 +130,11 @@ def tally_of(tally: Tally, size: Size, room: float, align: float = 0) -> Piece:
 
 
 @lru_cache(maxsize=1 << 10)
-def tally_line(tally: Tally, size: Size, room: float, align: float = 0) -> Piece:
+def tally_line(tally: Tally, size: Size, room: float, align: float = 0, *, is_quiet: bool = False) -> Piece:
     """The words of a tally, followed by its dots. Without room, the dots lose their names, and then are left out."""
     words = _tally_words(tally, size, room, align)
+    if is_quiet:
+        words = text(tally.text, size.least, "grey", room, align=align)
     dots = _dots(tally, room, 22, size.least)
     if size.is_narrow or words.width + PADDING + dots.width > room:
         dots = _dots(tally, room, 12, size.least)

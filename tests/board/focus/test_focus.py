@@ -4,7 +4,8 @@ from dataclasses import replace
 
 from consensus_lab.board.deck import deck_of
 from consensus_lab.board.focus import focused
-from consensus_lab.board.focus.event import without_false_arrivals, without_leftovers
+from consensus_lab.board.focus.bystanders import with_bystanders
+from consensus_lab.board.focus.event import without_echoes, without_false_arrivals, without_leftovers
 from consensus_lab.board.focus.highlights import with_few_highlights
 from consensus_lab.board.focus.network import with_calm_network
 from consensus_lab.board.focus.words import lines_of
@@ -163,3 +164,17 @@ def test_a_story_can_put_the_verdicts_of_a_partition_behind_details():
     deck = deck_of(load_scenario("zab/trusts-the-election").perform())
     assert not deck.scene(deck.last).verdicts
     assert deck.scene(deck.last, details=True).verdicts
+
+
+def test_beside_a_crash_a_leader_is_gray_except_for_its_stake_unless_it_is_named():
+    stake = Chip("lacks B", "red", "dashed")
+    leader = Card("a", "", Chip("leader", "teal"), standing=Standing("leader", facts=(stake._replace(new=True),)))
+    scene = replace(picture(), cards=(leader, Card("b", "", Chip("down"), "down", event="just went down")))
+    assert lines_of(with_bystanders(scene, []).cards[0]) == [[Chip("leader", "grey"), stake]]
+    assert lines_of(with_bystanders(scene, ["a must wait."]).cards[0]) == [[leader.badge, stake]]
+
+
+def test_a_faint_arrow_that_repeats_a_token_is_left_out_unless_its_receiver_counts():
+    arrows = arrow("b", "a", "Yes", token=Chip("yes")), arrow("c", "a", "Yes", token=Chip("yes"), is_earlier=True)
+    assert len(without_echoes(picture(*arrows)).arrows) == 1
+    assert len(without_echoes(picture(*arrows, tally=VOTES)).arrows) == 2
