@@ -24,7 +24,14 @@ def thoughts(story):
 def test_a_story_says_so_if_it_lacks_the_termination_protocol(story):
     performance = performed(story)
     lacks_it = settings_of(performance.scenario.cast)["variant"] not in ("termination", "quorum")
-    assert ("nobody replaces" in deck_of(performance).scene(0).variant) == lacks_it
+    variant = deck_of(performance).scene(0).variant
+    assert ("nobody replaces" in variant or "no backup" in variant) == lacks_it
+
+
+def test_a_restarted_coordinator_says_why_it_asks_and_has_no_star():
+    board = scenes("crashes-only")[19].board
+    assert board.standings["coordinator"].rank == "member"
+    assert board.reworded["coordinator", "DecisionRequest"][1].startswith("I was down.")
 
 
 def test_a_late_lock_is_named_also_with_the_termination_protocol():

@@ -39,6 +39,7 @@ from consensus_lab.protocols.three_phase_commit.quorum import (
 from consensus_lab.protocols.three_phase_commit.teaching.words.captions import WORDING
 from consensus_lab.protocols.three_phase_commit.teaching.words.messages import (
     precommit_of_backup,
+    question_after_restart,
 )
 from consensus_lab.protocols.three_phase_commit.termination import (
     TerminatingParticipant,
@@ -51,7 +52,11 @@ from consensus_lab.protocols.two_phase_commit.teaching.coordinators import (
     word_for,
 )
 from consensus_lab.protocols.two_phase_commit.teaching.lanes import DATA, OUTCOME
-from consensus_lab.protocols.two_phase_commit.teaching.split import at_stake, split_in
+from consensus_lab.protocols.two_phase_commit.teaching.split import (
+    at_stake,
+    participants_disagree,
+    split_in,
+)
 
 __all__ = ["ALONE", "WORDING", "board", "phase", "plain_witness", "reaction"]
 
@@ -102,7 +107,6 @@ def board(view: View) -> Board:
             # In the variant that writes this record, only PreCommit takes the lock.
             cells[node, DATA] = Chip(tr("no lock"), "amber")
 
-    reworded = {(node, "PreCommit"): precommit_of_backup() for node in participants}
     return _with_roles(view, basic_board)._replace(
         body=_with_status_head(view, grid._replace(cells=cells)),
         phases=_phases(view),
@@ -114,8 +118,20 @@ def board(view: View) -> Board:
         or basic_board.thought,
         details=basic_board.details - {COUNTS},
         lingering=basic_board.lingering | _LINGERING,
-        reworded={**basic_board.reworded, **reworded},
+        reworded={**basic_board.reworded, **_reworded(view)},
     )
+
+
+def _reworded(view: View) -> dict[tuple[Address, str], tuple[Chip, str]]:
+    """The words for the messages whose meaning depends on the sender."""
+    reworded = {}
+    for node, process in view.cast.processes.items():
+        if isinstance(process, Participant):
+            reworded[node, "PreCommit"] = precommit_of_backup()
+    for node in view.processes:
+        if field_of(view, node, "state") is m.State.RECOVERING:
+            reworded[node, "DecisionRequest"] = question_after_restart()
+    return reworded
 
 
 def _with_roles(view: View, basic_board: Board) -> Board:
@@ -128,7 +144,7 @@ def _with_roles(view: View, basic_board: Board) -> Board:
         elif isinstance(process, Participant):
             role = _role_of(view, node, process)
             if node in view.processes:
-                standings.setdefault(node, _standing_of(process))
+                standings.setdefault(node, _standing_of(view, process))
             if role and node in view.processes:
                 standing = standings[node]
                 bank = badges[node]._replace(tone="grey")
@@ -146,17 +162,20 @@ def _standing_of_coordinator(view: View, node: Address, basic: Standing) -> Stan
             return basic
         record = Chip(tr("precommit"), "teal", label=tr("disk:"), topic=RECORD)
         return basic._replace(facts=(record, *basic.facts))
+    if coordinator.state is m.State.RECOVERING:
+        return basic._replace(rank="member")  # It follows what the others have decided.
     if _counts_preacks(coordinator):
         return basic._replace(tally=_tally_of_preacks(view, coordinator))
     if _news_after_restart(view):
         decision, *others = basic.facts
-        return basic._replace(facts=(decision._replace(label=tr("knows:")), *others))
+        news = decision._replace(label=tr("knows:"))
+        return basic._replace(rank="member", facts=(news, *others))
     return basic
 
 
 def _with_status_head(view: View, grid: Grid) -> Grid:
     """Rename the last column, because the states of the second phase are no outcome."""
-    if split_in(view).nodes:
+    if participants_disagree(view):
         return grid  # Its head says that the nodes disagree.
     status = Column(Chip(tr("status"), "grey"))
     return grid._replace(columns={**grid.columns, OUTCOME: status})
@@ -173,7 +192,15 @@ def _role_of(view: View, node: Address, participant: Participant) -> str:
     part = _part_of(participant)
     if part is m.Part.BACKUP or _has_decided_as_backup(view, node):
         return tr("took over")
-    return tr("candidate") if part is m.Part.CANDIDATE else ""
+    is_candidate = part is m.Part.CANDIDATE
+    return tr("candidate") if is_candidate and not _has_backup(view) else ""
+
+
+def _has_backup(view: View) -> bool:
+    return any(
+        isinstance(process, Participant) and process.leads
+        for process in view.processes.values()
+    )
 
 
 def _has_decided_as_backup(view: View, node: Address) -> bool:
@@ -202,7 +229,7 @@ def _has_standard_coordinator(view: View) -> bool:
     return not classes.isdisjoint({Coordinator, QuorumCoordinator})
 
 
-def _standing_of(participant: Participant) -> Standing:
+def _standing_of(view: View, participant: Participant) -> Standing:
     """Mark a candidate or a backup. Say what a timeout does to the rest."""
     if isinstance(participant, TerminatingParticipant) and participant.leads:
         return _standing_of_backup(participant, _tally_of_backup(participant))
@@ -211,7 +238,7 @@ def _standing_of(participant: Participant) -> Standing:
             stuck = at_stake(Chip(tr("can't decide"), topic=STUCK))
             return Standing("contender", "violet", (stuck,))
         return _standing_of_backup(participant, _tally_toward_quorum(participant))
-    if _part_of(participant) is m.Part.CANDIDATE:
+    if _part_of(participant) is m.Part.CANDIDATE and not _has_backup(view):
         return Standing("contender", "violet")
     if participant.state is m.State.RECOVERING:
         return Standing(facts=(Chip(tr("was down: must ask"), "amber"),))
@@ -250,11 +277,7 @@ def _tally_of_preacks(view: View, coordinator: Coordinator) -> Tally:
     if not isinstance(coordinator, QuorumCoordinator):
         return _tally_of_confirmations(coordinator.participants, coordinator.prepared)
     count = _tally_of_quorum(coordinator.commit_quorum, coordinator.prepared)
-    has_backup = any(
-        isinstance(process, Participant) and process.leads
-        for process in view.processes.values()
-    )
-    if not count.reached and (has_backup or view.decisions):
+    if not count.reached and (_has_backup(view) or view.decisions):
         return count._replace(topic=COUNTS)
     return count
 

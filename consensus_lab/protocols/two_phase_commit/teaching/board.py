@@ -50,6 +50,7 @@ from consensus_lab.protocols.two_phase_commit.teaching.words.messages import (
     presumed_abort,
     promise_with_votes,
     recorded_abort,
+    yes_before_crash,
 )
 from consensus_lab.protocols.two_phase_commit.teaching.words.transfer import (
     accounts_in,
@@ -141,12 +142,13 @@ def _reworded(
 ) -> dict[tuple[Address, str], tuple[Chip, str]]:
     """The words for the messages whose meaning depends on the cast or the sender."""
     reworded = {}
-    for name, words in decisions_passed_on().items():
-        for participant in participants:
-            reworded[participant, name] = words
     for participant in participants:
+        for name, words in decisions_passed_on().items():
+            reworded[participant, name] = words
         if participant not in view.processes:
             reworded[participant, "Ack"] = ack_before_crash()
+        elif _has_lost_any_yes(view, participant):
+            reworded[participant, "Yes"] = yes_before_crash()
     deciders = {node for node, _ in view.decisions}
     for me, process in view.cast.processes.items():
         if isinstance(process, PaxosCommitCoordinator):
@@ -160,6 +162,14 @@ def _reworded(
     if request:
         reworded[CLIENT, "Begin"] = request
     return reworded
+
+
+def _has_lost_any_yes(view: View, me: Address) -> bool:
+    """Whether a Yes from this participant can only date from before a crash."""
+    participant = remembered(view)[me]
+    # Other faulty participants may vote yes without ever writing it.
+    writes_late = type(participant).__name__ == "SaysYesBeforeItWrites"
+    return writes_late and lacks_yes(view, me, participant, Prepared)
 
 
 def _phases(view: View) -> Phases:

@@ -90,7 +90,7 @@ def standing_of(
     count = None
     if isinstance(coordinator, PaxosCommitCoordinator):
         count = _tally_of_coordinators(coordinator)
-        if count and count.counted == (me,):
+        if count and (count.counted == (me,) or _is_idle_backup(view, me, coordinator)):
             count = count._replace(topic=COUNTS)
         if me in BACKUPS and not coordinator.leads:
             facts = _facts_of_backup(coordinator, decision)
@@ -105,6 +105,12 @@ def standing_of(
         # The lanes may show nothing but yes, so the abort needs its reason.
         facts.append(Chip(tr("no record of votes"), "amber"))
     return Standing(rank, "violet", tuple(facts), count)
+
+
+def _is_idle_backup(view: View, me: Address, backup: PaxosCommitCoordinator) -> bool:
+    """Whether a backup only follows, and a participant already knows the outcome."""
+    is_known = any(node in backup.participants for node, _ in view.decisions)
+    return me in BACKUPS and not backup.leads and is_known
 
 
 def _facts_of_backup(backup: PaxosCommitCoordinator, decision: Chip) -> list[Chip]:

@@ -25,7 +25,11 @@ from consensus_lab.presentation.picture import (
 from consensus_lab.protocols.reading import records
 from consensus_lab.protocols.two_phase_commit.invariants import Voter
 from consensus_lab.protocols.two_phase_commit.messages import Abort
-from consensus_lab.protocols.two_phase_commit.teaching.split import at_stake, split_in
+from consensus_lab.protocols.two_phase_commit.teaching.split import (
+    at_stake,
+    participants_disagree,
+    split_in,
+)
 from consensus_lab.protocols.two_phase_commit.teaching.words.transfer import (
     Account,
     accounts_in,
@@ -59,7 +63,7 @@ def lanes(view: View, yes_record: type, relied_on: Collection[Address]) -> Grid:
     if not takes_votes(view):
         del columns[VOTE]
     disagreeing = split_in(view).nodes
-    if disagreeing:
+    if participants_disagree(view):
         columns[OUTCOME] = Column(Chip(tr("disagree!"), "red"))
 
     accounts = accounts_in(view)

@@ -33,6 +33,12 @@ def split_in(view: View) -> Split:
     return Split(committed, aborted) if committed and aborted else Split()
 
 
+def participants_disagree(view: View) -> bool:
+    """Whether one participant has committed and another has aborted."""
+    roles = {view.cast.processes[node].role for node in split_in(view).nodes}
+    return roles == {"participant"}
+
+
 def _deciders(view: View, kind: type) -> tuple[Address, ...]:
     latest = dict(view.decisions)
     nodes = [node for node in view.cast.addresses if isinstance(latest.get(node), kind)]

@@ -26,13 +26,13 @@ shown(
 )
 shown(
     m.PreCommit,
-    token=lambda _: Chip(tr("precommit"), "teal", "hollow"),
+    token=lambda _: Chip(tr("lean commit"), "teal", "hollow"),
     speech=lambda _: tr("All voted yes. Lean toward commit, but don't commit yet."),
 )
 shown(
     m.PreAck,
     token=lambda _: Chip(tr("got it"), "teal"),
-    speech=lambda _: tr("I got the precommit, so I know that all voted yes."),
+    speech=lambda _: tr("Got it: all voted yes, so I lean toward commit."),
 )
 shown(
     m.Ack,
@@ -68,7 +68,7 @@ shown(
 )
 shown(
     m.PreAbort,
-    token=lambda _: Chip(tr("preabort"), "pink", "hollow"),
+    token=lambda _: Chip(tr("lean abort"), "pink", "hollow"),
     speech=lambda _: tr("Lean toward abort, and promise not to support a commit."),
 )
 shown(
@@ -80,8 +80,13 @@ shown(
 
 def precommit_of_backup() -> tuple[Chip, str]:
     """A backup names its role, which its node no longer shows after a crash."""
-    token = Chip(tr("precommit"), "teal", "hollow")
+    token = Chip(tr("lean commit"), "teal", "hollow")
     return token, tr("I took over. Lean toward commit.")
+
+
+def question_after_restart() -> tuple[Chip, str]:
+    """The DecisionRequest of a node that is recovering from a crash."""
+    return Chip(tr("outcome?"), "amber"), tr("I was down. Was it commit or abort?")
 
 
 def _report_token(report: m.StateReport) -> Chip:

@@ -70,6 +70,12 @@ def ack_before_crash() -> tuple[Chip, str]:
     return token, tr("I have received your decision.")
 
 
+def yes_before_crash() -> tuple[Chip, str]:
+    """The Yes of a participant that has since lost it in a crash."""
+    token = Chip(tr("old yes"), "green", "hollow")
+    return token, tr("(before the crash) Yes. I will do what you decide.")
+
+
 def promise_with_votes() -> tuple[Chip, str]:
     """The Promise of Paxos Commit, whose board shows no ballots."""
     speech = tr("I promise to follow you. Here is what I know of the banks' votes.")
