@@ -36,7 +36,7 @@ def sessions_board(view: View) -> Board:
     world = ZooKeeperWorld(view)
     deadlines = deadlines_of(world)
     cells = {}
-    standings = {}
+    standings = {SERVER: Standing(facts=(Chip("ZooKeeper"),))}
     for client in world.clients:
         sessions = world.sessions_of(client.name)
         newest_session = sessions[-1] if sessions else 0
@@ -49,8 +49,6 @@ def sessions_board(view: View) -> Board:
             standings[client.name] = Standing(facts=(stake(tr("unaware it ended")),))
         elif _is_unaware_of_cut(client):
             standings[client.name] = Standing(facts=(stake(tr("has not noticed")),))
-        else:
-            standings[client.name] = Standing(facts=tuple(silence_noticed_by(client)))
 
     headings = {
         SESSION: tr("session"),

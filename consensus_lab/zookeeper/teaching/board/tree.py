@@ -164,6 +164,9 @@ def _item(world: ZooKeeperWorld, node: Znode) -> Item:
     if owner and is_mark(node.path) and not world.cast.parameters.get("caller"):
         name = tr("{node} took {entry}", node=owner, entry=name.removeprefix("entry-"))
         names_owner = True
+    is_old_ticket = _is_drawn_as_ticket(world, node.path) and _belongs_to_old_session(world, node)
+    if is_old_ticket:
+        name = tr("{node}'s old ticket {number}", node=owner, number=int(node.path[-DIGITS:]))
     if owner and _is_node_of_holder(Client(world, owner), node):
         chip = Chip(name, "green", "solid")
     elif _is_orphaned(world, node):
@@ -184,7 +187,7 @@ def _item(world: ZooKeeperWorld, node: Znode) -> Item:
     drawn_owner = None
     if owner and owner == world.graders_client():
         remarks.append(tr("another client's"))
-    elif _belongs_to_old_session(world, node):
+    elif _belongs_to_old_session(world, node) and not is_old_ticket:
         remarks.append(tr("from before the crash") if names_owner else tr("{node}'s old session", node=owner))
     elif owner and not names_owner:
         drawn_owner = owner
@@ -302,7 +305,7 @@ def _standing(client: Client) -> Standing:
     held_sections = locks.held_by(client)
     if not is_stale:
         facts += silence_noticed_by(client) + _fate_of_silent_session(client)
-    if place and not held_sections:
+    if place and not held_sections and client.state is KeeperState.CONNECTED:
         facts.append(Chip(_place_in_words(place)))
     facts += _reason_of_refusal(client) or outdated_basis(client)
     facts += recipes.facts_of(client) + _nodes_lost_by_closing(client) + _reason_of_deletion(client)
@@ -329,14 +332,10 @@ def _nodes_lost_by_closing(client: Client) -> list[Chip]:
 
 
 def _reason_of_deletion(client: Client) -> list[Chip]:
-    """Why a restarted client has just lost its old node, or why a client could delete a restricted one."""
+    """Why a client could delete a restricted node."""
     for entry in client.world.server_history(most=1):
         paths = {node.path for node in entry.after.nodes}
         deleted = [node for node in entry.before.nodes if node.path not in paths]
-        for event in entry.outcome.events:
-            is_own_expiry = isinstance(event, SessionExpired) and event.client == client.name
-            if is_own_expiry and any(node.owner != client.session for node in deleted) and client.crashes:
-                return [Chip(tr("old session expired"), "amber")]
         sender, request = entry.received
         if sender == client.name and isinstance(request, m.Delete) and any(not node.is_open for node in deleted):
             return [Chip(tr("the parent allows it"), "green")]
@@ -574,7 +573,7 @@ def _store_facts(world: ZooKeeperWorld, store: Store) -> tuple[Chip, ...]:
 
 
 def _thought(world: ZooKeeperWorld) -> Thought | None:
-    """Why a client has just taken a lock, why one has given up its connection, or why a node is gone."""
+    """Why a client has just taken a lock, why one has given up its connection, or why a node or watch is gone."""
     clients = [client for client in world.clients if client.is_up]
     for client in filter(_has_just_found_itself_first, clients):
         held_locks = locks.held_by(client)
@@ -583,10 +582,23 @@ def _thought(world: ZooKeeperWorld) -> Thought | None:
         if held_locks:
             return Thought(client.name, tr("My ticket has the lowest number, so the lock is mine."))
     for client in filter(silence_noticed_by, clients):
+        if world.server.has_ended(client.session):  # The expiry is the later news.
+            continue
         if _has_stepped_down(client):
             return Thought(client.name, tr("zk has been silent for too long, so I stop acting as master."))
         return thought_about_silence(client)
-    return _thought_about_expiry(world)
+    return _thought_about_expiry(world) or _thought_about_dropped_watch(world)
+
+
+def _thought_about_dropped_watch(world: ZooKeeperWorld) -> Thought | None:
+    """Why the server has just dropped the watch of a client that is trying to reconnect."""
+    for entry in world.server_history(most=1):
+        for _path, watcher in (*entry.before.data_watches, *entry.before.child_watches):
+            is_reconnecting = watcher in world.up and Client(world, watcher).state is KeeperState.CONNECTING
+            has_just_left = entry.before.is_connected(watcher) and not entry.after.is_connected(watcher)
+            if is_reconnecting and has_just_left:
+                return Thought(SERVER, tr("{node}'s connection is gone, so I drop its watch.", node=watcher))
+    return None
 
 
 def _thought_about_expiry(world: ZooKeeperWorld) -> Thought | None:
@@ -595,9 +607,16 @@ def _thought_about_expiry(world: ZooKeeperWorld) -> Thought | None:
         for event in entry.outcome.events:
             if not isinstance(event, SessionExpired) or event.client == world.graders_client():
                 continue
-            if not any(node.owner == event.session for node in entry.before.nodes):
+            owned = [node.path for node in entry.before.nodes if node.owner == event.session]
+            if not owned:
                 continue
-            if event.session != max(world.sessions_of(event.client), default=event.session):
+            is_old = event.session != max(world.sessions_of(event.client), default=event.session)
+            is_ticket = len(owned) == 1 and _is_drawn_as_ticket(world, owned[0])
+            if is_old and is_ticket:
+                text = tr("{node}'s old session has expired, so I delete its old ticket.", node=event.client)
+            elif is_ticket:
+                text = tr("{node}'s session has expired, so I delete its ticket.", node=event.client)
+            elif is_old:
                 text = tr("{node}'s old session has expired, so I delete what it owned.", node=event.client)
             else:
                 text = tr("{node}'s session has expired, so I delete what it owned.", node=event.client)
