@@ -71,6 +71,20 @@ def with_restarted_nodes(board: Board, old: Board, before: World, after: World) 
     return board._replace(badges={**board.badges, **restarted})
 
 
+def without_last_saves(board: Board, old: Board, after: World) -> Board:
+    """An item that reached the disk just before its server crashed must not look like the work of a dead server."""
+    newly_drawn = [node for node in board.badges if node not in old.badges and node in after.machines]
+    has_crashed = any(not after.machines[node].up for node in newly_drawn)
+    if not (has_crashed and isinstance(old.body, Tree) and isinstance(board.body, Tree)):
+        return board
+    items = dict(board.body.items)
+    for path, item in board.body.items.items():
+        before = old.body.items.get(path)
+        if before and before.chip.text.startswith(PENCIL) and before.detail == item.detail:
+            items[path] = item._replace(chip=item.chip._replace(new=False))
+    return board._replace(body=board.body._replace(items=items))
+
+
 def with_events(scene: Scene, before: World, noticed: Mapping[Address, str]) -> Scene:
     """Say what has happened since the world `before` that no arrow shows: faults, their ends, and timeouts.
 

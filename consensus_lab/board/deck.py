@@ -22,6 +22,7 @@ from consensus_lab.board.changes import (
     with_events,
     with_phase_of_arrows,
     with_restarted_nodes,
+    without_last_saves,
     without_opening_crashes,
 )
 from consensus_lab.board.focus import focused
@@ -487,6 +488,7 @@ class Deck:
         if at:
             old_board = self._board(at - 1)
             board = with_restarted_nodes(with_changes(old_board, board), old_board, self.world(at - 1), world)
+            board = without_last_saves(board, old_board, world)
         if self.is_burst(at):  # The earlier entries of a log have only scrolled away, so they are not struck out.
             board = board._replace(body=self._board(at).body)
         alarm = self._alarm(at, world)

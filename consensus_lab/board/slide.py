@@ -158,6 +158,10 @@ class Scene:
         """The cut links that get a line. Beside other news, only those that stop a message do."""
         if self.details or not (self.has_news_of_nodes or self.event or (self.bubble and self.has_old_cuts)):
             return sorted(self.cuts - self.idle_cuts)
+        clients = {card.name for card in self.cards if card.role == "client"}
+        if self.bubble and self.bubble.speaker in clients and not (self.arrows or self.has_news_of_nodes):
+            # A client that gives up waiting does so because of its own cut link.
+            return [link for link in sorted(self.cuts - self.idle_cuts) if self.bubble.speaker in link]
         blocking = [{arrow.sender, arrow.to} for arrow in self.arrows if (arrow.sender, arrow.to) in self.cuts]
         return [link for link in sorted(self.cuts) if set(link) in blocking]
 

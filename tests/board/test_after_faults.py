@@ -38,7 +38,8 @@ def labels(deck):
 def test_a_restarted_client_does_not_own_the_node_of_its_old_session():
     deck = free("zookeeper:lock", 4, "crash c1", "recover c1", 5)
     _, old, *_, new = (item for _, item in sorted(deck.scene(deck.last).board.body.items.items()))
-    assert (old.owner, old.detail, new.detail) == (None, "from before the crash", "")
+    assert (old.owner, old.detail, new.detail) == (None, "", "")
+    assert (old.chip.text, new.chip.text) == ("c1's old ticket 0", "c1's ticket 3")
     assert badges(deck) == {"c1": "waits for c2", "c2": "waits for c3", "c3": "waits"}
 
 

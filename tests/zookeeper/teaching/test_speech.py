@@ -48,8 +48,8 @@ def scene_of(story, at):
     ("story", "at", "tokens"),
     [
         ("fencing", 9, ["old reply", "write, ticket 0"]),
-        ("storm", 6, ["resumed"]),
-        ("storm", 13, ["hello", "session 5"]),
+        ("storm", 7, ["resumed"]),
+        ("storm", 14, ["hello", "session 5"]),
         ("double-barrier", 10, ["empty list", "list?"]),
         ("queue", 5, ["its content", "read"]),  # without the other client's delete of a receipt
     ],
@@ -67,7 +67,6 @@ def test_only_a_successful_write_shows_what_it_has_replaced(at, detail):
     ("story", "at", "node", "fact"),
     [
         ("rights", 3, "c2", "the parent allows it"),
-        ("storm", 16, "c1", "old session expired"),
         ("consumer-lost", 2, "c2", "too late: it is taken"),
         ("unique-numbers", 5, "c2", "too late: old version"),
         ("no-herd", 5, "c4", "not woken"),
@@ -95,7 +94,36 @@ def test_a_client_says_why_it_becomes_the_master_and_why_it_stops():
     thoughts = [
         (bubble.speaker, bubble.text.partition(", so ")[2]) for bubble in bubbles if bubble and bubble.is_thought
     ]
-    assert thoughts == [("c1", "I am the master."), ("c1", "I stop acting as master."), ("c2", "I am the master.")]
+    assert thoughts == [
+        ("c1", "I am the master."),
+        ("c1", "I stop acting as master."),
+        ("zk", "I delete its ticket."),
+        ("c2", "I am the master."),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("story", "at", "text"),
+    [
+        ("storm", 17, "c1's old session has expired, so I delete its old ticket."),
+        ("watches-after-a-reconnect", 2, "c1's connection is gone, so I drop its watch."),
+        ("come-and-gone", 3, "c1's connection is gone, so I drop its watch."),
+        ("cut-and-expired", 7, "I heard nothing from c1 for too long, so its session is over."),
+    ],
+)
+def test_the_server_thinks_only_while_it_is_up(story, at, text):
+    assert scene_of(story, at).bubble.text == text
+    deck = branch(f"zookeeper/{story}", at, "crash zk", rounds=0)
+    thought = deck.scene(deck.last).board.thought
+    assert thought is None or thought.node != "zk"
+
+
+def test_no_ticket_is_new_in_the_round_of_the_servers_crash():
+    assert not any(item.chip.new for item in scene_of("storm", 2).board.body.items.values())
+
+
+def test_the_cut_is_drawn_when_a_client_gives_up_its_connection():
+    assert scene_of("cut-and-expired", 6).drawn_cuts == [("c1", "zk")]
 
 
 def facts_of(board, node):

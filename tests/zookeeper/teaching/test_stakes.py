@@ -42,7 +42,7 @@ def clients_after(*lines):
         ("lock-answer-lost", 3, {}),
         ("holder-paused", 12, {"store": "newer data is lost"}),
         ("cut-and-expired", 7, {"c1": "unaware it ended"}),
-        ("storm", 15, {"c1": "behind its old ticket"}),
+        ("storm", 16, {"c1": "behind its old ticket"}),
     ],
 )
 def test_a_round_shows_what_is_at_stake(story, at, stakes):

@@ -36,7 +36,7 @@ def sessions_board(view: View) -> Board:
     world = ZooKeeperWorld(view)
     deadlines = deadlines_of(world)
     cells = {}
-    standings = {SERVER: Standing(facts=(Chip("ZooKeeper"),))}
+    standings = {}
     for client in world.clients:
         sessions = world.sessions_of(client.name)
         newest_session = sessions[-1] if sessions else 0

@@ -146,6 +146,10 @@ def _key(path: str) -> Path:
 def _name(world: ZooKeeperWorld, path: str) -> str:
     """The label of a node. A child of the root keeps its slash, and any other node shows only its last name."""
     if _is_drawn_as_ticket(world, path):
+        for node in world.server.nodes:
+            if node.path == path and _belongs_to_old_session(world, node):
+                owner = world.server.client_of(node.owner)
+                return tr("{node}'s old ticket {number}", node=owner, number=int(path[-DIGITS:]))
         return ticket_name(path)
     path = drawn_path(path)
     return path if path.count("/") == 1 else path.rpartition("/")[2]
@@ -164,9 +168,6 @@ def _item(world: ZooKeeperWorld, node: Znode) -> Item:
     if owner and is_mark(node.path) and not world.cast.parameters.get("caller"):
         name = tr("{node} took {entry}", node=owner, entry=name.removeprefix("entry-"))
         names_owner = True
-    is_old_ticket = _is_drawn_as_ticket(world, node.path) and _belongs_to_old_session(world, node)
-    if is_old_ticket:
-        name = tr("{node}'s old ticket {number}", node=owner, number=int(node.path[-DIGITS:]))
     if owner and _is_node_of_holder(Client(world, owner), node):
         chip = Chip(name, "green", "solid")
     elif _is_orphaned(world, node):
@@ -187,7 +188,7 @@ def _item(world: ZooKeeperWorld, node: Znode) -> Item:
     drawn_owner = None
     if owner and owner == world.graders_client():
         remarks.append(tr("another client's"))
-    elif _belongs_to_old_session(world, node) and not is_old_ticket:
+    elif _belongs_to_old_session(world, node) and not _is_drawn_as_ticket(world, node.path):
         remarks.append(tr("from before the crash") if names_owner else tr("{node}'s old session", node=owner))
     elif owner and not names_owner:
         drawn_owner = owner
@@ -591,12 +592,11 @@ def _thought(world: ZooKeeperWorld) -> Thought | None:
 
 
 def _thought_about_dropped_watch(world: ZooKeeperWorld) -> Thought | None:
-    """Why the server has just dropped the watch of a client that is trying to reconnect."""
+    """Why the server has just dropped the watch of a client whose session lives on."""
     for entry in world.server_history(most=1):
         for _path, watcher in (*entry.before.data_watches, *entry.before.child_watches):
-            is_reconnecting = watcher in world.up and Client(world, watcher).state is KeeperState.CONNECTING
             has_just_left = entry.before.is_connected(watcher) and not entry.after.is_connected(watcher)
-            if is_reconnecting and has_just_left:
+            if has_just_left and watcher in world.up and entry.after.is_open(Client(world, watcher).session):
                 return Thought(SERVER, tr("{node}'s connection is gone, so I drop its watch.", node=watcher))
     return None
 
