@@ -26,7 +26,7 @@ def red_words(scene):
         ("copies/two-writers", 6, {"left: red is lost"}),
         ("clocks/on-arrival", 4, {"r1: 300", "r2: 300", "r3: 250"}),
         ("transactions/read-uncommitted", 5, {"t2: 70+50"}),
-        ("transactions/read-committed", 8, {"t2: 70"}),
+        ("transactions/read-committed", 8, {"t2: now 70"}),
         ("transactions/lost-update", 11, {"t1: +10 is lost"}),
         ("transactions/deadlock", 8, {"t1: deadlock with t2", "t2: deadlock with t1"}),
     ],

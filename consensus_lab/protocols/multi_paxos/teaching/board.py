@@ -13,7 +13,6 @@ from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.display import brief
 from consensus_lab.kernel.quorum import Majority
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.facts import Names
 from consensus_lab.presentation.picture import (
     PENCIL,
     QUIET,
@@ -28,7 +27,6 @@ from consensus_lab.presentation.picture import (
     not_on_disk,
     remembered,
     tone_number,
-    tone_of,
 )
 from consensus_lab.protocols.multi_paxos import messages as m
 from consensus_lab.protocols.multi_paxos.client import Client
@@ -60,11 +58,18 @@ LONGEST_STORE = 8
 LINGERING = frozenset({"Reply", "Prepare", "Promise"})
 """Slow replies only crowd the picture, as do the slow messages of an election."""
 DETAILS = frozenset(
-    {"vote-ballots", "client-table", "old-promise", "empty-tally", "known-choice"}
+    {
+        "vote-ballots",
+        "client-table",
+        "old-promise",
+        "empty-tally",
+        "known-choice",
+        "had-run",
+    }
 )
 """The topics that a free board shows only on request.
 
-The other topics are ballot, chosen, store, stuck and lease.
+The other topics are ballot, chosen, store, stuck, lease and grant.
 """
 
 Voters = dict[tuple[int, m.Ballot], set[Address]]
@@ -215,11 +220,23 @@ def _grid(view: View, servers: dict[Address, Server], voters: Voters) -> Grid:
         on_disk = tuple(reversed(view.journal(address)))
         for slot in slots:
             chip = _cell(server, slot, on_disk, slot in contested_slots)
+            if slot not in contested_slots and _ran_before_crash(
+                view, address, server, slot
+            ):
+                chip = chip._replace(label=tr("had run"), label_topic="had-run")
             if chip.text:
                 cells[address, slot] = chip
     for slot in contested_slots:
         cells |= _wrong_decisions(view, servers, voters, slot)
     return Grid(tuple(servers), columns, cells, title=tr("log slot"))
+
+
+def _ran_before_crash(view: View, address: Address, server: Server, slot: int) -> bool:
+    """Whether a server that is down had applied what its disk holds only as a vote."""
+    if address in view.processes or slot not in server.votes:
+        return False
+    applied = m.Chosen(slot, server.votes[slot].command)
+    return (address, applied) in list(view.decisions)[-RECENT:]
 
 
 def _wrong_decisions(
@@ -238,7 +255,7 @@ def _wrong_decisions(
     for address, server in servers.items():
         decision = server.decisions.get(slot)
         if chosen and decision is not None and decision not in chosen:
-            label = tr("not chosen")
+            label = tr("applied") if slot <= server.applied else tr("not chosen")
             cells[address, slot] = Chip(
                 in_short(decision), "red", "dashed", label=label
             )
@@ -292,7 +309,7 @@ def _cell(
     chip = command_chip(vote.command, "solid" if decision else "hollow", vote.ballot)
     if decision is None and vote not in on_disk:
         if not is_contested:  # In the border, the pencil doesn't widen the column.
-            return chip._replace(tone="amber", look="dashed", label=PENCIL)
+            return chip._replace(look="dashed", label=PENCIL)
         chip = not_on_disk(chip)
     if _has_skipped(server, slot):
         return chip._replace(tone="grey", label=tr("not rerun"))
@@ -382,7 +399,7 @@ def _facts_on_reads(view: View, address: Address, server: Server) -> list[Chip]:
     if server.leads and hasattr(server, "holds_lease"):
         return [Chip(tr("no valid lease"), "grey", topic="lease")]
     if server.state is State.FOLLOWING and getattr(server, "granted", False):
-        return [Chip(tr("elects nobody for now"), "amber", topic="lease")]
+        return [Chip(tr("elects nobody for now"), "amber", topic="grant")]
     if isinstance(server, ReadIndexServer) and server.leads and server.reads:
         return [Chip(tr("has a read to answer"), "amber")]
     return []
@@ -404,7 +421,7 @@ def _applied_facts(server: Server) -> list[Chip]:
     if server.store:
         items = [f"{key}={brief(value)}" for key, value in server.store.items()]
         text = tr("has {store}", store=" ".join(items))
-        facts.append(Chip(text, tone_of(text), topic="store"))
+        facts.append(Chip(text, topic="store"))
     first_open = server.applied + 1
     if not server.leads and any(slot > first_open for slot in server.decisions):
         text = tr("stuck at slot {slot}", slot=first_open)
@@ -491,9 +508,12 @@ def _thought_on_taking_over(address: Address, leader: Server) -> Thought | None:
     ]
     if address in sources and all(vote.command == command for vote in votes):
         text = "I lead now. I once voted for {command}, so I propose it again."
-    else:
-        text = "{who} reported the newest vote, {command}, so I must propose that."
-    return Thought(address, tr(text, who=Names(sources), command=in_short(command)))
+        return Thought(address, tr(text, command=in_short(command)))
+    if any(vote.command != command for vote in votes):
+        text = "{who}'s promise has the newest vote, {command}, so I propose that."
+        return Thought(address, tr(text, who=sources[0], command=in_short(command)))
+    text = "{who}'s promise reports a vote for {command}, so I must propose that."
+    return Thought(address, tr(text, who=sources[0], command=in_short(command)))
 
 
 # -- tallies: what has arrived at a server ---------------------------------------------

@@ -77,12 +77,12 @@ def board(view: View) -> Board:
     for me, client in clients.items():
         if client.seen:
             cells[me, SEEN] = _reads_chip(view, client)
-        cells |= _written_cells(me, client)
+        cells |= _written_cells(view, store, me, client)
         badges[me] = Chip(tr("transaction"))
         fact = (
             _progress(me, client, blocked)
             or _lock_held(store, me, blocked)
-            or _commit_awaited(store, me, client)
+            or _commit_awaited(view, store, me, client)
             or _purpose(view.cast.processes[me])
         )
         standings[me] = Standing(facts=(fact,) if fact else ())
@@ -139,10 +139,21 @@ def _lock_cells(store: Store, accounts: list[str]) -> _Cells:
     return cells
 
 
-def _written_cells(me: Address, client: Client) -> _Cells:
+def _are_writes_final(view: View, store: Store, me: Address, client: Client) -> bool:
+    """Whether a commit is on the store's disk, even if its client has no answer yet."""
+    has_draft = any(writer == me for writer, _ in store.drafts.values())
+    if has_draft or m.Commit() not in client.program[: client.sent]:
+        return False
+    writes = [each for each in client.program if isinstance(each, m.Write)]
+    balances = sorted((write.account, write.balance) for write in writes)
+    return m.Changes(tuple(balances)) in view.journal("store")
+
+
+def _written_cells(view: View, store: Store, me: Address, client: Client) -> _Cells:
     """Show what a committed transaction wrote, even if another has overwritten it."""
     cells: _Cells = {}
-    for statement in client.program if client.outcome == "committed" else ():
+    is_final = _are_writes_final(view, store, me, client)
+    for statement in client.program if is_final else ():
         if isinstance(statement, m.Write):
             chip = Chip(str(statement.balance), "grey", label=tr("wrote"))
             cells[me, _column_of(statement.account)] = chip
@@ -158,12 +169,14 @@ def _reads_chip(view: View, client: Client) -> Chip:
     for _, balances in client.seen:
         answers.append("+".join(str(balance) for _, balance in balances))
     *earlier, latest = answers
-    label = tr("{answers}, then", answers=", ".join(earlier)) if earlier else ""
+    label = tr("was {answers}", answers=", ".join(earlier)) if earlier else ""
     query, balances = client.seen[-1]
     if not on_disk(view).issuperset(balances):
         return Chip(latest, "red", "dashed", label=label or tr("not final"))
     if any(asked == query and found != balances for asked, found in client.seen):
-        return Chip(latest, "red", "dashed", label=label)
+        return Chip(tr("now {answer}", answer=latest), "red", "dashed", label=label)
+    if not earlier and client.program.count(query) > 1:
+        return Chip(latest, label=tr("1st read"))
     is_repeated = client.seen[:-1] == client.seen[-1:]
     return Chip(latest, label=tr("both times") if is_repeated else label)
 
@@ -297,8 +310,12 @@ def _lock_in_the_way(store: Store, client: Address) -> tuple[Address, str] | Non
     return None
 
 
-def _commit_awaited(store: Store, me: Address, client: Client) -> Chip | None:
+def _commit_awaited(
+    view: View, store: Store, me: Address, client: Client
+) -> Chip | None:
     """Mark a writer whose drafts are gone, and whose commit has no answer yet."""
+    if _are_writes_final(view, store, me, client):
+        return Chip(tr("commit saved"), "green")
     has_written = any(isinstance(each, m.Write) for each in client.program)
     has_draft = any(writer == me for writer, _ in store.drafts.values())
     if has_written and not has_draft and m.Commit() in client.program[: client.sent]:

@@ -84,7 +84,15 @@ def test_a_repeated_request_is_marked_only_if_it_was_skipped():
 
 def test_a_wrong_decision_is_not_drawn_as_chosen():
     chip = story("own-log-trusted").scene(8).board.body.cells["s3", 1]
-    assert (chip.text, chip.label, chip.look) == ("x=red", "not chosen", "dashed")
+    assert (chip.text, chip.label, chip.look) == ("x=red", "applied", "dashed")
+
+
+def test_a_follower_says_that_it_applies_an_old_vote():
+    assert story("old-vote-applied").scene(8).bubble.text == "Slot 1 is chosen, so I apply my old vote, x=red."
+
+
+def test_a_crashed_server_s_vote_says_that_its_command_had_run():
+    assert story("retransmitted-request").scene(5).board.body.cells["s1", 1].label == "had run"
 
 
 def test_an_overtaken_request_is_not_called_missing_after_it_has_run():

@@ -7,6 +7,7 @@ from consensus_lab.presentation.facts import Arrival
 from consensus_lab.protocols.multi_paxos import messages as m
 from consensus_lab.protocols.multi_paxos.key_value import Get
 from consensus_lab.protocols.multi_paxos.teaching.words.captions import result_of
+from consensus_lab.protocols.paxos.messages import Nack
 from consensus_lab.protocols.paxos.teaching.words.thoughts import reason_to_reject
 
 
@@ -26,7 +27,31 @@ def reaction(step: Arrival) -> str | None:
             return _on_request(step)
         case m.Reply() if step.old.request and step.new.request is None:
             return _on_reply(step)
+        case m.Commit() | m.Confirm() | Nack() if _is_deposed(step):
+            return tr(
+                "{who} tells me of a newer ballot, so I stop leading.", who=step.sender
+            )
+        case m.Commit():
+            return _on_commit(step)
     return None
+
+
+def _is_deposed(step: Arrival) -> bool:
+    return bool(
+        step.old.leads and not step.new.leads and step.new.seen > step.old.ballot
+    )
+
+
+def _on_commit(step: Arrival) -> str | None:
+    """Give the reasoning of a broken server that applies a vote of an older ballot."""
+    slot = step.old.applied + 1
+    vote = step.old.votes.get(slot)
+    if vote is None or vote.ballot >= step.message.ballot:
+        return None
+    if step.new.applied < slot or step.new.decisions.get(slot) != vote.command:
+        return None
+    text = "Slot {slot} is chosen, so I apply my old vote, {command}."
+    return tr(text, slot=slot, command=m.in_short(vote.command))
 
 
 def _on_request(step: Arrival) -> str | None:
