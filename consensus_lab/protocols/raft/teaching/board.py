@@ -116,29 +116,19 @@ def board(
     for node, fact in (_crashed_leaders(view, on_disk) | past).items():
         standings[node] = standings[node]._replace(facts=(*standings[node].facts, fact))
     overwritten = overwritten_indexes(view, committed)
-    boxes = {}
-    has_unwritten_box = False
-    for server in servers:
-        log = dict(_log_cells(server, on_disk[server.me], is_narrow))
-        has_unwritten_box |= any(box.look == "dashed" for box in log.values())
-        if server.me in view.processes:
-            boxes[server.me] = with_stakes(view, log, server, committed, overwritten)
-        else:
-            boxes[server.me] = with_earlier_commits(view, log, server, committed)
-    grid = _with_commits(
-        _grid(boxes, leader, variables), servers, committed, overwritten
-    )
-    if is_narrow:
-        grid = grid._replace(title=tr("log (t4 = term 4)"))
+    plain = _plain_boxes(servers, on_disk, is_narrow)
+    boxes = _marked_boxes(view, servers, plain, committed, overwritten)
+    grid = _grid(boxes, leader, variables)
+    grid = _with_commits(grid, servers, committed, overwritten)
 
     # While all entries are of one term, their terms tell nothing.
     terms = {entry.term for server in servers for entry in server.log}
     details = DETAILS if len(terms) > 1 else DETAILS | {"entry-terms"}
     return Board(
         badges,
-        grid,
+        grid._replace(title=_title(servers, is_narrow)),
         _note(servers, leader) if leader else Chip(),
-        _legend(has_unwritten_box),
+        _legend(plain.values()),
         standings=standings,
         thought=_thought(leader, is_narrow) if leader else None,
         details=details,
@@ -176,6 +166,42 @@ def _newest_leader(servers: list[Server]) -> Server | None:
 # -- the logs --------------------------------------------------------------------------
 
 
+def _plain_boxes(
+    servers: list[Server], on_disk: dict[Address, Server], is_narrow: bool
+) -> dict[Address, dict[int, Chip]]:
+    """Each server's boxes by index."""
+    nameless = {
+        entry
+        for server in servers
+        for index, entry in entries_of(server).items()
+        if not name_of_entry(entry, index)
+    }
+    # Several nameless entries are told apart by their terms.
+    stand_in = tr("data") if len(nameless) == 1 and not is_narrow else ""
+    return {
+        server.me: dict(_log_cells(server, on_disk[server.me], is_narrow, stand_in))
+        for server in servers
+    }
+
+
+def _marked_boxes(
+    view: View,
+    servers: list[Server],
+    plain: dict[Address, dict[int, Chip]],
+    committed: dict[int, m.Entry],
+    overwritten: set[int],
+) -> dict[Address, dict[int, Chip]]:
+    """The same boxes, compared with the entries that were committed."""
+    boxes = {}
+    for server in servers:
+        log = plain[server.me]
+        if server.me in view.processes:
+            boxes[server.me] = with_stakes(view, log, server, committed, overwritten)
+        else:
+            boxes[server.me] = with_earlier_commits(view, log, server, committed)
+    return boxes
+
+
 def _grid(
     boxes: dict[Address, dict[int, Chip]],
     leader: Server | None,
@@ -205,13 +231,24 @@ def _grid(
     # The column TIMER shows how much is left of each server's election timeout.
     countdown = (TIMER, m.ElectionTimeout()) if TIMER in variables else None
     rows = tuple(boxes)
-    grid = Grid(rows, columns, cells, countdown=countdown, title=tr("log index"))
-    return grid._replace(asides=variables)
+    return Grid(rows, columns, cells, countdown=countdown, asides=variables)
 
 
-def _legend(has_unwritten_box: bool) -> tuple[Chip, ...]:
+def _title(servers: list[Server], is_narrow: bool) -> str:
+    if is_narrow:
+        return tr("log (t4 = term 4)")
+    # Beside "add s5" and "remove s1", a no-op would look like a third kind of change.
+    if any(server.hears(m.AddServer) for server in servers):
+        return tr("log (no-op = empty entry)")
+    return tr("log index")
+
+
+def _legend(all_logs: Iterable[dict[int, Chip]]) -> tuple[Chip, ...]:
     stored = Chip(tr("stored"), look="hollow")
     committed = Chip(tr("known to be committed"), look="solid")
+    has_unwritten_box = any(
+        box.look == "dashed" for log in all_logs for box in log.values()
+    )
     if has_unwritten_box:  # The box of a missing entry is dashed, too.
         return Chip(tr("not on disk"), look="dashed"), stored, committed
     return stored, committed
@@ -243,12 +280,13 @@ def _with_commits(
 
 
 def _log_cells(
-    server: Server, on_disk: Server, is_narrow: bool
+    server: Server, on_disk: Server, is_narrow: bool, stand_in: str
 ) -> Iterator[tuple[int, Chip]]:
     """The boxes of a server's log, each with its index.
 
     `on_disk` is the same server as it would come back from a crash. An entry is dashed
     until it is on disk, then hollow, and solid once the commit index has reached it.
+    `stand_in` is the text for an entry without a name.
     """
     # `compacted` is the last index that a server's snapshot covers. With `joins`, the
     # boxes of these entries are drawn as one bar.
@@ -264,7 +302,7 @@ def _log_cells(
             look = "solid"
         else:
             look = "hollow"
-        name = _name_at(server, index)
+        name = _name_at(server, index) or stand_in
         term = f"t{entry.term}" if is_narrow else tr("term {term}", term=entry.term)
         chip = Chip(name or term, tone_of_term(entry.term), look)
         if name:
@@ -348,7 +386,8 @@ def _standing(
     facts = [_term_fact(server, on_disk)]
     if server.hears(m.AddServer):  # It has a rule for that, so its members may change.
         members = _in_short(server.members, view.cast.servers)
-        topic = "follower-members" if rank == "member" else "members"
+        is_replaced = server.leads and server.current_term < highest_won_term
+        topic = "follower-members" if rank == "member" or is_replaced else "members"
         facts.append(Chip(tr("members {members}", members=members), topic=topic))
     if leader:
         facts += repair_facts(server, leader)
@@ -529,10 +568,10 @@ def _with_confirmations(tally: Tally, what: str, if_reached: str) -> Tally:
 
 
 def _confirmations_in_words(tally: Tally, what: str, verdict: str) -> str:
-    """A text such as "A: 2 OKs, needs 3". `what` may be empty."""
+    """A text such as "A: 2 of 5, needs 3". `what` may be empty."""
     count = len(tally.counted)
-    text = "1 OK, {verdict}" if count == 1 else "{count} OKs, {verdict}"
-    words = tr(text, count=count, verdict=verdict)
+    text = "{count} of {all}, {verdict}"
+    words = tr(text, count=count, all=len(tally.members), verdict=verdict)
     return tr("{what}: {count}", what=what, count=words) if what else words
 
 

@@ -69,6 +69,9 @@ def with_stakes(
             marked[index] = _conflicting(boxes[index], own_name, name)
         elif _has_ever_stored(view, server.me, index, entry):
             marked[index] = _rewritten(boxes[index], own_name, name)
+    for index in range(1, max(marked, default=0)):  # the no-ops before a marked gap
+        if index not in marked:
+            marked[index] = Chip(tr("missing"), "red", "dashed")
     return marked
 
 

@@ -92,7 +92,7 @@ def test_no_frame_leaves_out_a_follower_that_has_joined():
     ("story", "at", "node", "words"),
     [
         ("vote-of-an-earlier-round", 5, "n1", "ignore votes from earlier rounds"),
-        ("welcome-of-an-earlier-connection", 6, "n1", "my old connection"),
+        ("welcome-of-an-earlier-connection", 8, "n1", "my old connection"),
         ("joins-only-its-own-round", 5, "n1", "ignore answers from other rounds"),
         ("nobody-answers", 3, "n2", "don't reply"),
         ("largest-id-wins", 1, "n1", "I go by the id"),
@@ -100,8 +100,8 @@ def test_no_frame_leaves_out_a_follower_that_has_joined():
         ("leader-lost", 4, "n2", "comes too late"),
         ("leader-lost", 6, "n2", "no connection to n3"),
         ("two-leaders", 6, "n3", "Enough votes have reached me"),
-        ("welcome-of-an-earlier-connection", 7, "n1", "our old connection"),
-        ("welcome-of-an-earlier-connection", 8, "n3", "n2 has left"),
+        ("welcome-of-an-earlier-connection", 9, "n1", "our old connection"),
+        ("welcome-of-an-earlier-connection", 10, "n3", "n2 has left"),
         ("groups", 2, "n9", "5 votes, but a majority in only 1"),
         ("groups", 5, "n5", "whether n9 is up"),
     ],
@@ -140,10 +140,10 @@ def test_a_promised_epoch_is_called_ignored_only_after_the_question():
 
 def test_only_the_arrival_of_an_old_welcome_makes_a_server_ignore_it():
     # The state would be the same if that Welcome had been lost.
-    assert board(deck("welcome-of-an-earlier-connection").world(6)).thought is None
+    assert board(deck("welcome-of-an-earlier-connection").world(8)).thought is None
 
 
 def test_a_leader_is_not_said_to_have_closed_a_connection_earlier():
-    reworded = board(deck("welcome-of-an-earlier-connection").world(7)).reworded
+    reworded = board(deck("welcome-of-an-earlier-connection").world(9)).reworded
     assert ("n1", "Closed") in reworded
     assert ("n3", "Closed") not in reworded

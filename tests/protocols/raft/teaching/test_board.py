@@ -102,16 +102,16 @@ def test_the_client_waits_until_a_majority_of_copies_is_confirmed():
     assert [at for at in (6, 7, 8) if tally(deck, at, "s1")] == [7, 8]  # These rounds draw an OK.
     texts = [(detailed_tally(deck, at, "s1").text, deck.scene(at).board.badges["client"].text) for at in (6, 7, 8)]
     assert texts == [
-        ("A: 1 OK, needs 3", "waits for A"),
-        ("A: 2 OKs, needs 3", "waits for A"),
-        ("A: 3 OKs, committed", "A is saved"),
+        ("A: 1 of 5, needs 3", "waits for A"),
+        ("A: 2 of 5, needs 3", "waits for A"),
+        ("A: 3 of 5, committed", "A is saved"),
     ]
 
 
 def test_the_viewer_sees_a_commit_of_which_no_running_server_knows():
     deck = story("election-restriction")
     assert [chip.look for chip in column(deck, 3, (LOG, 2)).values()] == ["solid", "hollow", "hollow"]
-    assert "was leader" in facts(deck, 10, "s1")
+    assert "was leader" in facts(deck, 11, "s1")
     assert "had committed A" in facts(deck, 3, "s1")
 
 
@@ -122,6 +122,16 @@ def test_a_majority_for_an_entry_of_an_old_term_is_no_success():
     entries = column(deck, 8, (LOG, 2))
     assert [(entries[me].text, entries[me].label) for me in ("s1", "s5")] == [("A", "term 2"), ("B", "term 3")]
     assert entries["s1"].tone != entries["s5"].tone
+
+
+def test_a_single_initial_entry_is_drawn_like_the_others():
+    box = column(story("figure-8"), 8, (LOG, 1))["s1"]
+    assert (box.text, box.label) == ("data", "term 1")
+
+
+def test_the_members_of_a_replaced_leader_are_a_detail():
+    deck = story("membership-bug")
+    assert [facts(deck, 6, leader) for leader in ("s1", "s2")] == [[], ["members s2–s4"]]
 
 
 def test_a_fold_that_draws_votes_counts_votes():
@@ -146,8 +156,8 @@ def test_each_server_counts_among_its_own_members():
 
 def test_a_read_has_a_tally_of_its_own_which_stays_when_it_is_answered():
     deck = story("stale-leader")
-    assert detailed_tally(deck, 5, "s1").text == "read: 1 OK, needs 2"
-    assert tally(deck, deck.last, "s2").text == "read: 2 OKs, enough"
+    assert detailed_tally(deck, 5, "s1").text == "read: 1 of 3, needs 2"
+    assert tally(deck, deck.last, "s2").text == "read: 2 of 3, enough"
 
 
 @pytest.mark.parametrize("variant", sorted(VARIANTS.keys() - {"correct"}))
@@ -262,7 +272,7 @@ def test_a_win_is_told_although_the_winner_steps_down_in_the_same_round():
 
 
 def test_each_voter_is_drawn_with_its_own_answer():
-    arrows = story("election-restriction").scene(6).arrows
+    arrows = story("election-restriction").scene(7).arrows
     assert {arrow.sender: arrow.token.text for arrow in arrows} == {"s2": "no", "s3": "no", "s4": "yes"}
 
 
@@ -383,7 +393,7 @@ def test_the_brace_says_when_a_committed_entry_was_overwritten():
         ("figure-7", 4, "I lack s1's entry 5"),
         ("snapshot", 7, "replaced with a snapshot"),
         ("copy-miscounted", 4, "for entry 1, but I count it for entry 2"),
-        ("membership-bug", 6, "2 of my members s2, s3 and s4"),
+        ("membership-bug", 6, "2 of my 3 members"),
     ],
 )
 def test_a_server_says_what_a_bare_yes_or_no_cannot(name, at, words):

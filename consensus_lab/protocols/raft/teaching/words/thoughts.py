@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.facts import Arrival, Names
+from consensus_lab.presentation.facts import Arrival
 from consensus_lab.protocols.raft import messages as m
 from consensus_lab.protocols.raft.server import Server
 from consensus_lab.protocols.raft.surroundings import entries_of
@@ -49,8 +49,8 @@ def _conclusion_from_reply(step: Arrival, old: Server, new: Server) -> str | Non
     entry = entries_of(new).get(new.commit_index)
     if new.commit_index > old.commit_index and entry and entry.members:
         holders = set(new.holders_of(new.commit_index)) & set(new.members)
-        text = "The change is on {count} of my members {members}, so I commit it."
-        return tr(text, count=len(holders), members=Names(new.members))
+        text = "{count} of my {all} members have the change, so I commit it."
+        return tr(text, count=len(holders), all=len(new.members))
     return None
 
 
