@@ -43,7 +43,7 @@ def screen(slide):
 @pytest.mark.parametrize(
     ("story", "at", "shown", "absent"),
     [
-        ("paxos/highest-wins", 12, ["I propose blue, the highest vote", "gave up red", "1.p1"], "…"),
+        ("paxos/highest-wins", 12, ["so I take blue", "gave up red", "1.p1"], "…"),
         ("election/later-epoch-wins", 2, ["n2 is in epoch 2 and I am only in 1", "1 (older)"], "…"),
         ("election/longer-log-wins", 1, ["1.9 (newer)", "1.4 (older)"], "…"),
         ("election/finalize-wait", 3, ["waits for late votes"], "★"),

@@ -80,21 +80,27 @@ def table(view: View) -> Grid:
 def _current_ballots(view: View) -> set[Ballot]:
     """The ballots that stand beside the nodes."""
     promised = {acceptor.promised for acceptor in _acceptors(view).values()}
-    led = {each.ballot for each in running(view, Proposer).values() if each.leads}
+    proposers = running(view, Proposer).values()
+    led = {each.ballot for each in proposers if shows_its_ballot(view, each)}
     return (promised | led) - {BOTTOM}
 
 
+def shows_its_ballot(view: View, proposer: Proposer) -> bool:
+    """Only the highest ballot stands beside its proposer. A server has no room."""
+    if not proposer.leads or isinstance(proposer, Acceptor):
+        return False
+    return proposer.ballot in all_ballots(view)[-1:]
+
+
 def key_to(ballots: Collection[Ballot]) -> str:
-    """Say how to read the highest of these ballots, and put them in order."""
+    """Say how to read the highest of these ballots. Compare them if there are two."""
     if not ballots:
         return ""
-    names = [brief(ballot) for ballot in sorted(ballots)[-MOST_BALLOTS:]]
+    names = [brief(ballot) for ballot in sorted(ballots)]
     number, who = max(ballots)
     meaning = tr("{who}'s ballot {number}", who=who, number=number)
-    if len(names) > 2:
-        return f"{' < '.join(names)} (= {meaning})"
     key = f"{names[-1]} = {meaning}"
-    if len(names) == 1:
+    if len(names) != 2:
         return key
     return tr("{key}, higher than {lower}", key=key, lower=names[0])
 
@@ -190,6 +196,14 @@ def promises(view: View) -> dict[Address, Chip]:
     """Each acceptor's promise. It stands beside the node, and never scrolls away."""
     acceptors = _acceptors(view)
     return {node: _promise_of(view, node, acceptors[node]) for node in acceptors}
+
+
+def has_skipped_promises(view: View) -> bool:
+    """Whether a proposer proposes although no acceptor has made a promise."""
+    if any(list(records(view, node, Prepare)) for node in addresses(view, Acceptor)):
+        return False
+    proposers = running(view, Proposer).values()
+    return any(each.proposal and not each.promises for each in proposers)
 
 
 def _promise_of(view: View, address: Address, acceptor: Acceptor) -> Chip:

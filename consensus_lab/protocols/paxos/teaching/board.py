@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.display import brief
-from consensus_lab.language.sentences import tr, translated
+from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import (
     Names,
 )
@@ -25,6 +25,8 @@ from consensus_lab.protocols.paxos.proposer import Proposer
 from consensus_lab.protocols.paxos.teaching import ballots, choice
 from consensus_lab.protocols.paxos.teaching.standings import (
     FULL_TALLY,
+    is_distinguished_learner,
+    role_badge,
     standing_of,
     value_badge,
 )
@@ -32,7 +34,7 @@ from consensus_lab.protocols.paxos.teaching.words import captions, thoughts
 from consensus_lab.protocols.reading import running
 
 ROLES = "roles"
-"""The topic of the word beside each acceptor. The table needs that room."""
+"""The topic of the word beside each acceptor, once the promises need that room."""
 MOST_NAMED = 3
 """The note below the table names so many of the highest ballots."""
 
@@ -46,17 +48,22 @@ def board(view: View) -> Board:
         thought = choice.thought_of(latest_choice)
         table = choice.as_the_proposer_sees_it(table, latest_choice)
 
-    roles = {node: process.role for node, process in view.cast.processes.items()}
-    badges = {node: Chip(translated(role), "grey") for node, role in roles.items()}
-    for node in table.rows:
-        badges[node] = badges[node]._replace(topic=ROLES)
-    standings = {}
+    badges = {node: role_badge(each) for node, each in view.cast.processes.items()}
+    promises = {} if ballots.has_skipped_promises(view) else ballots.promises(view)
+    if any(promise != ballots.promise_chip() for promise in promises.values()):
+        for node in table.rows:
+            badges[node] = badges[node]._replace(topic=ROLES)
+    standings = {  # A node that is down shows no badge.
+        node: Standing(facts=(badges[node],))
+        for node, process in view.cast.processes.items()
+        if node not in view.processes and is_distinguished_learner(process)
+    }
     for node, process in view.processes.items():
         badges[node] = value_badge(process) or badges[node]
         standings[node] = standing_of(view, process)
         if lapse := ballots.lapse_of(view, node):
             standings[node] = standings[node]._replace(facts=(lapse,))
-    for node, promise in ballots.promises(view).items():
+    for node, promise in promises.items():
         fact = promise
         if latest_choice and table.in_fact and node in latest_choice.unheard:
             # The picture shows only what the proposer knows.

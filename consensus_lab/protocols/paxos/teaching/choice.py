@@ -39,7 +39,7 @@ class Choice(NamedTuple):
     unheard: tuple[Address, ...]  # the acceptors whose promise has not arrived
     is_certain: bool  # the reporters alone have chosen that value
     # It adopts the value of the only ballot with votes, which the reporters may have
-    # chosen together with the unheard ones.
+    # chosen together with the unheard ones. No node has learned a value yet.
     is_precaution: bool
 
 
@@ -79,7 +79,7 @@ def choice_in(view: View, table: Grid) -> Choice | None:
         tuple(sorted(reporters)),
         tuple(unheard),
         is_certain,
-        is_precaution=is_open and adopts_only_vote,
+        is_precaution=is_open and adopts_only_vote and not view.decisions,
     )
 
 
@@ -102,8 +102,8 @@ def _reason(choice: Choice) -> str:
         text = "{who} reported votes for {value}, so I must propose {value} again."
         return tr(text, who=who, value=reported)
     if choice.is_precaution:
-        text = "If {who} also voted for {value}, it is chosen. So I propose {value}."
-        return tr(text, who=Names(choice.unheard), value=reported)
+        text = "{who} voted {value}. It may be chosen, so I propose {value}."
+        return tr(text, who=who, value=reported)
     return _reason_to_adopt(choice, choice.highest)
 
 

@@ -7,7 +7,7 @@ from collections.abc import Collection
 from consensus_lab.kernel import Address, Process, View
 from consensus_lab.kernel.display import brief
 from consensus_lab.kernel.quorum import Quorum
-from consensus_lab.language.sentences import counted, tr
+from consensus_lab.language.sentences import counted, tr, translated
 from consensus_lab.presentation.picture import (
     Chip,
     Standing,
@@ -19,12 +19,29 @@ from consensus_lab.protocols.paxos.acceptor import Acceptor
 from consensus_lab.protocols.paxos.learner import Learner
 from consensus_lab.protocols.paxos.messages import Ballot, State
 from consensus_lab.protocols.paxos.proposer import Proposer
-from consensus_lab.protocols.paxos.teaching.ballots import tally, voters_by_proposal
+from consensus_lab.protocols.paxos.teaching.ballots import (
+    shows_its_ballot,
+    tally,
+    voters_by_proposal,
+)
 from consensus_lab.protocols.paxos.variants import DistinguishedProposer
 from consensus_lab.protocols.reading import running
 
 FULL_TALLY = "full-tally"
 """The topic of a tally or a ballot that gives way to later news."""
+
+
+def is_distinguished_learner(process: Process) -> bool:
+    """Whether a node's only role is to learn the value and tell the other learners."""
+    if isinstance(process, Proposer):
+        return False
+    return isinstance(process, Learner) and bool(process.audience)
+
+
+def role_badge(process: Process) -> Chip:
+    if is_distinguished_learner(process):
+        return Chip(tr("distinguished learner"))
+    return Chip(translated(process.role), "grey")
 
 
 def value_badge(process: Process) -> Chip | None:
@@ -33,8 +50,7 @@ def value_badge(process: Process) -> Chip | None:
         value = process.chosen
         text = tr("learned {value}", value=brief(value))
     elif not isinstance(process, Proposer):
-        is_distinguished = isinstance(process, Learner) and bool(process.audience)
-        return Chip(tr("distinguished")) if is_distinguished else None
+        return None
     elif process.proposal and process.state is State.PROPOSING:
         value = process.proposal.value
         text = tr("proposes {value}", value=brief(value))
@@ -111,9 +127,8 @@ def _fact_of_attempt(view: View, proposer: Proposer) -> Chip:
     owner = proposer.ballot.proposer
     if isinstance(proposer, DistinguishedProposer) and owner == proposer.proposers[0]:
         return Chip(tr("distinguished"))
-    # A column names it already, or a server needs the room for its promise.
     has_column = proposer.proposal in list(voters_by_proposal(view, proposer.ballot))
-    topic = FULL_TALLY if has_column or isinstance(proposer, Acceptor) else ""
+    topic = "" if shows_its_ballot(view, proposer) and not has_column else FULL_TALLY
     return Chip(
         tr("ballot {ballot}", ballot=brief(proposer.ballot)), "grey", topic=topic
     )

@@ -75,20 +75,30 @@ def board(view: View) -> Board:
         title=title if columns else "",
         groups=tuple(group for group in groups if group.column in columns),
     )
-    badges = {node: _badge(proposer) for node, proposer in proposers.items()}
-    badges |= {node: Chip(tr("acceptor"), "grey") for node in acceptors}
     standings = {node: _standing(proposer) for node, proposer in proposers.items()}
-    lingering = {"Ask", "Accepted", "Refused"}
-    if len(voted_ballots) > 1 and chosen(view):  # The race has been decided.
-        lingering.add("Accept")
     return Board(
-        badges,
+        _badges(proposers, acceptors),
         grid,
         standings=standings,
         thought=thought,
         details=frozenset({EMPTY_TALLY}),
-        lingering=frozenset(lingering),
+        lingering=_lingering(view, voted_ballots),
     )
+
+
+def _lingering(view: View, voted_ballots: set[int]) -> frozenset[str]:
+    """The messages that would only crowd the picture while they stay in flight."""
+    names = {"Ask", "Accepted", "Refused"}
+    if len(voted_ballots) > 1 and chosen(view):  # The race has been decided.
+        names.add("Accept")
+    return frozenset(names)
+
+
+def _badges(
+    proposers: dict[Address, Proposer], acceptors: tuple[Address, ...]
+) -> dict[Address, Chip]:
+    badges = {node: _badge(proposer) for node, proposer in proposers.items()}
+    return badges | {node: Chip(tr("acceptor"), "grey") for node in acceptors}
 
 
 def _votes(view: View, acceptors: tuple[Address, ...]) -> dict[tuple[str, int], Chip]:

@@ -35,7 +35,7 @@ def test_a_majority_that_the_proposer_cannot_rule_out_is_a_question():
     assert [fact.text for fact in board.standings["p2"].facts] == ["gave up blue"]
 
 
-@pytest.mark.parametrize("story", ["highest-wins", "without-p2b", "learner-asks"])
+@pytest.mark.parametrize("story", ["highest-wins", "without-p2b", "learner-asks", "vote-survives-crash"])
 def test_the_true_table_stays_unless_a_proposer_adopts_a_single_doubtful_vote(story):
     assert not any(board.body.in_fact for board in boards(story))
 
@@ -43,7 +43,7 @@ def test_the_true_table_stays_unless_a_proposer_adopts_a_single_doubtful_vote(st
 @pytest.mark.parametrize(
     ("story", "at", "node", "text"),
     [
-        ("race-with-promises", 7, "a2", "I reject ballot 1.p1, because I promised the higher 1.p2."),
+        ("race-with-promises", 7, "a2", "I reject this, because I have promised p2's higher ballot."),
         ("all-learners", 5, "p1", "a1's promise comes late. I have enough, from a2 and a3."),
         ("learner-asks", 10, "p1", "a2's promise is for an older ballot of mine, so I ignore it."),
         ("nack", 6, "p1", "I have waited too long for a result, so I begin ballot 4.p1."),
@@ -82,7 +82,7 @@ def test_two_chosen_values_are_both_framed():
 
 def test_a_duel_shows_promises_and_no_empty_ballots():
     board = boards("duel")[7]
-    assert board.body.title == "1.p2 = p2's ballot 1, higher than 1.p1"
+    assert board.body.title == "1.p2 = p2's ballot 1"
     assert [chip.text for chip in board.body.cells.values()] == ["none"] * 3
     assert [board.standings[node].facts[0].text for node in board.body.rows] == ["promised 1.p2"] * 3
 
@@ -136,7 +136,7 @@ def test_a_vote_that_is_never_written_is_unsaved_and_then_forgotten():
 
 def test_votes_in_different_ballots_do_not_seem_to_add_up():
     table = boards("four-ballots")[3].body
-    assert table.title == "1.p1 < 1.p2 < 2.p1 (= p1's ballot 2)"
+    assert table.title == "2.p1 = p1's ballot 2"
     assert [column.foot.text for column in table.columns.values()] == [""] * 3
 
 
@@ -191,3 +191,12 @@ def test_a_reused_ballot_is_not_called_old():
         rounds=0,
     )
     assert not deck.scene(deck.last).board.reworded
+
+
+def test_no_promise_is_shown_if_nobody_has_asked_for_one():
+    assert "promised" not in str(boards("without-p2a")[-1].standings)
+
+
+def test_the_roles_are_named_at_the_start():
+    badges = boards("distinguished-learner")[0].badges
+    assert (badges["a1"].text, badges["l1"].text) == ("acceptor", "distinguished learner")

@@ -74,11 +74,8 @@ shown(
 # -- phase 1 ---------------------------------------------------------------------------
 
 
-def _prepare_speech(prepare: Prepare) -> str:
-    return tr(
-        "Promise to reject ballots below {ballot}. Have you voted?",
-        ballot=brief(prepare.ballot),
-    )
+def _prepare_speech(_: Prepare) -> str:
+    return tr("Promise to reject ballots lower than mine. Have you voted?")
 
 
 shown(Prepare, token=lambda _: Chip(tr("promise?"), "violet"), speech=_prepare_speech)
@@ -103,13 +100,11 @@ def _promise_token(promise: Promise) -> Chip:
 def _promise_speech(promise: Promise) -> str:
     vote = promise.accepted
     if not isinstance(vote, Accept):
-        text = "I promise to reject ballots below {ballot}. I have not voted."
-        return tr(text, ballot=brief(promise.ballot))
+        return tr("I promise to reject ballots lower than yours. I have not voted.")
     if isinstance(vote.value, frozenset):
         return tr("I will reject lower ballots. Here are the votes that I hold.")
     return tr(
-        "I will reject ballots below {promised}. I last voted {value}, in {ballot}.",
-        promised=brief(promise.ballot),
+        "I will reject ballots below yours. I last voted {value}, in {ballot}.",
         value=brief(vote.value),
         ballot=brief(vote.ballot),
     )
@@ -123,9 +118,7 @@ def _nack_label(nack: Nack) -> str:
 
 
 def _nack_speech(nack: Nack) -> str:
-    return tr(
-        "No, I have promised the higher ballot {ballot}.", ballot=brief(nack.promised)
-    )
+    return tr("No. I have promised {who}'s higher ballot.", who=nack.promised.proposer)
 
 
 shown(
@@ -141,10 +134,7 @@ shown(
 def _accept_speech(accept: Accept) -> str:
     if isinstance(accept.value, frozenset):
         return tr("Store these votes.")
-    value = brief(accept.value)
-    return tr(
-        "Vote for {value} in ballot {ballot}.", value=value, ballot=brief(accept.ballot)
-    )
+    return tr("Vote for {value} in my ballot.", value=brief(accept.value))
 
 
 shown(

@@ -40,8 +40,8 @@ def reaction(step: Arrival) -> str | None:
 
 def reason_to_reject(ballot: m.Ballot, promised: m.Ballot) -> str | None:
     if ballot < promised:
-        text = "I reject ballot {ballot}, because I promised the higher {promised}."
-        return tr(text, ballot=brief(ballot), promised=brief(promised))
+        text = "I reject this, because I have promised {who}'s higher ballot."
+        return tr(text, who=promised.proposer)
     if ballot == promised:
         text = "I have already promised ballot {ballot}, and I reject this request."
         return tr(text, ballot=brief(ballot))
