@@ -407,7 +407,9 @@ def _with_truncation(
             limit = Limit(column_at(position), label)
     if end.counter == 0:  # the start of an epoch, which no box of a log shows
         return logs
-    text = tr("My leader tells me to delete all writes after {zxid}.", zxid=brief(end))
+    text = tr(
+        "I truncate my log as told: I delete all writes after {zxid}.", zxid=brief(end)
+    )
     thought = Thought(learner, text)
     return logs._replace(body=grid._replace(limit=limit), thought=thought)
 

@@ -115,7 +115,7 @@ def _rivalry_facts(view: View, peer: Peer) -> tuple[Chip, ...]:
     if peer.state is m.State.FOLLOWING:
         return (Chip(tr("led by {node}", node=peer.leader), topic=RIVALS),)
     if _has_outdated_win(peer, running(view, Peer)):
-        return (Chip(tr("won on outdated votes"), "amber", topic=RIVALS),)
+        return (Chip(tr("won on outdated votes"), "amber", topic="old-votes"),)
     if peer.leads and peer.zab_state is not ZabState.BROADCAST:
         return (Chip(tr("not in charge"), "amber", topic=RIVALS),)
     return ()

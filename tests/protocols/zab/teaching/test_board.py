@@ -89,7 +89,7 @@ def test_a_long_log_of_an_old_leader_does_not_hide_the_new_writes():
 
 @pytest.mark.parametrize("story", ["trusts-the-election", "compares-the-logs"])
 def test_a_new_leader_is_seen_to_lack_a_write_at_its_commit_and_when_it_matters(story):
-    boards = [deck(story).scene(at).board for at in range(6, 12)]
+    boards = [deck(story).scene(at).board for at in range(5, 11)]
     assert [texts(shown.body, "n4")[1:] for shown in boards] == [[], ["lacks 2.1"], [], [], [], ["lacks 2.1"]]
     assert "in memory" not in [chip.text for chip in boards[-1].legend]
 
@@ -232,9 +232,9 @@ def test_beside_two_leaders_the_board_says_who_follows_whom_and_who_does_not_ser
 
 
 def test_the_bubbles_stay_with_the_leader_that_truncates_a_committed_write():
-    bubbles = [deck("trusts-the-election").scene(at).bubble for at in (11, 12)]
-    assert bubbles[0][:2] == ("n1", "I accept you as leader. My last write is 2.1.")
-    assert bubbles[1].text == "Delete every write after 1.1."
+    bubbles = [deck("trusts-the-election").scene(at).bubble for at in (10, 11)]
+    assert bubbles[0][:2] == ("n1", "I promise to ignore older leaders. My last write is 2.1.")
+    assert bubbles[1].text == "Truncate your log: delete every write after 1.1."
 
 
 @pytest.mark.parametrize(
@@ -252,10 +252,12 @@ def test_a_commit_is_said_to_have_a_quorum_of_acks_only_if_it_has_one(variant, s
     ("story", "at", "words"),
     [
         ("write-order", 6, "Too few servers follow me"),
-        ("compares-the-logs", 11, "with a newer log"),
+        ("compares-the-logs", 10, "with a newer log"),
+        ("compares-the-logs", 7, "Too few servers follow me"),
+        ("trusts-the-election", 7, "Too few servers follow me"),
         ("keeps-what-it-should-truncate", 6, "but I keep them"),
         ("leaves-out-a-proposal", 6, "which I never got"),
-        ("compares-the-logs", 6, "elect n4, so I follow it"),
+        ("compares-the-logs", 5, "elect n4, so I follow it"),
         ("normal", 11, "I count myself"),
         ("rollover", 3, "no write numbers left"),
         ("snapshot-that-cannot-be-cut", 8, "can't delete the writes after 2.1"),
@@ -317,7 +319,7 @@ def test_the_leader_is_among_those_that_have_promised():
 
 
 def test_a_rejection_is_drawn():
-    assert tokens("compares-the-logs", 11) == {"n1": "rejected"}
+    assert tokens("compares-the-logs", 10) == {"n1": "rejected"}
 
 
 def test_the_alarm_speaks_of_writes_and_not_of_their_class():

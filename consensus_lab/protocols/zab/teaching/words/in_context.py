@@ -108,7 +108,7 @@ def _diff(leader: Peer, learner: Peer, reported: m.Zxid) -> Words | None:
             return None  # A broken leader may send a DIFF where it should truncate.
         elif leader.history.last_logged == m.ZERO:
             speech = tr("Both our logs are empty, so I have no writes to send.")
-        return Chip(tr("all set")), speech
+        return Chip(tr("0 writes")), speech
     first, last = missing[0], missing[-1]
     if last_received(learner) < last:
         return None
@@ -129,7 +129,7 @@ def _trunc(leader: Peer, reported: m.Zxid) -> Words | None:
     if type(leader) is not Peer or list(leader.outstanding) != [reported]:
         return None
     speech = tr(
-        "Delete {zxid}, which is not committed. I will send it again.",
+        "Truncate your log: {zxid} is uncommitted. I will send it again.",
         zxid=str(reported),
     )
     return Chip(tr("truncate"), "amber"), speech

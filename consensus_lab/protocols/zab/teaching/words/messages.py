@@ -98,13 +98,16 @@ def _ackepoch_speech(ack: m.ACKEPOCH) -> str:
     if ack.current_epoch == -1:
         return tr("I had already promised your epoch, so do not count me.")
     if ack.zxid == m.ZERO:
-        return tr("I accept you as leader. My log is empty.")
+        return tr("I promise to ignore older leaders. My log is empty.")
     if ack.zxid.counter == 0:  # it is no write, but the start of an epoch
         return tr(
-            "I accept you as leader. I report the start of epoch {epoch}.",
+            "You have my promise. I report the start of epoch {epoch}.",
             epoch=ack.zxid.epoch,
         )
-    return tr("I accept you as leader. My last write is {zxid}.", zxid=str(ack.zxid))
+    return tr(
+        "I promise to ignore older leaders. My last write is {zxid}.",
+        zxid=str(ack.zxid),
+    )
 
 
 shown(m.ACKEPOCH, token=promise_token, speech=_ackepoch_speech)
@@ -117,7 +120,7 @@ def _diff_speech(diff: m.DIFF) -> str:
     if diff.zxid.counter == 0:  # it is no write, but the start of an epoch
         return tr("Your log needs no change.")
     return tr(
-        "I will send you any writes that you lack, up to {zxid}.", zxid=str(diff.zxid)
+        "Catch up to {zxid}: I will send any writes that you lack.", zxid=str(diff.zxid)
     )
 
 
@@ -125,16 +128,21 @@ shown(m.DIFF, token=lambda _: Chip(tr("catch up")), speech=_diff_speech)
 shown(
     m.SNAP,
     token=lambda snap: Chip(tr("snapshot"), tone_number(snap.zxid.epoch)),
-    speech=lambda _: tr("Delete your log and data, and take this snapshot of my data."),
+    speech=lambda _: tr("This snapshot of my data will replace all that you have."),
 )
 
 
 def _trunc_speech(trunc: m.TRUNC) -> str:
     if trunc.zxid == m.ZERO:
-        return tr("Delete your whole log.")
+        return tr("Truncate your log: delete every write.")
     if trunc.zxid.counter == 0:  # it is no write, but the start of an epoch
-        return tr("Delete every write from epoch {epoch} on.", epoch=trunc.zxid.epoch)
-    return tr("Delete every write after {zxid}.", zxid=str(trunc.zxid))
+        return tr(
+            "Truncate your log: delete every write from epoch {epoch} on.",
+            epoch=trunc.zxid.epoch,
+        )
+    return tr(
+        "Truncate your log: delete every write after {zxid}.", zxid=str(trunc.zxid)
+    )
 
 
 shown(m.TRUNC, token=lambda _: Chip(tr("truncate"), "amber"), speech=_trunc_speech)
@@ -142,14 +150,14 @@ shown(m.TRUNC, token=lambda _: Chip(tr("truncate"), "amber"), speech=_trunc_spee
 
 def _newleader_speech(newleader: m.NEWLEADER) -> str:
     epoch = newleader.zxid.epoch
-    return tr("Enter epoch {epoch} with me. Any newer writes will follow.", epoch=epoch)
+    return tr("I am your new leader. Enter epoch {epoch} with me.", epoch=epoch)
 
 
 shown(m.NEWLEADER, token=lambda new: _epoch_token(new.zxid), speech=_newleader_speech)
 shown(
     m.UPTODATE,
-    token=lambda _: Chip(tr("ready"), "green"),
-    speech=lambda _: tr("I lead, and a quorum has my log. Serve clients."),
+    token=lambda _: Chip(tr("up to date"), "green"),
+    speech=lambda _: tr("You are up to date, so you may serve clients."),
 )
 
 
@@ -191,7 +199,10 @@ def _ack_token(ack: m.ACK) -> Chip:
 
 def _ack_speech(ack: m.ACK) -> str:
     if ack.zxid.counter == 0:
-        return tr("I have your log and am in epoch {epoch}.", epoch=ack.zxid.epoch)
+        return tr(
+            "My log is in sync with yours, and I am in epoch {epoch}.",
+            epoch=ack.zxid.epoch,
+        )
     return tr("I have stored write {zxid}.", zxid=str(ack.zxid))
 
 
@@ -273,7 +284,7 @@ shown(
 shown(
     m.SYNC,
     token=lambda _: Chip(tr("caught up")),
-    speech=lambda _: tr("I have sent you all commits up to your request."),
+    speech=lambda _: tr("You have caught up with all commits up to your request."),
 )
 
 
@@ -290,7 +301,7 @@ def _request_token(request: m.REQUEST) -> Chip:
 
 def _request_speech(request: m.REQUEST) -> str:
     if request.type == m.SYNC_TYPE:
-        return tr("I may be behind. Tell me when I have every committed write.")
+        return tr("Any news? Tell me when I have every committed write.")
     return tr("My client asks for this write.")
 
 
@@ -312,13 +323,13 @@ def _session_speech(session: int, is_open: bool | None) -> str:
         return tr("Is session {session} still open?", session=session)
     if is_open:
         return tr("Session {session} is still open.", session=session)
-    return tr("Session {session} has ended.", session=session)
+    return tr("Session {session} is closed.", session=session)
 
 
 def _revalidate_speech(sent: m.REVALIDATE) -> str:
     if sent.valid is None:
         return tr(
-            "A client wants to resume session {session}. Only you can allow that.",
+            "My client asks if session {session} is open. Only you decide that.",
             session=sent.session,
         )
     return _session_speech(sent.session, sent.valid)

@@ -149,25 +149,35 @@ def _why_it_gives_up(view: View, peers: Peers) -> Thought | None:
     thought = thought_of_giving_up(view)
     if thought is None:
         return None
-    me = thought.node
-    peer = peers[me]
+    peer = peers[thought.node]
     if peer.alarm or peer.needs_snapshot:  # The message that has caused it says more.
+        return None
+    # If its leader has stepped down as well, that is the greater news.
+    return _why_it_steps_down(str(peer.current.candidate), peers) or thought
+
+
+def _why_it_steps_down(me: Address, peers: Peers) -> Thought | None:
+    """The reason of a former leader that has heard no vote since it gave up."""
+    peer = peers.get(me)
+    if peer is None or peer.leader is not None or peer.current.candidate != me:
+        return None
+    if peer.alarm or peer.recvset.keys() - {me} or peer.out_of_election:
         return None
     last = peer.history.last_logged
     is_used_up = (
         last.epoch == peer.current_epoch
         and last.counter + 1 >= peer.settings.counter_limit
     )
-    if is_used_up and peer.current.candidate == me:
+    if is_used_up:
         return Thought(
             me, tr("My epoch has no write numbers left. I give up as leader.")
         )
-    if peer.current.candidate == me and peer.accepted_epoch > peer.current_epoch:
+    if peer.accepted_epoch > peer.current_epoch:
         return Thought(me, tr("I did not get enough promises. I give up as leader."))
-    # A subclass may have further reasons to step down.
-    if type(peer) is Peer and peer.current.candidate == me:
+    # Another subclass may have further reasons to step down.
+    if type(peer) is Peer or type(peer).__name__ == "TrustsTheElection":
         return Thought(me, tr("Too few servers follow me, so I give up as leader."))
-    return thought
+    return None
 
 
 def _why_it_joins_a_rival(peers: Peers) -> Thought | None:
