@@ -9,7 +9,7 @@ from itertools import accumulate
 from typing import Any, Literal, NamedTuple
 
 from consensus_lab.kernel import Address
-from consensus_lab.language.sentences import tr
+from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.picture import COLOUR_WORD, Board, Chip, Grid, Path, Standing, Tone, Tree
 from consensus_lab.scenarios.narration import Poll
 
@@ -158,7 +158,7 @@ class Scene:
         """The cut links that get a line. Beside other news, only those that stop a message do."""
         if self.details or not (self.has_news_of_nodes or self.event or (self.bubble and self.has_old_cuts)):
             return sorted(self.cuts - self.idle_cuts)
-        clients = {card.name for card in self.cards if card.role == "client"}
+        clients = {card.name for card in self.cards if card.role == translated("client")}
         if self.bubble and self.bubble.speaker in clients and not (self.arrows or self.has_news_of_nodes):
             # A client that gives up waiting does so because of its own cut link.
             return [link for link in sorted(self.cuts - self.idle_cuts) if self.bubble.speaker in link]
