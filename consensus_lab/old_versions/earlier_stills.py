@@ -8,7 +8,11 @@ _MEMBERS = ('facts = "members"', 'facts = "members follower-members"')
 REWORDED = {
     "raft/membership-bug": _MEMBERS,
     "raft/membership-fix": _MEMBERS,
-    "raft/figure-8-without-rule": ('"s5 log: 1 3 y$"', '"s5 log: 1 3 y"'),
+    "raft/figure-8-without-rule": (
+        '[1]$", "s2 log: [1]$ #2", "s3 log: [1]$ #2", "s1 log: 1 2 x$", "s5 log: 1 3 y$"',
+        '[data]$", "s2 log: [data]$ #2", "s3 log: [data]$ #2", "s1 log: data x$", "s5 log: data y"',
+    ),
+    "raft/figure-8": ("s3 log: 1 2 x$", "s3 log: data x$"),
     "zab/proposal-discarded": _SNAPSHOT,
     "zab/isolated-leader": _SNAPSHOT,
     "zab/too-much-and-too-little": _SNAPSHOT,

@@ -3,6 +3,7 @@
 import re
 from itertools import pairwise
 
+from consensus_lab.board.scenes import cuts_in_words
 from consensus_lab.board.terminal.canvas import Area
 from consensus_lab.kernel import CLIENT
 from consensus_lab.presentation.picture import Grid, Tree
@@ -77,6 +78,7 @@ def run_together(seen):
     text = "\n".join(seen.rows)
     known = set(WORD.findall(repr(seen.slide._replace(frame=None)).lower()))
     parts = {word for word in known if len(word) > 1}
+    known |= set(WORD.findall(cuts_in_words(seen.scene).lower()))
     for word in sorted(set(WORD.findall(text.lower())) - known):
         if not word.isdigit() and any(word[:at] in parts and word[at:] in parts for at in range(len(word))):
             yield f"run together: {word!r}"

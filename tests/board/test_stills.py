@@ -221,8 +221,8 @@ def test_equal_messages_of_successive_steps_leave_from_one_point_and_so_cannot_c
 
 def test_a_table_lines_the_logs_up_by_index_at_the_moment_of_its_note():
     still = still_of(run_of("raft/figure-8"))
-    assert "s1 (leader): 1: term 1, 2: term 2 A" in in_words(still)
-    assert "s5 (✗ down): 1: term 1, 2: term 3 B" in in_words(still)
+    assert "s1 (leader): 1: term 1 data, 2: term 2 A" in in_words(still)
+    assert "s5 (✗ down): 1: term 1 data, 2: term 3 B" in in_words(still)
     _, body = still_lines(still, 78)
     lines = ["".join(span.text for span in line) for line in body]
     first_row = next(line for line in lines if line.lstrip().startswith("s1 leader"))

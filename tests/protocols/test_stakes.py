@@ -21,7 +21,7 @@ def red_words(scene):
         ("raft/any-log-wins", 4, {"s3: lacks A"}),
         ("raft/figure-7", 2, {"s6: conflict", "s7: conflict"}),
         ("raft/figure-8", 13, {"s5: B, not A"}),
-        ("raft/stale-leader", 3, {"s1: stale value A", "s1: missing", "s1: lacks B"}),
+        ("raft/stale-leader", 3, {"s1: stale value A", "s1: none", "s1: lacks B"}),
         ("copies/partition-available", 3, {"right: stale read"}),
         ("copies/two-writers", 6, {"left: red is lost"}),
         ("clocks/on-arrival", 4, {"r1: 300", "r2: 300", "r3: 250"}),

@@ -71,7 +71,7 @@ def with_stakes(
             marked[index] = _rewritten(boxes[index], own_name, name)
     for index in range(1, max(marked, default=0)):  # the no-ops before a marked gap
         if index not in marked:
-            marked[index] = Chip(tr("missing"), "red", "dashed")
+            marked[index] = Chip(tr("none"), "red", "dashed")
     return marked
 
 
