@@ -40,6 +40,14 @@ def screen(slide):
     return draw(slide, 80, 24, keys="q").plain()
 
 
+def test_a_message_that_waits_on_a_repaired_link_has_a_green_line_that_stops_short():
+    story = deck("zab/acknowledged-anew")
+    at = max(at for at in range(story.last + 1) if story.scene(at).repairs and story.scene(at).event)
+    drawing = draw(story.slide(at), 100, 30)
+    assert re.search("▷ {2,}│ n2", drawing.plain())
+    assert any("╌" in span.text and span.tone == "green" for line in drawing.lines for span in line)
+
+
 @pytest.mark.parametrize(
     ("story", "at", "shown", "absent"),
     [

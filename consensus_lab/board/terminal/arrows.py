@@ -7,7 +7,7 @@ A faint message has a thin grey line, and is left out if it finds no clean way.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import product
+from itertools import product, takewhile
 from typing import NamedTuple
 
 from consensus_lab.board.slide import DASHED, FAILURE, Arrow, Scene, tone_in
@@ -30,6 +30,8 @@ from consensus_lab.presentation.picture import Chip
 
 MOST_WITH_FAINT = 3
 """A picture that has so many trunks gets no further one for faint messages."""
+GAP_IN_FLIGHT = 4
+"""The line of a message in flight ends so many cells before its receiver, if it is long enough."""
 TIPS = {"arrived": "▶◀▲▼", "refused": "⊘⊘⊘⊘", "flying": "▷◁△▽", "held": "✂✂✂✂", "lost": "✗✗✗✗"}
 """For each fate, the tips that point right, left, up and down. Messages that share a tip show the first fate."""
 TIP_TONES = {"refused": "amber", "held": FAILURE, "lost": FAILURE}
@@ -79,7 +81,9 @@ def draw_messages(canvas: Canvas, stage: WiringSpace, scene: Scene, travel: floa
         router = _with_stubs_last(canvas, stage, scene, arrows, faint) or router
 
     tokens = {}
-    wires = [wire for net in router.nets for wire in net]
+    laid = [wire for net in router.nets for wire in net]
+    nets = [[_stopped_short(wire, laid, stage) for wire in net] for net in router.nets]
+    wires = [wire for net in nets for wire in net]
     for wire in wires:
         if wire.name:
             name = Span(wire.name, "grey") if _is_faded(wire.arrow) else Span(wire.name, bold=True, filled=True)
@@ -88,13 +92,33 @@ def draw_messages(canvas: Canvas, stage: WiringSpace, scene: Scene, travel: floa
             tokens[wire.arrow] = _stretch_in_row(wire, wire.token_at[1])
     for wire in wires:
         _draw_token(canvas, wire, _tone(wire.arrow, scene), travel)
-    for net in router.nets:
+    for net in nets:
         _draw_tips(canvas, stage, scene, net, travel)
     _draw_directions(canvas, [wire for wire in wires if _is_at_rest(wire.arrow, travel)])
-    _draw_lines(canvas, stage, scene, router.nets, travel)
-    for net in router.nets:
+    _draw_lines(canvas, stage, scene, nets, travel)
+    for net in nets:
         _count_at_tear(canvas, stage, scene, net, travel)
     return Traffic(unplaced, tokens)
+
+
+def _stopped_short(wire: Wire, wires: Sequence[Wire], stage: WiringSpace) -> Wire:
+    """A wire that does not reach its receiver, if its message is in flight. Its token moves back if necessary."""
+    tip = wire.path[-1]
+    if wire.arrow.fate != "flying" or wire.name or wire.token_at is None or stage.is_above_box(tip):
+        return wire
+    others = [other for other in wires if other is not wire]
+    taken = {cell for other in others for cell in other.path}
+    taken |= {(x, y + step) for other in others for x, y in other.token_cells for step in (-1, 1)}
+    # The last level stretch that is this wire's alone, from the tip backward.
+    stretch = list(takewhile(lambda cell: cell[1] == tip[1] and cell not in taken, reversed(wire.path)))
+    under_token = [place for place, cell in enumerate(stretch) if cell in wire.token_cells]
+    gap = min(GAP_IN_FLIGHT, len(stretch) - len(under_token) - 2)
+    if gap < 1 or 0 < len(under_token) < len(wire.token_cells):
+        return wire
+    start = min(gap + 2, len(stretch) - len(under_token) - 1)
+    if under_token and under_token[0] < start:
+        wire = wire._replace(token_at=min(stretch[start : start + len(under_token)]))
+    return wire._replace(path=wire.path[:-gap])
 
 
 def _stretch_in_row(wire: Wire, row: int) -> Area:
@@ -305,6 +329,10 @@ def _is_faded(arrow: Arrow) -> bool:
     return arrow.is_faint or arrow.is_earlier
 
 
+def _waits_on_repaired_link(arrow: Arrow, scene: Scene) -> bool:
+    return bool(scene.event) and arrow.fate == "flying" and (arrow.sender, arrow.to) in scene.repairs
+
+
 def _is_at_rest(arrow: Arrow, travel: float) -> bool:
     return travel >= 1 or arrow.is_earlier or _is_link(arrow)
 
@@ -412,11 +440,14 @@ def _draw_lines(canvas: Canvas, stage: WiringSpace, scene: Scene, nets: list[lis
             for cell, ways in list(_strokes(wire, stage))[: _reached(wire, travel) + 1]:
                 directions.setdefault(cell, set()).update(ways)
                 owners.setdefault(cell, wire.arrow)
+        repaired = {cell for wire in net if _waits_on_repaired_link(wire.arrow, scene) for cell in wire.path}
         for cell, ways in directions.items():
             arrow = owners[cell]
             heavy, dashed = tuple(JOINTS["".join(sorted(ways))])
             solid = dashed.translate(THIN) if arrow.is_faint else heavy
             tone = "grey" if arrow.fate in ("lost", "held") else _tone(arrow, scene)
+            if cell in repaired:
+                tone = "green"
             if cell not in characters or "u" in ways:
                 characters[cell] = Span(dashed if arrow.fate in DASHED else solid, tone)
             # A trunk belongs to several messages, so a click on it means none.

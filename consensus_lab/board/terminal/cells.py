@@ -11,10 +11,13 @@ from consensus_lab.board.terminal.columns import Columns
 from consensus_lab.board.terminal.feet import brace_height, foot_lines
 from consensus_lab.board.terminal.rows import LONGEST_TITLE, Rows
 from consensus_lab.board.terminal.scrolling import ELLIPSIS, Window
-from consensus_lab.board.terminal.shapes import BORDERS, Label, chip_width, draw_chip, edge
+from consensus_lab.board.terminal.shapes import BORDERS, Label, chip_width, draw_chip, edge, without_remark
 from consensus_lab.board.text import width_of
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Brace, Grid, Group, Limit
+
+BESIDE_KEY = 8
+"""The columns between the cells and a title that explains a notation."""
 
 
 class Cells:
@@ -118,19 +121,31 @@ class Cells:
             self.labels.append(Label(right - 1, self.rows.head, text, "amber"))
             right -= width_of(text) + 3
         if any(key != self.timers for key in self.shown):
-            title = self.grid.title
-            if width_of(title) > LONGEST_TITLE:
-                if self.canvas.is_unused(right, self.rows.head - 1, self.canvas.width - right):  # Avoid the gutter.
-                    right = max(right, min(self.line + width_of(title), self.canvas.width - 2))
-                self.labels.append(Label(max(right, width_of(title) + 1), self.rows.head - 1, title))
-            elif not counts and not any(column.head.text for column in self.grid.columns.values()):
-                # The title takes the place of the heads.
-                end = min(right + 1 + width_of(title), self.canvas.width - 2)
-                self.labels.append(Label(end, self.rows.head, title))
-            else:
-                # With a single space between them, the title and the first head would read as one phrase.
-                touches_head = not self.canvas.is_unused(right, self.rows.head, 2)
-                self.labels.append(Label(right - 2 if touches_head else right, self.rows.head, title))
+            self._add_title(right, has_counts=bool(counts))
+
+    def _add_title(self, right: int, has_counts: bool) -> None:
+        title = self.grid.title
+        if width_of(title) > LONGEST_TITLE:
+            if self.canvas.is_unused(right, self.rows.head - 1, self.canvas.width - right):  # Avoid the gutter.
+                right = max(right, min(self.line + width_of(title), self.canvas.width - 2))
+            self.labels.append(Label(max(right, width_of(title) + 1), self.rows.head - 1, title))
+        elif not has_counts and not any(column.head.text for column in self.grid.columns.values()):
+            # The title takes the place of the heads.
+            end = min(right + 1 + width_of(title), self.canvas.width - 2)
+            self.labels.append(Label(end, self.rows.head, title))
+        else:
+            # With a single space between them, the title and the first head would read as one phrase.
+            touches_head = not self.canvas.is_unused(right, self.rows.head, 2)
+            self.labels.append(Label(right - 2 if touches_head else right, self.rows.head, title))
+        if any(sign in without_remark(title) for sign in "=<"):
+            self.labels[-1] = self._as_key(self.labels[-1])
+
+    def _as_key(self, title: Label) -> Label:
+        """A title that explains a notation stands in brackets and away from the heads, so that it is none of them."""
+        text = f"[ {title.text} ]"
+        right = self._left_of_cells() - BESIDE_KEY
+        rows = [y for y in (title.y - 1, title.y) if y == title.y or y >= max(self._first_row_for_heads(), 1)]
+        return title._replace(better=tuple(Label(right + shift, y, text) for shift in (0, 4, 12, 20) for y in rows))
 
     def _first_row_for_heads(self) -> int:
         reserved = [self.rows.brace, *(tear.speech for tear in self.rows.tears)]
@@ -164,10 +179,22 @@ class Cells:
         for key in self.shown:
             place = self.places[key]
             lines = foot_lines(self.grid, key, place.width + self.gap - 2)
-            for y, line in zip(free_rows, lines, strict=False):
+            for y, line in zip(self._rows_below_frame(key) or free_rows, lines, strict=False):
                 self._write_in_column(place, y, line)
         if free_rows and any(self.grid.columns[key].foot.text for key in self.shown):
             self.labels.append(Label(self._left_of_cells() - 1, free_rows[0], self.grid.feet))
+
+    def _rows_below_frame(self, key: Any) -> range:
+        """The rows from a column's lowest frame to the end of the feet. Empty if anything else stands in them."""
+        framed = {row for group in self.grid.groups if group.column == key for row in group.rows}
+        middles = [middle for lane, middle in self.rows.lanes.items() if lane in framed]
+        size, pitch = self.rows.spacing
+        has_labeled_foot = self.grid.feet and self.grid.columns[key].foot.text
+        if not middles or pitch == size or self.rows.tears or has_labeled_foot:
+            return range(0)
+        rows = range(max(middles) + size // 2 + 2, self.rows.feet.stop)
+        place = self.places[key]
+        return rows if all(self.canvas.is_unused(place.left - 1, y, place.width + 2) for y in rows) else range(0)
 
     def _draw_group(self, group: Group) -> None:
         """A frame around each run of neighboring rows. Lanes without a row between them get only its sides."""

@@ -20,6 +20,13 @@ def paragraph(text: str, width: int, tone: str, bold: bool = False) -> list[Line
     return [centered(colored(line, tone, bold), width) for line in wrapped(text, width - 2)]
 
 
+def _evenly_wrapped(text: str, width: int) -> tuple[str, ...]:
+    """As few lines as possible. If there are two, the second is more than a word or two."""
+    lines = wrapped(text, width)
+    narrower = wrapped(text, width * 3 // 4)
+    return narrower if len(lines) == len(narrower) == 2 else lines
+
+
 def news_of_network(scene: Scene, width: int, is_torn: bool) -> list[Line]:
     """The remarks on links that this round has cut or repaired."""
     news = [(f"✓ {scene.event}", "green")] if scene.event else []
@@ -41,7 +48,7 @@ def remarks_of(scene: Scene, footnotes: str, width: int, room: int, is_torn: boo
         tone_of_cuts = "grey" if scene.has_old_cuts or scene.repairs else FAILURE
         warnings += paragraph(cuts_in_words(scene), width, tone_of_cuts, bold=tone_of_cuts == FAILURE)
     is_loud = not scene.has_old_alarm
-    for text in wrapped(scene.drawn_alarm, width - 2):
+    for text in _evenly_wrapped(scene.drawn_alarm, width - 2):
         alarm = Span(text, FAILURE, bold=is_loud, filled=is_loud)
         warnings.append(centered([alarm], width, padding=alarm))
 

@@ -228,6 +228,8 @@ class RowPlanner:
             spare = self._spare(shape, rooms) if rooms else self.height - self._stacked(scene, shape).bottom
             if spare >= 0:
                 break
+        if shape.has_margins and spare == 1:  # The speech at the top keeps its distance from the title.
+            return shape._replace(offset=1)
         return shape._replace(offset=max(0, min(self.shape.offset + 1, spare // 2)))
 
     def _lower_shapes(self, speech_rows: int, has_tears: bool = True) -> list[Shape]:
@@ -298,7 +300,7 @@ class RowPlanner:
         for place, side in enumerate(sides):
             if place:
                 is_at_top = shape.has_margins and place == 1
-                first = shape.phases + max(shape.offset - 1, 0) if is_at_top else y
+                first = shape.phases + max(shape.offset - 1, min(shape.offset, 1)) if is_at_top else y
                 speech = range(first, first + shape.speech_rows)
                 y = max(y, speech.stop) + verdict_rows
                 tears.append(Tear(y, sides[place - 1].number, side.number, speech))

@@ -30,6 +30,7 @@ class Label(NamedTuple):
     y: int
     text: str
     tone: str = "grey"
+    better: tuple[Label, ...] = ()  # the first of these that has space around it is written instead
 
 
 BORDERS = {
@@ -78,6 +79,11 @@ def without_remark(text: str) -> str:
 
 def draw_label(canvas: Canvas, label: Label) -> None:
     """Write a label. If it has no room, it loses its part in parentheses, and then its last words."""
+    for better in label.better:
+        left = better.right - width_of(better.text)
+        if canvas.is_unused(left - 3, better.y, width_of(better.text) + 6):
+            canvas.write(left, better.y, Span(better.text, better.tone))
+            return
     words = without_remark(label.text).split(" ")
     shorter = [" ".join(words[:count]) + " …" for count in range(len(words) - 1, 0, -1)]
     for text in (label.text, " ".join(words), *shorter):
@@ -119,6 +125,8 @@ def draw_chip(canvas: Canvas, area: Area, chip: Chip) -> None:
         content.insert(0, Span(chip.label + separator, tone, filled=is_solid))
         label_above = ""
     is_heavy = chip.new and chip.look == "hollow" and area.height > 1
+    if label_above and has_border and width_of(label_above) + 6 <= area.width:
+        label_above = f" {label_above} "
     draw_box(canvas, area, "heavy" if is_heavy else chip.look, tone, content, label_above)
 
 

@@ -209,7 +209,7 @@ def _beside(tree: Tree, path: Path, rows: int) -> list[Line]:
         parts.append(Span(tr("◉ watched by {nodes}", nodes=" ".join(watching)), "blue", bold=True))
     woken = [watch.node for watch in tree.watches if watch.path == path and watch.fires]
     if woken:
-        parts.append(Span(tr("◀ notifies {nodes}", nodes=" ".join(woken)), "amber", bold=True, filled=True))
+        parts.append(Span("◉ " + tr("notifies {nodes}", nodes=" ".join(woken)), "amber", bold=True))
     lines = [[part] for part in parts]
     while len(lines) > rows:
         lines[:2] = [[*lines[0], Span("  "), *lines[1]]]
