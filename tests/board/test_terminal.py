@@ -130,7 +130,8 @@ def test_fates_differ_without_colour():
 def test_an_arrow_ends_in_the_mark_that_the_help_explains(fate):
     mark = marks()[fate]
     text = drawn(row_of("x"), arrows=(message("n1", "n2", fate),)).plain()
-    assert f"{mark.sign}│ n2" in text
+    gap = "    " if mark.sign.endswith("▷") else ""  # A message in flight has not reached its receiver.
+    assert f"{mark.sign}{gap}│ n2" in text
     assert set(text) & set("▶▷✗⊘✂") == {mark.sign[-1]}
 
 
