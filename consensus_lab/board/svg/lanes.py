@@ -297,7 +297,8 @@ class Lanes:
         edges = [self.top, *(band.bottom for side, band in bands.items() if side is not None)]
         draw_sides(canvas, scene, edges, left, is_new=id(scene) in self._splitting)
         channel = Box(self.measures.wings.edge, self.top, left, max(band.bottom for band in bands.values()))
-        speakers_side = side_of(scene.bubble.speaker, scene) if scene.bubble else None
+        # Without a speaker, the row is for a headline. Only the first band always has room for that.
+        speakers_side = side_of(scene.bubble.speaker, scene) if scene.bubble else next(iter(bands))
         speakers_band = bands.get(speakers_side) or bands[0]
         return Seating(seats, channel, speakers_band.speech, tuple(edges[1:-1]), is_narrow=self.size.is_narrow)
 
