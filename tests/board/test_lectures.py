@@ -17,6 +17,7 @@ from consensus_lab.board.svg import WIDE, svg
 from consensus_lab.board.terminal import draw
 from consensus_lab.presentation.picture import Grid
 from consensus_lab.scenarios.catalogue import scenario_files
+from consensus_lab.scenarios.released_stories import released_scenario
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim.faults import Crash, Pause, Recover
 from consensus_lab.zookeeper.teaching.recordings.following import Following
@@ -41,7 +42,7 @@ def screen(slide):
 
 
 def test_a_message_that_waits_on_a_repaired_link_has_a_green_line_that_stops_short():
-    story = deck("zab/acknowledged-anew")
+    story = deck_of(released_scenario("zab/acknowledged-anew", "0.6.0").perform())  # Its repair has a round of its own.
     at = max(at for at in range(story.last + 1) if story.scene(at).repairs and story.scene(at).event)
     drawing = draw(story.slide(at), 100, 30)
     assert re.search("▷ {2,}│ n2", drawing.plain())
