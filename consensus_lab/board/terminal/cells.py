@@ -142,7 +142,8 @@ class Cells:
 
     def _as_key(self, title: Label) -> Label:
         """A title that explains a notation stands in brackets and away from the heads, so that it is none of them."""
-        text = f"[ {title.text} ]"
+        is_bracketed = title.text[0] + title.text[-1] in ("[]", "()")
+        text = f"[ {title.text[1:-1] if is_bracketed else title.text} ]"
         right = self._left_of_cells() - BESIDE_KEY
         rows = [y for y in (title.y - 1, title.y) if y == title.y or y >= max(self._first_row_for_heads(), 1)]
         return title._replace(better=tuple(Label(right + shift, y, text) for shift in (0, 4, 12, 20) for y in rows))

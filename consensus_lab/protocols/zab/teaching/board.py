@@ -49,6 +49,7 @@ from consensus_lab.protocols.zab.application import (
     Removed,
     Total,
 )
+from consensus_lab.protocols.zab.invariants import initial_peers
 from consensus_lab.protocols.zab.messages import ZabState, Zxid
 from consensus_lab.protocols.zab.peer import Peer
 from consensus_lab.protocols.zab.teaching.logs import Row, last_received, rows_of
@@ -186,9 +187,31 @@ def long(view: View) -> Board:
             count = len(leader.history.after(last_received(peer)))
             text = tr("{count} behind", count=count) if count else tr("has all")
             standings[me] = standings[me]._replace(facts=(Chip(text),))
-    grid = logs.body._replace(limit=None)
+    brace = _surplus_of_snapshot(view) or logs.body.brace
+    grid = logs.body._replace(limit=None, brace=brace)
     thought = thoughts.thought_in(view)
     return logs._replace(body=grid, standings=standings, thought=thought)
+
+
+def _surplus_of_snapshot(view: View) -> Brace | None:
+    """A brace over the uncommitted writes of a snapshot that the leader lacks."""
+    peers = running(view, Peer)
+    leader = _newest_leader(peers)
+    if leader is None:
+        return None
+    end = leader.history.last_logged
+    last = max(peer.history.base.zxid for peer in peers.values())
+    if last.epoch != end.epoch or not 0 < last.counter - end.counter <= RECENT:
+        return None
+    if any(isinstance(txn, m.Txn) and txn.zxid > end for _, txn in view.decisions):
+        return None
+    at_first = initial_peers(view)
+    holders = [me for me, peer in at_first.items() if peer.history.last_logged > end]
+    if leader.quorum.reached(holders):  # They may have committed before the run began.
+        return None
+    positions = Positions(view, None)
+    first_key = column_at(positions.length(end) + 1)
+    return Brace(first_key, column_at(positions.length(last)), tr("never committed"))
 
 
 def replies(view: View) -> Board:
@@ -348,7 +371,7 @@ def _reconfigurations(rows: Mapping[Address, Row], peers: Peers) -> Cells:
         zxids = {txn.zxid for txn in txns if isinstance(txn.body, m.Members)}
         for position, box in row.items():
             if box.is_entry and box.zxid in zxids:
-                chip = box.chip._replace(label=tr("new voters"))
+                chip = box.chip._replace(label=tr("voter list"))
                 cells[me, column_at(position)] = chip
     return cells
 
@@ -372,11 +395,12 @@ def _title(zxids: Sequence[Zxid]) -> str:
 
 
 def _example(zxids: Sequence[Zxid]) -> str:
-    """Explain the two numbers of one of these zxids. Empty if there is none."""
+    """Explain the two numbers of one of these sorted zxids. Empty if there is none."""
     if not zxids:
         return ""
-    # Two different numbers make the better example.
-    example = next((zxid for zxid in zxids if zxid.epoch != zxid.counter), zxids[0])
+    # The best example is from the latest epoch, and has two different numbers.
+    latest = [zxid for zxid in zxids if zxid.epoch == zxids[-1].epoch]
+    example = next((zxid for zxid in latest if zxid.epoch != zxid.counter), latest[0])
     return tr(
         "{zxid} = epoch {epoch}, write {counter}",
         zxid=brief(example),

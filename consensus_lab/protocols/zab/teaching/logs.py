@@ -143,6 +143,9 @@ def _snapshot(last: Zxid, look: Look) -> Box:
 
 def _look(peer: Peer, zxid: Zxid, last_zxid_on_disk: Zxid) -> Look:
     """Dashed if a transaction is not on disk, solid if committed, and else hollow."""
+    is_serving = peer.zab_state is m.ZabState.BROADCAST
+    if peer.state is m.State.OBSERVING and is_serving and zxid <= peer.last_committed:
+        return "solid"  # Nothing depends on an observer's disk.
     if zxid > last_zxid_on_disk:
         return "dashed"
     # No leader proposes before its history is committed. So a transaction of a later

@@ -11,6 +11,7 @@ from consensus_lab.presentation.picture import Chip
 from consensus_lab.protocols.election.teaching.standings import vote_tally
 from consensus_lab.protocols.reading import running
 from consensus_lab.protocols.zab import messages as m
+from consensus_lab.protocols.zab.application import Increment
 from consensus_lab.protocols.zab.invariants import initial_peers
 from consensus_lab.protocols.zab.messages import ZabState
 from consensus_lab.protocols.zab.peer import Peer
@@ -109,6 +110,15 @@ def _waiting_requests(view: View, me: Address, peer: Peer) -> str:
     return tr("no leader yet") if is_stuck else ""
 
 
+def _pending_write(view: View, me: Address, peer: Peer) -> str:
+    """The write that holds up a read of the same client."""
+    for requests in peer.unanswered.values():
+        match requests:
+            case [m.WriteRequest(operation=Increment(amount)), m.ReadRequest()]:
+                return tr("pending: add {amount}", amount=amount)
+    return ""
+
+
 def _change_of_vote(view: View, me: Address, peer: Peer) -> str:
     """What a reconfiguration is about to do to a server, or has done."""
     if not isinstance(peer, ReconfigPeer):
@@ -136,6 +146,7 @@ REMARKS = {
     "old-promise": _old_promise,
     "joining": _joining,
     "waiting": _waiting_requests,
+    "pending": _pending_write,
     "voters": _change_of_vote,
 }
 """The function that words each topic's remark. It returns "" if that does not apply."""

@@ -215,10 +215,8 @@ def _acks(leader: Peer, zxid: Zxid, voters: Collection[Address]) -> Tally:
     if isinstance(leader, ReconfigPeer) and leader.configuration and leader.proposed:
         new = leader.proposed.quorum
         if leader.configuration.quorum.reached(voters) and not new.reached(voters):
-            count = len(new.members & set(voters))
-            names = " ".join(sorted(new.members))
-            arrived = tr("{count} of {voters}", count=count, voters=names)
             tally = tally_of(new, voters, arrived, about=ACKS)
+            tally = tally._replace(text=tr("too few future voters"))
     return tally._replace(slot=zxid.counter)
 
 

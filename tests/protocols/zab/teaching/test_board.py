@@ -260,6 +260,7 @@ def test_a_commit_is_said_to_have_a_quorum_of_acks_only_if_it_has_one(variant, s
         ("compares-the-logs", 5, "elect n4, so I follow it"),
         ("normal", 11, "I count myself"),
         ("rollover", 3, "no write numbers left"),
+        ("snapshot-that-cannot-be-cut", 6, "never finished joining"),
         ("snapshot-that-cannot-be-cut", 8, "can't delete the writes after 2.1"),
         ("snapshot-that-cannot-be-cut", 9, "Send me yours"),
         ("commits-in-the-queue", 6, "apply 1.2 later"),
@@ -298,6 +299,7 @@ def test_speech_names_what_its_message_leaves_unsaid(story, at, words):
         ("write-order", 4, "n1", "not yet in epoch 2"),
         ("figure-eight", 3, "n3", "was leader"),
         ("takes-a-used-epoch", 3, "n3", "promised 5, not to n2"),
+        ("stale-read", 7, "n1", "pending: add 1"),
         ("reconfiguration", 6, "n2", "has lost its vote"),
         ("reconfiguration", 6, "n4", "a voter, not told yet"),
         ("reconfiguration", 7, "n4", "now a voter"),
@@ -325,3 +327,22 @@ def test_a_rejection_is_drawn():
 def test_the_alarm_speaks_of_writes_and_not_of_their_class():
     assert "the committed write 1.1 is on 1 of 3 disks" in deck("commits-on-one-disk").scene(3).brief_alarm
     assert "write 1.2, which its leader n2 lacks" in deck("keeps-what-it-should-truncate").scene(7).brief_alarm
+
+
+def test_a_snapshot_says_which_of_its_writes_were_never_committed():
+    brace = deck("snapshot-that-cannot-be-cut").scene(7).board.body.brace
+    assert brace[:3] == (column_at(2), column_at(4), "never committed")
+
+
+def test_an_observer_draws_a_write_as_committed_at_once():
+    assert deck("observer").scene(6).board.body.cells["n4", column_at(1)].look == "solid"
+
+
+def test_the_key_explains_a_write_of_the_latest_epoch():
+    assert "2.1 = epoch 2" in deck("new-leader").scene(11).board.body.title
+
+
+def test_a_server_that_its_timer_elects_says_so():
+    votes = "deliver n2 -> n1 Notification\n" + "deliver n1 -> n2 Notification\n" * 2
+    told = branch(f"cast: ticking=no, logs=1.1+1.2+1.1\n{votes}unfold all\nfire n2 FinalizeWait")
+    assert told.scene(told.last).bubble[:2] == ("n2", "I have enough votes, so I am elected.")

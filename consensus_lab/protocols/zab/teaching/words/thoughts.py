@@ -8,6 +8,7 @@ from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import Arrival, Names
 from consensus_lab.presentation.picture import Thought
+from consensus_lab.protocols.election.messages import FinalizeWait
 from consensus_lab.protocols.election.teaching.standings import vote_tally
 from consensus_lab.protocols.election.teaching.words.thoughts import (
     thought_of,
@@ -36,11 +37,15 @@ Peers = Mapping[Address, Peer]
 
 
 def reaction(step: Arrival) -> str | None:
-    """What a server thinks of its own ACK, or of a message that it does not heed."""
+    """What a server thinks of its election, its own ACK, or a message it ignores."""
     peer = step.new
     if not isinstance(peer, Peer):
         return None
     match step.message:
+        case FinalizeWait() if peer.leads and step.after.processes.get(step.to) == peer:
+            tally = vote_tally(step.to, peer)
+            if tally and tally.reached and not step.old.leads:
+                return tr("I have enough votes, so I am elected.")
         case ACK(zxid) if step.sender == step.to and zxid in step.old.outstanding:
             return tr(
                 "Write {zxid} is on my own disk, so I count myself.", zxid=str(zxid)
@@ -225,7 +230,16 @@ def _thought_of_a_voter(peers: Peers) -> Thought | None:
     if unconfirmed_report(thought.node, voter) is not None:
         return thought
     # The reason for this vote would take the bubble from the leader of a later epoch.
-    return None if is_overtaken(voter, peers) else thought
+    if is_overtaken(voter, peers):
+        return None
+    snapshot = voter.history.base.zxid
+    if snapshot.epoch > voter.current_epoch and snapshot > voter.proposal.zxid:
+        text = tr(
+            "I got a snapshot but never finished joining, so I vote for {node}.",
+            node=voter.candidate,
+        )
+        return Thought(thought.node, text)
+    return thought
 
 
 def _why_it_waits(peers: Peers) -> Thought | None:
@@ -239,7 +253,7 @@ def _why_it_waits(peers: Peers) -> Thought | None:
             return Thought(me, text)
         for requests in peer.unanswered.values():
             if len(requests) > 1 and isinstance(requests[-1], ReadRequest):
-                text = tr("This read must wait: its client sent me a new write first.")
+                text = tr("This read must wait for its client's pending write.")
                 if isinstance(requests[0], SyncRequest):
                     text = tr("This read must wait: its client asked me to sync first.")
                 return Thought(me, text)
