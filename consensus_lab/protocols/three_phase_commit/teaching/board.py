@@ -7,7 +7,6 @@ participant would do if it were left alone.
 from __future__ import annotations
 
 from collections.abc import Set
-from inspect import isfunction
 from itertools import chain
 
 from consensus_lab.kernel import Address, Decision, View
@@ -75,8 +74,6 @@ _LINGERING = frozenset({"PreAck", "Election", "StateRequest"})
 
 # A subclass may have other rules, so the board predicts and explains only these.
 _DECIDE_ALONE = (Participant, LateLockParticipant)
-# Only a backup runs these methods.
-_METHODS_OF_BACKUP = frozenset({"terminate", "propose"})
 
 
 def board(view: View) -> Board:
@@ -138,20 +135,16 @@ def _with_roles(view: View, basic_board: Board) -> Board:
     """Add the words beside each node that two-phase commit does not have."""
     badges = dict(basic_board.badges)
     standings = dict(basic_board.standings)
+    role = tr("tries to lead") if _count_backups(view) > 1 else tr("new leader")
     for node, process in remembered(view).items():
         if isinstance(process, Coordinator):
             standings[node] = _standing_of_coordinator(view, node, standings[node])
-        elif isinstance(process, Participant):
-            role = _role_of(view, node, process)
-            if node in view.processes:
-                standings.setdefault(node, _standing_of(view, process))
-            if role and node in view.processes:
-                standing = standings[node]
+        elif isinstance(process, Participant) and node in view.processes:
+            standing = standings.setdefault(node, _standing_of(process))
+            if process.leads or _is_announcing_as_backup(view, node):
                 bank = badges[node]._replace(tone="grey")
                 standings[node] = standing._replace(facts=(*standing.facts, bank))
                 badges[node] = Chip(role)
-            elif role:
-                standings[node] = Standing(facts=(Chip(role),))
     return basic_board._replace(badges=badges, standings=standings)
 
 
@@ -165,7 +158,9 @@ def _standing_of_coordinator(view: View, node: Address, basic: Standing) -> Stan
     if coordinator.state is m.State.RECOVERING:
         return basic._replace(rank="member")  # It follows what the others have decided.
     if _counts_preacks(coordinator):
-        return basic._replace(tally=_tally_of_preacks(view, coordinator))
+        return basic._replace(tally=_tally_of_preacks(coordinator))
+    if basic.tally and coordinator.informed and participants_disagree(view):
+        return basic._replace(tally=basic.tally._replace(topic=COUNTS))
     if _news_after_restart(view):
         decision, *others = basic.facts
         news = decision._replace(label=tr("knows:"))
@@ -181,46 +176,28 @@ def _with_status_head(view: View, grid: Grid) -> Grid:
     return grid._replace(columns={**grid.columns, OUTCOME: status})
 
 
-def _part_of(participant: Participant) -> m.Part:
-    if isinstance(participant, TerminatingParticipant):
-        return participant.part
-    return m.Part.BACKUP if participant.leads else m.Part.FOLLOWER
-
-
-def _role_of(view: View, node: Address, participant: Participant) -> str:
-    """A participant's part in the termination protocol. Empty if it only follows."""
-    part = _part_of(participant)
-    if part is m.Part.BACKUP or _has_decided_as_backup(view, node):
-        return tr("took over")
-    is_candidate = part is m.Part.CANDIDATE
-    return tr("candidate") if is_candidate and not _has_backup(view) else ""
-
-
-def _has_backup(view: View) -> bool:
-    return any(
+def _count_backups(view: View) -> int:
+    return sum(
         isinstance(process, Participant) and process.leads
         for process in view.processes.values()
     )
 
 
-def _has_decided_as_backup(view: View, node: Address) -> bool:
-    """A backup forgets its role when it decides, but nobody else decides untold."""
-    if not _decides_only_as_backup(type(view.cast.processes[node])):
+def _is_announcing_as_backup(view: View, node: Address) -> bool:
+    """Whether an elected backup has decided, and no coordinator has taken its place.
+
+    It forgets its role when it decides, but keeps its reports until it crashes.
+    """
+    backup = view.processes[node]
+    if not isinstance(backup, TerminatingParticipant):
         return False
-    firsts = [first for first in _first_decisions(view) if first.node == node]
-    is_untold = any(first in _decisions_of_yes_voters(view) for first in firsts)
-    return is_untold and _has_standard_coordinator(view)
-
-
-def _decides_only_as_backup(kind: type) -> bool:
-    """Whether a class has a termination protocol, and changes at most its backup."""
-    for base in kind.__mro__:
-        if base in (TerminatingParticipant, QuorumParticipant):
-            return True
-        methods = {name for name, value in vars(base).items() if isfunction(value)}
-        if any(not name.startswith("__") for name in methods - _METHODS_OF_BACKUP):
-            return False
-    return False
+    if not backup.reports or _count_backups(view) > 0:
+        return False
+    verdicts = [first.value for first in _first_decisions(view) if first.node == node]
+    return bool(verdicts) and not any(
+        isinstance(process, Coordinator) and process.verdict in verdicts
+        for process in view.processes.values()
+    )
 
 
 def _has_standard_coordinator(view: View) -> bool:
@@ -229,8 +206,8 @@ def _has_standard_coordinator(view: View) -> bool:
     return not classes.isdisjoint({Coordinator, QuorumCoordinator})
 
 
-def _standing_of(view: View, participant: Participant) -> Standing:
-    """Mark a candidate or a backup. Say what a timeout does to the rest."""
+def _standing_of(participant: Participant) -> Standing:
+    """Mark a backup. Say what a timeout does to the rest."""
     if isinstance(participant, TerminatingParticipant) and participant.leads:
         return _standing_of_backup(participant, _tally_of_backup(participant))
     if isinstance(participant, QuorumParticipant) and participant.leads:
@@ -238,10 +215,6 @@ def _standing_of(view: View, participant: Participant) -> Standing:
             stuck = at_stake(Chip(tr("can't decide"), topic=STUCK))
             return Standing("contender", "violet", (stuck,))
         return _standing_of_backup(participant, _tally_toward_quorum(participant))
-    if _part_of(participant) is m.Part.CANDIDATE and not _has_backup(view):
-        return Standing("contender", "violet")
-    if participant.state is m.State.RECOVERING:
-        return Standing(facts=(Chip(tr("was down: must ask"), "amber"),))
     plans = {
         m.State.READY: Chip(tr("aborts"), "grey"),
         m.State.PRECOMMIT: Chip(tr("commits"), "green"),
@@ -273,13 +246,11 @@ def _counts_preacks(coordinator: Coordinator) -> bool:
     return coordinator.prepared == coordinator.participants and not coordinator.informed
 
 
-def _tally_of_preacks(view: View, coordinator: Coordinator) -> Tally:
+def _tally_of_preacks(coordinator: Coordinator) -> Tally:
     if not isinstance(coordinator, QuorumCoordinator):
         return _tally_of_confirmations(coordinator.participants, coordinator.prepared)
     count = _tally_of_quorum(coordinator.commit_quorum, coordinator.prepared)
-    if not count.reached and (_has_backup(view) or view.decisions):
-        return count._replace(topic=COUNTS)
-    return count
+    return count if count.reached else count._replace(topic=COUNTS)
 
 
 def _tally_of_confirmations(asked: Set[Address], confirmed: Set[Address]) -> Tally:
@@ -288,7 +259,7 @@ def _tally_of_confirmations(asked: Set[Address], confirmed: Set[Address]) -> Tal
 
 
 def _tally_of_quorum(quorum: Quorum, confirmed: Set[Address]) -> Tally:
-    amount = tr("{count} got it", count=len(confirmed))
+    amount = tr("{count} agreed", count=len(confirmed))
     return tally(amount, quorum, confirmed)._replace(about=_CONFIRMING)
 
 
@@ -427,8 +398,8 @@ def _decision_without_reason(
     if not _has_standard_coordinator(view):
         return None
     if commits:
-        return Thought(node, tr("I decide without the coordinator: commit."))
-    return Thought(node, tr("I decide without the coordinator: abort."))
+        return Thought(node, tr("I make the decision myself: commit."))
+    return Thought(node, tr("I make the decision myself: abort."))
 
 
 def _reason_for_proposing(view: View) -> Thought | None:
@@ -508,9 +479,12 @@ def _reaction_to_report(step: Arrival) -> str | None:
     # A subclass may wait although its reports are enough.
     if type(backup) is QuorumParticipant and _has_opposed_reports(backup):
         return tr(
-            "I hear {commits} for commit, {aborts} for abort. Too few to decide.",
-            commits=Names(sorted(backup.reported(m.State.PRECOMMIT))),
-            aborts=Names(sorted(backup.reported(m.State.PREABORT))),
+            "I count {commits} for commit (needs {to_commit}) "
+            "and {aborts} for abort (needs {to_abort}).",
+            commits=len(backup.reported(m.State.PRECOMMIT)),
+            to_commit=backup.commit_quorum.needed,
+            aborts=len(backup.reported(m.State.PREABORT)),
+            to_abort=backup.abort_quorum.needed,
         )
     were_in_doubt = step.old.state is step.message.state is m.State.READY
     if were_in_doubt and backup.state is m.State.ABORT:

@@ -51,13 +51,13 @@ shown(
 )
 shown(
     m.Election,
-    token=lambda _: Chip(tr("take over?")),
-    speech=lambda _: tr("No decision has come. You rank above me: can you take over?"),
+    token=lambda _: Chip(tr("still up?")),
+    speech=lambda _: tr("We need a new coordinator. You rank above me: are you up?"),
 )
 shown(
     m.Standing,
     token=lambda _: Chip(tr("I am up")),
-    speech=lambda _: tr("You asked if I am up. I am, so just wait."),
+    speech=lambda _: tr("I am up and rank above you, so don't become coordinator."),
 )
 shown(
     m.StateRequest,
@@ -81,7 +81,7 @@ shown(
 def precommit_of_backup() -> tuple[Chip, str]:
     """A backup names its role, which its node no longer shows after a crash."""
     token = Chip(tr("lean commit"), "teal", "hollow")
-    return token, tr("I took over. Lean toward commit.")
+    return token, tr("I am the new coordinator. Lean toward commit.")
 
 
 def question_after_restart() -> tuple[Chip, str]:
@@ -91,9 +91,9 @@ def question_after_restart() -> tuple[Chip, str]:
 
 def _report_token(report: m.StateReport) -> Chip:
     if report.state is m.State.PRECOMMIT:
-        return Chip(tr("leans commit"), "teal", "hollow")
+        return Chip(tr("for commit"), "teal", "hollow")
     if report.state is m.State.PREABORT:
-        return Chip(tr("leans abort"), "pink", "hollow")
+        return Chip(tr("for abort"), "pink", "hollow")
     return Chip(tr("in doubt"), "grey", "dashed")
 
 
