@@ -85,8 +85,10 @@ def test_a_token_says_that_its_message_is_duplicated_or_delayed():
     def labels(story: str, at: int) -> list[str]:
         return [arrow.token.label for arrow in scene_of(story, at).arrows if not arrow.is_earlier]
 
-    assert [labels("ping/message-twice", at) for at in (2, 3, 4)] == [["duplicated:"], [""], ["duplicate:"]]
+    assert [labels("ping/message-twice", at) for at in (2, 3, 4)] == [["2 copies:"], [""], ["duplicate:"]]
     assert labels("two-phase-commit/late-request", 3) == labels("two-phase-commit/late-request", 5) == ["delayed:"]
+    assert scene_of("ping/message-twice", 2).bubble.text.startswith("(copied by the network) ")
+    assert scene_of("two-phase-commit/late-request", 3).bubble.text.startswith("(delayed by the network) ")
 
 
 def test_the_arrival_of_the_votes_belongs_to_the_phase_of_voting():

@@ -315,8 +315,7 @@ def arrow_of_step(step: WorldStep) -> Arrow | None:
     """The arrow for the message or request that arrives, or meets a fault, in a step. None for any other step."""
     choice = step.choice
     if isinstance(choice, Delay | Duplicate):
-        mishap = tr("delayed") if isinstance(choice, Delay) else tr("duplicated")
-        return _labeled(_arrow(choice.sender, choice.to, choice.message, "flying"), mishap)
+        return _arrow_of_mishap(choice, step.world)
     if not isinstance(choice, Deliver | Drop | Submit):
         return None
     content = content_of(choice)
@@ -326,6 +325,21 @@ def arrow_of_step(step: WorldStep) -> Arrow | None:
         return _arrow(choice.sender, choice.to, content, "lost")
     sender = CLIENT if isinstance(choice, Submit) else choice.sender
     return _arrow(sender, choice.to, content, "refused" if step.refusal else "arrived")
+
+
+def _arrow_of_mishap(fault: Delay | Duplicate, after: World) -> Arrow:
+    """The arrow for a message that has just been delayed or copied. It says that this is not its sender's doing."""
+    arrow = _arrow(fault.sender, fault.to, fault.message, "flying")
+    if isinstance(fault, Delay):
+        mishap = tr("delayed")
+        speech = tr("(delayed by the network) {speech}", speech=arrow.speech)
+    else:
+        in_flight = [envelope.message for envelope in after.network.on((fault.sender, fault.to))]
+        mishap = tr("{count} copies", count=in_flight.count(fault.message))
+        speech = tr("(copied by the network) {speech}", speech=arrow.speech)
+    if arrow.speech not in ("", arrow.label):
+        arrow = arrow._replace(speech=speech)
+    return _labeled(arrow, mishap)
 
 
 def _labeled(arrow: Arrow, mishap: str) -> Arrow:

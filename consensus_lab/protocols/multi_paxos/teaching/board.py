@@ -214,21 +214,29 @@ def _grid(view: View, servers: dict[Address, Server], voters: Voters) -> Grid:
             foot = foot._replace(label=command_chip(command, "plain").text)
         columns[slot] = Column(Chip(str(slot), "grey"), foot)
 
+    cells = _cells(view, servers, slots, contested_slots)
+    for slot in contested_slots:
+        cells |= _wrong_decisions(view, servers, voters, slot)
+    title = tr("log slot") if cells else tr("empty log slot")
+    return Grid(tuple(servers), columns, cells, title=title)
+
+
+def _cells(
+    view: View, servers: dict[Address, Server], slots: range, contested_slots: set[int]
+) -> dict[tuple[str, int], Chip]:
+    """What the servers have in these slots."""
     cells: dict[tuple[str, int], Chip] = {}
     for address, server in servers.items():
         # Newest first, so that searching it for a recent record ends quickly.
         on_disk = tuple(reversed(view.journal(address)))
         for slot in slots:
             chip = _cell(server, slot, on_disk, slot in contested_slots)
-            if slot not in contested_slots and _ran_before_crash(
-                view, address, server, slot
-            ):
+            had_run = _ran_before_crash(view, address, server, slot)
+            if had_run and slot not in contested_slots:
                 chip = chip._replace(label=tr("had run"), label_topic="had-run")
             if chip.text:
                 cells[address, slot] = chip
-    for slot in contested_slots:
-        cells |= _wrong_decisions(view, servers, voters, slot)
-    return Grid(tuple(servers), columns, cells, title=tr("log slot"))
+    return cells
 
 
 def _ran_before_crash(view: View, address: Address, server: Server, slot: int) -> bool:

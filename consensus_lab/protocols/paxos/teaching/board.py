@@ -255,7 +255,7 @@ def plain_witness(view: View, name: str) -> str | None:
             if ballots.accept_quorum_of(view).reached(voters):
                 text = "{who} learned {value}, whose votes are in different ballots"
                 return tr(text, who=decision.node, value=brief(decision.value))
-            text = "{who} learned {value}, but too few votes for it are saved"
+            text = "{who} learned {value} too soon"
             return tr(text, who=decision.node, value=brief(decision.value))
     return None
 

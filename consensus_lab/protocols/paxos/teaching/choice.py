@@ -102,7 +102,7 @@ def _reason(choice: Choice) -> str:
         text = "{who} reported votes for {value}, so I must propose {value} again."
         return tr(text, who=who, value=reported)
     if choice.is_precaution:
-        text = "{who} voted {value}. It may be chosen, so I propose {value}."
+        text = "{who} voted {value}. It may already be chosen, so I propose {value}."
         return tr(text, who=who, value=reported)
     return _reason_to_adopt(choice, choice.highest)
 

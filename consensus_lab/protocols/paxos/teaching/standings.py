@@ -12,17 +12,18 @@ from consensus_lab.presentation.picture import (
     Chip,
     Standing,
     Tally,
+    not_on_disk,
     tone_of,
 )
 from consensus_lab.protocols.paxos import invariants
 from consensus_lab.protocols.paxos.acceptor import Acceptor
 from consensus_lab.protocols.paxos.learner import Learner
-from consensus_lab.protocols.paxos.messages import Ballot, State
+from consensus_lab.protocols.paxos.messages import Ballot, Round, State
 from consensus_lab.protocols.paxos.proposer import Proposer
 from consensus_lab.protocols.paxos.teaching.ballots import (
+    column_keys,
     shows_its_ballot,
     tally,
-    voters_by_proposal,
 )
 from consensus_lab.protocols.paxos.variants import DistinguishedProposer
 from consensus_lab.protocols.reading import running
@@ -94,7 +95,7 @@ def _facts_of_learner(view: View, learner: Learner) -> tuple[Chip, ...]:
     if _has_mixed_ballots(view, learner):
         return (Chip(tr("mixed ballots"), "red", "dashed"),)
     if learner.audience and learner.chosen is not None:  # Until then, it is the badge.
-        return (Chip(tr("distinguished")),)
+        return (Chip(tr("tells others")),)
     return ()
 
 
@@ -124,14 +125,20 @@ def _fact_of_attempt(view: View, proposer: Proposer) -> Chip:
         return Chip(brief(proposer.seen), "amber", label=tr("outbid by"))
     if _has_given_up_its_value(proposer):
         return Chip(tr("gave up {value}", value=brief(proposer.value)), "grey")
-    owner = proposer.ballot.proposer
-    if isinstance(proposer, DistinguishedProposer) and owner == proposer.proposers[0]:
-        return Chip(tr("distinguished"))
-    has_column = proposer.proposal in list(voters_by_proposal(view, proposer.ballot))
+    has_column = bool(proposer.proposal) and proposer.ballot in column_keys(view)
     topic = "" if shows_its_ballot(view, proposer) and not has_column else FULL_TALLY
-    return Chip(
-        tr("ballot {ballot}", ballot=brief(proposer.ballot)), "grey", topic=topic
-    )
+    text = tr("ballot {ballot}", ballot=brief(proposer.ballot))
+    chip = Chip(text, "grey")
+    if _is_writing(view, proposer.ballot):
+        chip = not_on_disk(chip)
+    return chip._replace(topic=topic)
+
+
+def _is_writing(view: View, ballot: Ballot) -> bool:
+    """Whether the proposer of a ballot still waits for its disk to record it."""
+    machines = getattr(view, "machines", {})  # only in a simulated world
+    machine = machines.get(ballot.proposer)
+    return machine is not None and Round(ballot) in machine.unwritten
 
 
 def _has_given_up_its_value(proposer: Proposer) -> bool:

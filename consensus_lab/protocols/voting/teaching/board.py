@@ -138,7 +138,7 @@ def _badge(proposer: Proposer) -> Chip:
     """Show the value that a proposer wants, proposes, or knows to be chosen."""
     if proposer.proposal is not None:
         value = proposer.proposal.value
-        text = "knows: {value} won" if proposer.has_won else "proposes {value}"
+        text = "learned {value}" if proposer.has_won else "proposes {value}"
         return Chip(tr(text, value=value), tone_of(value))
     if isinstance(proposer, AsksFirst) and proposer.wish:
         return Chip(tr("wants {value}", value=proposer.wish), tone_of(proposer.wish))
