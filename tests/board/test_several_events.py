@@ -1,6 +1,21 @@
 """If a round holds several events, its picture shows more than the last one."""
 
+from consensus_lab.board.deck import deck_of
+from consensus_lab.scenarios.scenario import from_text
 from tests.board.test_contradictions import deck
+
+TWO_REQUESTS = """\
+title: Two requests in one fold
+protocol: zookeeper
+cast: clients=2, recipe=consensus_lab.zookeeper.recipes.configuration:Configuration
+
+fold c1 creates a folder, and c2 reads /config.
+run 5
+"""
+
+
+def fold_of_two_requests():
+    return deck_of(from_text(TWO_REQUESTS, "two-requests").perform())
 
 
 def links(scene):
@@ -18,7 +33,7 @@ def test_the_one_answer_of_a_fold_is_drawn_with_its_question_among_the_details()
 
 
 def test_a_fold_draws_the_request_of_each_client():
-    scene = deck("zookeeper/configuration").scene(1)
+    scene = fold_of_two_requests().scene(1)
     assert (links(scene)["c1", "zk"], links(scene)["c2", "zk"]) == ("Create", "GetData")
 
 

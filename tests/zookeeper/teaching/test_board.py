@@ -14,6 +14,7 @@ from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.teaching.board import BOARDS
 from consensus_lab.zookeeper.teaching.observed.reading import server_of
 from consensus_lab.zookeeper.teaching.simulation import cast
+from tests.board.test_several_events import fold_of_two_requests
 
 STORIES = [story for story in scenario_files() if story.startswith("zookeeper/")]
 
@@ -74,7 +75,7 @@ def test_a_read_is_drawn_with_its_reply_even_in_a_fold(story, at, data):
 
 
 def test_a_fold_draws_no_reply_to_a_request_that_it_leaves_out():
-    deck = deck_of(performed("configuration"))
+    deck = fold_of_two_requests()
     steps = [deck.steps[number] for number in deck.rounds[1].numbers]
     requests = [arrow for arrow in deck.scene(1).arrows if arrow.to == "zk"]
     assert [arrow.sender for arrow in requests] == ["c2", "c1"]
@@ -171,12 +172,12 @@ def test_the_bytes_are_those_that_the_client_writes_and_reads(monkeypatch):
 
 def test_long_fields_are_shortened_only_in_a_small_window_which_says_so():
     deck = deck_of(performed("configuration")).showing("bytes")
-    length, *fields = deck.scene(1).board.body.fields
+    length, *fields = deck.scene(2).board.body.fields
     assert sum(len(field.data) for field in fields) == int.from_bytes(length.data, "big")
     assert not any(draw(deck.slide(at), 80, 24, keys="q").overflow for at in range(deck.last + 1))
-    assert "and 66 more" in draw(deck.slide(1), 80, 24, keys="q").plain()
-    assert " more" not in draw(deck.slide(1), 120, 70, keys="q").plain()
-    assert "Fields that need a larger window" in draw(deck.slide(1), 40, 24, keys="q").plain()
+    assert "and 66 more" in draw(deck.slide(2), 80, 24, keys="q").plain()
+    assert " more" not in draw(deck.slide(2), 120, 70, keys="q").plain()
+    assert "Fields that need a larger window" in draw(deck.slide(2), 40, 24, keys="q").plain()
 
 
 @pytest.mark.parametrize("detail", [{"buckets": True}, {"slow_sync": True}, {"snap_count": 2}])
@@ -231,8 +232,8 @@ def test_a_master_is_never_called_a_leader(story):
     assert [words for words in badges | sentences if "lead" in words] == []
 
 
-@pytest.mark.parametrize("story", ["configuration", "commands"])
-def test_a_story_hides_receipts_even_before_they_are_on_disk(story):
+@pytest.mark.parametrize(("story", "written_at"), [("configuration", 3), ("commands", 2)])
+def test_a_story_hides_receipts_even_before_they_are_on_disk(story, written_at):
     deck = deck_of(performed(story))
-    assert any("receipt" in item.chip.text for item in BOARDS["tree"](deck.world(2)).body.items.values())
+    assert any("receipt" in item.chip.text for item in BOARDS["tree"](deck.world(written_at)).body.items.values())
     assert not [at for at in range(deck.last + 1) if "receipt" in draw(deck.slide(at), 80, 24, keys="q").plain()]

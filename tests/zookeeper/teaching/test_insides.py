@@ -135,6 +135,12 @@ def test_a_session_stays_ahead_of_the_present_until_the_server_ends_it():
         assert is_open == dict(world.server.sessions)
 
 
+def test_the_clock_shows_why_a_ping_just_after_a_tick_skips_a_bucket():
+    diagram = deck("buckets").scene(6).board.body
+    assert "now: 12.03 s" in diagram.timeline
+    assert [bucket.title for bucket in diagram.stations.values() if "c3" in texts_in(bucket)] == ["24"]
+
+
 def test_sessions_stay_in_their_buckets_while_the_server_is_paused():
     rounds = branch("zookeeper/buckets", 0, "pause zk", rounds=6)
     diagram = rounds.scene(rounds.last).board.body

@@ -91,12 +91,13 @@ def _time_line(world: ZooKeeperWorld) -> Diagram:
         time = f"{offset + tick * TICK_SECONDS:.0f}"
         is_emptied = tick <= now and world.is_running(SERVER)
         stations[str(tick)] = Station(time, column, 0, occupants, is_absent=is_emptied)
-    title = tr("A session ends {seconds} s after its client's last message, rounded up", seconds=TIMEOUT // 1000)
+    timeout = TIMEOUT // 1000
+    title = tr("Expiry times: the first bucket more than {seconds} s after a client's last message", seconds=timeout)
     if world.has_server_restarted() or offset:  # A restart or a pause has shifted the deadlines.
         title = tr("When each session expires if its client stays silent (in seconds)")
     if not world.is_running(SERVER):
         title = tr("No session expires while the server is not running.")
-    label = tr("now: {seconds} s", seconds=f"{world.now:.1f}")
+    label = tr("now: {seconds} s", seconds=f"{world.now:.2f}")  # A message often arrives just after a tick.
     position = max(-1, min(now - first_tick, END_OF_AXIS))
     return Diagram(stations, timeline=Timeline(title, position, label))
 

@@ -22,7 +22,7 @@ from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.errors import Code
 from consensus_lab.zookeeper.wire.framing import LENGTH, MULTI_END
 from consensus_lab.zookeeper.wire.jute import SCHEMAS, InputArchive, OutputArchive
-from consensus_lab.zookeeper.wire.opcodes import CreateMode, OpCode
+from consensus_lab.zookeeper.wire.opcodes import SYNC_CONNECTED, CreateMode, OpCode
 
 MOST_ENTRIES = 400
 """We look this far back in a client's history for a packet."""
@@ -112,7 +112,8 @@ def _answer_packet(title: str, frame: bytes, body_class: Any) -> Bytes:
 def _packet(title: str, fields: list[Field]) -> Bytes:
     """Make a whole packet of these fields, by putting their length in front."""
     length = sum(len(field.data) for field in fields)
-    length_field = Field("length", LENGTH.pack(length), tr("{count} bytes", count=length), LENGTH_TONE)
+    meaning = tr("hex {digits} = {count} bytes", digits=f"{length:02x}", count=length)
+    length_field = Field("length", LENGTH.pack(length), meaning, LENGTH_TONE)
     return Bytes(title, (length_field, *fields))
 
 
@@ -139,8 +140,6 @@ def _fields(record: Any, tone: Tone = BODY_TONE) -> Iterator[Field]:
 def _meaning(record: object, name: str, value: Any) -> str:
     """The words that explain the field `name` of a record. A numeric code gets its name."""
     match record, name:
-        case r.RequestHeader(), "type":
-            return operation_name(OpCode(value))
         case _, "xid" if value > 0:
             return tr("request {number}", number=value)
         case _, "xid" if value == -1:
@@ -149,15 +148,27 @@ def _meaning(record: object, name: str, value: Any) -> str:
             return tr("latest change: no. {number}", number=value)
         case _, "perms" if value == ALL_RIGHTS:
             return tr("all rights")
+        case _, "timeout":
+            return tr("{count} ms", count=value)
+        case _, "passwd":
+            return tr("not simulated")
+    return _name_of_code(record, name, value) or _value_in_words(value)
+
+
+def _name_of_code(record: object, name: str, value: Any) -> str:
+    """The name of the numeric code in the field `name` of a record. Empty if the field holds no code."""
+    match record, name:
+        case r.RequestHeader(), "type":
+            return operation_name(OpCode(value))
         case r.ReplyHeader(), "err":
             return Code(value).name
         case r.WatcherEvent(), "type":
             return EVENT_TYPES[value].name
+        case r.WatcherEvent(), "state" if value == SYNC_CONNECTED:
+            return KeeperState.CONNECTED.name
         case r.CreateRequest(), "flags":
             return CreateMode(value).name.lower().replace("_", " ")
-        case _, "passwd":
-            return tr("not simulated")
-    return _value_in_words(value)
+    return ""
 
 
 def _value_in_words(value: object) -> str:
