@@ -69,7 +69,8 @@ def test_a_chosen_slot_names_its_command_if_the_votes_differ():
 
 def test_the_brace_of_committed_entries_does_not_claim_a_conflicting_one():
     assert deck("raft/figure-8").scene(12).board.body.brace is None  # s5 is still down.
-    grid = deck("raft/figure-8").scene(13).board.body
+    assert deck("raft/figure-8").scene(13).board.body.brace is None
+    grid = deck("raft/figure-8").scene(14).board.body
     conflicting = grid.cells["s5", (0, 2)]
     assert (grid.brace, conflicting.text, conflicting.tone) == (None, "B, not A", "red")
 

@@ -20,7 +20,7 @@ def red_words(scene):
         ("raft/election-restriction", 5, {"s5: lacks A"}),
         ("raft/any-log-wins", 4, {"s3: lacks A"}),
         ("raft/figure-7", 2, {"s6: conflict", "s7: conflict"}),
-        ("raft/figure-8", 13, {"s5: B, not A"}),
+        ("raft/figure-8", 14, {"s5: B, not A"}),
         ("raft/stale-leader", 3, {"s1: stale value A", "s1: none", "s1: lacks B"}),
         ("copies/partition-available", 3, {"right: stale read"}),
         ("copies/two-writers", 6, {"left: red is lost"}),

@@ -8,7 +8,7 @@ That field is highlighted, and says how it compares, as in ``1.4 (older)``.
 ZAB draws its elections with this board, too. The votes and tallies are in `standings`,
 and the sentences under the board in `words`. A story can introduce the topics
 ``epoch``, ``zxid``, ``id``, ``tally``, ``voter-tally``, ``wait``, ``round``,
-``looking``, ``hearsay`` and ``flaw``.
+``looking``, ``hearsay``, ``dead-candidate`` and ``flaw``.
 """
 
 from __future__ import annotations
@@ -78,6 +78,7 @@ WORDING = Wording(of_results=captions.results)
 # The keys of the columns, from left to right.
 GROUP, WEIGHT, ACCEPTED, EPOCH, ZXID, ID = range(6)
 TOPICS = {EPOCH: "epoch", ZXID: "zxid", ID: "id"}
+DEAD_CANDIDATE = "dead-candidate"
 OWN_VOTE = "own-vote"
 """The topic of a tally that has counted nothing but its server's own vote."""
 OLD_VOTES = frozenset({Notification.__name__})
@@ -105,7 +106,7 @@ def board(view: View) -> Board:
         body=Grid(tuple(peers), columns, cells, title=_title(initial_votes.values())),
         note=_note(view),
         standings={
-            me: _standing(me, peer, with_rounds) for me, peer in electors.items()
+            me: _standing(view, me, peer, with_rounds) for me, peer in electors.items()
         },
         thought=thought_of_ignoring(view)
         or thought_of_giving_up(view)
@@ -114,7 +115,7 @@ def board(view: View) -> Board:
         or _thought_of_a_winner(view)
         or thought_of_hearsay(electors),
         on_arrows=_hidden_arrows(view),
-        details=frozenset({OWN_VOTE, FLAW, HEARSAY}),
+        details=frozenset({OWN_VOTE, FLAW, HEARSAY, DEAD_CANDIDATE}),
         lingering=OLD_VOTES | {Closed.__name__, Follow.__name__, Welcome.__name__},
         reworded=reworded(view),
         arrivals=_old_welcomes(view),
@@ -199,7 +200,7 @@ def _title(votes: Collection[Vote]) -> str:
 
 def _headings() -> dict[int, str]:
     return {
-        GROUP: tr("group"),
+        GROUP: tr("belongs to"),
         WEIGHT: tr("weight"),
         ACCEPTED: tr("promised epoch"),
         EPOCH: tr("epoch"),
@@ -239,9 +240,12 @@ def observer_facts(me: Address, peer: Elector) -> tuple[Chip, ...]:
 # -- what stands beside a server -------------------------------------------------------
 
 
-def _standing(me: Address, peer: Elector, with_rounds: bool) -> Standing:
+def _standing(view: View, me: Address, peer: Elector, with_rounds: bool) -> Standing:
     """A running server's vote or leader, its round, and what it has counted."""
     facts = [*vote_facts(me, peer), *observer_facts(me, peer)]
+    if vote_facts(me, peer) and peer.candidate not in view.processes:
+        text = tr("can't tell {node} is down", node=peer.candidate)
+        facts.append(Chip(text, topic=DEAD_CANDIDATE))
     if peer.finalizing:  # it has counted a quorum, and waits for a better vote
         facts.append(Chip(tr("waits for late votes"), topic="wait"))
     if peer.state is State.LEADING:
@@ -336,14 +340,22 @@ def _quorum_cells(view: View, me: Address, quorum: Quorum) -> Row:
         if me not in weights:
             continue
         if isinstance(quorum, Hierarchical):
-            count = sum(voter in view.processes for voter in weights)
-            aside = tr("({count} of {all} up)", count=count, all=len(weights))
-            row[GROUP] = Chip(f"{number} {aside}", tone_number(number), aside=aside)
+            row[GROUP] = _group_cell(view, me, number, sorted(weights))
         if set(weights.values()) != {1}:
             row[WEIGHT] = Chip(str(weights[me]))
             if not weights[me]:
                 row[WEIGHT] = Chip(tr("0: can't win"), "red")
     return row
+
+
+def _group_cell(view: View, me: Address, number: int, voters: list[Address]) -> Chip:
+    """The name of a voter's group. Its middle row also counts the running voters."""
+    name = tr("group {number}", number=number)
+    if me != voters[len(voters) // 2]:
+        return Chip(name, tone_number(number))
+    count = sum(voter in view.processes for voter in voters)
+    aside = tr("({count} of {all} up)", count=count, all=len(voters))
+    return Chip(f"{name} {aside}", tone_number(number), aside=aside)
 
 
 def _field_texts(vote: Vote) -> dict[int, str]:

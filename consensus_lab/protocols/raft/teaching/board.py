@@ -87,6 +87,9 @@ VOTING = frozenset({"RequestVoteReply", "PreVoteReply"})
 COPYING = frozenset({"AppendEntriesReply"})
 READING = frozenset({"ConfirmLeaderReply"})
 
+OLD_REQUESTS = frozenset({m.AppendEntries.__name__})
+"""What a former leader has left in flight would distract from its last commit."""
+
 
 def board(
     view: View,
@@ -130,8 +133,9 @@ def board(
         _note(servers, leader) if leader else Chip(),
         _legend(plain.values()),
         standings=standings,
-        thought=_thought(leader, is_narrow) if leader else None,
+        thought=_thought(view, leader, is_narrow) if leader else None,
         details=details,
+        lingering=OLD_REQUESTS if past and not leader else frozenset(),
     )
 
 
@@ -575,13 +579,17 @@ def _confirmations_in_words(tally: Tally, what: str, verdict: str) -> str:
     return tr("{what}: {count}", what=what, count=words) if what else words
 
 
-def _thought(leader: Server, is_narrow: bool) -> Thought | None:
+def _thought(view: View, leader: Server, is_narrow: bool) -> Thought | None:
     index = compacted(leader)
     if index and index == leader.last_log_index:
         text = "To save space, a snapshot replaces my log up to index {index}."
         return Thought(leader.me, tr(text, index=index), topic="snapshots")
     if is_narrow:
-        return _thought_of_new_leader(leader) or _doubt_about_old_entry(leader)
+        return (
+            _thought_of_new_leader(leader)
+            or stakes.thought_of_deletion(view)
+            or _doubt_about_old_entry(leader)
+        )
     return _doubt_about_old_entry(leader)
 
 

@@ -7,7 +7,7 @@ from typing import cast
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Chip
+from consensus_lab.presentation.picture import Chip, Thought
 from consensus_lab.protocols.raft import messages as m
 from consensus_lab.protocols.raft.invariants import announced, leaders
 from consensus_lab.protocols.raft.server import Server
@@ -66,7 +66,8 @@ def with_stakes(
             continue
         own_name = "" if entry.members else short_name(own, index)
         if index not in overwritten:
-            marked[index] = _conflicting(boxes[index], own_name, name)
+            if _is_conflict_at_stake(server, index, entry):
+                marked[index] = _conflicting(boxes[index], own_name, name)
         elif _has_ever_stored(view, server.me, index, entry):
             marked[index] = _rewritten(boxes[index], own_name, name)
     for index in range(1, max(marked, default=0)):  # the no-ops before a marked gap
@@ -117,6 +118,13 @@ def _is_gap_at_stake(view: View, server: Server, lacking: m.Entry) -> bool:
         return True
     others = running(view, Server).values()
     return all(other.current_term <= server.current_term for other in others)
+
+
+def _is_conflict_at_stake(server: Server, index: int, committed: m.Entry) -> bool:
+    """A conflict matters once it is applied, or its server could impose it."""
+    is_contender = server.state is not m.State.FOLLOWER
+    could_impose = is_contender and server.current_term >= committed.term
+    return could_impose or index <= server.commit_index
 
 
 def _has_ever_stored(view: View, server: Address, index: int, entry: m.Entry) -> bool:
@@ -221,3 +229,21 @@ def repair_facts(server: Server, leader: Server) -> Iterator[Chip]:
         yield Chip(tr("{count} behind", count=count), "amber", topic="repairs")
     elif count < 0:
         yield Chip(tr("{count} extra", count=-count), "grey", topic="repairs")
+
+
+def thought_of_deletion(view: View) -> Thought | None:
+    """The reason of a server whose last write to disk has made its log shorter."""
+    for me, server in running(view, Server).items():
+        records = list(view.journal(me))
+        last = records.pop() if records else None
+        if not isinstance(last, m.LogRecord) or not last.entries:
+            continue
+        before = cast(Server, view.cast.fresh(me))
+        for record in records:
+            before.restore(record)
+        replaced = entries_of(before).get(last.index)
+        was_conflict = replaced is not None and replaced.term != last.entries[0].term
+        if was_conflict and server.last_log_index < before.last_log_index:
+            text = "My old entry {index} conflicted, so I deleted it and all after it."
+            return Thought(me, tr(text, index=last.index))
+    return None

@@ -412,3 +412,8 @@ def test_timers_never_push_an_entry_out_of_a_short_log(room, shown):
     frame = Frame((deck.scene(12), deck.scene(15)))
     keys = [(LOG, 1), (LOG, 2), (LOG, 3), TIMER]
     assert [window.indexes for window in windows_of(frame, keys, [8] * 4, room)] == [shown, shown]
+
+
+def test_a_follower_says_why_its_log_has_become_shorter():
+    bubble = deck_of(load_scenario("raft/figure-7").perform()).scene(6).bubble
+    assert (bubble.speaker, bubble.text) == ("s5", "My old entry 11 conflicted, so I deleted it and all after it.")

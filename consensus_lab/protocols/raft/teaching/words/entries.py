@@ -9,8 +9,17 @@ from consensus_lab.presentation.picture import Tone
 from consensus_lab.protocols.raft import messages as m
 from consensus_lab.protocols.replicated_log.messages import name_of
 
-TONES: tuple[Tone, ...] = ("green", "blue", "violet", "teal", "pink", "olive", "brown")
-"""The colors of terms. With seven, no two terms at one index of Figure 7 look alike."""
+TONES: tuple[Tone, ...] = (
+    "ink",
+    "blue",
+    "violet",
+    "teal",
+    "pink",
+    "olive",
+    "brown",
+    "green",
+)
+"""The colors of terms. With eight, no two terms of Figure 7 look alike."""
 SHORT_NAME = 4
 """A command with at most so many letters fits into a phrase, such as "lacks A"."""
 
