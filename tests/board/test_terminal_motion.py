@@ -7,6 +7,7 @@ import pytest
 from consensus_lab.board.deck import deck_of
 from consensus_lab.board.slide import Arrow, Card, Frame, Scene, Slide
 from consensus_lab.board.terminal import draw, motion_seconds
+from consensus_lab.board.terminal.motion import moment_between
 from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Standing
 from consensus_lab.scenarios.scenario import load_scenario
 
@@ -80,3 +81,28 @@ def test_every_frame_of_a_story_fills_the_window_and_has_all_nodes(story):
         for frame in frames(slide, count=5):
             assert len(frame.lines) == 24
             assert all(card.name in frame.plain() for card in slide.scene.cards)
+
+
+def while_tokens_travel(story, at):
+    deck = deck_of(load_scenario(story).perform())
+    return moment_between(deck.scene(at - 1), deck.scene(at), 0.9).scene
+
+
+@pytest.mark.parametrize(("story", "at"), [("normal", 4), ("election-restriction", 11), ("figure-7", 7)])
+def test_no_entry_is_committed_before_its_copies_or_before_the_leader_knows(story, at):
+    scene = while_tokens_travel(f"raft/{story}", at)
+    grid = scene.board.body
+    (leader,) = [card.name for card in scene.cards if card.standing.rank == "leader"]
+    running = {card.name for card in scene.cards if card.status == "up"}  # A crashed leader may have known more.
+    for index in {index for (row, index), chip in grid.cells.items() if chip.look == "solid" and row in running}:
+        assert grid.cells[leader, index].look == "solid"
+        assert sum((row, index) in grid.cells for row in grid.rows) > len(grid.rows) / 2
+
+
+def test_the_client_is_answered_only_after_the_replies_have_arrived():
+    assert {arrow.to for arrow in while_tokens_travel("raft/normal", 8).arrows} == {"s1"}
+
+
+def test_no_message_travels_to_a_node_that_has_yet_to_restart():
+    scene = while_tokens_travel("raft/figure-8-without-rule", 6)
+    assert [card.status for card in scene.cards if card.name == "s1"] == ["up"]

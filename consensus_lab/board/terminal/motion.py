@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import Any, Literal, NamedTuple
 
 from consensus_lab.board.slide import Scene
-from consensus_lab.kernel import Address
+from consensus_lab.kernel import CLIENT, Address
 from consensus_lab.presentation.picture import Chip, Column, Grid
 
 Part = Literal["time", "split", "travel"]
@@ -83,10 +83,43 @@ def _moment_in(part: Part, share: float, before: Scene, after: Scene) -> Moment:
     if part == "time":
         scene = _with_drained_timers(_mixed(before, after, waiting=everyone), _drained(before, after), share)
         return Moment(scene, travel=None, split=0)
-    scene = _mixed(before, after, waiting=_receivers(after))
+    were_down = {card.name for card in before.cards if card.status == "down"}
+    waiting = _receivers(after) - were_down  # A node restarts before anything can reach it.
+    scene = _without_early_commits(_mixed(before, after, waiting), before, waiting)
     if part == "split":
         return Moment(scene, travel=None, split=share)
-    return Moment(scene, travel=share)
+    return Moment(_without_early_answers(scene), travel=share)
+
+
+def _without_early_commits(scene: Scene, before: Scene, waiting: Collection[Address]) -> Scene:
+    """Hold back a log's newly filled boxes while the leader, or a copy that it needs, is still as it was.
+
+    A fold draws only one wave of its messages, so even their senders may show what has happened after that wave.
+    """
+    old, grid = before.board.body, scene.board.body
+    if not isinstance(old, Grid) or not isinstance(grid, Grid):
+        return scene
+    leaders = [card.name for card in scene.cards if card.standing.rank == "leader" and card.name in grid.rows]
+    if not leaders:
+        return scene
+    is_leader_waiting = any(leader in waiting for leader in leaders)
+    waiting_rows = [row for row in grid.rows if row in waiting]
+    cells = {}
+    for (row, column), chip in grid.cells.items():
+        lacks_a_copy = any((other, column) not in grid.cells for other in waiting_rows)
+        if chip.look != "solid" or not (is_leader_waiting or lacks_a_copy):
+            cells[row, column] = chip
+        elif (row, column) in old.cells:
+            cells[row, column] = old.cells[row, column]
+    return replace(scene, board=scene.board._replace(body=grid._replace(cells=cells)))
+
+
+def _without_early_answers(scene: Scene) -> Scene:
+    """A node answers the outside client only once the messages from the other nodes have reached it."""
+    listening = {arrow.to for arrow in scene.arrows if arrow.fate == "arrived" and arrow.sender != CLIENT}
+    arrows = tuple(arrow for arrow in scene.arrows if not (arrow.to == CLIENT and arrow.sender in listening))
+    is_speech_early = scene.bubble is not None and scene.bubble.to == CLIENT and scene.bubble.speaker in listening
+    return replace(scene, arrows=arrows, bubble=None if is_speech_early else scene.bubble)
 
 
 def _mixed(before: Scene, after: Scene, waiting: Collection[Address]) -> Scene:
