@@ -63,7 +63,7 @@ def key_of(scene: Scene, size: Size, fates: set[str], *, has_marks: bool) -> Pie
     chips = [fact for card in scene.cards for fact in card.standing.facts]
     if not any(entry.look == "dashed" for entry in legend):
         chips += chips_of(scene)
-    if any(PENCIL in chip.text and unwritten not in chip.text for chip in chips):
+    if any(PENCIL in chip.label + chip.text and unwritten not in chip.text for chip in chips):
         legend.append(Chip(f"{PENCIL} {unwritten}", "amber"))
     names: list[str] = [fate for fate in FATES_IN_KEY if fate in fates]
     if any(chip.gauge is not None for card in scene.cards for chip in card.standing.facts):

@@ -148,8 +148,10 @@ def _data_cells(view: View) -> Cells:
     for me, peer in running(view, Peer).items():
         is_serving = peer.zab_state is ZabState.BROADCAST
         is_committed = peer.history.last_logged <= peer.last_committed
-        topic = "" if is_serving or is_committed else UNSERVED
-        cells[me, STATE] = Chip(_state_text(peer.history.application), topic=topic)
+        chip = Chip(_state_text(peer.history.application))
+        if not (is_serving or is_committed):
+            chip = chip._replace(label=tr("tentative"), topic=UNSERVED)
+        cells[me, STATE] = chip
     return cells
 
 
