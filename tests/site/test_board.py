@@ -170,6 +170,22 @@ def test_a_receiver_changes_after_its_token_has_arrived_unless_the_reader_asks_f
     player.until(lambda: not player.root.find_elements(By.CSS_SELECTOR, ".tp-ghost"))
 
 
+def test_a_leader_fills_its_box_only_after_the_copies_have_arrived(browser, address):
+    browser.get(address + "raft.html#story-normal")
+    player = Player(browser, "normal", "board")
+    timing = """player.goRound(3); player.goRound(4);
+      const animations = player.board.field.getAnimations({ subtree: true }).map(({ effect }) => effect);
+      const of = (selector) => animations.filter(({ target }) => target.matches(selector));
+      const arrivals = of('.arrow .token').map((each) => each.getComputedTiming().endTime);
+      return [arrivals, of('[data-key^="cell s1"]:has(.solid)').map((each) => each.getTiming().delay)]"""
+    look(browser, prefers_reduced_motion="no-preference")
+    try:
+        arrivals, changes = player.run(timing)
+    finally:
+        look(browser)
+    assert 0 < max(arrivals) <= min(changes)
+
+
 def test_a_link_to_a_step_opens_the_board_at_its_round(browser, address):
     browser.get(address + "distribution.html?step=2#story-answered")
     deck, player = deck_of(performed("ping/answered")), Player(browser, "answered", "untouched")

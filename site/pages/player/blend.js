@@ -83,8 +83,18 @@
     }
     const end = Math.max(start, ...lastArrivals.values());
 
-    /** A part of a node changes when that node's last message has arrived. A part of nobody changes last. */
-    const momentOf = (/** @type {Part} */ { dataset }) => (dataset.of === undefined ? end : lastArrivals.get(dataset.of) ?? start);
+    /**
+     * A part of a node changes when that node's last message has arrived. A part of nobody changes last. So does a filled
+     * box: a fold draws only one wave of its messages, and the box may have become final after that wave.
+     * @param {Part} part
+     */
+    function momentOf(part) {
+      const node = part.dataset.of;
+      const isFilledBox = part.matches('[data-key^="cell "]') && part.querySelector(".solid");
+      if (node === undefined || isFilledBox) return end;
+      const wasDown = oldParts.get(`node ${node}`)?.dataset.status === "down"; // It restarts before anything reaches it.
+      return wasDown ? start : lastArrivals.get(node) ?? start;
+    }
     return { start, departures, momentOf };
   }
 
