@@ -150,7 +150,10 @@ def _data_cells(view: View) -> Cells:
         is_committed = peer.history.last_logged <= peer.last_committed
         chip = Chip(_state_text(peer.history.application))
         if not (is_serving or is_committed):
-            chip = chip._replace(label=tr("tentative"), topic=UNSERVED)
+            # Only the column of a total is wide enough for the label.
+            is_total = isinstance(peer.history.application, Counter)
+            label = tr("tentative") if is_total else ""
+            chip = chip._replace(label=label, topic=UNSERVED)
         cells[me, STATE] = chip
     return cells
 
