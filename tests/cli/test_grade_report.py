@@ -2,6 +2,7 @@
 
 import subprocess
 import sys
+from importlib import import_module
 from pathlib import Path
 
 import pytest
@@ -32,6 +33,7 @@ def test_the_marks_are_printed_before_lint_begins(tmp_path: Path, monkeypatch: p
         printed_before_lint.extend(printed)
         return []
 
+    import_module("consensus_lab.cli.grade")  # If it were first imported below, it would keep the stand-in for good.
     monkeypatch.setattr(grade_report, "print_lines", lambda *lines: printed.extend(lines))
     monkeypatch.setattr(grade_report, "lint_file", lint)
     (tmp_path / "exercise.py").write_text(SHIPPED, "utf-8")

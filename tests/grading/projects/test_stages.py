@@ -4,6 +4,7 @@ import json
 import shutil
 import zipfile
 from contextlib import nullcontext
+from importlib import import_module
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -134,6 +135,7 @@ def test_an_extra_stage_that_is_still_open_does_not_read_as_failed(tickets: Less
 @long
 def test_a_verdict_is_printed_before_the_next_stage_begins(small: Workbook, monkeypatch: pytest.MonkeyPatch):
     events = []
+    import_module("consensus_lab.cli.grade")  # If it were first imported below, it would keep the stand-in for good.
     monkeypatch.setattr(grade_report, "print_lines", lambda *lines: events.extend(map(unstyle, lines)))
     monkeypatch.setattr(grade_report.StagePrinter, "still_running", lambda _, stages: events.extend(stages))
     assert invoke("grade", small.exercise.parent, "--workers", "1").exit_code == 0
