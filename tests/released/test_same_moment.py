@@ -12,7 +12,9 @@ from consensus_lab.scenarios.releases import archive_of
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim.reading import read_choice
 from consensus_lab.site.browser.questions import answer
+from tests.released.history import COMMITS
 
+LAST_RELEASE = list(COMMITS)[-1]
 STORY = "zookeeper/lost-update"
 ROUND = 3
 """Up to 0.6.0, both clients write in this round. Today, the second write has the next round to itself."""
@@ -50,12 +52,12 @@ def test_a_link_opens_in_the_same_round_after_the_same_steps(version: int, relea
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("name", archive_of("0.6.0")["stories"])
+@pytest.mark.parametrize("name", archive_of(LAST_RELEASE)["stories"])
 def test_an_address_with_the_number_of_a_step_leads_to_the_same_step(name: str):
     """An address such as ``paxos.html?step=23#story-duel`` names no release, so it counts in today's story."""
     scenario = load_scenario(name)
     performance = scenario.perform()
-    lines = archive_of("0.6.0")["stories"][name]["steps"]
+    lines = archive_of(LAST_RELEASE)["stories"][name]["steps"]
     assert len(performance.trace) >= len(lines)
     world = performance.start
     for line, step in zip(lines, performance.trace, strict=False):

@@ -9,15 +9,14 @@ from pathlib import Path
 from tests.released.comparison.handouts import lesson_names
 from tests.released.comparison.runs import Meanings
 from tests.released.comparison.versions import Version
-from tests.released.history import COMMITS
 
 FIRST_PROJECT = "20"
 """A project's answer is the student's own design, so only its starting file is tried, by `compare_starting_files`."""
 
 
 def kit_names(release: str) -> list[str]:
-    """The lessons of a release whose kits may still be in use, which is one of the last two."""
-    if release not in list(COMMITS)[-2:]:
+    """The lessons of a release whose kits may still be in use, which is any since 0.5.0."""
+    if release == "0.4.0":
         return []
     return [lesson for lesson in lesson_names(release) if lesson < FIRST_PROJECT]
 

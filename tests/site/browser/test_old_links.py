@@ -72,10 +72,11 @@ def test_an_edited_rule_runs_in_its_release_and_so_does_a_link_that_is_made_from
     assert again["edition"]["release"] == release
 
 
-def test_an_edited_rule_runs_in_the_release_that_its_link_names():
-    check = "\n    import consensus_lab\n    assert consensus_lab.__version__ == '0.6.0'"
+@pytest.mark.parametrize("release", ["0.6.0", "0.7.0"])
+def test_an_edited_rule_runs_in_the_release_that_its_link_names(release: str):
+    check = f"\n    import consensus_lab\n    assert consensus_lab.__version__ == {release!r}"
     edits = {rule: text + check for rule, text in HASTY.items()}
-    told = ask("open", **link(4, TIMEOUT, edits), release="0.6.0")
+    told = ask("open", **link(4, TIMEOUT, edits), release=release)
     assert steps_of(told) == TIMEOUT
     assert violations_of(told)
 
