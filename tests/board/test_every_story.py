@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.board.deck import deck_of
+from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.board.legend import chips_of, explained
 from consensus_lab.board.terminal import draw
 from consensus_lab.board.terminal.nodes import as_written, is_in_two_groups
@@ -48,15 +48,27 @@ def performed(story):
     return load_scenario(story).perform()
 
 
+@cache
+def english_deck(story: str) -> Deck:
+    """A deck remembers its scenes and sentences, so the tests that share it compute each of them only once."""
+    return deck_of(performed(story))
+
+
+@pytest.fixture(autouse=True)
+def _let_errors_through(monkeypatch: pytest.MonkeyPatch) -> None:
+    """An error in a protocol's words must not hide behind the general ones, whichever test asks for them first."""
+    monkeypatch.setattr(rounds, "FAILURES", ())
+
+
 @pytest.fixture(scope="module", autouse=True)
 def _forget_the_stories():
     """The garbage collector would walk over their steps during all later tests."""
     yield
     performed.cache_clear()
+    english_deck.cache_clear()
 
 
-def slides_of(story, details):
-    deck = deck_of(performed(story))
+def slides_of(deck, details):
     return [deck.slide(at, details) for at in range(deck.last + 1)]
 
 
@@ -129,34 +141,35 @@ def unexplained(slide, picture):
             yield chip
 
 
-def assert_good(story, details=False):
-    faults = [f"round {slide.at}: {fault}" for slide in slides_of(story, details) for fault in faults_of(slide)]
+def assert_good(deck, details=False):
+    faults = [f"round {slide.at}: {fault}" for slide in slides_of(deck, details) for fault in faults_of(slide)]
     assert not faults, "\n".join(faults)
 
 
 @pytest.mark.parametrize("story", STORIES)
 @pytest.mark.sample(every=4)
 def test_each_round_is_whole_and_no_word_is_cut(story):
-    assert_good(story)
+    assert_good(english_deck(story))
 
 
 @pytest.mark.sample(every=18)
 @pytest.mark.parametrize("story", STORIES)
 def test_it_is_whole_with_details_too(story):
-    assert_good(story, details=True)
+    assert_good(english_deck(story), details=True)
 
 
 @pytest.mark.sample(every=18)
 @pytest.mark.parametrize("story", STORIES)
 def test_it_is_so_in_chinese_too(story):
+    performance = performed(story)
     with speaking("zh"):
-        assert_good(story)
+        assert_good(deck_of(performance))
 
 
 @pytest.mark.parametrize("story", STORIES)
 def test_it_has_few_rounds_and_answers_its_questions(story):
     performance = performed(story)
-    deck = deck_of(performance)
+    deck = english_deck(story)
     assert deck.last <= (100 if "storm" in f"{story} {performance.scenario.title}" else 20)
     assert all(any(told > asked for told in performance.captions) for asked in performance.polls)
     narrated = [at for at in range(deck.last + 1) if deck.narration(at)]
@@ -164,9 +177,8 @@ def test_it_has_few_rounds_and_answers_its_questions(story):
 
 
 @pytest.mark.parametrize("story", STORIES)
-def test_each_sentence_agrees_with_its_steps(story, monkeypatch):
-    monkeypatch.setattr(rounds, "FAILURES", ())  # an error in a protocol's words must not hide behind the general ones
-    deck = deck_of(performed(story))
+def test_each_sentence_agrees_with_its_steps(story):
+    deck = english_deck(story)
     assert not [f"round {at}: {fault}" for at in range(deck.last + 1) for fault in untruths(deck, at)]
 
 
@@ -194,7 +206,7 @@ def test_a_repetition_is_noticed():
 @pytest.mark.sample(every=2)
 @pytest.mark.parametrize("story", STORIES)
 def test_no_round_says_one_thing_twice_or_shows_python(story):
-    deck = deck_of(performed(story))
+    deck = english_deck(story)
     texts = [f"{deck.sentence(at)} {deck.narration(at)}" for at in range(deck.last + 1)]
     assert not [text for text in texts if any(repetitions(text))]
     assert not raw_values(*texts, *told_in_every_way(deck.start, deck.steps), *on_the_site(performed(story)))
@@ -203,7 +215,7 @@ def test_no_round_says_one_thing_twice_or_shows_python(story):
 @pytest.mark.sample(every=3)
 @pytest.mark.parametrize("story", STORIES)
 def test_the_steps_in_the_order_of_their_rounds_do_what_they_did(story):
-    deck = deck_of(performed(story))
+    deck = english_deck(story)
     world = deck.start
     for at, one in enumerate(deck.rounds):
         for recorded in (deck.steps[number] for number in one.numbers):
@@ -220,6 +232,6 @@ def facts(world):
 
 @pytest.mark.parametrize("protocol", protocols())
 def test_the_decisive_rounds_are_as_recorded(protocol, golden):
-    decks = {story: deck_of(performed(story)) for story in STORIES if story.startswith(f"{protocol}/")}
+    decks = {story: english_deck(story) for story in STORIES if story.startswith(f"{protocol}/")}
     pictures = (draw(deck.slide(deck.decisive), 80, 24, keys=story).plain() for story, deck in decks.items())
     golden(GOLDEN / f"{protocol}.txt", "".join(f"{picture}\n{'=' * 80}\n" for picture in pictures))

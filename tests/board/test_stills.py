@@ -93,7 +93,7 @@ def test_a_still_shows_events_of_its_run_in_their_order_and_legibly(name):
         still = still_of(run)
         drawings = [laid_out(still, size) for size in (WIDE, NARROW)]
     assert [event.line for event in still.events] == [event.line for event in english.events]
-    for drawing in (*drawings, *(laid_out(english, size) for size in (WIDE, NARROW))):
+    for drawing in (*drawings, wide, laid_out(english, NARROW)):
         assert not any(overlap(*pair) for pair in combinations(drawing.boxes, 2))
         assert all(box.left >= 0 and box.right <= drawing.size.width for box in drawing.boxes)
         heights = [(it.step, drawing.y[place]) for place, it in enumerate(still.events) if it.kind != "violation"]

@@ -98,6 +98,7 @@ class Sentence(NamedTuple):
     in_simulator: bool = True  # whether a figure in a browser may say it
 
 
+@cache
 def owner(path: Path) -> str:
     """The protocol in whose folder a file is. Its sentences are in that protocol's catalogue."""
     return next((name for name, each in built_in().items() if each.folder in path.parents), "")

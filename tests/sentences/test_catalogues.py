@@ -1,6 +1,7 @@
 """The catalogues hold every English sentence, and each translation has the placeholders of its sentence."""
 
 import string
+from functools import cache
 
 import polib
 import pytest
@@ -11,6 +12,11 @@ from tests.sentences.english import Sentence
 
 FILES = files()
 every_file = pytest.mark.parametrize(("code", "area"), FILES)
+
+
+@cache
+def stored_catalogue(code: str, area: str) -> polib.POFile:
+    return polib.pofile(str(FILES[code, area]))
 
 
 def placeholders(text: str) -> set[str]:
@@ -26,7 +32,7 @@ def test_each_language_has_a_file_for_each_area():
 
 @every_file
 def test_it_has_the_sentences_of_today(code, area):
-    catalogue = polib.pofile(str(FILES[code, area]))
+    catalogue = stored_catalogue(code, area)
     english = {text: sentence.in_simulator for text, sentence in by_text(AREAS[area]()).items()}
     stored = {entry.msgid: NOT_IN_SIMULATOR not in entry.flags for entry in catalogue}
     assert stored == english, "run 'make sentences', and translate what it lists"
@@ -34,21 +40,21 @@ def test_it_has_the_sentences_of_today(code, area):
 
 @every_file
 def test_a_translation_has_the_same_placeholders(code, area):
-    for entry in polib.pofile(str(FILES[code, area])).translated_entries():
+    for entry in stored_catalogue(code, area).translated_entries():
         if "{" in entry.msgid:
             assert placeholders(entry.msgstr) == placeholders(entry.msgid), entry.msgid
 
 
 @every_file
 def test_no_sentence_lacks_its_translation(code, area):
-    assert gaps(polib.pofile(str(FILES[code, area]))) == []
+    assert gaps(stored_catalogue(code, area)) == []
 
 
 def test_a_sentence_has_one_translation_in_all_files():
     """The program reads all files into one table, so a word such as "yes" cannot differ from story to story."""
     found = {}
     for code, area in FILES:
-        for entry in polib.pofile(str(FILES[code, area])).translated_entries():
+        for entry in stored_catalogue(code, area).translated_entries():
             found.setdefault((code, entry.msgid), set()).add(entry.msgstr)
     assert {sentence: texts for sentence, texts in found.items() if len(texts) > 1} == {}
 
