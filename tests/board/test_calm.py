@@ -13,11 +13,11 @@ from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.opening import of_performance
 from tests.board.calm_picture import Seen, seen_on, stubs, unrest, wordy
+from tests.board.named_stories import ONE_OF_EACH_PROTOCOL, UNUSUAL_PICTURES
 from tests.board.what_if.mixes import Mixes
 
 SIZES = [(80, 24), (100, 30), (160, 45)]
 STORIES = list(scenario_files())
-SHORT_STORIES = [story for story in STORIES if "storm" not in story]
 
 
 class Viewer:
@@ -82,10 +82,11 @@ def test_every_round_of_a_story_is_calm(story):
     assert not complaints, "\n\n".join(complaints)
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("seed", range(40))
-def test_every_round_of_a_random_branch_is_calm(seed):
-    branch = Branch(SHORT_STORIES[seed * 53 % len(SHORT_STORIES)])
+@pytest.mark.soak(in_ci=[f"{story}-1" for story in ONE_OF_EACH_PROTOCOL], covering="each protocol")
+@pytest.mark.parametrize("seed", [1, 2])
+@pytest.mark.parametrize("story", [*ONE_OF_EACH_PROTOCOL, *UNUSUAL_PICTURES])
+def test_every_round_of_a_random_branch_is_calm(story, seed):
+    branch = Branch(story)
     branch.play(seed)
     assert not branch.failures, "\n\n".join(branch.failures)
 

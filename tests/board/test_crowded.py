@@ -43,8 +43,10 @@ def crowded(name, nodes, seed, rounds):
             deck.extend([world.step(dice.choice(possible))])
 
 
-@pytest.mark.long
-@pytest.mark.sample(every=10)
+@pytest.mark.soak(
+    in_ci=["two-phase-commit-9", "paxos-7", "multi-paxos-9", "zab-5", "raft-5", "zookeeper-5", "zookeeper:lock-7"],
+    covering="each number of nodes, and long values in ballots, logs and a tree",
+)
 @pytest.mark.parametrize("nodes", [5, 7, 9])
 @pytest.mark.parametrize("name", free_boards())
 def test_every_round_is_whole_on_every_board(name, nodes, first_seed, amount):

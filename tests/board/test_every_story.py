@@ -22,6 +22,7 @@ from consensus_lab.presentation.picture import PENCIL, Grid, Tree
 from consensus_lab.scenarios.catalogue import protocols, scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
+from tests.board.named_stories import each_protocol_in_ci, varied_pictures_in_ci
 from tests.board.true_sentences import untruths
 from tests.board.whole_picture import flaws
 from tests.narrator.readers import on_the_site, raw_values, told_in_every_way
@@ -146,19 +147,19 @@ def assert_good(deck, details=False):
     assert not faults, "\n".join(faults)
 
 
+@varied_pictures_in_ci
 @pytest.mark.parametrize("story", STORIES)
-@pytest.mark.sample(every=4)
 def test_each_round_is_whole_and_no_word_is_cut(story):
     assert_good(english_deck(story))
 
 
-@pytest.mark.sample(every=18)
+@each_protocol_in_ci
 @pytest.mark.parametrize("story", STORIES)
 def test_it_is_whole_with_details_too(story):
     assert_good(english_deck(story), details=True)
 
 
-@pytest.mark.sample(every=18)
+@each_protocol_in_ci
 @pytest.mark.parametrize("story", STORIES)
 def test_it_is_so_in_chinese_too(story):
     performance = performed(story)
@@ -203,7 +204,7 @@ def test_a_repetition_is_noticed():
     assert not [*repetitions("s1 tells s2 of its vote. s2 tells s1 of its vote. s1 tells s3 of its vote.")]
 
 
-@pytest.mark.sample(every=2)
+@varied_pictures_in_ci
 @pytest.mark.parametrize("story", STORIES)
 def test_no_round_says_one_thing_twice_or_shows_python(story):
     deck = english_deck(story)
@@ -212,7 +213,7 @@ def test_no_round_says_one_thing_twice_or_shows_python(story):
     assert not raw_values(*texts, *told_in_every_way(deck.start, deck.steps), *on_the_site(performed(story)))
 
 
-@pytest.mark.sample(every=3)
+@varied_pictures_in_ci
 @pytest.mark.parametrize("story", STORIES)
 def test_the_steps_in_the_order_of_their_rounds_do_what_they_did(story):
     deck = english_deck(story)

@@ -82,7 +82,7 @@ def test_the_point_is_in_the_picture(story, at, shown, absent):
     assert faults_of(slide, WIDE) == []
 
 
-@pytest.mark.sample("lecture/zab", "lecture/paxos-2")
+@pytest.mark.soak(in_ci=["lecture/zab", "lecture/paxos-2"], covering="columns of log entries and of ballots")
 @pytest.mark.parametrize("name", lecture_files())
 def test_no_round_of_a_lecture_folds_away_a_cell_that_changes(name):
     """Unless more columns change than fit, as when one round tells a whole duel: then the last of them are shown."""

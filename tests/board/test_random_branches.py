@@ -7,11 +7,10 @@ from consensus_lab.language.catalogue import speaking
 from consensus_lab.scenarios.free.boards import free_boards
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.opening import free_session, of_performance
+from tests.board.named_stories import ONE_OF_EACH_PROTOCOL
 from tests.board.what_if.mixes import BOARDS, Mixes
 from tests.board.whole_picture import flaws
 
-BRANCHES = 500
-IN_ONE_CASE = 10
 SHORT_BOARDS = [name for name in BOARDS if "storm" not in name]
 
 
@@ -37,14 +36,14 @@ class Branches(Mixes):
                 yield f"{flaw}: round {at} after {self.done}\n{draw(slide, 80, 24).plain()}\n"
 
 
-@pytest.mark.long
-@pytest.mark.sample(every=25)
-@pytest.mark.parametrize("first", range(0, BRANCHES, IN_ONE_CASE))
-def test_every_round_of_a_random_branch_is_whole(first, first_seed):
-    failures = []
-    for number in range(first, first + IN_ONE_CASE):
-        with speaking("zh" if number % 5 == 4 else "en"):
-            branches = Branches(SHORT_BOARDS[number * 53 % len(SHORT_BOARDS)])
-            branches.play(first_seed + number)
-        failures += branches.failures
-    assert not failures, "\n".join(failures)
+@pytest.mark.soak(
+    in_ci=[*(f"{story}-en" for story in ONE_OF_EACH_PROTOCOL), "paxos-en", "zookeeper:lock-zh", "raft/normal-zh"],
+    covering="each protocol, free boards and both languages",
+)
+@pytest.mark.parametrize("language", ["en", "zh"])
+@pytest.mark.parametrize("board", SHORT_BOARDS)
+def test_every_round_of_a_random_branch_is_whole(board, language, first_seed):
+    with speaking(language):
+        branches = Branches(board)
+        branches.play(first_seed)
+    assert not branches.failures, "\n".join(branches.failures)

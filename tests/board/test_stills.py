@@ -19,6 +19,7 @@ from consensus_lab.scenarios.costs import left
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Deliver, Fire, Submit
+from tests.board.named_stories import varied_pictures_in_ci
 from tests.stills import HIGHEST, without_still
 
 STILLS = [name for name, path in scenario_files().items() if still_file(path)]
@@ -73,8 +74,7 @@ def happened(event, run) -> bool:
     return event.lane in after.processes or not event.on  # a value or a span
 
 
-@pytest.mark.long
-@pytest.mark.sample(every=3)
+@varied_pictures_in_ci
 @pytest.mark.parametrize("name", STILLS)
 def test_a_still_shows_events_of_its_run_in_their_order_and_legibly(name):
     run = run_of(name)

@@ -28,8 +28,10 @@ def test_every_released_lecture_still_has_its_name():
     assert set(RELEASED) <= set(lecture_files())
 
 
-@pytest.mark.long
-@pytest.mark.sample("lecture/raft-", "lecture/zab-en")
+@pytest.mark.soak(
+    in_ci=["lecture/raft-en", "lecture/raft-2-zh", "lecture/zab-en"],
+    covering="slides that have moved, and both languages",
+)
 @pytest.mark.parametrize("language", ["en", "zh"])
 @pytest.mark.parametrize("name", RELEASED)
 def test_each_released_anchor_leads_to_one_place(name, language):

@@ -161,8 +161,7 @@ def from_git(*words):
     return subprocess.run(["git", *words], cwd=ROOT, check=True, stdout=subprocess.PIPE, encoding="utf-8").stdout
 
 
-@pytest.mark.long
-@pytest.mark.sample("0.4.0-en", "0.5.0-zh")
+@pytest.mark.soak(in_ci=["0.4.0-en", "0.5.0-zh"], covering="the two formats that name no release, and both languages")
 @pytest.mark.parametrize("language", ["en", "zh"])
 @pytest.mark.parametrize("release", ["0.4.0", "0.5.0", "0.6.0", "0.7.0"])
 def test_a_copy_of_any_lecture_of_an_earlier_release_opens_with_its_stories(release, language):

@@ -57,8 +57,10 @@ async def press(app, *keys):
     return app.screen.canvas.make(*SMALL).plain()
 
 
-@pytest.mark.long
-@pytest.mark.sample("lecture/two-phase-commit-zh", "lecture/inside-the-server-en")
+@pytest.mark.soak(
+    in_ci=["lecture/two-phase-commit-zh", "lecture/inside-the-server-en"],
+    covering="turns, a recorded request and both languages",
+)
 @pytest.mark.parametrize("language", ["en", "zh"])
 @each_lecture
 @on_screen
@@ -80,10 +82,12 @@ async def test_two_keys_lead_to_the_end_and_back_and_everything_fits(name, langu
             assert await press(app, *["pageup"] * len(seen)) == seen[0]
 
 
-@pytest.mark.long
+@pytest.mark.soak(
+    in_ci=["lecture/three-phase-commit", "lecture/paxos-2", "lecture/locks"],
+    covering="a commit protocol, a consensus protocol and ZooKeeper",
+)
 @each_lecture
 @on_screen
-@pytest.mark.sample("lecture/three-phase-commit", "lecture/paxos-2", "lecture/locks")
 async def test_it_asks_three_questions_and_each_what_if_ends_as_the_notes_say(name):
     async with running(open_session(), SMALL, view="board") as (app, _):
         app.open(name)

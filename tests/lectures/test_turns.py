@@ -76,8 +76,10 @@ def test_each_key_alone_leaves_the_slide_and_both_reach_every_click():
         assert not clicks
 
 
-@pytest.mark.long
-@pytest.mark.sample("lecture/two-phase-commit-en", "lecture/paxos-1-zh")
+@pytest.mark.soak(
+    in_ci=["lecture/two-phase-commit-en", "lecture/paxos-1-zh"],
+    covering="a commit protocol, a consensus protocol and both languages",
+)
 @pytest.mark.parametrize("language", ["en", "zh"])
 @pytest.mark.parametrize("name", WITH_TURNS)
 def test_every_click_of_the_courses_turns_fits_80x24(name, language):

@@ -45,7 +45,6 @@ def parrots() -> Cast:
     return Cast("parrots", {"n1": Parrot(), "n2": Parrot()}, (("n1", Say(TEXT)),), (claim,))
 
 
-@pytest.mark.sample(every=2)
 @pytest.mark.parametrize("action", ["end", "claims", "fields", "why"])
 @on_screen
 async def test_panes_and_dialogs_show_text_as_it_is(action: str) -> None:

@@ -34,6 +34,12 @@ MOST_TURNS = 5_000
 """Of the event loop in one wait. A run that plays by itself always has something to do."""
 
 
+def size_id(size: tuple[int, int]) -> str:
+    """The name of a test's case for a window of this size, such as "80x24"."""
+    width, height = size
+    return f"{width}x{height}"
+
+
 async def idle(min_sleep: float = 0, max_sleep: float = 1) -> None:
     """Wait until the event loop has nothing left to do. It takes the place of Textual's `wait_for_idle`.
 

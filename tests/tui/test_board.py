@@ -189,8 +189,24 @@ def test_a_question_stops_every_move_and_is_answered_by_the_round_that_proves_it
     assert model.session.votes[4].counts == [0, 1], "without new votes the earlier ones stay"
 
 
-@pytest.mark.long
-@pytest.mark.sample(every=6)
+@pytest.mark.soak(
+    in_ci=[
+        "ping/message-twice",
+        "copies/partition-available",
+        "clocks/by-stamp",
+        "transactions/deadlock",
+        "two-phase-commit/coordinator-crashes-undecided",
+        "three-phase-commit/quorum-partition",
+        "voting/stale-report",
+        "paxos/highest-wins",
+        "multi-paxos/hole",
+        "election/leader-lost",
+        "zab/commit-survives",
+        "raft/figure-7",
+        "zookeeper/holder-paused",
+    ],
+    covering="each protocol whose stories ask questions",
+)
 @pytest.mark.parametrize(
     "name", [name for name, path in scenario_files().items() if "\nask " in path.read_text("utf-8")]
 )

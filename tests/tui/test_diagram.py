@@ -20,6 +20,7 @@ from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.session import Session
 from consensus_lab.tui.view_model import Hidden
 from consensus_lab.tui.widgets.space_time import GUTTER, SCROLLBAR
+from tests.board.named_stories import varied_pictures_in_ci
 from tests.tui.screens import scenario, session_of, toy_session
 from tests.tui.toy import toy
 
@@ -89,8 +90,7 @@ def assert_all_words_are_whole(session: Session, width: int) -> None:
         assert set(WORD.findall(text)) <= allowed, f"{line.row}: {text}"
 
 
-@pytest.mark.long
-@pytest.mark.sample(every=9)
+@varied_pictures_in_ci
 @pytest.mark.parametrize("name", scenario_files())
 def test_no_story_has_a_cut_word_or_a_nameless_message_at_80_columns(name: str) -> None:
     assert_all_words_are_whole(ended(open_session(name)), AT_80_COLUMNS)

@@ -46,7 +46,7 @@ class Idle(Process):
 CAST = Cast("work", {"c1": Worker(), "c2": Worker()}, (("c1", Next()), ("c1", Next())))
 
 
-@pytest.mark.sample("narrow", "wide")
+@pytest.mark.soak(in_ci=["narrow", "wide"], covering="panes that take turns, and panes side by side")
 @pytest.mark.parametrize("size", SIZES)
 @on_screen
 async def test_the_offered_panes_are_shown_and_follow_the_steps(size: str) -> None:

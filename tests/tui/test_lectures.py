@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.tui.screens import size_id
 from tests.tui.terminal import Terminal, terminal
 
 pytestmark = pytest.mark.long
@@ -23,8 +24,8 @@ def plain(text: str) -> str:
     return " ".join(text.replace("│", " ").split())
 
 
-@pytest.mark.sample("size0", "size1")
-@pytest.mark.parametrize("size", SIZES)
+@pytest.mark.soak(in_ci=["120x40"], covering="panes beside the diagram")
+@pytest.mark.parametrize("size", SIZES, ids=size_id)
 def test_why_two_phase_commit_blocks(size: tuple[int, int], tmp_path: Path) -> None:
     with terminal(tmp_path, size, "two-phase-commit/coordinator-crashes-undecided") as lab:
         shows(lab, "step 0/22")
@@ -34,8 +35,8 @@ def test_why_two_phase_commit_blocks(size: tuple[int, int], tmp_path: Path) -> N
         shows(lab, "blocked: p1 and p2 wait for the decision from coordinator, which is down")
 
 
-@pytest.mark.sample("size0", "size2")
-@pytest.mark.parametrize("size", SIZES)
+@pytest.mark.soak(in_ci=["80x24"], covering="ballots on the arrows of the narrowest lanes")
+@pytest.mark.parametrize("size", SIZES, ids=size_id)
 def test_how_two_paxos_proposers_duel(size: tuple[int, int], tmp_path: Path) -> None:
     with terminal(tmp_path, size, "paxos/duel") as lab:
         shows(lab, "step 0/162", "p1 wants red")
@@ -54,8 +55,8 @@ def test_how_two_paxos_proposers_duel(size: tuple[int, int], tmp_path: Path) -> 
         assert "Accept 2.p1" in text, "the ballot stands on the arrow"
 
 
-@pytest.mark.sample("size0", "size3")
-@pytest.mark.parametrize("size", SIZES)
+@pytest.mark.soak(in_ci=["200x60"], covering="the window with the most panes")
+@pytest.mark.parametrize("size", SIZES, ids=size_id)
 def test_how_zab_recovers_after_its_leader_dies(size: tuple[int, int], tmp_path: Path) -> None:
     with terminal(tmp_path, size, "zab/commit-survives") as lab:
         shows(lab, "step 0/")

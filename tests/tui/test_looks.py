@@ -110,7 +110,7 @@ async def test_a_trace_with_a_long_name_leaves_room_for_the_branch() -> None:
         assert "…  step 0/15  ▸ by hand  branch main" in title
 
 
-@pytest.mark.sample("narrow")
+@pytest.mark.soak(in_ci=["narrow"], covering="the window with the least room")
 @pytest.mark.parametrize("size", SIZES)
 @on_screen
 async def test_nothing_is_cut_off_at_the_edge(size: str) -> None:

@@ -18,7 +18,10 @@ async def choose(app, pilot, name: str) -> None:
     await do(app, pilot)
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.soak(
+    in_ci=["open paxos/duel-fields", "take the next step (also pgdn)-partition", "open paxos/duel-branches"],
+    covering="each dialog and each command",
+)
 @pytest.mark.parametrize("dialog", ["fields", "partition", "branches"])
 @pytest.mark.parametrize("command", ["open paxos/duel", "take the next step (also pgdn)"])
 @on_screen

@@ -12,6 +12,7 @@ from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim.conditions import STORMY
 from consensus_lab.sim.pickers import Seeded
 from consensus_lab.tui.opening import open_session
+from tests.board.named_stories import each_protocol_in_ci
 
 
 @pytest.fixture
@@ -27,8 +28,7 @@ def test_with_no_name_the_first_scenario_opens_at_its_beginning() -> None:
     assert session.cursor == 0
 
 
-@pytest.mark.long
-@pytest.mark.sample(every=9)
+@each_protocol_in_ci
 @pytest.mark.parametrize("name", scenario_files())
 def test_every_scenario_opens(name: str) -> None:
     session = open_session(name)

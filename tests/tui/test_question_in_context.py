@@ -20,7 +20,15 @@ def assert_in_sight(model, text):
     assert "".join(text.split()) in "".join(sheet.plain().split())
 
 
-@pytest.mark.sample("two-phase-commit/crash-before-telling", "paxos/chosen-but-unknown")
+@pytest.mark.soak(
+    in_ci=[
+        "two-phase-commit/crash-before-telling-en",
+        "two-phase-commit/crash-before-telling-zh",
+        "paxos/chosen-but-unknown-en",
+        "paxos/chosen-but-unknown-zh",
+    ],
+    covering="questions that need their narration, in both languages",
+)
 @pytest.mark.parametrize("language", ["en", "zh"])
 @pytest.mark.parametrize("story", ASKING)
 def test_a_question_shows_its_premise_and_an_answer_its_question(story, language):

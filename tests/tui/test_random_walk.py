@@ -33,13 +33,13 @@ def take_a_walk(first_seed: int, amount, pytestconfig: pytest.Config):
     return take
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.soak(in_ci=["paxos/duel-narrow"], covering="a small window, in which the panes take turns")
 @pytest.mark.parametrize(("scenario", "size"), list(zip(SCENARIOS, SIZES, strict=True)))
 def test_random_keys_and_clicks(scenario: str, size: str, take_a_walk) -> None:
     take_a_walk(open_session(scenario), 1000, SIZES[size])
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.soak(in_ci=["paxos/value-adopted", "paxos"], covering="a story with a question, and a free board")
 @pytest.mark.parametrize("scenario", ["paxos/value-adopted", "zookeeper/herd-effect", "paxos", "zookeeper:lock"])
 def test_so_from_the_board(scenario: str, take_a_walk) -> None:
     take_a_walk(open_session(scenario), 500, SIZES["narrow"], "board")

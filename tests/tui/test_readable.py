@@ -45,14 +45,16 @@ def too_faint(segment: Segment) -> float | None:
     return None if ratio >= least - 0.05 else ratio
 
 
+@pytest.mark.soak(in_ci=["by a key"], covering="the light and dark themes that the key T goes through")
+@pytest.mark.parametrize(
+    "themes", [set(THEMES), BUILTIN_THEMES.keys() - set(THEMES)], ids=["by a key", "only in the palette"]
+)
 @on_screen
-async def test_every_text_stands_out_from_its_background_in_every_theme(amount) -> None:
-    """CI takes the themes that one key goes through, and the soak also those of the palette."""
-    themes = sorted(BUILTIN_THEMES.keys() - set(OF_TERMINAL), key=lambda theme: (theme not in THEMES, theme))
+async def test_every_text_stands_out_from_its_background_in_every_theme(themes: set[str]) -> None:
     async with running(scenario("commit-lost-by-partition"), (170, 40)) as (app, pilot):
         await do(app, pilot, "travel(10)", "model('crash')", "model('back')", "ahead")
         faint = {}
-        for theme in themes[: amount(len(THEMES) - len(OF_TERMINAL), soak=len(themes))]:
+        for theme in sorted(themes - set(OF_TERMINAL)):
             with without_frames():
                 app.theme = theme
                 await pilot.pause()

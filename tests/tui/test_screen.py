@@ -23,6 +23,7 @@ from tests.tui.screens import (
     screen_text,
     session_of,
     settled,
+    size_id,
     take_away,
     toy_session,
     typed,
@@ -306,8 +307,10 @@ async def test_a_zoomed_diagram_takes_the_whole_width_and_keeps_the_bar() -> Non
 # -- little room -------------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.sample(every=5)
-@pytest.mark.parametrize("size", [(80, 24), (97, 24), (120, 40), (160, 50)])
+@pytest.mark.soak(
+    in_ci=["9-80x24", "6-97x24", "3-160x50"], covering="the narrowest lanes, an odd width and the widest lanes"
+)
+@pytest.mark.parametrize("size", [(80, 24), (97, 24), (120, 40), (160, 50)], ids=size_id)
 @pytest.mark.parametrize("players", [3, 6, 7, 9])
 @on_screen
 async def test_every_name_is_above_its_lane(players: int, size: tuple[int, int]) -> None:

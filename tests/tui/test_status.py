@@ -5,11 +5,11 @@ from __future__ import annotations
 import pytest
 from textual.theme import BUILTIN_THEMES
 
-from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.tui.colours import Colours
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.view_model import ViewModel
 from consensus_lab.tui.widgets.bar import Status, headline
+from tests.board.named_stories import ONE_OF_EACH_PROTOCOL
 from tests.tui.screens import on_screen, running, screen_text, settled
 
 BLOCKED = "blocked: p1 and p2 wait for the decision from coordinator, which is down"
@@ -51,7 +51,7 @@ def test_a_broken_run_has_a_red_headline_and_only_a_sound_one_a_green_one() -> N
     assert (headline(broken)[1], headline(sound)[1]) == ("violated", "holds")
 
 
-@pytest.mark.parametrize("name", {name.partition("/")[0]: name for name in scenario_files()}.values())
+@pytest.mark.parametrize("name", ONE_OF_EACH_PROTOCOL)
 def test_no_goal_is_green_before_anything_has_happened(name: str) -> None:
     assert headline(open_session(name))[1] != "holds"
 

@@ -156,7 +156,6 @@ async def test_play_waits_while_there_is_something_to_read() -> None:
 
 
 @pytest.mark.long
-@pytest.mark.sample(every=2)
 @pytest.mark.parametrize("key", ["question_mark", "ctrl+p"])
 @on_screen
 async def test_play_waits_while_a_dialog_is_open_and_then_goes_on(key: str) -> None:

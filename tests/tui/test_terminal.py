@@ -15,13 +15,14 @@ import pytest
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.preferences import Preferences
 from tests.patience import PATIENCE
+from tests.tui.screens import size_id
 from tests.tui.terminal import PLAY, terminal
 
 pytestmark = pytest.mark.long
 
 
-@pytest.mark.parametrize("size", [(80, 24), (120, 40), (200, 60)])
-@pytest.mark.sample(every=3)
+@pytest.mark.soak(in_ci=["80x24"], covering="the window with the least room")
+@pytest.mark.parametrize("size", [(80, 24), (120, 40), (200, 60)], ids=size_id)
 def test_a_viewer_steps_forward_back_and_into_a_fault(size: tuple[int, int], tmp_path: Path) -> None:
     with terminal(tmp_path, size, "two-phase-commit/commits") as lab:
         lab.wait(lambda text: "step 0/15" in text and "? help" in text)

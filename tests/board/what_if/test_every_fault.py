@@ -1,4 +1,4 @@
-"""Every single fault at every round of every story gives a true branch. CI plays a fixed sample, and the soak all."""
+"""Every single fault at every round of every story gives a true branch. CI tries a few, and the soak all."""
 
 from dataclasses import replace
 
@@ -7,6 +7,7 @@ import pytest
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim.faults import Crash
+from tests.board.named_stories import each_protocol_in_ci
 from tests.board.true_sentences import untruths
 from tests.board.what_if import every_fault, promises
 from tests.board.what_if.every_fault import Proof, summary
@@ -14,8 +15,8 @@ from tests.board.what_if.every_fault import Proof, summary
 pytestmark = pytest.mark.long
 
 
+@each_protocol_in_ci
 @pytest.mark.parametrize("story", scenario_files())
-@pytest.mark.sample(every=7)
 def test_every_fault_at_every_round(story, amount):
     proof = Proof(story).run(every=amount(200, soak=1))
     print(summary(proof.counts))
@@ -23,7 +24,10 @@ def test_every_fault_at_every_round(story, amount):
     assert not proof.failures, "\n".join(proof.failures)
 
 
-@pytest.mark.sample(every=31)
+@pytest.mark.soak(
+    in_ci=["two-phase-commit/commits", "paxos/one-proposer", "zab/one-write", "zookeeper/exclusive-lock"],
+    covering="protocols that come to rest, heartbeats and sessions",
+)
 @pytest.mark.parametrize("story", scenario_files())
 def test_all_30_rounds_without_the_shortcuts(story, first_seed):
     proof = Proof(story, literal=True).run(every=200, seed=first_seed)

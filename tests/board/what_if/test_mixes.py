@@ -1,4 +1,4 @@
-"""Random mixes of all that the menus offer give true boards. CI plays a fixed sample, and the soak new seeds."""
+"""Random mixes of all that the menus offer give true boards. CI plays a fixed seed, and the soak new seeds."""
 
 import pytest
 
@@ -7,6 +7,7 @@ from consensus_lab.board.deck import Deck
 from consensus_lab.kernel.display import Awaited
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.tui.board import what_if
+from tests.board.named_stories import ONE_OF_EACH_PROTOCOL
 from tests.board.what_if import every_fault
 from tests.board.what_if.every_fault import Proof, branch_at, inject
 from tests.board.what_if.mixes import BOARDS, Mixes, is_right
@@ -14,7 +15,7 @@ from tests.board.what_if.mixes import BOARDS, Mixes, is_right
 pytestmark = pytest.mark.long
 
 
-@pytest.mark.sample(every=17)
+@pytest.mark.soak(in_ci=[*ONE_OF_EACH_PROTOCOL, "paxos", "zookeeper:lock"], covering="each protocol, and free boards")
 @pytest.mark.parametrize("board", BOARDS)
 def test_a_mix_of_actions_gives_a_true_board(board, first_seed, amount):
     mixes = Mixes(board)

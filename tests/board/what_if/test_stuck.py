@@ -196,7 +196,17 @@ def test_a_story_that_ends_stuck_says_so_in_its_last_round_alone(story, said):
     assert not flaws(deck.slide(deck.last))
 
 
-@pytest.mark.sample(every=4)
+@pytest.mark.soak(
+    in_ci=[
+        "ping/stuck",
+        "clocks/by-stamp",
+        "two-phase-commit/blocked",
+        "voting/one-acceptor",
+        "voting/three-proposers",
+        "zab/observer",
+    ],
+    covering="the stories that end stuck",
+)
 @pytest.mark.parametrize("story", scenario_files())
 def test_what_the_end_of_a_story_says_holds_whatever_happens_next(story):
     deck = deck_of(load_scenario(story).perform())
@@ -311,7 +321,10 @@ def findings(name, seed, counts):
         yield from (f"{name}, seed {seed}, round {at}: {flaw}" for flaw in flaws(model.deck.slide(at)))
 
 
-@pytest.mark.sample("paxos", "zab", "election", "two-phase-commit", "copies")
+@pytest.mark.soak(
+    in_ci=["paxos", "zab", "election", "two-phase-commit", "copies"],
+    covering="missing quorums, blocked nodes and unreachable copies",
+)
 @pytest.mark.parametrize("name", free_boards())
 def test_what_a_stuck_board_says_holds_whatever_happens_next(name, first_seed, amount):
     seeds = range(first_seed, first_seed + amount(3, soak=30))

@@ -83,8 +83,10 @@ def all_that_can_be_seen(sheet: Sheet) -> str:
     return sheet.plain()
 
 
-@pytest.mark.long
-@pytest.mark.sample("en-03", "zh-01")
+@pytest.mark.soak(
+    in_ci=["en-03_paxos", "zh-01_two_phase_commit"],
+    covering="a commit protocol, a consensus protocol and both languages",
+)
 @pytest.mark.parametrize("lesson", list(lessons_with_steps()), ids=lambda lesson: lesson.name)
 @pytest.mark.parametrize("language", ["en", "zh"])
 def test_every_page_fits_80_by_24_or_says_that_it_scrolls(language: str, lesson: Lesson):

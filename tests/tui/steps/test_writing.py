@@ -160,7 +160,7 @@ MISHAPS = {
 }
 
 
-@pytest.mark.sample("without fork-hard exit")
+@pytest.mark.soak(in_ci=["without fork-hard exit"], covering="a grader that dies and must be started again")
 @pytest.mark.parametrize("mishap", MISHAPS)
 @pytest.mark.parametrize("system", ["as usual", "without fork"])
 @on_screen
