@@ -1,6 +1,7 @@
 """Problems on ZAB, and on reads from a follower."""
 
 from collections.abc import Mapping, Sequence
+from functools import cache
 from itertools import combinations
 
 from consensus_lab.kernel.display import brief
@@ -251,13 +252,30 @@ def _try_every_quorum(
         lengths = tuple(sorted(log_lengths[server] for server in quorum))
         quorum_by_lengths[lengths] = quorum
 
-    logs = "+".join(f"1.{length}" for length in log_lengths.values())
+    # Only the last run goes into the answer key. The others' results are remembered.
+    _, last_quorum = quorum_by_lengths.popitem()
     quorum_by_log = {}
-    for quorum in quorum_by_lengths.values():
-        run = Run("zab", f"servers=5, ticking=no, logs={logs}")
-        leader = elect(run, down=[server for server in SERVERS if server not in quorum])
-        quorum_by_log[" ".join(_log_of(run, leader))] = listed(quorum)
+    for lengths, quorum in quorum_by_lengths.items():
+        quorum_by_log[_surviving_log(lengths)] = listed(quorum)
+    run, last_log = _hold_election(list(log_lengths.values()), last_quorum)
+    quorum_by_log[last_log] = listed(last_quorum)
     return run, quorum_by_log
+
+
+@cache
+def _surviving_log(quorum_lengths: tuple[int, ...]) -> str:
+    """The log of the leader whom three servers with logs of these lengths elect."""
+    # The other two servers stay down, so their logs make no difference.
+    _, log = _hold_election([*quorum_lengths, 1, 1], quorum=SERVERS[:3])
+    return log
+
+
+def _hold_election(lengths: Sequence[int], quorum: Sequence[str]) -> tuple[Run, str]:
+    """Let a quorum of the five servers vote. Return the run and the leader's log."""
+    logs = "+".join(f"1.{length}" for length in lengths)
+    run = Run("zab", f"servers=5, ticking=no, logs={logs}")
+    leader = elect(run, down=[server for server in SERVERS if server not in quorum])
+    return run, " ".join(_log_of(run, leader))
 
 
 def _mistaken_lengths(
