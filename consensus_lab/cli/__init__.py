@@ -31,7 +31,7 @@ from click import unstyle
 from consensus_lab import __version__
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.language.catalogue import choose, languages
+from consensus_lab.language.catalogue import choose, languages, temporary_choice
 from consensus_lab.language.escaping import guard_streams
 from consensus_lab.language.line_breaks import breaks, columns
 
@@ -137,6 +137,11 @@ def _start_tests_early(ctx: click.Context, args: list[str]) -> None:
 
 class LazyGroup(click.Group):
     """Imports the module of a command when it is used. Reports bad input and input/output errors as one sentence."""
+
+    def main(self, *args: Any, **kwargs: Any) -> Any:
+        """Run a command line. Its language ends with it, which matters to a program that runs several of them."""
+        with temporary_choice():
+            return super().main(*args, **kwargs)
 
     def list_commands(self, ctx: click.Context) -> list[str]:
         return list(all_commands())

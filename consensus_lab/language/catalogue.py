@@ -16,7 +16,7 @@ from pathlib import Path
 
 from consensus_lab.installation import PROTOCOLS, file_of, offered, subject_folders
 from consensus_lab.language.command_lines import is_windows
-from consensus_lab.language.sentences import speak
+from consensus_lab.language.sentences import same_language_afterwards, speak
 
 FOLDER = Path(__file__).parent
 CHOSEN = "CONSENSUS_LAB_LANG"
@@ -67,6 +67,20 @@ def choose(language: str = "") -> str:
     option = "" if code == language_of_locale else f" --lang {code}"
     speak(catalog, code, option)
     return code
+
+
+@contextmanager
+def temporary_choice() -> Iterator[None]:
+    """Undo whatever `choose` does in this block, both for this process and for those that it starts later."""
+    setting = os.environ.get(CHOSEN)
+    try:
+        with same_language_afterwards():
+            yield
+    finally:
+        if setting is None:
+            os.environ.pop(CHOSEN, None)
+        else:
+            os.environ[CHOSEN] = setting
 
 
 @contextmanager

@@ -55,16 +55,23 @@ def add_translations(code: str, translations: Mapping[str, str]) -> None:
 
 
 @contextmanager
-def in_english() -> Iterator[None]:
-    """Speak English for a while, and the reader's language afterwards."""
+def same_language_afterwards() -> Iterator[None]:
+    """Return to the present language after this block, whichever language the block has chosen."""
     translations = dict(_translations)
     code = _language.code
     option = _language.option
-    speak({})  # without translations, everything is English
     try:
         yield
     finally:
         speak(translations, code, option)
+
+
+@contextmanager
+def in_english() -> Iterator[None]:
+    """Speak English for a while, and the reader's language afterwards."""
+    with same_language_afterwards():
+        speak({})  # without translations, everything is English
+        yield
 
 
 @contextmanager

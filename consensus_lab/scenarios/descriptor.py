@@ -439,12 +439,15 @@ def gives_way(name: str) -> bool:
 @contextmanager
 def course_first() -> Iterator[None]:
     """In this block no installed package takes a name from the course, not even in a child process."""
-    previous = os.environ.get(COURSE_FIRST, "")
+    previous = os.environ.get(COURSE_FIRST)
     os.environ[COURSE_FIRST] = "1"
     try:
         yield
     finally:
-        os.environ[COURSE_FIRST] = previous
+        if previous is None:
+            os.environ.pop(COURSE_FIRST, None)
+        else:
+            os.environ[COURSE_FIRST] = previous
 
 
 def is_ours(name: str) -> bool:

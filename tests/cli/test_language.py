@@ -58,6 +58,13 @@ def test_the_language_is_that_of_the_locale_unless_it_is_said(monkeypatch, varia
     assert catalogue.wanted() == language
 
 
+@pytest.mark.parametrize("arguments", [RUN, ("run", "no/such-story"), ("--no-such-option",)], ids=" ".join)
+def test_the_language_of_a_command_ends_with_it(arguments):
+    main = import_module("consensus_lab.cli").main
+    CliRunner().invoke(main, ["--lang", "zh", *arguments])
+    assert (sentences.language(), catalogue.wanted()) == ("en", "en")
+
+
 @pytest.mark.long
 def test_the_option_stands_before_the_command_or_after_it():
     in_chinese = said("--lang", "zh", *RUN)
