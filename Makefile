@@ -13,14 +13,15 @@ PIP      := $(BIN)/python -m pip install -q --no-compile --disable-pip-version-c
 # pip would spend a minute on compiling modules that nobody imports. Python compiles the others when they are first used.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help lab serve test test-all soak test-ensemble test-macos test-windows check sentences site book bench fuzz
+.PHONY: help lab serve test test-all soak soak-fixed test-ensemble test-macos test-windows check sentences site book bench fuzz
 help:
 	@echo "make lab       take the course in the terminal (ARGS: a scenario or a trace)"
 	@echo "make serve     open the course in a browser             (ARGS: options for consensus-lab site)"
-	@echo "make test      run the quick tests, in about 2 minutes  (ARGS: options for pytest)"
-	@echo "make test-all  run all tests, with real programs and long searches"
+	@echo "make test      run all quick tests, in a few minutes   (ARGS: options for pytest)"
+	@echo "make test-all  also run the long tests, with real programs, as CI does"
 	@echo "make soak      look for new bugs: new seeds, random keys, long rounds of kills (PARTS: which parts;"
 	@echo "                                                        SEED: resume that run; AGAIN=1: also repeat what has passed)"
+	@echo "make soak-fixed     run all fixed cases of a folder, also those that CI leaves out (FOLDER: such as tests/board)"
 	@echo "make test-ensemble  kill ZooKeeper servers in turn under load, for half an hour (ARGS: faults, and faults on each mix)"
 	@echo "make test-macos     run the quick tests on a simulated macOS"
 	@echo "make test-windows   run real servers and grade all solutions with a Python for Windows, under Wine"
@@ -45,16 +46,19 @@ PYTEST         := $(COMPILE) && $(BIN)/python -m pytest $(PYTEST_OPTIONS)
 # Tests of real servers mostly wait for them, so the long tests get one worker more than there are cores.
 WORKERS ?= $(shell $(PYTHON) -c 'import os; print(min(os.cpu_count() or 1, 10) + 1)')
 
-# tests/costly.py says which of the quick tests this leaves to CI.
+# tests/kinds_of_tests.py defines the three tiers: test, test-all and soak.
 test: $(VENV)/.installed-test
-	@$(PYTEST) -n auto -m "not long" --costly=few $(ARGS)
+	@$(PYTEST) -p tests.cpu_time -n auto -m "not long" $(ARGS)
 
 test-all: $(VENV)/.installed-test
-	@$(PYTEST) -n $(WORKERS) $(ARGS)
+	@$(PYTEST) -p tests.cpu_time -n $(WORKERS) $(ARGS)
 
 soak: $(VENV)/.installed-test
 	@$(COMPILE) && $(BIN)/python -m tests.soak $(PARTS:%=--part=%) $(SEED:%=--seed=%) $(if $(AGAIN),--again) \
 	  $(PYTEST_OPTIONS) -n auto $(ARGS)
+
+soak-fixed: $(VENV)/.installed-test
+	@$(PYTEST) -p tests.cpu_time -n $(WORKERS) --all-cases $(FOLDER) $(ARGS)
 
 test-ensemble: $(VENV)/.installed-test
 	@$(BIN)/python -m tests.ensemble $(ARGS)

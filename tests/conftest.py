@@ -17,9 +17,8 @@ import pytest
 
 from consensus_lab.kernel.message import defaults_of
 from consensus_lab.kernel.notation import without_defaults
-from consensus_lab.language.catalogue import CHOSEN, choose
 from consensus_lab.sim.trace_files import Filing, filing
-from tests import costly, kinds_of_tests
+from tests import kinds_of_tests
 
 # Run in the background the suite may have to ignore Ctrl-C, and what is ignored here its children would ignore, too.
 signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -49,18 +48,10 @@ HOW_TO_INSTALL = {
 
 def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginManager) -> None:
     pluginmanager.register(kinds_of_tests)
-    pluginmanager.register(costly)
+    pluginmanager.import_plugin("tests.leaks")
     if os.name == "nt":
         pluginmanager.import_plugin("tests.on_windows")
     parser.addoption("--record", action="store_true", help="write golden files anew; then read the diff before commit")
-
-
-@pytest.fixture(autouse=True)
-def english_afterwards() -> Iterator[None]:
-    """A command's `--lang` lasts as long as its process, and passes to its children. No later test may inherit it."""
-    yield
-    if os.environ.get(CHOSEN) != "en":
-        choose("en")
 
 
 @pytest.fixture

@@ -1,19 +1,20 @@
-"""Which tests `make test`, `make test-all` and `make soak` run, and how much random work they do.
+"""The three tiers of tests, and how much random work each of them does.
 
-A test without a mark is quick and needs no program but Python. One marked `long` is left to `make test-all`, which CI
-runs. Both commands always play the same seeds, so the same code gets the same result. A plain `make test` also
-leaves the costliest quick tests to CI (see costly.py).
+- A test without a mark is quick, and needs no program but Python. `make test` runs it with all its cases.
+- A test that is marked `long` runs in `make test-all`, and therefore in CI, with all its cases.
+- A test that is marked `soak(in_ci=[...], covering="...")` has more cases than CI has time for. The cases that it names
+  run as long tests, and the soak runs them all. `covering` says why these cases were chosen.
 
-`make soak` looks for new bugs instead. It runs the property tests and those that take the fixture `first_seed` or
-`amount`, from a new seed and with the larger amount. It also runs all cases of the tests marked `sample`, of which the
-other commands run a fixed few, and the cases marked `soak`. CI runs at least one case of every test.
+The first two tiers always play the same seeds, so the same code gets the same result. So does `--all-cases`, which adds
+the cases of the third tier.
+
+`--soak` looks for new bugs instead. It runs the third tier, the property tests, and the tests that take the fixture
+`first_seed` or `amount`, from a new seed and with the larger amount.
 """
 
 import gc
 import shlex
-import time
-from collections import Counter
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -23,8 +24,6 @@ from hypothesis import is_hypothesis_test, settings
 from hypothesis.internal.conjecture import providers
 from hypothesis.internal.constants_ast import Constants
 
-QUICK = 1.0
-"""Seconds of processor time above which a test is reported as too slow for `make test`."""
 SOAKED = {"first_seed", "amount"}
 BUILT_SITE = ("tests/site/test_", "tests/site/workbench/")
 """On a small machine one worker runs all of these files. They share the built site, a browser, and the snapshots of
@@ -40,6 +39,7 @@ running_a_quick_test = False
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--first-seed", type=int, default=1, help="where the tests with random seeds begin")
     parser.addoption("--soak", action="store_true", help="run only the tests that repeat random work, and much of it")
+    parser.addoption("--all-cases", action="store_true", help="also run the cases that CI leaves to the soak")
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -77,11 +77,40 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
     return "\npytestmark = pytest.mark.long\n" in collection_path.read_text("utf-8") or None
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_pycollect_makeitem(collector: pytest.Collector, name: str) -> Iterator[None]:
+    """Check a `soak` mark here, where all cases of its test are known, whichever of them the command line selects."""
+    collected = yield
+    cases = collected if isinstance(collected, list) else []
+    if any(case.get_closest_marker("soak") for case in cases):
+        if mistake := mistake_in_the_mark(cases):
+            raise collector.CollectError(f"{name}: {mistake}")
+        for case in cases:
+            case.add_marker(pytest.mark.long)
+    return collected
+
+
+def mistake_in_the_mark(cases: list[pytest.Function]) -> str:
+    """Why the `soak` mark of this test is invalid, if it is. A valid one leaves at least one case in CI."""
+    marks = [mark for mark in getattr(cases[0].function, "pytestmark", ()) if mark.name == "soak"]
+    if len(marks) != 1 or not hasattr(cases[0], "callspec"):
+        return "put one `soak` mark on a function with several cases, so that CI can run some of them"
+    options = marks[0].kwargs
+    if options.keys() != {"in_ci", "covering"} or not all(options.values()) or isinstance(options["in_ci"], str):
+        return 'name the cases that CI runs, as in soak(in_ci=["paxos", "zab"], covering="one value, and a log")'
+    known = [case.callspec.id for case in cases]
+    if unknown := sorted(set(options["in_ci"]) - set(known)):
+        return f"`in_ci` names {unknown}, but the cases are {known}"
+    return ""
+
+
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     if config.getoption("--soak"):
         wanted = {item for item in items if is_soaked(item)}
+    elif config.getoption("--all-cases"):
+        wanted = set(items)
     else:
-        wanted = {item for item in items if not item.get_closest_marker("soak")} - set(outside_the_samples(items))
+        wanted = {item for item in items if runs_in_ci(item) or is_asked_for(item, config.args)}
     config.hook.pytest_deselected(items=[item for item in items if item not in wanted])
     items[:] = sorted((item for item in items if item in wanted), key=place_in_the_run)
     if not config.getoption("--soak"):
@@ -106,19 +135,18 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> object:
 
 
 def is_soaked(item: pytest.Item) -> bool:
-    marked = item.get_closest_marker("soak") or item.get_closest_marker("sample")
-    return bool(marked) or is_hypothesis_test(item.function) or not SOAKED.isdisjoint(item.fixturenames)
+    is_random = is_hypothesis_test(item.function) or not SOAKED.isdisjoint(item.fixturenames)
+    return is_random or item.get_closest_marker("soak") is not None
 
 
-def outside_the_samples(items: list[pytest.Item]) -> Iterator[pytest.Item]:
-    """`sample(every=3)` keeps the first, fourth ... case of a test; `sample("01", "12")` those whose ids begin so."""
-    seen: Counter[object] = Counter()
-    for item in items:
-        if mark := item.get_closest_marker("sample"):
-            place = seen[item.function]
-            seen[item.function] += 1
-            if not item.callspec.id.startswith(mark.args) if mark.args else place % mark.kwargs["every"]:
-                yield item
+def runs_in_ci(item: pytest.Item) -> bool:
+    mark = item.get_closest_marker("soak")
+    return mark is None or item.callspec.id in mark.kwargs["in_ci"]
+
+
+def is_asked_for(item: pytest.Item, arguments: Collection[str]) -> bool:
+    """Whether the command line names this very case, as someone does who repeats a failure."""
+    return any(argument.endswith(f"::{item.name}") for argument in arguments)
 
 
 def play_a_sample(test: Any) -> None:
@@ -130,17 +158,7 @@ def play_a_sample(test: Any) -> None:
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
     global running_a_quick_test
-    running_a_quick_test = not (item.get_closest_marker("long") or item.get_closest_marker("soak"))
-
-
-@pytest.hookimpl(wrapper=True)
-def pytest_runtest_call(item: pytest.Item) -> Iterator[None]:
-    """Note the processor time in the report, which xdist carries to the process that prints the summary."""
-    begun = time.process_time()
-    try:
-        return (yield)
-    finally:
-        item.user_properties.append(("processor time", time.process_time() - begun))
+    running_a_quick_test = not item.get_closest_marker("long")
 
 
 def pytest_sessionfinish(session: pytest.Session) -> None:
@@ -153,20 +171,13 @@ def pytest_sessionfinish(session: pytest.Session) -> None:
 
 
 def pytest_terminal_summary(terminalreporter: "pytest.TerminalReporter") -> None:  # pytest 8.0 lacks the name
-    """Say how to repeat what a soak found, and name the tests that should be marked long. None fails for its time."""
+    """Say how to repeat what a soak found."""
     stats, config = terminalreporter.stats, terminalreporter.config
     failed = [report.nodeid for report in (*stats.get("failed", ()), *stats.get("error", ()))]
     if config.getoption("--soak") and failed:
         terminalreporter.section("to repeat a failure; then keep it as a fixed test (see CONTRIBUTING.md)")
         for test in failed:
             terminalreporter.line(repeating(test, config.getoption("--first-seed")))
-    quick = (report for report in stats.get("passed", ()) if not {"long", "soak"} & set(report.keywords))
-    seconds = {report.nodeid: dict(report.user_properties).get("processor time", 0) for report in quick}
-    slow = sorted(((took, test) for test, took in seconds.items() if took > QUICK), reverse=True)
-    if slow and not config.getoption("--soak"):
-        terminalreporter.section(f"over {QUICK:g} s of processor time: make them quicker, or mark them long")
-        for took, test in slow:
-            terminalreporter.line(f"{took:6.1f} s  {test}")
 
 
 def repeating(test: str, seed: int) -> str:

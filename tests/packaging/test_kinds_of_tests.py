@@ -1,91 +1,85 @@
-"""`make test` and CI play the same seeds each time; `make soak` plays others, and says how to repeat a failure."""
+"""Each tier runs the tests that are marked for it, and no mark can take a whole test out of CI."""
 
 import shlex
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
 
-from tests.conftest import REPO
+from tests.packaging.small_suite import ended, run_suite
 
 pytestmark = pytest.mark.long
 
 TESTS = """
 import pytest
 
-def test_plain():
+@pytest.mark.parametrize("case", "ab")
+def test_quick(case):
     pass
 
+@pytest.mark.long
 def test_seeded(first_seed, amount):
     assert (first_seed, amount(2, soak=20)) in [(1, 2), (7, 20)]
 
-@pytest.mark.sample(every=2)
-@pytest.mark.parametrize("case", "abc")
+@pytest.mark.soak(in_ci=["b"], covering="a consonant")
+@pytest.mark.parametrize("case", ["a", "b", "bb"])
 def test_many(case):
     pass
-
-@pytest.mark.sample("b")
-@pytest.mark.parametrize("case", "ab")
-def test_named(case):
-    pass
-
-@pytest.mark.soak
-def test_unsteady():
-    pass
 """
-WITH_OUR_PLUGIN = ("--disable-plugin-autoload", "-p", "tests.kinds_of_tests")
+QUICK = ["test_quick[a]", "test_quick[b]"]
+MANY = ["test_many[a]", "test_many[b]", "test_many[bb]"]
+
+TWO_CASES = '@pytest.mark.parametrize("case", "ab")'
+INVALID_MARKS = {
+    "without_cases": ('@pytest.mark.soak(in_ci=["a"], covering="x")', "put one `soak` mark on a function"),
+    "on_a_case": ('@pytest.mark.parametrize("case", [pytest.param(1, marks=pytest.mark.soak)])', "put one `soak` mark"),
+    "bare": (f"@pytest.mark.soak\n{TWO_CASES}", "name the cases that CI runs"),
+    "none_in_ci": (f'@pytest.mark.soak(in_ci=[], covering="x")\n{TWO_CASES}', "name the cases that CI runs"),
+    "no_reason": (f'@pytest.mark.soak(in_ci=["a"])\n{TWO_CASES}', "name the cases that CI runs"),
+    "renamed_case": (
+        f'@pytest.mark.soak(in_ci=["a", "c"], covering="x")\n{TWO_CASES}',
+        "`in_ci` names ['c'], but the cases are ['a', 'b']",
+    ),
+}
 
 
-def write_tests(folder: Path, tests: str) -> None:
-    (folder / "test_a.py").write_text(tests, "utf-8")
-    (folder / "pytest.ini").write_text(f"[pytest]\nmarkers = soak\n  sample\npythonpath = {REPO}\n", "utf-8")
+def run(folder: Path, *options: str) -> str:
+    return run_suite(folder, "tests.kinds_of_tests", {"test_a.py": TESTS}, *options)
 
 
-def run(folder: Path, *words: str) -> list[str]:
-    write_tests(folder, TESTS)
-    command = [sys.executable, "-m", "pytest", *WITH_OUR_PLUGIN, "-rA", *words]
-    return subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False).stdout.splitlines()
+def test_the_first_tier_runs_every_case_of_the_unmarked_tests(tmp_path: Path):
+    assert ended(run(tmp_path, "-m", "not long"), "PASSED") == QUICK
 
 
-def collected_functions(folder: Path, *options: str) -> set[str]:
-    """The test functions of which a run with these options has at least one case."""
-    command = [sys.executable, "-m", "pytest", "--collect-only", "-q", "-p", "no:cacheprovider", *options]
-    listed = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=True)
-    return {line.partition("[")[0] for line in listed.stdout.splitlines() if "::" in line}
+def test_the_second_tier_adds_the_long_tests_and_exactly_the_named_cases(tmp_path: Path):
+    assert ended(run(tmp_path), "PASSED") == [*QUICK, "test_seeded", "test_many[b]"]
 
 
-def only_in_the_soak(folder: Path, *options: str) -> set[str]:
-    return collected_functions(folder, *options, "--soak") - collected_functions(folder, *options)
+def test_all_fixed_cases_run_with_the_usual_seed_and_amount(tmp_path: Path):
+    assert ended(run(tmp_path, "--all-cases"), "PASSED") == [*QUICK, "test_seeded", *MANY]
 
 
-def ended(lines: list[str], how: str) -> list[str]:
-    return [line.split()[1].partition("::")[2] for line in lines if line.startswith(how)]
-
-
-def test_a_usual_run_plays_the_fixed_sample(tmp_path: Path):
-    sampled = ["test_many[a]", "test_many[c]", "test_named[b]"]
-    assert ended(run(tmp_path), "PASSED") == ["test_plain", "test_seeded", *sampled]
+def test_a_case_of_the_soak_runs_when_the_command_line_names_it(tmp_path: Path):
+    assert ended(run(tmp_path, "test_a.py::test_many[a]"), "PASSED") == ["test_many[a]"]
 
 
 def test_a_soak_plays_its_seed_and_the_larger_amount(tmp_path: Path):
-    cases = ["test_many[a]", "test_many[b]", "test_many[c]", "test_named[a]", "test_named[b]"]
-    assert ended(run(tmp_path, "--soak", "--first-seed=7"), "PASSED") == ["test_seeded", *cases, "test_unsteady"]
+    assert ended(run(tmp_path, "--soak", "--first-seed=7"), "PASSED") == ["test_seeded", *MANY]
 
 
 def test_the_command_that_a_soak_prints_repeats_its_failure(tmp_path: Path):
-    (command,) = [line for line in run(tmp_path, "--soak", "--first-seed=8") if line.startswith(".venv/bin/pytest")]
+    lines = run(tmp_path, "--soak", "--first-seed=8").splitlines()
+    (command,) = [line for line in lines if line.startswith(".venv/bin/pytest")]
     again = run(tmp_path, *shlex.split(command)[1:])
     assert (ended(again, "FAILED"), ended(again, "PASSED")) == (["test_seeded"], [])
-    assert any("assert (8, 20) in" in line for line in again)
+    assert "assert (8, 20) in" in again
 
 
-def test_a_test_that_only_the_soak_runs_is_noticed(tmp_path: Path):
-    with_an_empty_sample = TESTS.replace('sample("b")', 'sample("c")')
-    write_tests(tmp_path, with_an_empty_sample)
-    assert only_in_the_soak(tmp_path, *WITH_OUR_PLUGIN) == {"test_a.py::test_named", "test_a.py::test_unsteady"}
-
-
-def test_ci_runs_at_least_one_case_of_every_test():
-    """Only more seeds and more cases of the same kind belong in the soak."""
-    assert only_in_the_soak(REPO) == set()
+def test_ci_runs_at_least_one_case_of_every_test(tmp_path: Path):
+    """A mark that would leave a test without a case in CI, or would lose a named case, stops the collection."""
+    files = {}
+    for name, (marks, _) in INVALID_MARKS.items():
+        files[f"test_{name}.py"] = f"import pytest\n{marks}\ndef test_{name}(case):\n    pass\n"
+    output = run_suite(tmp_path, "tests.kinds_of_tests", files)
+    assert f"{len(files)} errors during collection" in output
+    for name, (_, complaint) in INVALID_MARKS.items():
+        assert f"test_{name}: {complaint}" in output

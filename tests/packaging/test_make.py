@@ -74,6 +74,10 @@ def test_each_interpreter_has_its_own_environment():
     assert ".venv/bin/python -m pytest" in make("--dry-run", "test", "PYTHON=/usr/bin/python3").stdout
 
 
+def test_one_command_runs_all_fixed_cases_of_a_folder(installed: str):
+    assert "--all-cases tests/board" in make("--dry-run", "soak-fixed", "FOLDER=tests/board", installed).stdout
+
+
 def test_make_alone_lists_the_commands():
     listed = make().stdout
     assert all(

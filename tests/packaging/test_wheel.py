@@ -23,6 +23,7 @@ from packaging.requirements import Requirement
 
 from consensus_lab import __version__
 from tests.conftest import REPO, needs
+from tests.cpu_time import meter
 from tests.site.local_server import fetch, local_site
 
 pytestmark = pytest.mark.long
@@ -121,6 +122,9 @@ def shown(fresh: Path, tmp_path: Path) -> Iterator[Callable[[str, str], str]]:
             return screen
 
         yield shown
+        server_pid = ask("display-message", "-p", "#{pid}").strip()
+        if server_pid.isdigit():
+            meter.charge_daemon(int(server_pid))
         ask("kill-server")
 
 

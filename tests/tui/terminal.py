@@ -12,6 +12,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from tests.conftest import needs
+from tests.cpu_time import meter
 from tests.patience import PATIENCE
 
 PLAY = (
@@ -29,7 +30,8 @@ class Terminal:
         pipe = folder / "written"
         os.mkfifo(pipe)
         self.written = os.open(pipe, os.O_RDWR)  # for writing too, so that opening waits for nobody
-        self.run("new-session", "-d", "-s", "lab", "-x", str(columns), "-y", str(rows), command)
+        size = ("-x", str(columns), "-y", str(rows))
+        self.server_pid = int(self.run("new-session", "-d", "-P", "-F", "#{pid}", "-s", "lab", *size, command))
         self.run("pipe-pane", "-t", "lab", "-O", f"exec cat > {shlex.quote(str(pipe))}")
 
     def run(self, *words: str) -> str:
@@ -61,6 +63,7 @@ class Terminal:
             os.close(tty)
 
     def close(self) -> None:
+        meter.charge_daemon(self.server_pid)
         subprocess.run([*self.tmux, "kill-server"], check=False, capture_output=True, timeout=PATIENCE)
         os.close(self.written)
 
