@@ -9,37 +9,37 @@ from tests.conftest import missing
 
 pytestmark = pytest.mark.long
 
-PUBLISHED = verdicts()
-VIOLATED = [name for name, linearizable in PUBLISHED.items() if not linearizable]
+
+@pytest.fixture(autouse=True)
+def published() -> dict[str, bool]:
+    """Whether each history is linearizable. The tests loop over them, so they can say why they skip without them."""
+    return verdicts() or missing(f"needs the published histories in {PORCUPINE}, or where CONSENSUS_LAB_PORCUPINE says")
 
 
 def model_of(name: str) -> Model:
     return MODELS["register" if name.startswith("etcd") else "kv"]()
 
 
-def test_all_108_are_here() -> None:
-    if not PUBLISHED:
-        missing(f"needs the published histories in {PORCUPINE}, or where CONSENSUS_LAB_PORCUPINE says")
-    assert len(PUBLISHED) == 108
-    assert len(VIOLATED) == 82
+def test_all_108_are_here(published: dict[str, bool]) -> None:
+    assert len(published) == 108
+    assert list(published.values()).count(False) == 82
 
 
-@pytest.mark.sample(every=3)
-@pytest.mark.parametrize("name", PUBLISHED)
-def test_the_verdict_agrees_with_the_published_one(name: str) -> None:
-    verdict = judge(history(name), model_of(name), steps=1_000_000)
-    assert verdict.ruling is (HistoryRuling.LINEARIZABLE if PUBLISHED[name] else HistoryRuling.VIOLATED)
+def test_the_verdict_agrees_with_the_published_one(published: dict[str, bool]) -> None:
+    for name, is_linearizable in published.items():
+        verdict = judge(history(name), model_of(name), steps=1_000_000)
+        assert verdict.ruling is (HistoryRuling.LINEARIZABLE if is_linearizable else HistoryRuling.VIOLATED), name
 
 
-@pytest.mark.sample(every=4)
-@pytest.mark.parametrize("name", [name for name in VIOLATED if name.startswith("etcd")])
-def test_a_window_of_a_register_shows_no_more_than_a_reader_can_follow(name: str) -> None:
-    window = minimise(offending(name), model_of(name))
-    assert 1 <= len(window.operations) <= 7
+def test_a_window_of_a_register_shows_no_more_than_a_reader_can_follow(published: dict[str, bool]) -> None:
+    violated = [name for name, is_linearizable in published.items() if name.startswith("etcd") and not is_linearizable]
+    assert violated
+    for name in violated:
+        window = minimise(offending(name), model_of(name))
+        assert 1 <= len(window.operations) <= 7, name
 
 
-@pytest.mark.sample("c10", "etcd_000", "etcd_057")
-@pytest.mark.parametrize("name", sorted({"etcd_000", "etcd_057", "etcd_099", "c10-bad"} & set(VIOLATED)))
+@pytest.mark.parametrize("name", ["c10-bad", "etcd_000", "etcd_057", "etcd_099"])
 def test_nothing_can_be_spared_of_a_window(name: str) -> None:
     window = minimise(offending(name), model_of(name))
     assert has_no_order(window)
