@@ -25,7 +25,6 @@ for layer in sys.argv[2:]:
 BARE = ("-I", "-S", "-B", "-W", "error")  # no environment, no site-packages, no files left, no warning overlooked
 
 
-@pytest.mark.sample("3.13", "newest")  # other tests run 3.11 and 3.12
 @pytest.mark.parametrize("version", VERSIONS)
 def test_they_import_on_a_bare_python(version: str):
     layers = [f"consensus_lab.{layer}" for layer in ("kernel", "protocols", "sim")]

@@ -67,7 +67,7 @@ def test_a_protocol_has_the_same_number_of_states(newest: str, tmp_path: Path):
     assert here == there != [], outputs
 
 
-@pytest.mark.sample("solution")
+@pytest.mark.soak(in_ci=["solution"], covering="a passing grade; the first test here has a refuted recipe")
 @pytest.mark.parametrize("is_right", [True, False], ids=["solution", "wrong"])
 def test_a_solution_gets_all_points_and_a_wrong_answer_does_not(newest: str, tmp_path: Path, is_right: bool):
     solution = (REPO / "lessons" / "12_locks" / "solution.py").read_text("utf-8")

@@ -61,7 +61,7 @@ def graded(system: str, folder: Path, text: str, *words: str) -> tuple[int, str,
         ("macos", "12", "1"),
     ],
 )
-@pytest.mark.sample("windows-12")  # `make test-macos` grades a solution, too
+@pytest.mark.soak(in_ci=["windows-12-1"], covering="a real server on Windows; `make test-macos` grades a solution, too")
 def test_a_solution_gets_all_points(tmp_path: Path, system: str, lesson: str, exercise: str):
     code, _, report = graded(system, tmp_path, find_lesson(lesson).read("solution.py"), exercise)
     assert (code, report["status"], report["left_out"]) == (0, "pass", [])
@@ -97,7 +97,7 @@ def test_on_windows_an_endless_call_fails_and_the_report_quotes_for_its_shells(t
     assert 'consensus-lab grade "my answers.py" 1 --again' in said
 
 
-@pytest.mark.sample("windows")  # `make test-macos` runs the tests of the commands
+@pytest.mark.soak(in_ci=["windows-run", "windows-check", "windows-fuzz"], covering="each command without Unix")
 @pytest.mark.parametrize(
     ("command", "result"),
     [
@@ -105,6 +105,7 @@ def test_on_windows_an_endless_call_fails_and_the_report_quotes_for_its_shells(t
         ("check two-phase-commit --crashes 0", "6,363 distinct states"),
         ("fuzz paxos --seeds 2", "2 seeds"),
     ],
+    ids=["run", "check", "fuzz"],
 )
 @on_both
 def test_the_commands_of_the_simulator_work(tmp_path: Path, system: str, command: str, result: str):
@@ -113,7 +114,7 @@ def test_the_commands_of_the_simulator_work(tmp_path: Path, system: str, command
     assert result in done.stdout
 
 
-@pytest.mark.sample("windows")
+@pytest.mark.soak(in_ci=["windows"], covering="the system that forbids a colon in the name of a file")
 @on_both
 def test_the_screen_steps_through_a_recipe_and_saves_it(tmp_path: Path, system: str):
     (tmp_path / "lock.py").write_text("async def recipe(zk):\n    await zk.exists('/lock')\n", "utf-8")

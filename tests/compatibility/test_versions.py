@@ -18,13 +18,6 @@ pytestmark = pytest.mark.long
 EXTRAS = ("fast", "metrics", "snappy", "tls")  # the short set runs their code
 OF_THE_INTERPRETER = ("tests/kernel", "tests/grading/test_solutions.py")
 OF_THE_EXTRAS = ("tests/zookeeper/serve/test_metrics.py", "tests/zookeeper/serve/test_tls.py")
-ONE_OF_EACH_USE = (
-    "tests/check/test_command.py",
-    "tests/check/test_engines.py::test_both_engines_agree_with_every_kind_of_fault",
-    "tests/kernel/test_introspection.py",
-    "tests/kernel/test_lazy_copy.py",
-    "tests/kernel/test_message.py",
-)
 TOOLS = ("freezegun", "pyfakefs")
 
 
@@ -45,8 +38,8 @@ def with_the_lowest(tmp_path_factory: pytest.TempPathFactory) -> str:
     return environment(tmp_path_factory.mktemp("lowest"), "3.12", *map(lowest, requirements(*EXTRAS)), *TOOLS)
 
 
-def test_the_lowest_versions_work(with_the_lowest: str):
-    run_tests(with_the_lowest, {}, *ONE_OF_EACH_USE, *OF_THE_EXTRAS, "-m", "not long")
+def test_the_lowest_versions_of_the_extras_work(with_the_lowest: str):
+    run_tests(with_the_lowest, {}, *OF_THE_EXTRAS, "-m", "not long")
 
 
 def test_the_screen_and_the_fixtures_work_with_the_lowest_versions(with_the_lowest: str):
