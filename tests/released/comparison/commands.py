@@ -7,6 +7,7 @@ import tomllib
 from pathlib import Path
 from typing import Any
 
+from tests.released.comparison.release import Release, files_in, restored
 from tests.released.comparison.runs import Json, Meanings, meaning_of_export
 from tests.released.comparison.versions import Version
 
@@ -19,7 +20,12 @@ IDENTIFIERS = ("class", "id", "name", "lesson", "item", "student")
 """A list of tables is compared by the first of these keys that tells them apart, so a new entry shifts no other."""
 
 
-def compare_commands(old: Version, today: Version, name: str, folder: Path) -> Meanings:
+def compare_commands(old: Release, today: Version, name: str, folder: Path) -> Meanings:
+    kept = old.answer(_session_then, name, folder)
+    return kept["results"], _results(today, SESSIONS[name]["both"], restored(kept["files"], folder / "now"))
+
+
+def _session_then(old: Version, name: str, folder: Path) -> Json:
     session = SESSIONS[name]
     kept = folder / "kept"
     kept.mkdir()
@@ -33,7 +39,7 @@ def compare_commands(old: Version, today: Version, name: str, folder: Path) -> M
         done = old.command(kept, *_words(line, kept))
         assert done.returncode in (0, 1), f"{line}: {done.stderr}"
     then = _results(old, session["both"], shutil.copytree(kept, folder / "then"))
-    return then, _results(today, session["both"], shutil.copytree(kept, folder / "now"))
+    return {"files": files_in(kept), "results": then}
 
 
 def _words(line: str, folder: Path) -> list[str]:
@@ -78,7 +84,7 @@ def _without_wording(value: Any) -> Any:
     for key in IDENTIFIERS:
         names = [each.get(key) if isinstance(each, dict) else None for each in value]
         if value and None not in names and len(set(names)) == len(names):
-            return dict(zip(names, map(_without_wording, value), strict=True))
+            return dict(zip(map(str, names), map(_without_wording, value), strict=True))
     return [_without_wording(each) for each in value]
 
 

@@ -10,6 +10,8 @@ from typing import Any, NamedTuple
 INTENDED_FILE = Path(__file__).with_name("intended.toml")
 MISSING = "(missing)"
 LONGEST_SHOWN = 300
+KEY_FIELDS = "key fields"
+"""The keys of a table with this name are private. One that is gone may have been renamed, which is no difference."""
 
 
 class Difference(NamedTuple):
@@ -23,10 +25,6 @@ class Difference(NamedTuple):
         return f"{self.part}\n  then: {str(self.then)[:LONGEST_SHOWN]}\n  now:  {str(self.now)[:LONGEST_SHOWN]}"
 
 
-class WhereBothHaveIt(dict[str, Any]):
-    """A table whose keys are private names. One that is gone may just have been renamed, which is no difference."""
-
-
 def differences(then: Any, now: Any, part: str = "") -> Iterator[Difference]:
     """All that a release had and that today's code lacks or has changed. A new key of a table breaks nothing."""
     prefix = f"{part}/" if part else ""
@@ -34,7 +32,7 @@ def differences(then: Any, now: Any, part: str = "") -> Iterator[Difference]:
         for key, value in then.items():
             if key in now:
                 yield from differences(value, now[key], f"{prefix}{key}")
-            elif not isinstance(then, WhereBothHaveIt):
+            elif not part.endswith(KEY_FIELDS):
                 yield Difference(f"{prefix}{key}", value, MISSING)
     elif isinstance(then, list) and isinstance(now, list):
         for place in range(min(len(then), len(now))):

@@ -6,8 +6,9 @@ import subprocess
 import sys
 from pathlib import Path
 
-from tests.released.comparison.course import answers_of, work_of_a_student
+from tests.released.comparison.release import Release, restored
 from tests.released.comparison.runs import Json, Meanings
+from tests.released.comparison.solutions import work_of_a_student
 from tests.released.comparison.versions import Version
 from tests.released.history import COMMITS, files_of
 
@@ -22,15 +23,20 @@ def lesson_names(release: str) -> list[str]:
     return [each[1] for each in found if each]
 
 
-def compare_handout(old: Version, today: Version, lesson: str, folder: Path) -> Meanings:
+def compare_handout(old: Release, today: Version, lesson: str, folder: Path) -> Meanings:
     """A student has solved a lesson with the release, and types each command of its handout."""
-    answers = answers_of(old, f"{lesson}/solution")
-    then = work_of_a_student(old, answers, folder / "then") / lesson
-    now = work_of_a_student(old, answers, folder / "now") / lesson
+    kept = old.answer(_handout_then, lesson, folder)
+    lines = list(kept["exit codes"])
+    return kept["exit codes"], _exit_codes(today, lines, restored(kept["files"], folder / "now") / lesson)
+
+
+def _handout_then(old: Version, lesson: str, folder: Path) -> Json:
+    files = work_of_a_student(old, f"{lesson}/solution", folder)
+    then = folder / lesson
     handouts = "\n".join(file.read_text("utf-8") for file in sorted(then.glob("README*.md")))
     lines = list(dict.fromkeys(line.strip() for line in COMMAND.findall(handouts)))
     assert lines
-    return _exit_codes(old, lines, then), _exit_codes(today, lines, now)
+    return {"files": files, "exit codes": _exit_codes(old, lines, then)}
 
 
 def _exit_codes(version: Version, lines: list[str], folder: Path) -> Json:

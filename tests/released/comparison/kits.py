@@ -7,6 +7,7 @@ import zipfile
 from pathlib import Path
 
 from tests.released.comparison.handouts import lesson_names
+from tests.released.comparison.release import Release
 from tests.released.comparison.runs import Meanings
 from tests.released.comparison.versions import Version
 
@@ -21,14 +22,14 @@ def kit_names(release: str) -> list[str]:
     return [lesson for lesson in lesson_names(release) if lesson < FIRST_PROJECT]
 
 
-def compare_kit(old: Version, today: Version, lesson: str, folder: Path) -> Meanings:
+def compare_kit(old: Release, today: Version, lesson: str, folder: Path) -> Meanings:
     """A teacher has built a kit for Gradescope with the release. A student hands in today's solution."""
-    assert old.quick_command(folder, "kit", "gradescope", lesson, "kit.zip")[0] == 0
+    assert old.running.quick_command(folder, "kit", "gradescope", lesson, "kit.zip")[0] == 0
     with zipfile.ZipFile(folder / "kit.zip") as kit:
         kit.extractall(folder / "source")
     (folder / "submission").mkdir()
     (folder / "submission" / "exercise.py").write_bytes((today.root / "lessons" / lesson / "solution.py").read_bytes())
-    environment = old.environment | {"AUTOGRADER": str(folder), "PYTHON": sys.executable}
+    environment = old.running.environment | {"AUTOGRADER": str(folder), "PYTHON": sys.executable}
     subprocess.run(["bash", "source/run_autograder"], cwd=folder, env=environment, capture_output=True, check=True)
     results = json.loads((folder / "results" / "results.json").read_bytes())
     assert results["tests"], results["output"]
@@ -36,11 +37,11 @@ def compare_kit(old: Version, today: Version, lesson: str, folder: Path) -> Mean
     return dict.fromkeys(verdicts, "passed"), verdicts
 
 
-def compare_starting_files(old: Version, today: Version, case: str, folder: Path) -> Meanings:
+def compare_starting_files(old: Release, today: Version, case: str, folder: Path) -> Meanings:
     """A student has begun each lesson today. The release must be able to import the file, or it can't grade it."""
     errors = {}
     for lesson in lesson_names(old.name):
         starting_file = today.root / "lessons" / lesson / "exercise.py"
-        errors[lesson] = old.call(folder, "product.error_on_import", str(starting_file))
+        errors[lesson] = old.running.call(folder, "product.error_on_import", str(starting_file))
     assert errors
     return dict.fromkeys(errors, ""), errors

@@ -9,6 +9,7 @@ import re
 from pathlib import Path
 from typing import Any
 
+from tests.released.comparison.release import Release
 from tests.released.comparison.runs import Json, Meanings, meaning_of_frames
 from tests.released.comparison.versions import Version
 
@@ -62,13 +63,21 @@ def end_of(shown: Json) -> Json:
     return {"run": shown["run"], "place": {"round": shown["deck"]["last"]}}
 
 
-def _meanings(old: Version, today: Version, links: dict[str, Json]) -> Meanings:
+def _with_meanings(old: Version, links: dict[str, Json]) -> Json:
     then = {name: Figure(old).meaning_of(link) for name, link in links.items()}
     assert [name for name in then if then[name]["refused"]] == [], "the release cannot open its own link"
-    return then, {name: Figure(today).meaning_of(link) for name, link in links.items()}
+    return {"links": links, "meanings": then}
 
 
-def compare_links(old: Version, today: Version, story: str, folder: Path) -> Meanings:
+def _opened_today(kept: Json, today: Version) -> Meanings:
+    return kept["meanings"], {name: Figure(today).meaning_of(link) for name, link in kept["links"].items()}
+
+
+def compare_links(old: Release, today: Version, story: str, folder: Path) -> Meanings:
+    return _opened_today(old.answer(_link_to_a_branch, story, folder), today)
+
+
+def _link_to_a_branch(old: Version, story: str, folder: Path) -> Json:
     """A reader has played a story to its end, has crashed a node there, and has let one more round happen."""
     figure = Figure(old)
     shown = figure.ask("open", story=story, edits={})
@@ -77,7 +86,7 @@ def compare_links(old: Version, today: Version, story: str, folder: Path) -> Mea
     if crashes:
         shown = figure.ask("take", **end_of(shown), choice=crashes[0])
     shown = _after_rounds(figure, shown, 1)
-    return _meanings(old, today, {"branch": figure.link_to(story, shown, {})})
+    return _with_meanings(old, {"branch": figure.link_to(story, shown, {})})
 
 
 def _after_rounds(figure: Figure, shown: Json, count: int) -> Json:
@@ -88,7 +97,11 @@ def _after_rounds(figure: Figure, shown: Json, count: int) -> Json:
     return shown
 
 
-def compare_edited_rules(old: Version, today: Version, story: str, folder: Path) -> Meanings:
+def compare_edited_rules(old: Release, today: Version, story: str, folder: Path) -> Meanings:
+    return _opened_today(old.answer(_links_with_edits, story, folder), today)
+
+
+def _links_with_edits(old: Version, story: str, folder: Path) -> Json:
     """A reader has added a comment to every rule that a story uses, and another one has emptied the first of them.
 
     The first link shows that each old text still runs. It would also pass if edits were ignored, but the second not.
@@ -103,7 +116,7 @@ def compare_edited_rules(old: Version, today: Version, story: str, folder: Path)
     links = {"commented": figure.link_to(story, opened, commented)}
     if rules:
         links["emptied"] = links["commented"] | {"edits": {rules[0]: _emptied(sources[rules[0]])}}
-    return _meanings(old, today, links)
+    return _with_meanings(old, links)
 
 
 def _emptied(source: str) -> str:
@@ -112,7 +125,11 @@ def _emptied(source: str) -> str:
     return ast.unparse(tree)
 
 
-def compare_playground(old: Version, today: Version, case: str, folder: Path) -> Meanings:
+def compare_playground(old: Release, today: Version, case: str, folder: Path) -> Meanings:
+    return _opened_today(old.answer(_links_to_free_boards, case, folder), today)
+
+
+def _links_to_free_boards(old: Version, case: str, folder: Path) -> Json:
     """A reader has made a request on each free board. In the case "variants", the board was set to each variant."""
     figure = Figure(old)
     links = {}
@@ -127,7 +144,7 @@ def compare_playground(old: Version, today: Version, case: str, folder: Path) ->
                 if "wrong" not in shown:  # a variant may need another one
                     links[f"{board} {word}={value}"] = figure.link_to(board, _after_a_request(figure, shown), {})
     assert links
-    return _meanings(old, today, links)
+    return _with_meanings(old, links)
 
 
 def _after_a_request(figure: Figure, shown: Json) -> Json:

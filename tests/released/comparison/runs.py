@@ -8,7 +8,8 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
-from tests.released.comparison.differences import WhereBothHaveIt
+from tests.released.comparison.differences import KEY_FIELDS
+from tests.released.comparison.release import Release, files_in, restored
 from tests.released.comparison.versions import Version
 from tests.released.history import COMMITS, files_of
 
@@ -38,12 +39,18 @@ def story_files(release: str) -> dict[str, str]:
     return stories
 
 
-def compare_story(old: Version, today: Version, name: str, folder: Path) -> Meanings:
+def compare_story(old: Release, today: Version, name: str, folder: Path) -> Meanings:
     """A teacher has copied a story's file, and has saved its trace."""
+    kept = old.answer(_kept_story, name, folder)
+    return kept["meaning"], _story_in(today, restored(kept["files"], folder / "now"), kept["story"], "now")
+
+
+def _kept_story(old: Version, name: str, folder: Path) -> Json:
     file = Path(shutil.copy(old.root / story_files(old.name)[name], folder)).name
-    then = _story_in(old, folder, file, "then")
-    assert then["exit code"] == 0, "the release cannot run its own story"
-    return then, _story_in(today, folder, file, "now")
+    meaning = _story_in(old, folder, file, "then")
+    assert meaning["exit code"] == 0, "the release cannot run its own story"
+    (folder / "then.json").unlink()  # It is large, and only its meaning is compared.
+    return {"story": file, "files": files_in(folder), "meaning": meaning}
 
 
 def _story_in(version: Version, folder: Path, file: str, stem: str) -> Json:
@@ -85,8 +92,8 @@ def meaning_of_frames(frames: Sequence[Json], invariants: Sequence[Json]) -> Jso
 
 
 def _meaning_of_state(state: Json) -> Json:
-    key_fields = WhereBothHaveIt({name: value for name, value in state["facts"].items() if name in state["key"]})
-    return {"up": state["up"], "journal": state["journal"], "key fields": key_fields}
+    key_fields = {name: value for name, value in state["facts"].items() if name in state["key"]}
+    return {"up": state["up"], "journal": state["journal"], KEY_FIELDS: key_fields}
 
 
 def lecture_names(release: str) -> list[str]:
@@ -94,10 +101,15 @@ def lecture_names(release: str) -> list[str]:
     return [TEMPLATE, *(each[1] for each in found if each)]
 
 
-def compare_lecture(old: Version, today: Version, name: str, folder: Path) -> Meanings:
+def compare_lecture(old: Release, today: Version, name: str, folder: Path) -> Meanings:
     """A teacher has made a lecture of her own from one of the course."""
+    kept = old.answer(_kept_lecture, name, folder)
+    return kept["meaning"], today.call(restored(kept["files"], folder / "now"), "lectures.of_file", "mine.lecture")
+
+
+def _kept_lecture(old: Version, name: str, folder: Path) -> Json:
     copying = () if name == TEMPLATE else ("--from", f"lecture/{name}")
     assert old.quick_command(folder, "new", "lecture", "mine", *copying)[0] == 0
     then = old.call(folder, "lectures.of_file", "mine.lecture")
     assert then["refused"] is None, "the release cannot open its own lecture"
-    return then, today.call(folder, "lectures.of_file", "mine.lecture")
+    return {"files": files_in(folder), "meaning": then}

@@ -9,6 +9,7 @@ from pathlib import Path
 from kazoo.client import KazooClient
 from kazoo.security import make_acl, make_digest_acl
 
+from tests.released.comparison.release import Release
 from tests.released.comparison.runs import Json, Meanings
 from tests.released.comparison.versions import Version
 from tests.zookeeper.serve.ensemble.test_local_ensemble import first_of_free_ports
@@ -30,13 +31,13 @@ def ensemble_names(release: str) -> list[str]:
     return [name for name in ENSEMBLES if name not in NOT_YET_IN.get(release, ())]
 
 
-def compare_ensemble(old: Version, today: Version, name: str, folder: Path) -> Meanings:
+def compare_ensemble(old: Release, today: Version, name: str, folder: Path) -> Meanings:
     """A class has used an ensemble with `--data`. After the update, it starts again from a copy of that folder."""
     options = ENSEMBLES[name]
-    with _ensemble(old, folder, "then", *options) as client:
+    with _ensemble(old.running, folder, "then", *options) as client:
         _use(client)
         tree_then = _tree(client)
-    then = {"tree": tree_then} | _recordings(old, folder, options)
+    then = {"tree": tree_then} | _recordings(old.running, folder, options)
     recordings_now = _recordings(today, folder, options)
     shutil.copytree(folder / "then", folder / "now", copy_function=_copy_without_padding)
     with _ensemble(today, folder, "now", *options) as client:

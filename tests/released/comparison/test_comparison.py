@@ -1,72 +1,76 @@
 """All that users keep from the releases since 0.4.0 means the same to today's code, except as intended.toml says.
 
-Each release is taken from git history, and its own code makes the files. kinds.py lists the cases.
+Each release is taken from git history, and its own code makes the files. kinds.py lists the cases. For those that CI
+runs, records.py has stored these files and what they meant to the release.
 """
 
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack
+from collections.abc import Iterator
 from fnmatch import fnmatchcase
-from functools import cache
 from pathlib import Path
 
 import pytest
 
 from consensus_lab import __version__
+from consensus_lab.old_versions.archives import stories_in
 from tests.conftest import missing
+from tests.released.comparison.cases_in_ci import IN_CI, LAST
 from tests.released.comparison.differences import Difference, differences, intended_differences, objections
-from tests.released.comparison.kinds import COMPARED, FURTHER_SAMPLE, KINDS, cases, sampled_cases
+from tests.released.comparison.kinds import COMPARED, KINDS, cases
+from tests.released.comparison.records import RECORDED_CASES, real_answers, recorded_answers
+from tests.released.comparison.release import Release
 from tests.released.comparison.runs import story_files
-from tests.released.comparison.versions import Version, started
-from tests.released.history import COMMITS, REPO, source_of
+from tests.released.comparison.versions import TODAY, Version, Versions, started_on_demand
 
 pytestmark = pytest.mark.long
 
-TODAY = "today"
 MOST_SHOWN = 40
 INTENDED = intended_differences()
-Versions = Callable[[str], Version]
 
 try:
     CASES = cases()
-except (LookupError, FileNotFoundError):  # the tests that need no list of cases say what is missing
-    CASES = []
+except (LookupError, FileNotFoundError):  # the tests that need the history say what is missing
+    CASES = IN_CI
 
 
 def first_case_of(pattern: str) -> str | None:
     return next((case for case in CASES if fnmatchcase(case, pattern)), None)
 
 
-FIRST_OF_EACH_INTENDED = [case for each in INTENDED if (case := first_case_of(each.cases[0]))]
-
-
 @pytest.fixture(scope="module")
 def versions(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Versions]:
-    """Gives a release by its number, or today's code. Each is started when it is first needed."""
-    with ExitStack() as stack:
+    with started_on_demand(tmp_path_factory.mktemp("homes")) as started:
 
-        @cache
         def version(name: str) -> Version:
             try:
-                root = REPO if name == TODAY else Path(source_of(COMMITS[name]).name)
+                return started(name)
             except (LookupError, FileNotFoundError) as error:
                 missing(f"needs git and the repository's history: {error}")
-            return stack.enter_context(started(name, root, tmp_path_factory.mktemp("home")))
 
         yield version
 
 
 def compared(case: str, versions: Versions, later: str, folder: Path) -> list[Difference]:
     kind, release, name = case.split(":")
-    then, now = KINDS[kind].compare(versions(release), versions(later), name, folder)
+    old = Release(release, versions, recorded_answers(case))
+    then, now = KINDS[kind].compare(old, versions(later), name, folder)
     return list(differences(then, now))
 
 
-@pytest.mark.sample(*sampled_cases(), *FIRST_OF_EACH_INTENDED)
+@pytest.mark.soak(in_ci=IN_CI, covering="every kind, release, subject and intended difference; see cases_in_ci.py")
 @pytest.mark.parametrize("case", CASES)
 def test_it_means_today_what_it_meant_then(case: str, versions: Versions, tmp_path: Path):
     found = objections(case, compared(case, versions, TODAY, tmp_path), INTENDED)
     if found:
         pytest.fail("\n".join([f"Objections: {len(found)}", *found[:MOST_SHOWN]]), pytrace=False)
+
+
+@pytest.mark.soak(
+    in_ci=[f"story:{LAST}:ping/answered", f"link:{LAST}:ping/answered"],
+    covering="an answer with the files that a release wrote, and one without",
+)
+@pytest.mark.parametrize("case", RECORDED_CASES)
+def test_the_record_has_what_the_real_release_answers(case: str, versions: Versions):
+    assert recorded_answers(case) == real_answers(case, versions)
 
 
 @pytest.mark.parametrize("name", [*COMPARED, TODAY])
@@ -83,23 +87,14 @@ def test_each_version_runs_its_own_code_with_its_own_lessons_and_site(name: str,
 
 
 @pytest.mark.parametrize("release", COMPARED)
-def test_the_cases_have_every_story_that_the_release_lists(release: str, versions: Versions, tmp_path: Path):
-    _, listed = versions(release).quick_command(tmp_path, "scenarios")
-    names = {line.split()[0] for line in listed.splitlines() if line.strip()}
-    assert set(story_files(release)) == {name for name in names if "/" in name}
+def test_the_cases_have_every_story_that_the_release_lists(release: str, versions: Versions):
+    versions(release)  # without the history there are no cases
+    assert set(story_files(release)) == set(stories_in(release)["stories"])
 
 
-def test_every_pattern_and_every_sample_names_a_case(versions: Versions):
+def test_every_pattern_of_an_intended_difference_names_a_case(versions: Versions):
     versions(COMPARED[0])  # without the history there are no cases
     assert [pattern for each in INTENDED for pattern in each.cases if not first_case_of(pattern)] == []
-    unused = [
-        f"{kind}:{name}"
-        for kind in KINDS
-        for name in KINDS[kind].sample
-        if not any(first_case_of(f"{kind}:{release}:{name}*") for release in COMPARED)
-    ]
-    assert unused == []
-    assert [beginning for beginning in FURTHER_SAMPLE if not first_case_of(f"{beginning}*")] == []
 
 
 @pytest.mark.parametrize(

@@ -6,10 +6,10 @@ import pytest
 
 from consensus_lab import __version__
 from tests.released.comparison.differences import (
+    KEY_FIELDS,
     MISSING,
     Difference,
     Intended,
-    WhereBothHaveIt,
     differences,
     intended_differences,
     objections,
@@ -30,7 +30,7 @@ CASE = "solution:0.4.0:14"
         ({"a": {}}, {"a": None}, [("a", {}, None)]),
         ([1, 2], [1], [("1", 2, MISSING)]),
         ([1], [1, 2], [("1", MISSING, 2)]),
-        (WhereBothHaveIt(a=1, b=2), {"b": 3}, [("b", 2, 3)]),
+        ({KEY_FIELDS: {"a": 1, "b": 2}}, {KEY_FIELDS: {"b": 3}}, [("key fields/b", 2, 3)]),
     ],
     ids=["new key", "changed", "lost key", "lost table", "shorter", "longer", "private key"],
 )

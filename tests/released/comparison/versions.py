@@ -4,13 +4,17 @@ import json
 import os
 import subprocess
 import sys
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
+from functools import cache
 from pathlib import Path
 from typing import Any
 
+from tests.released.history import COMMITS, REPO, source_of
+
 WORKER = Path(__file__).parent / "in_release" / "worker.py"
+TODAY = "today"
 
 
 class CallFailed(Exception):
@@ -66,7 +70,28 @@ def started(name: str, root: Path, home: Path) -> Iterator[Version]:
     """The version whose files are in `root`. It keeps its settings in `home`."""
     environment = os.environ | {"PYTHONPATH": str(root), "PYTHONUTF8": "1", "CONSENSUS_LAB_COURSE_FIRST": "1"}
     environment |= dict.fromkeys(("XDG_CONFIG_HOME", "XDG_STATE_HOME", "XDG_DATA_HOME"), str(home))
+    environment["CONSENSUS_LAB_LANG"] = "en"
+    if name != TODAY:
+        environment["XDG_CACHE_HOME"] = str(home)  # Nobody could use the site's cache of a temporary checkout again.
     environment.pop("PYTHONDONTWRITEBYTECODE", None)  # each new process would compile the whole release again
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "encoding": "utf-8"}
     with subprocess.Popen([sys.executable, WORKER], cwd=home, env=environment, **pipes) as worker:
         yield Version(name, root, environment, worker)
+
+
+Versions = Callable[[str], Version]
+"""Gives a release by its number, or today's code. Raises LookupError if git history lacks the release."""
+
+
+@contextmanager
+def started_on_demand(homes: Path) -> Iterator[Versions]:
+    """Each version is checked out and started when it is first needed."""
+    with ExitStack() as stack:
+
+        @cache
+        def version(name: str) -> Version:
+            root = REPO if name == TODAY else Path(source_of(COMMITS[name]).name)
+            (homes / name).mkdir()
+            return stack.enter_context(started(name, root, homes / name))
+
+        yield version
