@@ -42,7 +42,8 @@ def write_to_a_lone_leader(servers: Ensemble, writes: int) -> None:
                 servers.running[sid].send_signal(signal.SIGCONT)
 
 
-@pytest.mark.parametrize("writes", [1, pytest.param(50, marks=pytest.mark.soak)])
+@pytest.mark.soak(in_ci=["1"], covering="the same write as with the rule intact")
+@pytest.mark.parametrize("writes", [1, 50])
 def test_a_lone_leader_answers_writes_if_the_rule_is_broken(tmp_path: Path, writes: int) -> None:
     servers = Ensemble(tmp_path, 3 * OURS, inside=lambda sid: [sys.executable, "-c", WITH_ONE_DISK])
     try:

@@ -25,7 +25,7 @@ def known(port: int) -> tuple[int, int]:
     return int(told["zk_local_sessions"]), int(told["zk_global_sessions"])
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.soak(in_ci=["aoo"], covering="our leader, our follower and Apache's follower")
 @pytest.mark.parametrize("kinds", MIXES)
 def test_a_session_is_global_from_its_first_ephemeral_node_on(tmp_path: Path, kinds: str) -> None:
     need(kinds)
@@ -42,7 +42,7 @@ def test_a_session_is_global_from_its_first_ephemeral_node_on(tmp_path: Path, ki
             assert sorted(anybody.get_children("/")) == ["kept1", "kept2", "kept3", "zookeeper"]
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.soak(in_ci=["aoo"], covering="our leader, our follower and Apache's follower")
 @pytest.mark.parametrize("kinds", MIXES)
 def test_without_upgrades_a_local_session_has_no_ephemeral_nodes(tmp_path: Path, kinds: str) -> None:
     need(kinds)

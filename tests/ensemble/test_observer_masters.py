@@ -33,7 +33,7 @@ def outlive(port: int, timeout: int) -> None:
         until(lambda: other.exists("/silent") is None)
 
 
-@pytest.mark.sample("aaoO")
+@pytest.mark.soak(in_ci=["aaoO"], covering="our observer among Apache's servers")
 @pytest.mark.parametrize("kinds", ["oooO", "oooA", "aaoO"])
 def test_an_observer_follows_a_follower(tmp_path: Path, kinds: str) -> None:
     need(kinds)

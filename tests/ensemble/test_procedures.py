@@ -33,7 +33,8 @@ def lose_disk(servers: Ensemble, sid: int) -> None:
         config.write("db.autocreate=false\n")
 
 
-@pytest.mark.parametrize("kinds", ["ooo", *(pytest.param(each, marks=pytest.mark.soak) for each in ("aoo", "oaa"))])
+@pytest.mark.soak(in_ci=["ooo"], covering="our server as the sender and as the receiver")
+@pytest.mark.parametrize("kinds", ["ooo", "aoo", "oaa"])
 def test_a_member_with_a_new_disk_gets_the_tree_from_the_leader(tmp_path: Path, kinds: str) -> None:
     """Also Apache's under our leader, and ours under Apache's. Afterwards it counts for the quorum."""
     if APACHE in kinds:

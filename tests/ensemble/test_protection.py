@@ -48,16 +48,16 @@ def assert_works(servers: Ensemble) -> None:
         assert sorted(reader.get_children("/")) == ["by1", "by2", "by3", "zookeeper"]
 
 
+@pytest.mark.soak(in_ci=["aoo"], covering="Apache's server and ours under our leader")
 @pytest.mark.parametrize("kinds", ["aoo", "ooa"])
-@pytest.mark.sample("aoo")
 def test_servers_meet_by_tls(tmp_path: Path, kinds: str) -> None:
     need(kinds)
     with ensemble(tmp_path, kinds, tls(tmp_path / "stores")) as servers:
         assert_works(servers)
 
 
+@pytest.mark.soak(in_ci=["ooa"], covering="Apache's server calls ours, also after a restart")
 @pytest.mark.parametrize("kinds", ["aoo", "ooa"])
-@pytest.mark.sample("ooa")
 def test_servers_meet_by_sasl(tmp_path: Path, kinds: str) -> None:
     need(kinds)
     settings = sasl(tmp_path)
@@ -95,10 +95,8 @@ def go_through(servers: Ensemble, rounds: list[str]) -> None:
     assert_works(servers)
 
 
-MIXED = [pytest.param(kinds, marks=pytest.mark.soak) for kinds in ("aoo", "ooa")]
-
-
-@pytest.mark.parametrize("kinds", ["ooo", *MIXED])
+@pytest.mark.soak(in_ci=["ooo"], covering="our servers in every round, and their refusals")
+@pytest.mark.parametrize("kinds", ["ooo", "aoo", "ooa"])
 def test_an_ensemble_goes_over_to_tls_one_server_after_the_other(tmp_path: Path, kinds: str) -> None:
     """As Apache's guide says: first take both, then call with TLS, then take only TLS.
 
@@ -114,7 +112,8 @@ def test_an_ensemble_goes_over_to_tls_one_server_after_the_other(tmp_path: Path,
             refused(servers, 2, "", "wrong version number")
 
 
-@pytest.mark.parametrize("kinds", ["ooo", *MIXED])
+@pytest.mark.soak(in_ci=["ooo"], covering="our servers in every round")
+@pytest.mark.parametrize("kinds", ["ooo", "aoo", "ooa"])
 def test_an_ensemble_goes_over_to_sasl_one_server_after_the_other(tmp_path: Path, kinds: str) -> None:
     """First check the passwords that are offered, then offer one, then demand one."""
     need(kinds)

@@ -40,7 +40,7 @@ def cut_off(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[Ensemble
         yield servers
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.soak(in_ci=["ooo"], covering="our server as the one that is cut off")
 def test_reads_go_on_and_writes_wait_for_a_quorum(cut_off: Ensemble) -> None:
     assert four_letters(cut_off.clients[1], "isro") == "ro"
     for word in ("srvr", "stat"):

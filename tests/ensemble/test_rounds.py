@@ -14,7 +14,7 @@ from tests.zookeeper.serve.apache import JAR
 pytestmark = pytest.mark.long
 
 
-@pytest.mark.sample("oao")
+@pytest.mark.soak(in_ci=["oao"], covering="each kind of fault at our servers, beside one of Apache's")
 @pytest.mark.parametrize("kinds", ["ooo", "oao"])
 def test_nothing_acknowledged_is_lost(tmp_path: Path, kinds: str, amount) -> None:
     if APACHE in kinds:

@@ -36,7 +36,7 @@ def own(wire: Wire, path: str) -> None:
     assert header.err == 0
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.soak(in_ci=["ooo"], covering="a move away from each of our servers")
 @pytest.mark.parametrize("kinds", MIXES)
 def test_a_session_moves_with_its_ephemeral_nodes_and_its_watches(tmp_path: Path, kinds: str) -> None:
     need(kinds)
@@ -68,7 +68,7 @@ def move(servers: Ensemble, sid: int, other: KazooClient) -> None:
         wire.call(OpCode.close_session)
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.soak(in_ci=["ooo"], covering="our server as the new leader")
 @pytest.mark.parametrize("kinds", MIXES)
 def test_a_new_leader_ends_the_sessions_of_clients_that_are_gone(tmp_path: Path, kinds: str) -> None:
     need(kinds)

@@ -22,7 +22,7 @@ LED_BY_OURS, LED_BY_APACHE = "aoo", "oaa"
 """Of equals, the server with the largest number is elected: the third, or the second where the third starts late."""
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.soak(in_ci=[LED_BY_OURS], covering="our server as the leader")
 @pytest.mark.parametrize("kinds", [LED_BY_OURS, LED_BY_APACHE])
 def test_a_leader_may_leave_its_clients_to_the_others(tmp_path: Path, kinds: str) -> None:
     need(kinds)

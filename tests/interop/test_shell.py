@@ -160,7 +160,7 @@ def answer_lines(printed: str) -> list[str]:
     return [line for line in printed.splitlines() if line and not line.startswith(ONLY_FROM_ZKCLI)]
 
 
-@pytest.mark.sample("some")
+@pytest.mark.soak(in_ci=["some"], covering="a write, a read, a rejected write and an unknown command")
 @pytest.mark.parametrize("commands", [IN_ARGUMENTS, MORE_IN_ARGUMENTS], ids=["some", "more"])
 def test_a_command_in_the_arguments_has_the_exit_code_and_the_streams_of_zkcli(
     tmp_path: Path, commands: tuple[tuple[str, ...], ...]

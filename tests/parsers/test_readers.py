@@ -43,7 +43,8 @@ def test_damaged_bytes_are_refused_in_order(name: str, amount) -> None:
     read()
 
 
-@pytest.mark.parametrize("name", [pytest.param(n, marks=pytest.mark.soak if n in OF_TEXT else ()) for n in READERS])
+@pytest.mark.soak(in_ci=[name for name in READERS if name not in OF_TEXT], covering="every format that has lengths")
+@pytest.mark.parametrize("name", READERS)
 def test_a_length_beyond_the_data_takes_no_memory(name: str) -> None:
     """Every four bytes of every seed once say that two thousand million bytes follow."""
     reader = READERS[name]

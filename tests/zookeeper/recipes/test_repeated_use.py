@@ -81,8 +81,22 @@ def _keep_counterexamples_out_of_the_tree(tmp_path: Any, monkeypatch: pytest.Mon
     monkeypatch.chdir(tmp_path)
 
 
+@pytest.mark.soak(
+    in_ci=[
+        "Lock-2+1, c1 unlucky",
+        "Election-2+1, c1 unlucky",
+        "Counter-2+1, c1 unlucky",
+        "LoadBalancer-2+1, c1 unlucky",
+        "ShallowParty-2+1, c1 unlucky",
+        "Follower-2+1, c1 unlucky",
+        "Worker-2+1, c1 unlucky",
+        "Queue-1+1, c1 unlucky",
+        "DoubleBarrierAfterACrash-2+2",
+        "Numbers-2+1, expiry",
+    ],
+    covering="a recipe of each family, with lost answers, a crash and an expiry",
+)
 @pytest.mark.parametrize(("trial", "bound"), [*SMALL.items(), *WITH_AN_EXPIRY], ids=named)
-@pytest.mark.sample(every=2)
 def test_it_keeps_its_promise(trial: type[Trial], bound: Bound) -> None:
     assert search(trial(), bound).proved
 
@@ -90,26 +104,37 @@ def test_it_keeps_its_promise(trial: type[Trial], bound: Bound) -> None:
 WRONG = [(trial, kind, claim) for trial in SMALL for kind, claim in trial.wrong]
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.soak(
+    in_ci=[
+        "Lock-RepeatsItsCreate-DONE",
+        "LockBesideCurator-Lock-ALONE",
+        "Barrier-PassesAtAnyEvent-PROMISE",
+        "LoadBalancer-WritesWithoutAVersion-RESULT",
+        "Configuration-WritesInPlace-NO-ERROR",
+    ],
+    covering="each claim that the search can refute",
+)
 @pytest.mark.parametrize(("trial", "kind", "claim"), WRONG, ids=named)
 def test_the_same_search_refutes_a_wrong_variant(trial: type[Trial], kind: type, claim: str) -> None:
     with pytest.raises(Falsified, match=f"This violates ({claim}) "):
         search(trial(kind), SMALL[trial])
 
 
+@pytest.mark.soak(
+    in_ci=["Lock-2+2, c1 unlucky, c2 unlucky, no path"], covering="losses at both clients, and a missing path"
+)
 @pytest.mark.parametrize(("trial", "bound"), LARGE, ids=named)
-@pytest.mark.sample(every=100)
 def test_it_keeps_its_promise_within_larger_bounds(trial: type[Trial], bound: Bound) -> None:
     verdict = search(trial(), bound)
     print(trial.__name__, named(bound), next(line for line in str(verdict).splitlines() if "searched:" in line))
     assert verdict.proved
 
 
+@pytest.mark.soak(in_ci=["WaitsForAllNodes-0"], covering="the rule that is needed even without a fault")
 @pytest.mark.parametrize(
     ("kind", "expiries"),
     [(waiting.WaitsForAllNodes, 0), (waiting.NeverComesLate, 1), (waiting.SOLUTION.MeetingPoint, 1)],
 )
-@pytest.mark.sample(every=3)
 def test_a_double_barrier_needs_all_three_rules(kind: type, expiries: int) -> None:
     """The solution of lesson 14 lacks the third, and says so."""
     with pytest.raises(Falsified, match=r"This violates (DONE|PROMISE) "):

@@ -120,9 +120,12 @@ def taken_up(port: int, session: ConnectResponse) -> Wire:
     return client
 
 
-@pytest.mark.sample("by apache-fuzzy", "of apache-gz", "of apache-extended")
+@pytest.mark.soak(
+    in_ci=["by apache-fuzzy", "of apache-gz", "of apache-extended"],
+    covering="both directions, fuzzy and compressed snapshots, and extended node types",
+)
 @pytest.mark.parametrize(
-    "lines", [(), (GZ,), (SNAPPY,), ("snapCount=2",), (EXTENDED,)], ids=["", "gz", "snappy", "fuzzy", "extended"]
+    "lines", [(), (GZ,), (SNAPPY,), ("snapCount=2",), (EXTENDED,)], ids=["plain", "gz", "snappy", "fuzzy", "extended"]
 )
 @pytest.mark.parametrize(("one", "other"), [(serving, apache), (apache, serving)], ids=["by apache", "of apache"])
 def test_the_tree_of_one_server_is_served_by_the_other(
@@ -141,8 +144,8 @@ def test_the_tree_of_one_server_is_served_by_the_other(
         assert everything(client) == after
 
 
-@pytest.mark.sample(every=3)
-@pytest.mark.parametrize("lines", [(), (GZ,), (SNAPPY,)], ids=["", "gz", "snappy"])
+@pytest.mark.soak(in_ci=["plain"], covering="the default format")
+@pytest.mark.parametrize("lines", [(), (GZ,), (SNAPPY,)], ids=["plain", "gz", "snappy"])
 def test_a_snapshot_alone_is_read_by_apache_and_the_one_it_writes_by_us(tmp_path: Path, lines: tuple[str, ...]) -> None:
     with serving(tmp_path, *lines) as ours, Wire(ours.port) as client:
         session = populate(client)

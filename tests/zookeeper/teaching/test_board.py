@@ -190,8 +190,20 @@ def test_each_board_is_that_of_a_story():
     assert {load_scenario(story).board or "tree" for story in STORIES} == set(BOARDS)
 
 
-@pytest.mark.long
-@pytest.mark.sample(every=4)
+@pytest.mark.soak(
+    in_ci=[
+        "zookeeper/four-kinds-of-znode",
+        "zookeeper/cut-and-expired",
+        "zookeeper/watch-fires-once",
+        "zookeeper/all-or-nothing",
+        "zookeeper/lost-answer",
+        "zookeeper/rights",
+        "zookeeper/server-restarts",
+        "zookeeper/log-and-snapshot",
+        "zookeeper/exclusive-lock",
+    ],
+    covering="each kind of znode, an expiry, a watch, a multi, a loss, ACLs, a restart, a snapshot and a recipe",
+)
 @pytest.mark.parametrize("story", STORIES)
 def test_every_board_can_be_drawn_of_every_story(story):
     deck = deck_of(performed(story.partition("/")[2]))

@@ -237,7 +237,9 @@ def test_stuck({fixture}):
 """
 
 
-@pytest.mark.sample("kill -9")
+@pytest.mark.soak(
+    in_ci=["kill -9", "kill -9 without a server"], covering="an end without any cleanup, for both fixtures"
+)
 @pytest.mark.parametrize(
     ("end", "fixture", "faults"),
     [
@@ -294,7 +296,6 @@ print("one server works")
 """
 
 
-@pytest.mark.sample("windows")
 @pytest.mark.parametrize("system", ["windows", "macos"])
 def test_a_server_runs_on_other_systems_and_without_pytest(project, system):
     project.variables["PYTHONPATH"] += f"{os.pathsep}{REPO / 'tests' / 'compatibility' / system}"

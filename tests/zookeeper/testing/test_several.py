@@ -29,7 +29,7 @@ def processes_of(three):
     return [child.process.pid for child in three._processes.children.values()]
 
 
-@pytest.mark.sample("in memory")
+@pytest.mark.soak(in_ci=["in memory"], covering="the servers as the next test finds them")
 @pytest.mark.parametrize("where", ["in memory", "on the disk"])
 def test_a_reset_empties_every_server_without_an_election(three, where):
     before = three.leader, processes_of(three)

@@ -37,7 +37,6 @@ def once_in(state, client):
     return reached
 
 
-@pytest.mark.sample("pause", "kill")
 @pytest.mark.parametrize("last", ["heal", "pause", "kill"])
 def test_a_reset_undoes_all_and_leaves_a_running_client_behind(zookeeper, last):
     with kazoo(zookeeper.hosts) as never_stopped:
@@ -52,7 +51,6 @@ def test_a_reset_undoes_all_and_leaves_a_running_client_behind(zookeeper, last):
             other_worker.bind(("127.0.0.1", old_port))
 
 
-@pytest.mark.sample("heal")
 @pytest.mark.parametrize("last", ["heal", "kill"])
 def test_after_a_reset_on_the_same_port_a_client_learns_that_its_session_is_over(zookeeper, last):
     hosts = zookeeper.hosts
@@ -291,7 +289,6 @@ def test_the_next_test_has_the_usual_settings_again(zookeeper):
     assert "tickTime=200\n" in four_letters(zookeeper.port, "conf")
 
 
-@pytest.mark.sample(every=2)
 @pytest.mark.parametrize(
     ("start", "sentence"),
     [
@@ -301,6 +298,7 @@ def test_the_next_test_has_the_usual_settings_again(zookeeper):
         (lambda: server("tickTime=5"), "by name or in a dict"),
         (lambda: ensemble(size=1), "for a single server, use server()"),
     ],
+    ids=["unknown key", "wrong value", "reserved key", "a line of text", "ensemble of one"],
 )
 def test_wrong_settings_get_a_sentence_and_leave_nothing(start, sentence, tmp_path, monkeypatch):
     monkeypatch.setattr("tempfile.tempdir", str(tmp_path))

@@ -84,7 +84,6 @@ def test_the_report_of_a_lost_answer_names_a_session_that_timed_out(zookeeper):
         zookeeper.lose_each_answer(lambda hosts: lives(zookeeper, time_one_out(zookeeper)))
 
 
-@pytest.mark.sample("zookeeper_ensemble")
 def test_after_a_slow_outage_a_session_waits_for_its_client(servers, slow_faults):
     def outage():
         for fault in servers.pause, servers.resume:

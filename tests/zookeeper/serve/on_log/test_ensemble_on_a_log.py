@@ -74,9 +74,8 @@ def told_to_the_end(followed, steps: list) -> str:
     return " ".join(deck.sentence(at) for at in range(1, deck.last + 1))
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["raft"], covering="the commands and the board, which both logs share")
 @pytest.mark.parametrize("log", ["multi-paxos", "raft"])
-@pytest.mark.sample("raft")
 def test_the_data_outlives_a_cut_and_a_second_start_and_the_board_shows_it(log: str, tmp_path: Path) -> None:
     options = "--log", log, "--data", str(tmp_path)
     with ensemble(*options) as typed:

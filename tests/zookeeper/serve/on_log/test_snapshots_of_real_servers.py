@@ -68,9 +68,8 @@ def value_at(server: LogProcess) -> bytes:
     return value
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["raft"], covering="the log that also survives a lost disk")
 @pytest.mark.parametrize("log", ["multi-paxos", "raft"])
-@pytest.mark.sample("raft")
 def test_the_journals_stay_short_and_every_server_comes_back(log: str, tmp_path: Path) -> None:
     last_value = bytes([WRITES - 1]) * VALUE_SIZE
     with servers_on(log, tmp_path) as servers:

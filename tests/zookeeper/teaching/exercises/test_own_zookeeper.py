@@ -25,7 +25,7 @@ CAUSES = {
     "WaitsOnlyForItsKind": r"c\d \(with your lock\).* held the lock at the same time",
     "leaves_out_the_sturdy_lock": "does not inherit from your SturdyLock",
 }
-IN_THE_SOAK = {
+UNFIT_FOR_CI = {
     "CommitsAlone": BROKEN,
     "ElectsTheHighestName": BROKEN,
     "ElectsTheLowestName": BROKEN,
@@ -51,23 +51,28 @@ def test_what_was_not_tried_is_not_told() -> None:
 
 
 def test_every_known_bug_has_a_cause_here() -> None:
-    assert set(CAUSES | IN_THE_SOAK) == set(BUGS)
+    assert set(CAUSES | UNFIT_FOR_CI) == set(BUGS)
 
 
-@pytest.mark.long
+@pytest.mark.soak(
+    in_ci=["ForcesNothing", "WaitsOnlyForItsKind"],
+    covering="a wrong log in the simulator, and a wrong lock on real servers",
+)
 @pytest.mark.timeout(1200)
-@pytest.mark.parametrize("name", [*CAUSES, *(pytest.param(name, marks=pytest.mark.soak) for name in IN_THE_SOAK)])
-@pytest.mark.sample(every=2)
+@pytest.mark.parametrize("name", CAUSES | UNFIT_FOR_CI)
 def test_a_known_bug_is_refuted_by_its_stage_with_its_cause(name: str) -> None:
     (result,) = graded(PROJECT, BUGS[name], only=BUGS[name].stage).results
     assert result.status == "fail"
-    assert re.search((CAUSES | IN_THE_SOAK)[name], result.message), result.message
+    assert re.search((CAUSES | UNFIT_FOR_CI)[name], result.message), result.message
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["raft"], covering="a log of the library in place of the project's own")
 @pytest.mark.timeout(1200)
-@pytest.mark.parametrize("log", ["multi-paxos", "raft", f"{find_lesson('21_log').folder / 'solution_raft.py'}:Server"])
-@pytest.mark.sample("raft")
+@pytest.mark.parametrize(
+    "log",
+    ["multi-paxos", "raft", f"{find_lesson('21_log').folder / 'solution_raft.py'}:Server"],
+    ids=["multi-paxos", "raft", "project 21"],
+)
 def test_other_designs_pass_too(log: str) -> None:
     files = [str(lesson.folder / "solution.py") for lesson in (PROJECT, find_lesson("12_locks"))]
     assert outcome_of(PROGRAM, [log, *files]).wrong == ""

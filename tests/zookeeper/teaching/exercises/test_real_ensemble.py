@@ -95,8 +95,7 @@ class NeedsNoQuorum(Peer):
 TOLD = {"IgnoresTheLog": "won the election without these writes", "NeedsNoQuorum": "The write was on one disk only"}
 
 
-@pytest.mark.long
-@pytest.mark.sample(every=2)
+@pytest.mark.soak(in_ci=["IgnoresTheLog"], covering="a mistake that the grader finds in the recordings")
 @pytest.mark.parametrize("name", TOLD)
 def test_the_faults_refute_the_mistake_that_they_are_aimed_at(name: str, tmp_path: Path):
     file = tmp_path / "exercise.py"

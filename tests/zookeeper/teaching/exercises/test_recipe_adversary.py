@@ -47,9 +47,13 @@ LIBRARY = {
 }
 
 
-@pytest.mark.sample(every=4)  # test_lessons.py holds the solutions to these promises
+@pytest.mark.soak(
+    in_ci=["CountsOnce", "MissesNoChange", "StaysRegistered", "SharesWithReaders", "TakesTheFirst"],
+    covering="one promise of each module: numbers, waiting, services, locks and work",
+)
 @pytest.mark.parametrize("promise", LIBRARY, ids=lambda promise: promise.__name__)
 def test_the_recipes_of_the_library_keep_the_promises(promise: type, amount):
+    """test_lessons.py holds the solutions of the lessons to the same promises."""
     withstands(LIBRARY[promise], promise, runs=amount(10, soak=1_000))
 
 

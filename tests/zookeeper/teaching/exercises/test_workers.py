@@ -78,10 +78,9 @@ def warm():
         yield started
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["reference"], covering="all stages; the next test grades the other design in the simulator")
 @pytest.mark.timeout(1200)
-@pytest.mark.sample("one")
-@pytest.mark.parametrize("design", [REFERENCE, INBOXES], ids=["one", "other"])
+@pytest.mark.parametrize("design", [REFERENCE, INBOXES], ids=["reference", "inboxes"])
 def test_a_right_design_gets_all_points_and_is_told_what_it_has_survived(design, warm):
     report = graded(WORKERS, design, start=warm)
     assert [(result.status, result.message) for result in report.results] == [("pass", "")] * 7
@@ -102,8 +101,17 @@ def test_every_known_bug_has_a_cause_here():
     assert set(CAUSES) == set(BUGS)
 
 
-@pytest.mark.long
-@pytest.mark.sample(every=5)
+@pytest.mark.soak(
+    in_ci=[
+        "NeedsNoMaster",
+        "OneAtATime",
+        "StumblesOverItself",
+        "EndsWithItsSecondSession",
+        "MasterForLife",
+        "HerdOfMasters",
+    ],
+    covering="one bug of each simulated stage",
+)
 @pytest.mark.parametrize("name", CAUSES)
 def test_a_known_bug_is_refuted_with_its_cause_by_a_run_that_can_be_opened(name: str, warm, tmp_path: Path):
     book = hand_in(WORKERS, BUGS[name], tmp_path)
@@ -118,7 +126,7 @@ def test_a_known_bug_is_refuted_with_its_cause_by_a_run_that_can_be_opened(name:
     assert (played.diverged, played.changed) == (None, None)
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["NeedsNoMaster"], covering="a bug that shows without waiting for a standstill")
 @pytest.mark.timeout(1200)
 @pytest.mark.parametrize(
     ("name", "cause"),
@@ -127,8 +135,8 @@ def test_a_known_bug_is_refuted_with_its_cause_by_a_run_that_can_be_opened(name:
         ("DeletesTheTaskFirst", "(?s)nothing is happening anymore.*is killed while working on"),
         ("MasterForLife", "(?s)nothing is happening anymore.*and so is the master"),
     ],
+    ids=["NeedsNoMaster", "DeletesTheTaskFirst", "MasterForLife"],
 )
-@pytest.mark.sample("NeedsNoMaster")
 def test_real_servers_refute_a_known_bug_without_the_simulator(name: str, cause: str, tmp_path: Path):
     with pytest.raises(Refuted, match=cause):
         works_for_real(hand_in(WORKERS, BUGS[name], tmp_path).exercise)

@@ -15,7 +15,7 @@ from consensus_lab.zookeeper.teaching.simulation.messages import Event
 pytestmark = pytest.mark.long
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.soak(in_ci=["exclusive-50-49", "shared-10-9", "shared_with_herd-10-65"], covering="both locks, and a herd")
 @pytest.mark.parametrize(
     ("recipe", "clients", "events"),
     [

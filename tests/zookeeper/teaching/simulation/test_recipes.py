@@ -45,7 +45,20 @@ TOGETHER = (
 """Those in which one client may wait for another: if the session of that one ends, it waits for ever."""
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.soak(
+    in_ci=[
+        "exclusive",
+        "lead_once",
+        "each_has_its_own",
+        "LoadBalancer",
+        "Barrier",
+        "Configuration",
+        "console_and_workers",
+        "until_two_are_there",
+        "LockingQueue",
+    ],
+    covering="one recipe of each module",
+)
 @pytest.mark.parametrize("recipe", ALONE + TOGETHER)
 def test_all_schedules(recipe: Any) -> None:
     played = cast(recipe=recipe, expiries=int(recipe in ALONE), bare=True)

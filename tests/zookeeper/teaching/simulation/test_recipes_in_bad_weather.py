@@ -17,7 +17,9 @@ from tests.zookeeper.teaching.simulation.test_recipes import ALONE, TOGETHER
 pytestmark = pytest.mark.long
 
 
-@pytest.mark.sample(every=9)
+@pytest.mark.soak(
+    in_ci=["exclusive", "Follower"], covering="a recipe that must finish, and one that needs another client"
+)
 @pytest.mark.parametrize("recipe", ALONE + TOGETHER)
 def test_bad_weather(recipe: Any, amount) -> None:
     played = cast(recipe=recipe)
