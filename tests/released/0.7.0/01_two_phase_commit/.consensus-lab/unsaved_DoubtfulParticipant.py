@@ -1,0 +1,2 @@
+def inquire(self, reason, ctx):
+    pass  # 还没写完
