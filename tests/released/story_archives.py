@@ -3,7 +3,8 @@
     python -m tests.released.story_archives 0.6.0 COMMIT
 
 It takes the release from git history and lets that code describe its own stories; see `story_survey`. The archive
-names its commit, so without COMMIT it is written again from the same one.
+names its commit, so without COMMIT it is written again from the same one. Add the digest of a new archive to
+`test_story_archives.py`, whose failure shows it.
 """
 
 import io

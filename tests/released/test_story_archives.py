@@ -1,5 +1,7 @@
 """The stories of earlier releases still play as they did, whatever has happened to today's stories."""
 
+import json
+from hashlib import sha256
 from pathlib import Path
 
 import pytest
@@ -21,6 +23,13 @@ from tests.released.story_archives import surveyed
 
 RELEASES = sorted(file.name.removesuffix(".json.gz") for file in ARCHIVES.glob("*.json.gz"))
 FIRST_WITH_LECTURES = "0.4.0"
+DIGESTS = {
+    "0.4.0": "95410d8d20a1e187",
+    "0.5.0": "8fb82a92ff0ce0e7",
+    "0.6.0": "390fa6cbe91a5805",
+    "0.7.0": "af121d8bddec31ea",
+}
+"""Of what each release says about its stories. Add one when you write an archive, and never change it."""
 
 
 def test_every_earlier_release_with_lectures_has_an_archive():
@@ -31,7 +40,13 @@ def test_every_earlier_release_with_lectures_has_an_archive():
     assert wanted <= set(RELEASES), "run: python -m tests.released.story_archives RELEASE COMMIT"
 
 
-@pytest.mark.long
+@pytest.mark.parametrize("release", RELEASES)
+def test_an_archive_still_holds_what_the_release_once_said(release: str):
+    digest = sha256(json.dumps(stories_in(release)).encode()).hexdigest()[:16]
+    assert digest == DIGESTS.get(release)
+
+
+@pytest.mark.soak(in_ci=["0.4.0"], covering="the archive on which the others build; digests guard them all")
 @pytest.mark.parametrize("release", RELEASES)
 def test_an_archive_holds_what_the_release_in_git_says(release: str):
     assert stories_in(release) == surveyed(stories_in(release)["commit"])
