@@ -13,8 +13,16 @@ KINDS = all_kinds()
 pytestmark = pytest.mark.long
 
 
-@pytest.mark.sample(
-    "three-outcomes", "decide-alone", "after-the-timeout", "possible-logs", "who-can-win", "what-the-follower-does"
+@pytest.mark.soak(
+    in_ci=[
+        "three-outcomes",
+        "decide-alone",
+        "after-the-timeout",
+        "possible-logs",
+        "who-can-win",
+        "what-the-follower-does",
+    ],
+    covering="ping, both commit protocols, ZAB and Raft, including three kinds that had shortcuts in edition 2",
 )
 @pytest.mark.parametrize("name", KINDS)
 def test_a_guesser_hardly_beats_chance_and_no_branch_is_rare(name):
@@ -28,7 +36,7 @@ def test_a_guesser_hardly_beats_chance_and_no_branch_is_rare(name):
     assert min(result.branch_shares.values()) >= least_share, result
 
 
-@pytest.mark.sample("after-the-timeout")
+@pytest.mark.soak(in_ci=["after-the-timeout-60"], covering="a kind whose present edition must resist the guesser in CI")
 @pytest.mark.parametrize(
     ("name", "draws"),
     [
