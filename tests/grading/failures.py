@@ -3,6 +3,7 @@
 import inspect
 import re
 from collections.abc import Iterator
+from functools import cache
 from pathlib import Path
 from types import SimpleNamespace
 from typing import NamedTuple
@@ -39,9 +40,14 @@ class Failure(NamedTuple):
     picture: Comparison | None
 
 
+def exercises_with_code(lesson: Lesson) -> list[str]:
+    return [exercise.name for exercise in lesson.exercises if exercise.base not in ("Prediction", "Adversary")]
+
+
+@cache
 def wrong_rules(lesson: Lesson) -> list[WrongAnswer]:
     """The wrong answers to the exercises in which a student writes code."""
-    with_code = {exercise.name for exercise in lesson.exercises if exercise.base not in ("Prediction", "Adversary")}
+    with_code = exercises_with_code(lesson)
     harmless = equivalent(lesson)
     answers = [answer for answer in wrong_answers(lesson) if answer.exercise in with_code]
     return [answer for answer in answers if (answer.exercise, answer.what) not in harmless]
@@ -55,6 +61,13 @@ def simulated_tests(lesson: Lesson, exercise: str) -> Iterator:
         is_test = name.startswith("test_") and list(inspect.signature(test).parameters) == ["exercise"]
         if is_test and not any(mark.kwargs.get("server") for mark in getattr(test, "pytestmark", ())):
             yield test
+
+
+def has_other_tests(lesson: Lesson, exercise: str) -> bool:
+    """Whether the exercise has tests that `simulated_tests` leaves out."""
+    tests = getattr(load_module(lesson.folder / "test_exercise.py"), f"Test{exercise}")
+    count = sum(name.startswith("test_") for name in dir(tests))
+    return count > len(list(simulated_tests(lesson, exercise)))
 
 
 def _is_requirement(test) -> bool:
