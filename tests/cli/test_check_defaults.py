@@ -33,7 +33,7 @@ REFUTED = {
     "ping": "FailsOnSilence BooksTwice AnswersBeforeTheDisk",
     "copies": "TakesSilenceForConsent ReadsTheOldValue",
 }
-"""Wrong variants that each default bound refutes. The first one is the quickest."""
+"""Wrong variants that each default bound refutes."""
 RAFTS_WRONG_RULES = Path(__file__).parents[1] / "protocols" / "raft" / "wrong_rules.py"
 
 
@@ -75,8 +75,9 @@ def test_every_search_of_a_descriptor_has_valid_options(name: str):
         assert command.make_context(search.command, [name, *options_of(search)]).params["target"] == name
 
 
-@pytest.mark.long
-@pytest.mark.sample("ping", "copies", "transactions")
+@pytest.mark.soak(
+    in_ci=["ping", "copies", "transactions"], covering="three introductory subjects; the next tests search larger ones"
+)
 @pytest.mark.parametrize("name", WITH_A_DEFAULT)
 def test_the_plain_command_proves_the_protocol_and_says_within_which_bound(name: str):
     done = invoke("check", name)
@@ -112,18 +113,21 @@ def test_quorums_are_proved_within_the_bound_of_the_chapter():
     assert done.exit_code == 0, done.output
 
 
-def refutations() -> list[object]:
-    """CI tries the quickest wrong variant of each protocol but ZAB, whose mistakes show only late in a run."""
-    cases = []
-    for name, wrong_variants in REFUTED.items():
-        for position, wrong in enumerate(wrong_variants.split()):
-            is_quick = position == 0 and name != "zab"
-            cases.append(pytest.param(name, wrong, marks=() if is_quick else pytest.mark.soak))
-    return cases
-
-
-@pytest.mark.long
-@pytest.mark.parametrize(("name", "wrong"), refutations())
+@pytest.mark.soak(
+    in_ci=[
+        "ping-FailsOnSilence",
+        "copies-TakesSilenceForConsent",
+        "two-phase-commit-CommitsAtTheFirstYes",
+        "three-phase-commit-CommitsInTwoPhases",
+        "three-phase-commit with quorums-CommitsWithAnyQuorum",
+        "paxos-PromiseEveryone",
+        "multi-paxos-TakesVotesForDecisions",
+        "election-CountsVotersInsteadOfVotes",
+        "raft-VotesForAnyLog",
+    ],
+    covering="each protocol but ZAB, whose mistakes show only late in a run",
+)
+@pytest.mark.parametrize(("name", "wrong"), [(name, wrong) for name in REFUTED for wrong in REFUTED[name].split()])
 def test_the_default_bound_refutes_wrong_variants(name: str, wrong: str):
     default = default_of(name)
     protocol = name.split()[0]

@@ -100,8 +100,8 @@ def test_a_program_that_only_imports_the_package_keeps_its_traceback(tmp_path: P
     assert not is_quiet(interrupted([sys.executable, "-m", "mine"], PLANS["the command"], tmp_path))
 
 
+@pytest.mark.soak(in_ci=["run"], covering="the imports of the simulator, which most commands share")
 @pytest.mark.parametrize("verb", all_commands())
-@pytest.mark.sample("run")
 def test_at_every_tenth_import_of_every_command(verb: str, tmp_path: Path) -> None:
     """The last run counts the imports to their end, and is interrupted at the exit."""
     for nth in range(0, 10_000, 10):

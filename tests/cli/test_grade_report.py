@@ -16,7 +16,7 @@ pytestmark = pytest.mark.long
 SHIPPED = (find_lesson("ping").folder / "exercise.py").read_text("utf-8")
 
 
-@pytest.mark.sample("zh")
+@pytest.mark.soak(in_ci=["zh"], covering="a report that is also translated")
 @pytest.mark.parametrize("language", ["en", "zh"])
 def test_what_a_rule_prints_is_shown_also_if_an_earlier_exercise_fails(tmp_path: Path, language: str) -> None:
     before, _, _ = SHIPPED.rpartition("raise NotImplementedError")

@@ -16,8 +16,8 @@ def invoke(*arguments: str) -> tuple[int, str]:
     return shown.exit_code, re.sub(r"\n  Judged: .*\n.*\n", "", shown.output)  # so that the decisions come last
 
 
+@pytest.mark.soak(in_ci=["one-votes-no-Abort(T1)"], covering="both kinds of vote")
 @pytest.mark.parametrize(("scenario", "verdict"), [("commits", "Commit(T1)"), ("one-votes-no", "Abort(T1)")])
-@pytest.mark.sample("one-votes-no")
 def test_real_processes_decide_as_the_story_does(scenario: str, verdict: str) -> None:
     code, output = invoke(f"two-phase-commit/{scenario}")
     assert code == 0, output
@@ -44,8 +44,8 @@ def test_a_protocol_of_ones_own_runs_as_real_processes(tmp_path: Path, monkeypat
     assert leaders in (["Leader(s1)"] * 3, ["Leader(s2)"] * 3)
 
 
+@pytest.mark.soak(in_ci=["5"], covering="more nodes than the story has")
 @pytest.mark.parametrize("nodes", [3, 5])
-@pytest.mark.sample("5")
 def test_a_log_is_replicated_by_the_wanted_number_of_processes(nodes: int) -> None:
     code, output = invoke("multi-paxos/normal", "--nodes", str(nodes))
     assert code == 0, output
@@ -54,8 +54,8 @@ def test_a_log_is_replicated_by_the_wanted_number_of_processes(nodes: int) -> No
     assert set(logs) == {logs[0]}
 
 
+@pytest.mark.soak(in_ci=["3"], covering="the story's own ensemble, since the test above changes the size")
 @pytest.mark.parametrize("nodes", [3, 5])
-@pytest.mark.sample("3")
 def test_an_ensemble_of_real_processes_delivers_what_the_story_writes(nodes: int) -> None:
     """To each server once, be it in a snapshot; whichever leader comes of the start, and however often."""
     code, output = invoke("zab/normal", "--nodes", str(nodes))

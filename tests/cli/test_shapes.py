@@ -22,6 +22,7 @@ WITH_CLAIMS = [shape for shape in SHAPES if shape != "no_invariants.py"]
 NEVER_DECIDE = ("idle.py", "token_ring.py")
 WRONG_ONLY_IN_RARE_RUNS = ("one_node.py", "writes_at_start.py")
 SERVICE = "counter_service.py"
+UNUSUAL = ["chinese_names.py", SERVICE, "idle.py", "heartbeats.py"]
 REFUTED = r"This violates CLAIM \(|rule repeat raised IndexError"
 
 
@@ -74,7 +75,6 @@ def test_a_run_shows_the_mistake(shape: str) -> None:
 
 
 @pytest.mark.long
-@pytest.mark.sample(every=3)
 @pytest.mark.parametrize("shape", [shape for shape in SHAPES if shape not in WRONG_ONLY_IN_RARE_RUNS + NEVER_DECIDE])
 def test_its_rounds_are_drawn_and_show_the_mistake(shape: str) -> None:
     assert re.search(rf"✗ .*{REFUTED}", said(f"run {shape}:Wrong --rounds", 1))
@@ -136,10 +136,20 @@ def test_real_processes_decide_the_same(shape: str, decision: str) -> None:
 # -- check, fuzz and sweep --------------------------------------------------------------------------------------------
 
 
-@pytest.mark.long
+@pytest.mark.soak(
+    in_ci=[
+        "alarm_clock.py-python",
+        "chinese_names.py-numpy",
+        "counter_service.py-numpy",
+        "decides_at_start.py-python",
+        "one_node.py-numpy",
+        "pipeline.py-python",
+        "token_ring.py-python",
+    ],
+    covering="both engines, timers, Chinese names, a service, an empty run, a crash, FIFO links and an endless run",
+)
 @pytest.mark.parametrize("engine", ["python", "numpy"])
 @pytest.mark.parametrize("shape", WITH_CLAIMS)
-@pytest.mark.sample(every=3)
 def test_check_proves_the_right_one_and_refutes_the_wrong_one(shape: str, engine: str) -> None:
     if engine == "numpy":
         pytest.importorskip("numpy")
@@ -167,9 +177,8 @@ def test_the_goal_names_the_nodes_that_it_is_about() -> None:
     assert "(every node that is up has decided)" in said("check greeters.py --eventually decided")
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=UNUSUAL, covering="Chinese names, a service, an empty run and an endless one")
 @pytest.mark.parametrize("shape", SHAPES)
-@pytest.mark.sample(every=3)
 def test_fuzz_passes_the_right_one_and_refutes_the_wrong_one(shape: str) -> None:
     assert said(f"fuzz {shape} --seeds 30", 3 if shape in NEVER_DECIDE else 0).startswith("30 seeds survived")
     found = said(f"fuzz {shape}:Wrong --seeds 100 --shortest", 1)
@@ -202,9 +211,8 @@ def test_fuzz_proves_no_invariant_after_a_claim_about_the_end_has_failed() -> No
     assert "proved" not in found
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=UNUSUAL, covering="Chinese names, a service, an empty run and an endless one")
 @pytest.mark.parametrize("shape", WITH_CLAIMS)
-@pytest.mark.sample(every=4)
 def test_a_sweep_agrees_with_fuzz_and_check(shape: str) -> None:
     assert "5 survived" in said(f"sweep seeds {shape} --seeds 5 --workers 1")
     is_idle = shape in ("idle.py", "decides_at_start.py")
@@ -215,9 +223,8 @@ def test_a_sweep_agrees_with_fuzz_and_check(shape: str) -> None:
 # -- the other commands -----------------------------------------------------------------------------------------------
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=UNUSUAL, covering="Chinese names, a service, an empty run and an endless one")
 @pytest.mark.parametrize("shape", SHAPES)
-@pytest.mark.sample(every=4)
 def test_lint_runs_every_class_and_finds_nothing(shape: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("consensus_lab.check.lint.targets.trial_elsewhere", lambda *_: [])  # four interpreters each
     assert said(f"lint {shape}") == "nothing found\n"
@@ -289,9 +296,11 @@ def test_contrast_counts_the_start_and_calls_no_node_blocked_that_never_decides(
     assert said(f"contrast nothing-fails {shape}").splitlines()[-1].split() == [shape, *row.split()]
 
 
-@pytest.mark.long
+@pytest.mark.soak(
+    in_ci=["alarm_clock.py", "chinese_names.py"],
+    covering="one node with timers, and several with messages and wide names",
+)
 @pytest.mark.parametrize("shape", SHAPES)
-@pytest.mark.sample(every=6)
 @on_screen
 async def test_the_screen_steps_forward_and_back_and_crashes_a_node(shape: str) -> None:
     session = open_session(shape)

@@ -107,12 +107,11 @@ def test_the_page_shows_the_fate_of_a_lost_entry_as_the_report_does(tmp_path, mo
     assert_shows(re.sub(r"\d+", "N", block), re.sub(r"\d+", "N", report))
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["07_znodes-4-add"], covering="a case that a subject stores and replays itself")
 @pytest.mark.parametrize(
     ("lesson", "number", "rule"),
     [("03_paxos", 4, "choose_value"), ("07_znodes", 4, "add"), ("20_commit", 1, "count")],
 )
-@pytest.mark.sample("07")
 def test_a_stored_case_stops_in_the_faulty_rule_and_passes_after_the_fix(tmp_path, lesson, number, rule):
     file, right = begun(lesson, tmp_path)
     file.write_text(re.sub(rf"(def {rule}\(.*\n)", r"\1        print('here'); 1 / 0\n", right))

@@ -48,9 +48,8 @@ def need_curator():
         missing("needs Curator's recipes: apt install libcurator-recipes-java")
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["Locked.java"], covering="Curator on top of Apache's client, with the longest class path")
 @pytest.mark.parametrize("name", PROGRAMS)
-@pytest.mark.sample("Locked")  # it needs the longest class path
 def test_the_java_program_prints_the_same(name, tmp_path):
     """With the class path that the page gives."""
     need_curator()

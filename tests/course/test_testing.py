@@ -64,8 +64,7 @@ def test_each_example_that_fails_has_a_fix_that_passes():
         assert not EXAMPLES[fix][1]
 
 
-@pytest.mark.long
-@pytest.mark.sample("some")
+@pytest.mark.soak(in_ci=["some"], covering="one example of each kind")
 @pytest.mark.parametrize("names", [ONE_OF_EACH_KIND + STALE_READ, tuple(EXAMPLES)], ids=["some", "all"])
 def test_each_example_passes_or_fails_with_the_report_that_is_shown(tmp_path, names):
     has_java = write_zkcli(tmp_path)
@@ -151,9 +150,8 @@ FOUND = {each: {"wrong result"} for each in (queue_get, queue_put, repeated_lock
 FOUND[locking_queue] = {"ConnectionLoss"}
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["queue_get"], covering="a recipe that fails when an answer is lost")
 @pytest.mark.usefixtures("few_objects")
-@pytest.mark.sample("queue_get")
 @pytest.mark.parametrize("recipe", [*FOUND, semaphore, election, party], ids=lambda recipe: recipe.__name__)
 def test_the_table_of_kazoos_recipes_is_true(recipe):
     def test(hosts):

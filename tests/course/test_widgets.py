@@ -17,7 +17,6 @@ def test_every_widget_is_on_a_page():
 
 @pytest.mark.long
 @pytest.mark.parametrize("name", sorted(all_widgets()))
-@pytest.mark.sample(every=3)
 def test_every_control_changes_the_picture_somewhere(name):
     controls, shown = positions_of(name)
     assert all(slide.sentence for slide in shown.values())

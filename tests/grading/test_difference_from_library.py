@@ -108,9 +108,8 @@ def test_a_rule_that_raises_is_shown_beside_what_the_library_does(check, kind: t
 MUTANTS = [(name, mutant) for name in protocols_with_bank() for mutant in bank(name)]
 
 
-@pytest.mark.sample(every=3)
 @pytest.mark.long
-@pytest.mark.parametrize(("name", "mutant"), MUTANTS, ids=[mutant.name for _, mutant in MUTANTS])
+@pytest.mark.parametrize(("name", "mutant"), MUTANTS, ids=[f"{name}-{mutant.name}" for name, mutant in MUTANTS])
 def test_in_its_own_story_every_mutant_is_seen_to_differ(name: str, mutant: Mutant):
     with pytest.raises(Refuted) as refused:
         script(protocol(name).cast(**mutant.cast, **{mutant.role: mutant.kind}), mutant.script)

@@ -26,8 +26,8 @@ def test_the_label_of_an_exercise_and_its_tests_agree_on_whether_it_is_an_extra(
             assert marked == [f"Test{name}" for name in extras]
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("options", [("--strict",), pytest.param((), marks=pytest.mark.soak)], ids=["strict", "plain"])
+@pytest.mark.soak(in_ci=["strict"], covering="the grading that counts for credit")
+@pytest.mark.parametrize("options", [("--strict",), ()], ids=["strict", "plain"])
 def test_a_finished_folder_without_the_extra_keeps_its_full_marks(tmp_path: Path, monkeypatch, options):
     monkeypatch.chdir(tmp_path)
     folder = tmp_path / LESSON.name

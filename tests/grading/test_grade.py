@@ -440,7 +440,7 @@ def test_the_coverage_of_a_lessons_tests_is_shown_on_request(tmp_path: Path):
     assert grade(book, briefly=True).coverage == ()
 
 
-@pytest.mark.sample(every=2)  # a bare handler catches all that the other one does
+@pytest.mark.soak(in_ci=["except"], covering="the handler that catches everything")
 @pytest.mark.parametrize("handler", ["except", "except Exception"])
 def test_a_file_that_never_ends_loading_is_an_error_even_with_a_broad_handler(tiny: Lesson, handler: str):
     stubborn = f"def spin():\n    while True: pass\nwhile True:\n    try: spin()\n    {handler}: pass"

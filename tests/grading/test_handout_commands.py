@@ -14,9 +14,13 @@ COMMAND = re.compile(r"^consensus-lab ((?:check|zk run) exercise\.py:.+?) +#", r
 COMMANDS = [(lesson, command) for lesson in lessons() for command in COMMAND.findall(lesson.read("README.md"))]
 
 
-@pytest.mark.long
-@pytest.mark.parametrize(("lesson", "command"), COMMANDS, ids=lambda value: getattr(value, "name", value))
-@pytest.mark.sample(every=3)
+def name_of(command: str) -> str:
+    """Such as "check ExclusiveLock"."""
+    return command.partition(" --")[0].replace("exercise.py:", "")
+
+
+@pytest.mark.soak(in_ci=["check WholeConfiguration", "zk run ExclusiveLock"], covering="both commands")
+@pytest.mark.parametrize(("lesson", "command"), COMMANDS, ids=[name_of(command) for _, command in COMMANDS])
 def test_a_right_answer_passes(lesson: Lesson, command: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     Path("exercise.py").write_text(lesson.read(SOLUTIONS), "utf-8")

@@ -16,6 +16,7 @@ from consensus_lab.grading.runner.child_process import started
 pytestmark = pytest.mark.long
 
 WRONG = "2 * len(self.votes) != len(self.others) + 1 instead of 2 * len(self.votes) > len(self.others) + 1"
+REFUTED = "without self.votes |= {ctx.sender}"
 
 
 @pytest.fixture
@@ -43,9 +44,10 @@ def checked(lesson: Lesson, **equivalent: str) -> LessonReport:
         return check_lesson(lesson, only="CountingServer")
 
 
-def test_an_accepted_wrong_answer_is_found_unless_there_is_a_reason(lesson: Lesson, amount, monkeypatch):
-    answers = [answer for answer in wrong_answers(lesson) if answer.exercise == "CountingServer"]
-    tried = sorted(answers, key=lambda answer: answer.what != WRONG)[: amount(3, soak=len(answers))]
+@pytest.mark.soak(in_ci=["two"], covering="an answer that is accepted, and one that is refuted")
+@pytest.mark.parametrize("answers", ["two", "all"])
+def test_an_accepted_wrong_answer_is_found_unless_there_is_a_reason(lesson: Lesson, answers: str, monkeypatch):
+    tried = [answer for answer in wrong_answers(lesson) if answers == "all" or answer.what in (WRONG, REFUTED)]
     monkeypatch.setattr(lesson_check, "wrong_answers", lambda _: tried)
     report = check_lesson(lesson, only="CountingServer", workers=2)
     assert [answer.what for answer in report.accepted] == [WRONG]
@@ -53,7 +55,7 @@ def test_an_accepted_wrong_answer_is_found_unless_there_is_a_reason(lesson: Less
 
 
 def test_a_list_that_is_out_of_date_is_found(lesson: Lesson):
-    listed = {WRONG: "", "without self.votes |= {ctx.sender}": "It is said.", "nothing": "It was there once."}
+    listed = {WRONG: "", REFUTED: "It is said.", "nothing": "It was there once."}
     assert [problem.what for problem in checked(lesson, **listed).problems] == [
         f"equivalent.md gives no reason for: {WRONG}",
         "equivalent.md lists an answer that the tests catch: without self.votes |= {ctx.sender}",

@@ -3,7 +3,6 @@
 import re
 import shlex
 from collections.abc import Iterator
-from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
@@ -22,6 +21,7 @@ from tests.grading.lessons import answer, rule_lessons, started
 pytestmark = pytest.mark.long
 
 LESSONS = pytest.mark.parametrize("lesson", rule_lessons(), ids=lambda lesson: lesson.name)
+ONE_OF_EACH_KIND = ["01_two_phase_commit", "12_locks"]
 COMMAND = re.compile(r"Look at it: consensus-lab play (?P<trace>.+) --step (?P<step>\d+)$", re.MULTILINE)
 
 
@@ -67,7 +67,7 @@ def shipped(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
     return book, grade(book)
 
 
-@pytest.mark.sample("01", "12")  # `lesson check`, below, sees all lessons as shipped
+@pytest.mark.soak(in_ci=ONE_OF_EACH_KIND, covering="a protocol's rules, and recipes")
 def test_as_shipped_every_exercise_fails_with_its_question(shipped: tuple[Workbook, Report]):
     book, report = shipped
     assert (report.status, report.score) == ("fail", 0.0)
@@ -80,7 +80,7 @@ def test_as_shipped_every_exercise_fails_with_its_question(shipped: tuple[Workbo
             assert result.message.partition("\n")[0].endswith("?")
 
 
-@pytest.mark.sample("01", "12")
+@pytest.mark.soak(in_ci=ONE_OF_EACH_KIND, covering="a protocol's rules, and recipes")
 def test_every_failure_names_its_script_or_seed_and_the_command_that_shows_it(shipped: tuple[Workbook, Report]):
     for result in shipped[1].results:
         if re.search(r"^  The case that was tried: \S", result.message, re.MULTILINE):
@@ -120,8 +120,12 @@ def test_its_solution_passes_every_test(lesson: Lesson, warm: Start):
     assert [*lesson_check.incomplete(lesson), *lesson_check.with_solution(lesson, warm)] == []
 
 
-@pytest.mark.sample("00")
-@pytest.mark.parametrize("lesson", rule_lessons()[:16], ids=lambda lesson: lesson.name)
+@pytest.mark.soak(in_ci=["00_ping"], covering="the rules of two roles")
+@pytest.mark.parametrize(
+    "lesson",
+    [lesson for lesson in rule_lessons() if lesson.name not in ("16_ensemble", "17_raft")],
+    ids=lambda lesson: lesson.name,
+)
 def test_a_rule_taken_from_the_library_passes_but_is_reported(lesson: Lesson, tmp_path: Path):
     """The last exercise of lesson 16 must name the student's own classes, so the library has no answer to it."""
     book = started(lesson, tmp_path)
@@ -135,22 +139,22 @@ def test_a_rule_taken_from_the_library_passes_but_is_reported(lesson: Lesson, tm
 
 
 @LESSONS
-def test_its_authors_check_finds_nothing_wrong(lesson: Lesson, warm: Start, amount, monkeypatch: pytest.MonkeyPatch):
-    """No test passes as shipped. Each wrong answer is refuted, or listed in equivalent.md with the reason.
+def test_no_test_passes_before_its_rule_is_written(lesson: Lesson, warm: Start):
+    assert list(lesson_check.as_shipped(lesson, warm)) == []
 
-    CI tries every third wrong answer to the second exercise, and leaves the solution to the test above. `make soak`
-    runs the whole check.
-    """
-    names = [exercise.name for exercise in lesson.exercises]
-    only = names[1] if amount(1, soak=len(names)) == 1 else ""
-    if only:
-        tried = [answer for answer in wrong_answers(lesson) if answer.exercise == only][::-3]
-        listed = {key: why for key, why in equivalent(lesson).items() if key in {(only, each.what) for each in tried}}
-        monkeypatch.setattr(lesson_check, "wrong_answers", lambda _: tried)
-        monkeypatch.setattr(lesson_check, "equivalent", lambda _: listed)
-        monkeypatch.setattr(lesson_check, "with_solution", lambda *_: ())
-        monkeypatch.setattr(lesson_check, "warm_start", lambda *_: nullcontext(warm))
-    report = lesson_check.check_lesson(lesson, only=only, workers=amount(1, soak=2))
+
+@LESSONS
+def test_each_harmless_change_exists_and_has_a_reason(lesson: Lesson):
+    reasons = equivalent(lesson)
+    assert reasons.keys() <= {(answer.exercise, answer.what) for answer in wrong_answers(lesson)}
+    assert all(reasons.values())
+
+
+@pytest.mark.soak(in_ci=["00_ping"], covering="the whole check; test_pictures.py refutes wrong answers to each lesson")
+@LESSONS
+def test_its_authors_check_finds_nothing_wrong(lesson: Lesson):
+    """Each wrong answer is refuted, or listed in equivalent.md with the reason."""
+    report = lesson_check.check_lesson(lesson, workers=2)
     assert report.problems == []
     assert [f"{answer.exercise} accepts this: {answer.what}" for answer in report.accepted] == []
-    assert report.refuted.keys() == ({only} if only else set(names))
+    assert report.refuted.keys() == {exercise.name for exercise in lesson.exercises}

@@ -217,7 +217,7 @@ def test_a_solution_is_shown_before_it_passed_only_on_demand(book: Workbook):
     assert "story.outcome" not in invoke("learn", "solution", NAME, "Forecast", "--anyway").output
 
 
-@pytest.mark.sample("in the repository")  # the next test has no settings
+@pytest.mark.soak(in_ci=["in the repository"], covering="strict settings, since the next test has none")
 @pytest.mark.parametrize("ini", [None, REPO / "pyproject.toml"], ids=["nowhere", "in the repository"])
 def test_plain_pytest_shows_points_and_claims(book: Workbook, ini: Path | None):
     """Also under this repository's own settings: importlib mode, strict markers, warnings as errors."""

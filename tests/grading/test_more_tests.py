@@ -26,7 +26,7 @@ def invoke(words: str, tests: str) -> Result:
     return CliRunner().invoke(main, [*words.split(), tests])
 
 
-@pytest.mark.sample("hidden[1]")
+@pytest.mark.soak(in_ci=["hidden[1].py.txt-gbk"], covering="brackets, a second suffix and a legacy encoding")
 @pytest.mark.parametrize(
     ("name", "encoding"), [("hidden tests.v2.py", "utf-8"), ("HIDDEN.PY", "utf-16"), ("hidden[1].py.txt", "gbk")]
 )
@@ -37,8 +37,11 @@ def test_any_name_and_encoding_will_do(name: str, encoding: str) -> None:
     assert invoke("kit gradescope ping kit.zip --tests", name).exit_code == 0
 
 
+@pytest.mark.soak(in_ci=["syntax-hidden", "import-own", "name-kit"], covering="each mistake and each command")
 @pytest.mark.parametrize(
-    "words", ["grade exercise.py 1 --tests", "grade ping 1 --own-tests", "kit gradescope ping kit.zip --tests"]
+    "words",
+    ["grade exercise.py 1 --tests", "grade ping 1 --own-tests", "kit gradescope ping kit.zip --tests"],
+    ids=["hidden", "own", "kit"],
 )
 @pytest.mark.parametrize(
     ("mistake", "told"),
@@ -47,8 +50,8 @@ def test_any_name_and_encoding_will_do(name: str, encoding: str) -> None:
         ("import my_helpers", "mine.py, line 4: ModuleNotFoundError: No module named 'my_helpers'"),
         ("@pytest.mark.points(2)\ndef test_more(): ...", "mine.py, line 4: NameError: name 'pytest' is not defined"),
     ],
+    ids=["syntax", "import", "name"],
 )
-@pytest.mark.sample(every=4)
 def test_a_mistake_in_the_file_is_named_with_its_line(words: str, mistake: str, told: str) -> None:
     Path("mine.py").write_text(f"{TESTS}{mistake}\n", "utf-8")
     shown = invoke(words, "mine.py")

@@ -32,7 +32,10 @@ def test_another_right_answer_earns_all_points(name: str, tmp_path: Path):
     assert report.passed == (exercise,)
 
 
-@pytest.mark.sample(every=10)
+@pytest.mark.soak(
+    in_ci=["znodes-StatReader-0", "services-CarefulReader-0", "raft-Voter-2"],
+    covering="a part of the server, a recipe, and a protocol's rule",
+)
 @pytest.mark.parametrize("shape", range(3))
 @pytest.mark.parametrize(("lesson", "exercise"), ANSWERS)
 def test_an_answer_of_another_shape_earns_all_points(lesson: str, exercise: str, shape: int, tmp_path: Path):

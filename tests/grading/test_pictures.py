@@ -21,12 +21,22 @@ from consensus_lab.grading.promises.single_node import SingleNode
 from consensus_lab.language.escaping import STYLE_OR_CONTROL
 from consensus_lab.presentation.comparison import Comparison, comparison_from_json
 from consensus_lab.scenarios.user_modules import load_module
-from tests.grading.failures import first_failure, requirement_tests, untaught_names, wrong_rules
+from tests.grading.failures import (
+    exercises_with_code,
+    first_failure,
+    has_other_tests,
+    requirement_tests,
+    untaught_names,
+    wrong_rules,
+)
 from tests.grading.lessons import rule_lessons
 
 NODE_LESSONS = ("00", "01", "02", "03", "04", "05", "06", "17")
-WHOLE_IN_CI = ("00_ping", "01_two_phase_commit", "02_three_phase_commit", "03_paxos", "09_sessions", "13_cluster")
-"""CI reads the reports of all wrong answers to these lessons, and of every fifth one to the others."""
+EXERCISES = [
+    pytest.param(lesson, exercise, id=f"{lesson.name}-{exercise}")
+    for lesson in rule_lessons()
+    for exercise in exercises_with_code(lesson)
+]
 STRICT_FOLLOWER = "previous >= self.last_log_index instead"
 
 
@@ -370,14 +380,38 @@ def test_the_solution_meets_every_demand(number, monkeypatch):
     assert unmet[:3] == []
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("lesson", rule_lessons(), ids=lambda lesson: lesson.name)
-def test_every_wrong_answer_gets_a_marked_picture_in_the_names_of_its_lesson(lesson, tmp_path, amount):
+@pytest.mark.soak(
+    in_ci=[
+        "00_ping-BookingServer",
+        "01_two_phase_commit-PromisingParticipant",
+        "02_three_phase_commit-BackupParticipant",
+        "03_paxos-VotingAcceptor",
+        "03_paxos-ListeningProposer",
+        "04_multi_paxos-RecoveringLeader",
+        "05_election-JudgingPeer",
+        "06_zab-CommittingLeader",
+        "07_znodes-NumberingProcessor",
+        "08_watches-WatchTable",
+        "09_sessions-SessionList",
+        "10_client-Ring",
+        "11_services-OrderNumbers",
+        "12_locks-SharedLock",
+        "13_cluster-CautiousMaster",
+        "14_queues_and_barriers-StartLine",
+        "15_server-Writer",
+        "16_ensemble-HonestTree",
+        "17_raft-CommittingLeader",
+    ],
+    covering="each lesson, and so rules, recipes, and parts of the server and the client",
+)
+@pytest.mark.parametrize(("lesson", "exercise"), EXERCISES)
+def test_every_wrong_answer_gets_a_marked_picture_in_the_names_of_its_lesson(lesson, exercise, tmp_path):
     problems = {}
-    step = 1 if lesson.name in WHOLE_IN_CI else amount(5, soak=1)
-    for answer in wrong_rules(lesson)[::step]:
+    answers = [answer for answer in wrong_rules(lesson) if answer.exercise == exercise]
+    for answer in answers:
         failure = first_failure(lesson, answer, tmp_path)
         if failure is None:
+            assert has_other_tests(lesson, exercise), f"no test refutes this: {answer.what}"
             continue
         drawn = failure.picture
         if drawn is None or not any(part.is_marked for part in (*drawn.yours.rows, *drawn.yours.actions)):

@@ -25,8 +25,7 @@ def report_of(*results: Result) -> Report:
     return Report("lesson", "exercise.py", with_safety_first(list(results)))
 
 
-@pytest.mark.long
-@pytest.mark.sample("paxos")
+@pytest.mark.soak(in_ci=["paxos"], covering="unsafe rules of all three roles of a protocol")
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_no_wrong_answer_of_the_bank_that_violates_an_invariant_keeps_half(protocol, tmp_path):
     book = start(find_lesson(protocol), tmp_path)

@@ -12,12 +12,6 @@ from consensus_lab.grading.lessons import SOLUTIONS, Lesson
 from consensus_lab.grading.workbook import Workbook
 from tests.grading.lessons import rule_lessons, started
 
-QUICK = "01_two_phase_commit"
-LESSONS = [
-    pytest.param(lesson, id=lesson.name, marks=[] if lesson.name == QUICK else [pytest.mark.long])
-    for lesson in rule_lessons()
-]
-
 
 def invoke(*arguments: str) -> Result:
     return CliRunner().invoke(main, list(arguments))
@@ -28,8 +22,10 @@ def test_no_solution_calls_the_library_for_its_answer(lesson: Lesson):
     assert list(borrowed(Workbook(lesson, lesson.folder / SOLUTIONS))) == []
 
 
-@pytest.mark.sample("01")  # test_lessons.py grades the solutions of all lessons
-@pytest.mark.parametrize("lesson", LESSONS)
+@pytest.mark.soak(
+    in_ci=["01_two_phase_commit"], covering="rules, a prediction and a schedule; test_lessons.py grades all solutions"
+)
+@pytest.mark.parametrize("lesson", rule_lessons(), ids=lambda lesson: lesson.name)
 def test_the_solutions_earn_all_points_without_calling_the_library(lesson: Lesson, tmp_path: Path):
     book = started(lesson, tmp_path)
     folder = str(book.exercise.parent)

@@ -31,35 +31,42 @@ def mark_of(lesson, name):
 
 SYMPTOMS = ("no timer running", "fails here", "only 1 of")
 """These reasons are seldom right about a new bug, so a report tells them as facts."""
+REASONS = [
+    ("20", "VotesBeforeItWrites", "is sent before Prepared is on disk"),
+    ("20", "MajorityIsEnough", "may be against it"),
+    ("20", "VotesAfterItsAbort", "contradicts step"),
+    ("20", "PresumesAbortTooSoon", "sends Abort, although it has not made that decision"),
+    ("20", "AnnouncesBeforeItWrites", "before its record is on disk"),
+    ("20", "WaitsForAUsualVote", "sets a timer"),
+    ("20", "WaitsForEver", "no timer running"),
+    ("20", "TiresOfAnswering", "fails here"),
+    ("20", "OnlyS1Coordinates", "No message arrives after it"),
+    ("21", "LeadsOnAfterACrash", "right after its restart"),
+    ("21", "TruncatesAlways", "discards an entry"),
+    ("21", "ResetsTimerEagerly", "fails here"),
+    ("21", "VoteNotSaved", "had voted_for="),
+    ("21", "ForgetsVoteOnStepDown", "clears voted_for="),
+    ("21", "CountsOldVotes", "acts on a message with term="),
+    ("21", "CommitsWithoutAQuorum", "only 1 of"),
+    ("21", "CommitsOldTerm", "older than its own election"),
+    ("21", "KeepsTheLeadersSnapshotInMemory", "changes snapshot without writing a record"),
+    ("21", "InstallsALateSnapshot", "It announces index"),
+    ("22", "ReadsAtAnyServer", "without asking any other server"),
+]
 
 
-@pytest.mark.long
-@pytest.mark.parametrize(
-    ("lesson", "name", "reason"),
-    [
-        ("20", "VotesBeforeItWrites", "is sent before Prepared is on disk"),
-        ("20", "MajorityIsEnough", "may be against it"),
-        ("20", "VotesAfterItsAbort", "contradicts step"),
-        ("20", "PresumesAbortTooSoon", "sends Abort, although it has not made that decision"),
-        ("20", "AnnouncesBeforeItWrites", "before its record is on disk"),
-        ("20", "WaitsForAUsualVote", "sets a timer"),
-        ("20", "WaitsForEver", "no timer running"),
-        ("20", "TiresOfAnswering", "fails here"),
-        ("20", "OnlyS1Coordinates", "No message arrives after it"),
-        ("21", "LeadsOnAfterACrash", "right after its restart"),
-        ("21", "TruncatesAlways", "discards an entry"),
-        ("21", "ResetsTimerEagerly", "fails here"),
-        ("21", "VoteNotSaved", "had voted_for="),
-        ("21", "ForgetsVoteOnStepDown", "clears voted_for="),
-        ("21", "CountsOldVotes", "acts on a message with term="),
-        ("21", "CommitsWithoutAQuorum", "only 1 of"),
-        ("21", "CommitsOldTerm", "older than its own election"),
-        ("21", "KeepsTheLeadersSnapshotInMemory", "changes snapshot without writing a record"),
-        ("21", "InstallsALateSnapshot", "It announces index"),
-        ("22", "ReadsAtAnyServer", "without asking any other server"),
+@pytest.mark.soak(
+    in_ci=[
+        "VotesBeforeItWrites",
+        "MajorityIsEnough",
+        "WaitsForEver",
+        "VoteNotSaved",
+        "CommitsWithoutAQuorum",
+        "ReadsAtAnyServer",
     ],
+    covering="a guess in each project, and symptoms of a stall and of a violation",
 )
-@pytest.mark.sample("20", "21-Vote", "21-Forgets", "21-Commits", "21-LeadsOn", "21-Truncates", "22")
+@pytest.mark.parametrize(("lesson", "name", "reason"), REASONS, ids=[name for _, name, _ in REASONS])
 def test_the_marked_step_runs_the_faulty_rule_and_is_called_a_guess(lesson, name, reason):
     report, suspect, is_right, _ = mark_of(lesson, name)
     assert is_right
@@ -106,7 +113,7 @@ def in_raft(right, wrong):
     return head, f"from {raft_server.__name__} import *\n{head}{method.replace(right, wrong)}"
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["no counts", "no cut"], covering="a commit protocol and a log")
 @pytest.mark.parametrize(
     ("lesson", "right", "wrong", "rule", "reason"),
     [
@@ -118,7 +125,6 @@ def in_raft(right, wrong):
     ],
     ids=["no counts", "old votes", "no step down", "no cut", "no empty entry"],
 )
-@pytest.mark.sample("no counts", "no cut")
 def test_one_wrong_line_in_a_solution_is_found(lesson, right, wrong, rule, reason):
     if lesson == "20":
         answer, edit = Answer("solution_presumed_commit", stage="NoFaults"), (right, wrong)

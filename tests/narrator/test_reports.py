@@ -61,8 +61,21 @@ def test_the_write_of_a_real_server_is_quoted_so_that_no_message_seems_to_do_it(
     assert message_text(zab.WriteRequest(2, 1, zab.Ask("creates /pizza"))) == 'WriteRequest "creates /pizza"'
 
 
-@pytest.mark.long
-@pytest.mark.sample(every=11)
+@pytest.mark.soak(
+    in_ci=[
+        "ping-BooksTwice",
+        "copies-ReadsTheOldValue",
+        "two-phase-commit-AbortsAfterACrash",
+        "three-phase-commit-ChangesSides",
+        "paxos-ForgetAccepted",
+        "multi-paxos-TakesTheLowestVote",
+        "multi-paxos-LeavesTheTableOut",
+        "election-LongestLogFirst",
+        "zab-CutsOnlyItsMemory",
+        "zab-MixesTheSnapshotIn",
+    ],
+    covering="each protocol, with the recovery and the snapshots of both logs",
+)
 @pytest.mark.parametrize("name", WRONG)
 def test_the_run_that_refutes_a_wrong_answer_shows_no_python(name):
     mutant = WRONG[name][1]

@@ -235,7 +235,10 @@ def test_reports_on_a_beginners_code_are_true(server, stage, reports, first_seed
     check(reports)
 
 
-@pytest.mark.sample("20-Votes", "20-Waits", "20-Tires", "20-Presumes")
+@pytest.mark.soak(
+    in_ci=["20-VotesBeforeItWrites", "20-WaitsForEver", "20-TiresOfAnswering", "20-WaitsForAUsualVote"],
+    covering="a crash, a silent stall, a busy stall, and an early timeout",
+)
 @pytest.mark.parametrize(
     ("lesson", "bug"),
     [(name, bug) for name in ("20", "21") for bug in known_bugs(find_lesson(name)) if bug.stage],

@@ -21,7 +21,7 @@ def campaigns(words: str, engine: Engine) -> tuple[Campaign, ParallelCampaign]:
     return Campaign(cast, menu), ParallelCampaign(Campaign(cast, menu), row, engine, head_start=0)
 
 
-@pytest.mark.sample("2 processes")
+@pytest.mark.soak(in_ci=["2 processes"], covering="statistics that come from other processes")
 @pytest.mark.parametrize("engine", [Serial(), Pool(2)], ids=str)
 def test_the_statistics_are_the_same_as_in_one_process(engine: Engine) -> None:
     one, all_of_them = campaigns("participants=2", engine)

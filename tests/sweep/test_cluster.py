@@ -68,7 +68,7 @@ def self_signed(folder: Path) -> tuple[str, str]:
     return key, certificate
 
 
-@pytest.mark.sample("tls")
+@pytest.mark.soak(in_ci=["tls"], covering="all that a plain connection needs, and certificates")
 @pytest.mark.parametrize("protocol", ["tls", "tcp"])
 def test_a_worker_that_is_killed_midway_loses_nothing(tmp_path: Path, protocol: str) -> None:
     security, certificates = (), None

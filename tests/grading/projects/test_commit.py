@@ -46,7 +46,17 @@ def test_a_right_design_passes_every_required_stage(design: Answer):
     assert [report.judged[stage]["searches"] for stage in ("Loss", "Crashes", "Everything")] == [7, 7, 7]
 
 
-@pytest.mark.sample(every=4)
+@pytest.mark.soak(
+    in_ci=[
+        "AlwaysAborts",
+        "CountsMessages",
+        "ForgetsItsYes",
+        "VotesAfterItsAbort",
+        "TellsEverybody",
+        "AsksOnlyTheNext",
+    ],
+    covering="each stage",
+)
 @pytest.mark.parametrize("bug", known_bugs(COMMIT), ids=lambda bug: bug.name)
 def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(bug: Answer, tmp_path: Path):
     report = grade(hand_in(COMMIT, bug, tmp_path), only=bug.stage, briefly=True)

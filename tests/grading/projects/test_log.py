@@ -67,7 +67,17 @@ def test_aimed_faults_refute_what_random_ones_do_not(name: str, tmp_path: Path):
     refute(BUGS[name], tmp_path)
 
 
-@pytest.mark.sample(every=10)
+@pytest.mark.soak(
+    in_ci=[
+        "DeliversOnlyAtTheLeader",
+        "AlwaysElectsS3",
+        "ChoosesWithOneVote",
+        "NeverOrdersACommandTwice",
+        "SendsItsWholeHistory",
+        "MixesTheSnapshotIn",
+    ],
+    covering="each stage that the test above leaves out",
+)
 @pytest.mark.parametrize("name", [name for name in BUGS if name not in ALWAYS])
 def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(name: str, tmp_path: Path):
     refute(BUGS[name], tmp_path)
@@ -87,8 +97,8 @@ def test_a_stall_in_the_extra_stage_does_not_hide_a_violation(tmp_path: Path):
     assert [result.unsafe for result in grade(book, only="Snapshots", briefly=True).results] == [True]
 
 
+@pytest.mark.soak(in_ci=["TakesHalfForAQuorum"], covering="ZAB, the design of the project's solution")
 @pytest.mark.parametrize("name", ["TakesHalfForAQuorum", "TakesHalfForAMajority"])
-@pytest.mark.sample(every=2)
 def test_two_halves_that_both_go_on_are_refuted_whatever_the_seeds(name: str, tmp_path: Path, monkeypatch):
     monkeypatch.setenv("CONSENSUS_LAB_STAGE_SEED", "3")
     report = grade(hand_in(LOG, BUGS[name], tmp_path), only="Partitions", briefly=True)

@@ -63,9 +63,11 @@ def test_a_solution_passes_every_stage(module: str):
     assert (failures(report), report.score, report.max_score) == ([], 100, 100)
 
 
+@pytest.mark.soak(
+    in_ci=["raft-solution_quorum"], covering="another log and another design than those of the main solution"
+)
 @pytest.mark.parametrize("module", ["solution", "solution_quorum"])
 @pytest.mark.parametrize("log", LOGS)
-@pytest.mark.sample("raft-solution_quorum")
 def test_a_solution_passes_on_other_logs(log: str, module: str, tmp_path: Path):
     report = grade(on_log(log, module, tmp_path), briefly=True)
     assert (failures(report), report.score) == ([], 100)
@@ -117,8 +119,11 @@ def test_each_way_to_judge_refutes_a_bug(name: str, tmp_path: Path):
     refute(BUGS[name], tmp_path)
 
 
+@pytest.mark.soak(
+    in_ci=["OneNumberForAllClients", "IgnoresARetry", "LosesItsTableInARestart", "ReadsAtAnyServer"],
+    covering="a stall, and a wrong answer in each stage for which the test above has none",
+)
 @pytest.mark.parametrize("name", [name for name in BUGS if name not in ALWAYS])
-@pytest.mark.sample(every=3)
 def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(name: str, tmp_path: Path):
     refute(BUGS[name], tmp_path)
 
