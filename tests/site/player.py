@@ -15,6 +15,16 @@ REPLACE_TEXT = """
   scrollTo(0, 0);
   document.querySelector(".md-content__inner").innerHTML = arguments[0];
 """
+SHOWN_PICTURE = """
+  const [player, size, details] = arguments, round = player.deck.rounds[player.round], { drawn, field } = player.board;
+  return !field.hasAttribute("aria-busy") && drawn === (details ? round.details : round)[size] && drawn;
+"""
+
+
+def wait_for_picture(player, size: str, *, details: bool = False) -> str:
+    """Scroll to a <trace-player>, wait until it shows its round in this rendition, and return that picture."""
+    script = f"arguments[0].scrollIntoView({{behavior: 'instant'}}); {SHOWN_PICTURE}"
+    return until(lambda: player.parent.execute_script(script, player, size, details), STARTS)
 
 
 def open_figures(browser, address: str, *markers: str, more: str = "") -> None:

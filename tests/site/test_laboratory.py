@@ -5,9 +5,10 @@ from markdown import markdown
 from selenium.webdriver import ActionChains
 from selenium.webdriver.common.keys import Keys
 
+from consensus_lab.board.svg import NARROW
 from consensus_lab.site.excerpts import excerpt
 from tests.site.conftest import look
-from tests.site.player import Figure, open_figures
+from tests.site.player import Figure, open_figures, wait_for_picture
 from tests.site.test_playground import packed
 
 pytestmark = pytest.mark.long
@@ -118,6 +119,34 @@ def a_link_of_the_first_version_opens_and_its_code_can_be_declined(figure):
     figure.find(".lab-decline").click()
     figure.until(lambda: figure.choices == taken)
     assert figure.do("laboratory.edits") == {}
+
+
+def test_a_branch_with_an_edited_rule_gets_its_other_pictures_on_request_even_from_a_new_python(browser, address):
+    open_figures(browser, address, "two-phase-commit/commits")
+    figure = Figure(browser, "commits").take_over()
+    figure.edit("Participant.vote", VOTE)
+    figure.said(".lab-status", "first makes a difference")
+    figure.choose("[data-node=p2]", "crash it")
+    plain = wait_for_picture(figure.player, "wide")
+    place = figure.do("round")
+    assert not figure.do("deck.rounds.some((round) => round.narrow || round.details.wide || round.details.narrow)")
+
+    figure.find(".tp-details").click()
+    assert wait_for_picture(figure.player, "wide", details=True) != plain
+    assert figure.do("deck.rounds.at(-1).wide") == plain, "switching back needs no Python"
+
+    browser.execute_script("ConsensusLab.python.retire()")
+    look(browser, width=390)
+    wait_for_picture(figure.player, "narrow", details=True)
+    figure.do("act('details')")
+    wait_for_picture(figure.player, "narrow")
+    assert figure.find("svg.board").get_dom_attribute("width") == str(NARROW.width)
+    assert figure.do("round") == place
+    figure.until(lambda: figure.find("[data-node=p2][data-status=down].lab-choice"))
+
+    browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"media": "print"})
+    assert figure.find(".story-picture").is_displayed()
+    assert not figure.find(".tp-board").is_displayed()
 
 
 def test_a_page_that_was_opened_as_a_file_says_how_to_get_more(browser, site):

@@ -6,7 +6,7 @@ from selenium.webdriver.common.by import By
 from consensus_lab.site.page_frame import HAS_STEPS
 from tests.site.browser.test_old_links import COMMITS, HASTY, TIMEOUT, link
 from tests.site.conftest import drain, look
-from tests.site.player import Figure, open_figures
+from tests.site.player import Figure, open_figures, wait_for_picture
 from tests.site.test_playground import packed
 from tests.site.waiting import until
 
@@ -26,6 +26,13 @@ def go_to(browser, figure_id: str, run: str) -> None:
     browser.execute_script("location.hash = arguments[0]", f"{figure_id}&run={run}")
 
 
+def the_picture_follows_the_window(figure: Figure) -> None:
+    look(figure.browser, width=390)
+    narrow = wait_for_picture(figure.player, "narrow")
+    look(figure.browser, width=1440)
+    assert wait_for_picture(figure.player, "wide") != narrow
+
+
 def test_an_old_link_with_an_edited_rule_is_a_whole_figure_on_the_simulator_of_its_release(browser, address):
     look(browser, width=1440)
     open_figures(browser, address, "two-phase-commit/one-phase", COMMITS)
@@ -41,6 +48,7 @@ def test_an_old_link_with_an_edited_rule_is_a_whole_figure_on_the_simulator_of_i
     assert figure.choices == TIMEOUT
     assert figure.do("deck.rounds.at(-1).alarm")
     assert figure.do("querySelector('style').sheet.cssRules[0].cssRules.length"), "the style of its pictures"
+    the_picture_follows_the_window(figure)
 
     assert figure.choose("[data-node=p1]", "crash it") == "crash p1"
     new_link, choices = figure.link(), figure.choices

@@ -3,7 +3,9 @@
 import pytest
 from selenium.webdriver.common.by import By
 
+from consensus_lab.board.svg import NARROW
 from consensus_lab.site.browser.practise import practise
+from tests.site.conftest import look
 from tests.site.player import STARTS
 from tests.site.waiting import until
 
@@ -76,3 +78,7 @@ def test_right_and_wrong_answers_are_told_apart_and_the_run_is_shown(browser, ad
     [verdict] = reader.answer([part], [order := part["mistakes"][idea]])
     assert f"{part['outcomes'][order[0]]} This misconception leads to your answer: “{idea}”" in verdict
     assert reader.find(".practise-status").text == "3 of 5 correct"
+
+    look(browser, width=390)
+    reader.click(".practise-run button")
+    reader.find(f'.practise-run svg[width="{NARROW.width}"]')

@@ -1,48 +1,68 @@
-"""The rounds of a deck as JSON, for the site's player. The build of the site and the browser's Python both make it."""
+"""The rounds of a deck as JSON, for the site's player. The build of the site and the browser's Python both make it.
+
+A round has up to four pictures: "wide" and "narrow", and the same two under "details". The build draws them all, and
+omits "details" if they add nothing. A page with Python asks only for the `Rendition` that it shows. Such a round always
+has "details", even if that is empty, so that the page can tell that it has to ask for them.
+"""
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterable
 from dataclasses import replace
-from typing import Any, NamedTuple
+from typing import Any, TypedDict
 
 from consensus_lab.board.deck import Deck
 from consensus_lab.board.slide import Frame, Scene, Slide
 from consensus_lab.board.svg import NARROW, WIDE, svg
 
+SIZES = {"wide": WIDE, "narrow": NARROW}
 
-def export_deck(deck: Deck, first: int = 0) -> dict[str, Any]:
+
+class Rendition(TypedDict):
+    """One of the four pictures of a round, as a page asks for it."""
+
+    size: str  # a key of `SIZES`
+    details: bool
+
+
+StoryFrame = Callable[[bool], Frame]
+"""Returns the pictures whose seats a branch keeps, with or without details. If there are none, the branch decides."""
+
+
+def export_deck(deck: Deck, first: int = 0, only: Rendition | None = None) -> dict[str, Any]:
     """The rounds from number `first` on, in the language that is spoken now.
 
     ``round_of`` has the round for each number of steps, and the ``cursor`` of a round is the way back.
     """
     return {
         "first": first,
-        "rounds": export_rounds(deck, range(first, deck.last + 1)),
+        "rounds": export_rounds(deck, range(first, deck.last + 1), only=only),
         "round_of": [deck.round_of(cursor) for cursor in range(len(deck.steps) + 1)],
         "decisive": deck.decisive,
     }
 
 
-class StoryFrames(NamedTuple):
-    """The pictures of a story, whose seats its branches keep. If they are empty, the first branch decides."""
+def export_rounds(
+    deck: Deck, numbers: range, story: StoryFrame | None = None, only: Rendition | None = None
+) -> list[dict[str, Any]]:
+    """Export these rounds in one common layout, with all their pictures or `only` one."""
+    slides = _in_one_frame([deck.slide(at) for at in numbers], story(False) if story else None)
+    sizes = [only["size"]] if only else list(SIZES)
+    if only and not only["details"]:
+        return [export_round(slide, deck.cursor_of(slide.at), sizes) | {"details": {}} for slide in slides]
 
-    plain: Frame
-    detailed: Frame
-
-
-def frames_of(story: Deck) -> StoryFrames:
-    return StoryFrames(slides_of(story)[0].frame, slides_of(story, details=True)[0].frame)
-
-
-def export_rounds(deck: Deck, numbers: range, story: StoryFrames | None = None) -> list[dict[str, Any]]:
-    """Export these rounds in one common layout. If their details show more, each round has those pictures, too."""
-    slides = _in_one_frame([deck.slide(at) for at in numbers], story.plain if story else None)
-    detailed = _in_one_frame([deck.slide(at, details=True) for at in numbers], story.detailed if story else None)
-    rounds = [export_round(slide, deck.cursor_of(slide.at)) for slide in slides]
-    if any(_adds_something(more.scene, plain.scene) for more, plain in zip(detailed, slides, strict=True)):
-        for exported, slide in zip(rounds, detailed, strict=True):
-            exported["details"] = {"wide": svg(slide, WIDE), "narrow": svg(slide, NARROW)}
+    detailed = _in_one_frame([deck.slide(at, details=True) for at in numbers], story(True) if story else None)
+    shows_more = any(_adds_something(more.scene, plain.scene) for more, plain in zip(detailed, slides, strict=True))
+    plain_sizes = [] if only else sizes
+    rounds = [export_round(slide, deck.cursor_of(slide.at), plain_sizes) for slide in slides]
+    if shows_more or only:
+        for exported, slide in zip(rounds, detailed if shows_more else slides, strict=True):
+            exported["details"] = _drawn(slide, sizes)
     return rounds
+
+
+def _drawn(slide: Slide, sizes: Iterable[str]) -> dict[str, str]:
+    return {size: svg(slide, SIZES[size]) for size in sizes}
 
 
 def _adds_something(detailed: Scene, plain: Scene) -> bool:
@@ -64,15 +84,14 @@ def _in_one_frame(slides: list[Slide], story: Frame | None) -> list[Slide]:
     return [slide._replace(frame=frame) for slide in slides]
 
 
-def export_round(slide: Slide, cursor: int) -> dict[str, Any]:
-    exported = {
+def export_round(slide: Slide, cursor: int, sizes: Iterable[str] = SIZES) -> dict[str, Any]:
+    exported: dict[str, Any] = {
         "sentence": slide.sentence,
         "narration": slide.narration,
         "name": slide.names[slide.at],
         "cursor": cursor,
         "alarm": slide.scene.alarm,
-        "wide": svg(slide, WIDE),
-        "narrow": svg(slide, NARROW),
+        **_drawn(slide, sizes),
         "question": slide.question and vars(slide.question),
     }
     if slide.headline and slide.headline != slide.sentence:

@@ -15,7 +15,7 @@ from functools import cache
 from typing import Any
 
 from consensus_lab.board.deck import Deck, deck_of
-from consensus_lab.board.svg.export import export_deck
+from consensus_lab.board.svg.export import Rendition, export_deck
 from consensus_lab.grading.findings import Refuted
 from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.grading.schedules import Match
@@ -35,29 +35,29 @@ from consensus_lab.site.browser.questions import translated_in
 Json = dict[str, Any]
 
 
-def play(workbook: Workbook, target: str) -> Json:
+def play(workbook: Workbook, target: str, rendition: Rendition | None = None) -> Json:
     """Return the run that ``consensus-lab play TARGET`` would show in the student's folder."""
     with chdir(workbook.exercise.parent):
         performance = scenario_of(target).perform()
     title = translated(performance.scenario.title)
-    return with_prints(performance) | {"step": 0, "title": title, "failure": performance.failure}
+    return with_prints(performance, rendition) | {"step": 0, "title": title, "failure": performance.failure}
 
 
-def with_prints(performance: Performance) -> Json:
+def with_prints(performance: Performance, rendition: Rendition | None = None) -> Json:
     """Export a run of the student's code for the site's player, together with what each step prints."""
     data = translated_in(export(performance))
     world_before = performance.start
     for frame, step in zip(data["frames"], performance.trace, strict=True):
         frame["printed"] = printed_in(world_before, step)
         world_before = step.world
-    return {"data": data, "deck": export_deck(deck_of(performance))}
+    return {"data": data, "deck": export_deck(deck_of(performance), only=rendition)}
 
 
-def exported_run(deck: Deck, first: int = 0) -> Json:
+def exported_run(deck: Deck, first: int = 0, rendition: Rendition | None = None) -> Json:
     """Export the steps of a deck for the site's player, and its rounds from number `first` on."""
     # `export` needs a performance, so wrap the steps in a scenario whose script only hands them over.
     scenario = Scenario("", deck.start.cast, lambda stage: stage.steps.extend(deck.steps))
-    return {"data": translated_in(export(scenario.perform())), "deck": export_deck(deck, first)}
+    return {"data": translated_in(export(scenario.perform())), "deck": export_deck(deck, first, rendition)}
 
 
 @cache
@@ -66,7 +66,13 @@ def _questions(lesson: Lesson, exercise: Exercise) -> list[Question]:
     return [Question(story, story.outcome()) for story in stories_of(lesson, exercise)]
 
 
-def prediction(workbook: Workbook, exercise: str, place: int | None = None, claim: str | None = None) -> Json | None:
+def prediction(
+    workbook: Workbook,
+    exercise: str,
+    place: int | None = None,
+    claim: str | None = None,
+    rendition: Rendition | None = None,
+) -> Json | None:
     """Return one story of a prediction exercise, in which the student sees a run's beginning and chooses its end.
 
     `place` is the index of the story, by default that of the first one without a correct answer. If `claim` is given,
@@ -101,7 +107,7 @@ def prediction(workbook: Workbook, exercise: str, place: int | None = None, clai
         "chosen": answers_by_story.get(story.name),
         "advice": story.advice,
         # The pictures of all rounds, or up to the question.
-        "run": exported_run(question.whole if is_solved else question.beginning),
+        "run": exported_run(question.whole if is_solved else question.beginning, rendition=rendition),
         "round": question.end if is_solved else question.beginning.last,
     }
 
@@ -113,7 +119,13 @@ def _is_answered_correctly(question: Question, answers_by_story: dict[str, str])
     return answers_by_story[question.story.name] == question.outcome
 
 
-def game(workbook: Workbook, exercise: str, place: int = 0, lines: Sequence[str] | None = None) -> Json | None:
+def game(
+    workbook: Workbook,
+    exercise: str,
+    place: int = 0,
+    lines: Sequence[str] | None = None,
+    rendition: Rendition | None = None,
+) -> Json | None:
     """Return the state of a game, in which the student chooses deliveries and faults to reach a goal.
 
     `place` is the index of the game in its exercise. The student's moves so far, the schedule, are read from
@@ -150,7 +162,7 @@ def game(workbook: Workbook, exercise: str, place: int = 0, lines: Sequence[str]
         "marks": [other.game.is_won(other.stage) or None for other in matches],
         "told": translated(match.game.name),
         "offers": [_offer(choice, stage.world) for choice in allowed],
-        "run": exported_run(deck),
+        "run": exported_run(deck, rendition=rendition),
         "round": deck.last,
     }
 

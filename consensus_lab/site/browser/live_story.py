@@ -9,14 +9,14 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from functools import cache
+from functools import cache, partial
 from typing import Any, NamedTuple
 
 from consensus_lab import __version__
 from consensus_lab.board.branches import leave_story, next_pick, next_round, why_nothing
 from consensus_lab.board.deck import Deck, StoryNarration, deck_of, story_narration_of
 from consensus_lab.board.slide import Frame
-from consensus_lab.board.svg.export import StoryFrames, export_rounds, frames_of
+from consensus_lab.board.svg.export import Rendition, export_rounds, slides_of
 from consensus_lab.check.trials import OnProgress
 from consensus_lab.kernel import Cast, Invariant, Violation
 from consensus_lab.kernel.notation import render
@@ -108,13 +108,16 @@ class LiveStory:
     methods return JSON for the page. Call them only inside `edits.in_force()`.
     """
 
+    rendition: Rendition | None = None
+    """The picture of each round that the current request asks for. None stands for all four."""
+
     def __init__(self, name: str, edits: Mapping[str, str] | None = None, release: str = __version__) -> None:
         """`release` is the story's release. Raises BadInput for an unknown story, and BadRule for a bad edit."""
         self.story, self._rules = as_written(name, release)
         self.words = self.story.scenario.words
         self.edits = Edits(self._rules, edits or {})
         self.runs: list[LiveRun] = []
-        self._frames: dict[str, StoryFrames] = {}  # see `_frames_for`
+        self._frames: dict[tuple[str, bool], Frame] = {}  # see `_frame_for`
 
     @property
     def shows_harm(self) -> bool:
@@ -328,6 +331,11 @@ class LiveStory:
         run = self.runs[run_index]
         return self._part_for_page(run, place, since=len(run.steps), rounds_around=2 * RECENT_ROUNDS)
 
+    def pictures(self, run_index: int, place: Place) -> Json:
+        """Draw the rounds around a round again, for a page that now shows another rendition."""
+        run = self.runs[run_index]
+        return {"deck": self._rounds_for_page(run, min(place["round"], run.deck.last), ROUNDS_AROUND)}
+
     def text(self, run_index: int, place: Place) -> str:
         """Return the run up to this place as the text of a scenario file."""
         if self.edits:
@@ -376,13 +384,23 @@ class LiveStory:
         counterexample.extend(steps[finding.prefix_length :])
         return answer | self._part_for_page(counterexample, {"step": finding.prefix_length})
 
-    def _frames_for(self, run: LiveRun) -> StoryFrames:
+    def _frame_for(self, run: LiveRun, details: bool) -> Frame:
         """Return the pictures whose seats a run keeps. With another cast or other rules, it finds its own."""
-        key = repr(run.origin)
+        key = (repr(run.origin), details)
         if key not in self._frames:
             is_apart = run.origin.replaces_story or run.origin.changes or self.edits
-            self._frames[key] = StoryFrames(Frame(()), Frame(())) if is_apart else frames_of(deck_of(self.story))
+            self._frames[key] = Frame(()) if is_apart else slides_of(deck_of(self.story), details=details)[0].frame
         return self._frames[key]
+
+    def _rounds_for_page(self, run: LiveRun, round_number: int, rounds_around: int) -> Json:
+        """Draw a round and its neighbors with the seats of the story.
+
+        The story's questions are not asked in a live run, but each still ends its round, as it does in the figure.
+        """
+        first = max(0, round_number - rounds_around)
+        last = min(round_number + rounds_around, run.deck.last)
+        rounds = export_rounds(run.deck, range(first, last + 1), partial(self._frame_for, run), self.rendition)
+        return {"first": first, "rounds": [exported | {"question": None} for exported in rounds], "last": run.deck.last}
 
     def _part_for_page(self, run: LiveRun, place: Place, since: int = 0, rounds_around: int = ROUNDS_AROUND) -> Json:
         """Return the part of a run around a place, for the page. The page already has the first `since` choices."""
@@ -404,11 +422,7 @@ class LiveStory:
             "since": since,
             "place": {"round": round_number, "step": step},
             # The pictures of the rounds, and the data for the diagram of steps.
-            "deck": run.pictures(
-                max(0, round_number - rounds_around),
-                min(round_number + rounds_around, deck.last),
-                self._frames_for(run),
-            ),
+            "deck": self._rounds_for_page(run, round_number, rounds_around),
             "data": run.frames(self.story, max(0, step - steps_around), min(step + steps_around, len(run.steps))),
         }
 
@@ -537,14 +551,6 @@ class LiveRun:
         origin = {name: value for name, value in self.origin._asdict().items() if value}
         # The reader has "left" the story after so many steps, and "taken" has the steps as text.
         return {"origin": origin, "left": self.branch_point, "taken": self.taken[since:]}
-
-    def pictures(self, first: int, last: int, story: StoryFrames) -> Json:
-        """Draw the rounds from `first` to `last` with the seats of the `story`.
-
-        The story's questions are not asked in a live run, but each still ends its round, as it does in the figure.
-        """
-        rounds = [exported | {"question": None} for exported in export_rounds(self.deck, range(first, last + 1), story)]
-        return {"first": first, "rounds": rounds, "last": self.deck.last}
 
     def frames(self, story: Performance, first: int, last: int) -> Json:
         """Export ``steps[first:last]`` in the format of the site's figures, for the diagram of steps."""

@@ -1,14 +1,16 @@
 """The problems at the end of a chapter, for player/practise.js."""
 
 from consensus_lab.board.deck import deck_of
-from consensus_lab.board.svg.export import export_deck
+from consensus_lab.board.svg.export import Rendition, export_deck
 from consensus_lab.problems.catalogue import kinds_by_chapter, problems_of, warm_up
 from consensus_lab.problems.formats import statement
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.script import read_script
 
 
-def practise(chapter: str, number: int, seed: str, script: str, *, easy: bool = False) -> object:
+def practise(
+    chapter: str, number: int, seed: str, script: str, *, easy: bool = False, rendition: Rendition | None = None
+) -> object:
     """Answer one of the page's two requests about a practice problem.
 
     Without a `script`, return the chapter's problem with this `number`, together with its answer key. The problem
@@ -18,7 +20,7 @@ def practise(chapter: str, number: int, seed: str, script: str, *, easy: bool = 
     if script:
         parsed = read_script(script, chapter)
         story = Scenario(parsed.title, parsed.cast, parsed.perform, conditions=parsed.conditions, board=parsed.board)
-        return export_deck(deck_of(story.perform()))
+        return export_deck(deck_of(story.perform()), only=rendition)
 
     kinds = kinds_by_chapter()[chapter]
     kind = kinds[number % len(kinds)]  # The chapter's kinds of problems take turns.

@@ -30,7 +30,7 @@ _stories: dict[str, LiveStory | ArchivedSimulator] = {}
 
 If an old link was opened in a figure, the value may instead be the archived simulator that has the story.
 """
-STORY_REQUESTS = {"source", "follow", "take", "experiment", "offers", "view", "way", "text", "search"}
+STORY_REQUESTS = {"source", "follow", "take", "experiment", "offers", "view", "pictures", "way", "text", "search"}
 """The kinds of requests that are about a figure whose story runs live."""
 KEYS_TO_TRANSLATE = {"captions", "closing", "violations", "why"}
 """The keys in an exported run whose texts the page shows unchanged, so Python must translate them."""
@@ -103,6 +103,7 @@ def _answer(question: Json, on_progress: OnProgress) -> Any:
         return story.answer(question, on_progress)
     if question["ask"] == "source":
         return story.source(question["rule"])  # This must be the original source, so the edits stay out of force.
+    story.rendition = question.get("rendition")
     with story.edits.in_force():  # In this block, the rules that the reader has edited replace the original ones.
         if question["ask"] == "follow":
             return story.follow(question, on_progress)
@@ -158,6 +159,7 @@ def _open(question: Json, on_progress: OnProgress) -> Json:
 def _open_on_todays_rules(question: Json, edition: Edition, on_progress: OnProgress) -> tuple[LiveStory, Json]:
     """Replay the requested run with today's simulator. Return the live story, and the answer for the page."""
     story = LiveStory(question["story"], question.get("edits"), edition.story_release)
+    story.rendition = question.get("rendition")
     with story.edits.in_force():
         asks_for_story = question.get("taken") is None  # and not for a run that the reader has made
         if asks_for_story and story.edits and story.shows_harm:
@@ -192,6 +194,8 @@ def _answer_about_run(story: LiveStory, question: Json, on_progress: OnProgress)
             return story.offers(run_index, place)
         case "view":
             return story.view(run_index, place)
+        case "pictures":
+            return story.pictures(run_index, place)
         case "way":  # all that is needed to repeat the run up to this place
             return story.runs[run_index].up_to(place).saved()
         case "text":

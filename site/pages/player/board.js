@@ -18,11 +18,15 @@
 
     get size() { return sizeFor(this.player); }
 
+    // Which of a round's four pictures belongs here: `Rendition` in consensus_lab/board/svg/export.py.
+    get rendition() { return { size: this.size, details: Boolean(this.player.showsDetails) }; }
+
     // `onward` says that the round before was in sight.
     show(onward = false) {
-      const { round, deck, showsStill, showsDetails, speed } = this.player;
-      const pictures = showsStill ? deck.still : (showsDetails && this.rounds[round].details) || this.rounds[round];
-      const picture = pictures[this.size];
+      const { round, deck, showsStill, speed } = this.player;
+      const wanted = showsStill ? deck.still[this.size] : pictureOf(this.rounds[round], this.rendition);
+      const picture = wanted ?? closestPicture(this.rounds[round], this.rendition);
+      if (wanted) this.lastRequest = null; else this.requestPicture();
       if (picture !== this.drawn || onward) {
         const before = this.field.firstElementChild;
         this.field.innerHTML = this.drawn = picture;
@@ -40,6 +44,24 @@
       this.strip.style.setProperty("--ticks", this.strip.children.length);
     }
 
+    // A deck from the browser's Python has only the pictures that were asked for, and its `redraw` adds others.
+    // A board that is out of sight waits, so that a resize does not keep Python busy with all figures of the page.
+    requestPicture() {
+      const { player, field, lastRequest } = this;
+      const hasFailed = Object.entries(this.request).every(([key, value]) => value === lastRequest?.[key]);
+      if (hasFailed || field.hasAttribute("aria-busy")) return;
+      field.setAttribute("aria-busy", "true");
+      lab.whenNear(player, async () => {
+        const { request, rendition } = this;
+        this.lastRequest = request;
+        if (request.round && !pictureOf(request.round, rendition)) await player.deck.redraw(rendition, player);
+        field.removeAttribute("aria-busy");
+        if (player.isConnected) player.showNewPicture();
+      });
+    }
+
+    get request() { return { round: this.rounds[this.player.round], ...this.rendition }; }
+
     // The headline of a round and its narration. A screen reader is told of a violated invariant, which others see.
     // The rest of the round's sentence is shown with the details, or if there is no narration.
     words(round) {
@@ -55,10 +77,27 @@
     }
   }
 
+  // A round has no `details` if they are known to add nothing.
+  function pictureOf(round, { size, details }) { return ((details && round.details) || round)[size]; }
+
+  // Another picture of the same round stands in while Python draws the right one.
+  function closestPicture(round, { size, details }) {
+    const otherSize = size === "wide" ? "narrow" : "wide";
+    return pictureOf(round, { size, details: !details })
+      ?? pictureOf(round, { size: otherSize, details })
+      ?? pictureOf(round, { size: otherSize, details: !details });
+  }
+
+  // Gives a round the picture of its `redrawn` copy, unless it has that one already.
+  function addPicture(round, redrawn, rendition) {
+    const pictures = (rendition.details && round.details) || round;
+    pictures[rendition.size] ??= pictureOf(redrawn, rendition);
+  }
+
   // A pane that is wider than it is high sets a lower limit, because the tall picture of a phone would shrink even more there.
-  function sizeFor(element) {
+  function sizeFor(element, width = element.clientWidth) {
     const limit = element instanceof Element && Number(getComputedStyle(element).getPropertyValue("--narrow-below"));
-    return element.clientWidth < (limit || NARROW) ? "narrow" : "wide";
+    return width < (limit || NARROW) ? "narrow" : "wide";
   }
 
   // The value red is red.
@@ -95,5 +134,5 @@
     if (top > 0 && top < innerHeight) scrollBy({ top: button.getBoundingClientRect().top - top, behavior: "instant" });
   }
 
-  Object.assign(lab, { Board, coloured, keepInPlace, sizeFor });
+  Object.assign(lab, { Board, addPicture, coloured, keepInPlace, sizeFor });
 })(window.ConsensusLab = window.ConsensusLab || {});

@@ -94,8 +94,8 @@
       return events.find((event) => event.offered)?.offered;
     }
 
-    async draw({ title, files, foreign, trace, step }) {
-      return { ...await this.call(`${GRADING}.verdicts:drawn`, { files, foreign, trace, step }), title };
+    async draw({ title, files, foreign, trace, step }, rendition) {
+      return { ...await this.call(`${GRADING}.verdicts:drawn`, { files, foreign, trace, step, rendition }), title };
     }
 
     // Calls function(workbook, **values) of a module. What it caches stays until the next grading.

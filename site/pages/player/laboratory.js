@@ -69,7 +69,7 @@
 
     send(question, options) {
       const edited = Object.keys(question.edits || this.edits).length > 0;
-      return lab.python.ask({ figure: this.figure.id, story: this.story, ...question }, { edited, ...options });
+      return lab.python.ask({ figure: this.figure.id, story: this.story, rendition: this.player.board.rendition, ...question }, { edited, ...options });
     }
 
     // A Python that had to be started again is first told the rules, and then the run that it is asked about.
@@ -167,6 +167,16 @@
       return true;
     }
 
+    // Adds another rendition to the rounds around the one in sight. An archived simulator that sends all four is never asked.
+    async redraw(branch, rendition) {
+      if (branch !== this.branch) return;
+      const { deck } = await this.ask({ ask: "pictures", rendition });
+      deck.rounds.forEach((redrawn, index) => {
+        const round = branch.deck.rounds[deck.first + index];
+        if (round) lab.addPicture(round, redrawn, rendition);
+      });
+    }
+
     say(text, line) { this.panel?.say(text, line); }
 
     // Takes a choice. In the middle of a run it begins a new branch.
@@ -248,8 +258,10 @@
   }
 
   // Adds an answer to what the page knows of a branch. The rounds that were never sent are holes in their list.
-  function keep({ pythonLife }, branch, { run, title, saved, since, data, deck, place, offers }) {
-    if (branch.life !== pythonLife) Object.assign(branch, { deck: { rounds: [] }, saved: { taken: [] }, offers: new Map() });
+  function keep(laboratory, branch, { run, title, saved, since, data, deck, place, offers }) {
+    const { pythonLife } = laboratory;
+    const redraw = (rendition) => laboratory.trying(() => laboratory.redraw(branch, rendition));
+    if (branch.life !== pythonLife) Object.assign(branch, { deck: { rounds: [], redraw }, saved: { taken: [] }, offers: new Map() });
     branch.deck.rounds.length = deck.last + 1;
     deck.rounds.forEach((round, index) => { branch.deck.rounds[deck.first + index] = round; });
     if (offers) branch.offers.set(JSON.stringify(data.frames.length ? { step: place.step } : { round: place.round }), offers);

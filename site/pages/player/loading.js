@@ -23,12 +23,12 @@
   async function fetchRounds(name, file) {
     const { lines, ...deck } = await fetchStory(`${name} rounds`, file);
     const whole = (numbers) => numbers.map((number) => lines[number]).join("\n");
-    return { ...deck, rounds: deck.rounds.map((round) => withPictures(round, whole)) };
+    return { ...deck, rounds: deck.rounds.map((round) => withPictures({ narrow: round.wide, ...round }, whole)) };
   }
 
-  // A round in which `changed` is applied to each picture, including those with details.
+  // A round in which `changed` is applied to each picture that it has, including those with details.
   function withPictures(round, changed) {
-    const both = ({ wide, narrow = wide }) => ({ wide: changed(wide), narrow: changed(narrow) });
+    const both = ({ wide, narrow }) => ({ wide: wide && changed(wide), narrow: narrow && changed(narrow) });
     return { ...round, ...both(round), details: round.details && both(round.details) };
   }
 

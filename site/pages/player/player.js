@@ -65,6 +65,16 @@
       Object.assign(this, { showsDetails: !this.showsDetails, drawnFor: null });
       this.draw();
       lab.keepInPlace(this.detailsButton, top);
+      this.awaitsDetails = this.board.field.hasAttribute("aria-busy");
+    }
+
+    // Python has drawn a picture that the board lacked. If "Details" has asked for it, that button stays in place again.
+    showNewPicture() {
+      const { top } = this.detailsButton.getBoundingClientRect();
+      this.drawnFor = null;
+      this.show();
+      if (this.awaitsDetails) lab.keepInPlace(this.detailsButton, top);
+      this.awaitsDetails &&= this.board.field.hasAttribute("aria-busy");
     }
 
     async open() {

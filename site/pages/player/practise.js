@@ -57,9 +57,9 @@
       box.replaceChildren(this.body, foot);
     }
 
-    ask(script, easy = false) {
+    ask(script, easy = false, size = lab.sizeFor(this.body)) {
       const { chapter, seed } = this.box.dataset;
-      return lab.python.ask({ ask: "practise", about: { chapter, seed, number: this.number, script, easy } });
+      return lab.python.ask({ ask: "practise", about: { chapter, seed, number: this.number, script, easy, rendition: { size, details: false } } });
     }
 
     async next(easy) {
@@ -112,7 +112,8 @@
         if (parts.length > 1) figure.append(make("div", "", { textContent: lab.tr("The run of case {number}", { number: shown + 1 }) }));
         this.body.append(...verdicts, figure);
         verdicts[0].focus();
-        (shown ? draw(shown) : first).then(({ rounds, error }) => error ? figure.append(error.message) : showRun(figure, rounds));
+        const redraw = (size) => this.ask(parts[shown].run, false, size);
+        (shown ? draw(shown) : first).then(({ rounds, error }) => error ? figure.append(error.message) : showRun(figure, rounds, redraw));
       };
       this.body.replaceChildren(heading, make("div", "practise-statement", { innerHTML: statement }), form);
       heading.focus();
@@ -132,13 +133,22 @@
     return verdict;
   }
 
-  function showRun(figure, rounds) {
+  // The rounds come in one size. If the window has changed since then, `redraw` fetches the other one.
+  function showRun(figure, rounds, redraw) {
     const board = make("div", "widget-board"), words = make("p", "", { ariaLive: "polite" }), place = make("span", "");
     const slider = make("input", "", { type: "range", min: 0, max: rounds.length - 1, value: 1, ariaLabel: lab.tr("The run") });
+    let redrawing = null;
+    async function addSize(size) {
+      const redrawn = await redraw(size);
+      rounds.forEach((round, at) => { round[size] = redrawn.rounds[at][size]; });
+      go(0);
+    }
     function go(by) {
       slider.valueAsNumber += by;
       const round = rounds[slider.value];
-      board.innerHTML = round[lab.sizeFor(figure)];
+      const size = lab.sizeFor(figure);
+      if (!round[size]) redrawing ??= addSize(size).catch(() => { redrawing = null; }); // the next click tries again
+      board.innerHTML = round[size] ?? round.wide ?? round.narrow;
       words.replaceChildren(make("strong", "", { textContent: round.narration }), " ", round.sentence);
       place.textContent = `${slider.value} / ${slider.max}`;
     }

@@ -10,10 +10,12 @@ from consensus_lab.site.browser.live_story import LiveRun, as_written
 from consensus_lab.site.browser.questions import answer
 
 START, END = {"round": 0}, {"round": 10_000}
+ON_A_LAPTOP = {"size": "wide", "details": False}
 
 
 def ask(what: str, **question: Any) -> Any:
-    return json.loads(answer(json.dumps({"ask": what, "figure": "story", **question}), lambda progress: None))
+    request = {"ask": what, "figure": "story", "rendition": ON_A_LAPTOP, **question}
+    return json.loads(answer(json.dumps(request), lambda progress: None))
 
 
 def opened(story: str, steps: int | None = None, edits: dict[str, str] | None = None, **more: Any) -> Any:

@@ -9,6 +9,7 @@ from selenium.webdriver.common.keys import Keys
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.steps.methods import is_unwritten, method_in, with_method
 from tests.site.conftest import drain, look
+from tests.site.player import wait_for_picture
 from tests.site.steps.learner import Place, StepOnPage
 from tests.site.waiting import until
 from tests.site.workbench.student import Student
@@ -108,12 +109,24 @@ def pass_while_a_figure_is_taken_over(newcomer, card: StepOnPage) -> None:
     assert sum(target["url"].endswith("player/worker.js") for target in targets) == 1
 
 
+def look_at_other_pictures(newcomer, player) -> None:
+    """A lesson's Python has drawn only the pictures for this window, and draws the others on request."""
+    wide = wait_for_picture(player, "wide")
+    assert newcomer.execute_script("return arguments[0].deck.rounds.every((round) => !round.narrow)", player)
+    look(newcomer, width=390)
+    assert wait_for_picture(player, "narrow") != wide
+    look(newcomer)
+    newcomer.execute_script("arguments[0].act('details')", player)
+    wait_for_picture(player, "wide", details=True)
+
+
 def test_mistakes_get_clear_messages_and_a_pass_counts_until_the_code_changes(newcomer, address):
     """This is one test, because each new page would have to start Python again."""
     newcomer.get(f"{address}two-phase-commit.html")
     card = editor_of(newcomer, "in-doubt")
     make_mistakes(newcomer, card)
     pass_while_a_figure_is_taken_over(newcomer, card)
+    look_at_other_pictures(newcomer, card.find(".step-result trace-player"))
     card.write(f"{RIGHT}\n    return")
     assert card.verdict == "Your code has changed since it passed. Run it again."
     assert card.subtitle("exercise") == "Not tested yet"
@@ -166,6 +179,7 @@ def test_a_game_is_played_by_clicks_inside_its_step(newcomer, address):
     game.click(".work-move")
     game.find(".step-saved a")
     assert game.run().startswith("✗ Not yet")
+    look_at_other_pictures(newcomer, game.find(".work-clicks trace-player"))
 
 
 def test_the_text_that_answers_a_turn_is_veiled_until_the_reader_has_moved(newcomer, address):
@@ -193,3 +207,4 @@ def test_next_stays_under_the_pointer_while_the_own_board_grows(newcomer, addres
         player = ending.find(f"trace-player[data-round='{number}']")
     assert player.size["height"] > first_height
     assert player.get_attribute("data-branches") == "1"
+    look_at_other_pictures(newcomer, player)

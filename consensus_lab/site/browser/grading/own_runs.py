@@ -30,6 +30,7 @@ def harm(workbook: Workbook, exercise: str) -> Json:
     if found.trace is None:
         return {"sentence": found.sentence}
     performance = recorded_scenario(found.trace).perform()
+    # This draws all renditions, because a later request for another one would have to search again.
     return with_prints(performance) | {"step": 0, "sentence": found.sentence}
 
 
@@ -67,6 +68,7 @@ def board_answer(workbook: Workbook, number: int, question: Json) -> Any:
             raise BadInput(tr("This board has ended. Open it again."))
         return json.loads(questions.answer(json.dumps(question), tell=lambda progress: None))
     story = _OwnBoard(board)
+    story.rendition = question.get("rendition")
     questions.keep_story(figure, story)
     run = story.follow(question, on_progress=lambda progress: None)
     return run | story.about(()) | {"data": questions.translated_in(run["data"]), "edition": {}}

@@ -16,6 +16,7 @@ from typing import Any
 import pytest
 
 from consensus_lab.board.svg.comparison import NARROW_PICTURE, WIDE_PICTURE, comparison_svg
+from consensus_lab.board.svg.export import Rendition
 from consensus_lab.grading.credit.signed_log import SignedLog, signed_events
 from consensus_lab.grading.difference_from_library import difference_in, without_the_answer
 from consensus_lab.grading.findings import without_the_run
@@ -140,12 +141,12 @@ def _failed_run(result: Result, traces: dict[str, str]) -> Json | None:
     return {"title": result.name, "trace": traces[match["trace"]], "step": int(match["step"])}
 
 
-def drawn(workbook: Workbook, trace: str, step: int) -> Json:
+def drawn(workbook: Workbook, trace: str, step: int, rendition: Rendition | None = None) -> Json:
     """Play a trace with the student's own classes, for the site's player."""
     file = workbook.traces / "failure.trace"
     file.write_text(trace, encoding="utf-8")
     performance = recorded_scenario(file).perform()
-    return with_prints(performance) | {"step": min(step, len(performance.trace))}
+    return with_prints(performance, rendition) | {"step": min(step, len(performance.trace))}
 
 
 # -- pytest without processes ------------------------------------------------------------------------------------------

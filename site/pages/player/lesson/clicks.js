@@ -27,7 +27,7 @@
       this.box.setAttribute("aria-busy", "true");
       this.shownFor = text;
       try {
-        const answer = await bench.engine.board(exercise.kind, { exercise: exercise.name, ...question });
+        const answer = await bench.engine.board(exercise.kind, { exercise: exercise.name, ...question }, this.board);
         if (text !== this.text || !this.box.isConnected) return; // what was typed meanwhile must not be overwritten
         if (!answer) return this.refuse(lab.tr("Your clicks cannot be written into the file, because this method contains your own code or the file has a syntax error. Run grades the file as it is."));
         if (clicked) bench.work.edit("exercise.py", this.shownFor = answer.text);

@@ -27,8 +27,8 @@
       try { return await this.grader.grade(files, { only, tell, foreign: this.foreign }); } finally { this.say(null); }
     }
 
-    board(name, question) {
-      return this.grader.call(`consensus_lab.site.browser.lesson_boards:${name}`, { files: this.bench.files, foreign: this.foreign, ...question });
+    board(name, question, holder) {
+      return lab.lesson.drawCall(holder, this.grader, `consensus_lab.site.browser.lesson_boards:${name}`, { files: this.bench.files, foreign: this.foreign, ...question });
     }
   }
 

@@ -59,7 +59,7 @@
     /** @param {boolean} fromStart whether to play the run from its start, or to open it where it fails */
     function showFailingRun(fromStart) {
       const title = lab.tr("Failed test: {name}", { name: test.run.title });
-      const request = bench.engine.grader.draw({ ...test.run, title, step: fromStart ? 0 : test.run.step });
+      const request = lab.lesson.drawTrace(holder, bench.engine.grader, { ...test.run, title, step: fromStart ? 0 : test.run.step });
       return showAnswer(holder, lab.tr("Drawing the run …"), request, async (run) => {
         const player = await showRun(holder, run);
         holder.scrollIntoView({ block: "nearest" });
@@ -109,7 +109,7 @@
 
     /** @param {object} request */
     async send(request) {
-      const question = { figure: this.figure.id, ...request };
+      const question = { figure: this.figure.id, rendition: this.player.board.rendition, ...request };
       const answer = await call(this.bench, this.files, "board_answer", { number: this.exerciseNumber, question });
       // The student's code, or a stranger's, has run in that Python. So its pictures may have only shapes, and no style.
       if (answer?.deck) {

@@ -80,7 +80,7 @@
       bench.editor.markLine(bench.file === test.file && line);
       const hasBoard = bench.task.clicks?.board.firstChild; // a prediction or a game has its own
       if (test.picture && !hasBoard) return lab.lesson.showFailure(bench, test, this.files);
-      const run = test.run && test.written && !hasBoard ? bench.engine.grader.draw({ ...test.run, title: lab.tr("Failed test: {name}", { name: test.run.title }) }) : null;
+      const run = test.run && test.written && !hasBoard ? lab.lesson.drawTrace(bench.panels.board, bench.engine.grader, { ...test.run, title: lab.tr("Failed test: {name}", { name: test.run.title }) }) : null;
       bench.showBoard(run, lab.tr("Failing run"), lab.tr("Your code ran here. Step back to see what led to this."));
     }
   }

@@ -182,7 +182,7 @@
       if (!this.lesson.project) this.editor.showClass(exercise.name);
     }
 
-    play(target) { return this.showBoard(this.engine.board("play", { target }), lab.tr("Board"), lab.tr("Press Next to go through the run.")); }
+    play(target) { return this.showBoard(this.engine.board("play", { target }, this.panels.board), lab.tr("Board"), lab.tr("Press Next to go through the run.")); }
 
     async run(all = false) {
       if (this.running) return;

@@ -34,8 +34,8 @@
       const { desk, exercise } = this;
       desk.warmUp();
       await desk.provide(exercise.name);
-      const board = (/** @type {string} */ name, /** @type {object} */ question) =>
-        desk.engine.grader.call(`${BOARDS}:${name}`, { files: desk.files, ...question });
+      const board = (/** @type {string} */ name, /** @type {object} */ question, /** @type {HTMLElement} */ holder) =>
+        lab.lesson.drawCall(holder, desk.engine.grader, `${BOARDS}:${name}`, { files: desk.files, ...question });
       this.clicks = new lab.lesson.Clicks({ exercise, work: desk.work, engine: { board }, run: () => this.run() });
       fill(this.desktop, this.clicks.box);
       this.update();

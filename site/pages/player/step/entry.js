@@ -4,7 +4,7 @@
   "use strict";
 
   const SCRIPTS = [
-    ...["parts", "work", "marks", "files", "clicks", "own-runs"].map((name) => `lesson/${name}.js`),
+    ...["parts", "work", "marks", "files", "drawing", "clicks", "own-runs"].map((name) => `lesson/${name}.js`),
     ...["methods", "desk", "runs", "story", "turn", "report", "writing", "clicking", "card", "ending"].map((name) => `step/${name}.js`),
   ];
   lab.step = {};

@@ -24,7 +24,7 @@
   async function showRun(holder, { data, deck }, asks = false) {
     const rounds = deck.rounds.map((/** @type {object} */ round) => (asks ? round : { ...round, question: null }));
     const roundOfStep = deck.round_of.map((/** @type {number} */ round) => Math.max(round - deck.first, 0));
-    const given = [data, { rounds, round_of: roundOfStep, first: 0, decisive: rounds.length - 1 }];
+    const given = [data, { rounds, round_of: roundOfStep, first: 0, decisive: rounds.length - 1, redraw: deck.redraw }];
     const player = /** @type {any} */ (Object.assign(document.createElement("trace-player"), { given, startsBrief: true }));
     holder.style.minHeight = `${holder.offsetHeight}px`; // so that the page does not jump while the player is empty
     fill(holder, make("figure.story", { "data-one-round": rounds.length === 1 && "" }, player));

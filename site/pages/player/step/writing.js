@@ -256,7 +256,7 @@
      */
     async #replay(files) {
       if (!this.facts.replays) return null;
-      const run = await this.engine.grader.call(REPLAY, { files, step: this.card.facts.name }).catch((/** @type {Error} */ error) => {
+      const run = await lab.lesson.drawCall(this.board, this.engine.grader, REPLAY, { files, step: this.card.facts.name }).catch((/** @type {Error} */ error) => {
         if (error.name === "AbortError") throw error;
         return null;
       });
@@ -324,7 +324,7 @@
         return;
       }
       try {
-        const run = await this.engine.grader.draw(test.run);
+        const run = await lab.lesson.drawTrace(holder, this.engine.grader, test.run);
         if (holder.isConnected) await lab.lesson.showRun(holder, { ...run, title: "", brief: true });
         this.#bringResultIntoView();
       } catch (error) {
