@@ -8,6 +8,7 @@ import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from unittest.mock import patch
 
 from consensus_lab.site.laboratory import add_laboratory
 from consensus_lab.site.sources import SOURCES
@@ -50,9 +51,15 @@ def bare_site(folder: Path, lessons=None) -> Path:
     head += "".join(f'<script src="player/{name}"></script>' for name in SCRIPTS)
     for language in ("en", "zh"):
         (site / f"{language}.html").write_text(f'<!doctype html><html lang="{language}">{head}', encoding="utf-8")
-    if lacking := add_laboratory(site, lessons):
-        missing(lacking)
+    add_python(site, lessons)
     return site
+
+
+def add_python(site: Path, lessons=None) -> None:
+    """These pages open no old links, so they do without the earlier releases, which take seconds to pack."""
+    with patch("consensus_lab.site.laboratory._for_old_links", return_value=()):
+        if lacking := add_laboratory(site, lessons):
+            missing(lacking)
 
 
 def driver_of(browser: str):
