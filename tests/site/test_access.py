@@ -77,7 +77,7 @@ def anew(browser) -> Iterator[None]:
 
 
 @pytest.mark.parametrize(("width", "scheme"), visits())
-@pytest.mark.sample("1440-light", "390-dark")
+@pytest.mark.soak(in_ci=["1440-light", "390-dark"], covering="each width and each color scheme")
 def test_no_page_has_a_violation(browser, anew, address, axe, width, scheme, amount):
     look(browser, width=width, prefers_color_scheme=scheme, prefers_reduced_motion="reduce")
     found = {}

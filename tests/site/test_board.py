@@ -21,6 +21,8 @@ COMMITS = "two-phase-commit/commits"
 PAGES = sorted(
     page.stem for page in (SOURCES / "pages").glob("*.md") if page.read_text("utf-8").count("<!-- trace:") > 1
 )
+FIGURES_IN_CI = {"contrast": ["story-zab-primary-order"], "zab": ["story-commit-survives", "story-isolated-leader"]}
+"""Several epochs, a crash and a partition. On other pages, the tests measure all that the soak does."""
 MEASURE = """
   const height = () => player.closest("figure").getBoundingClientRect().height.toFixed(1);
   const figure = player.closest("figure"), faults = new Set(), heights = new Set([height()]);
@@ -65,14 +67,15 @@ def page(browser, address):
 @pytest.mark.parametrize("name", PAGES)
 @pytest.mark.parametrize("folder", ["", "zh/"], ids=["en", "zh"])
 @pytest.mark.parametrize(("width", "height"), [(1440, 900), (390, 844)])
-@pytest.mark.sample("1440-900-en-contrast", "390-844-zh-zab")
+@pytest.mark.soak(in_ci=["1440-900-en-contrast", "390-844-zh-zab"], covering="logs on each screen and in each language")
 def test_a_figure_fits_the_window_in_every_round_with_all_text_whole(
     browser, address, name, folder, width, height, amount
 ):
     look(browser, width=width, height=height)
     browser.get(f"{address}{folder}{name}.html")
     stories = [each.get_attribute("id") for each in browser.find_elements(By.CSS_SELECTOR, "figure[id^=story-]")]
-    players = (Player(browser, story.removeprefix("story-"), "untouched") for story in stories[1 :: amount(10, soak=1)])
+    chosen = amount(FIGURES_IN_CI.get(name, stories[1:]), soak=stories[1:])
+    players = (Player(browser, story.removeprefix("story-"), "untouched") for story in chosen)
     assert stories
     assert [fault for player in players for fault in player.run(MEASURE)] == []
 

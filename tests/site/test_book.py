@@ -315,9 +315,8 @@ def test_answers_move_to_the_end_and_no_link_is_left_dangling(site):
     assert links <= {f"#{element['id']}" for element in book.select("[id]")}
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("edition", ["", "zh"], ids=["en", "zh"])
-@pytest.mark.sample("zh")
+@pytest.mark.soak(in_ci=["zh"], covering="Chinese; the test of citations prints in English")
 def test_both_books_are_linked_and_printed_with_true_page_numbers(site, tmp_path, monkeypatch, edition):
     """A book takes two starts of Chromium, so each case prints only its own."""
     needs("chromium")
@@ -372,13 +371,13 @@ def wrapped_lines_of_python(book, reader):
     return [line for line in lines if squeezed(line) not in printed]
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["raft"], covering="a chapter with many figures and listings")
 @pytest.mark.parametrize(
     ("edition", "only"),
     [
         pytest.param("", "raft", id="raft"),
-        pytest.param("", "", id="en", marks=pytest.mark.soak),
-        pytest.param("zh", "", id="zh", marks=pytest.mark.soak),
+        pytest.param("", "", id="en"),
+        pytest.param("zh", "", id="zh"),
     ],
 )
 def test_figures_face_their_citations_and_no_line_of_python_is_wrapped(site, tmp_path, monkeypatch, edition, only):

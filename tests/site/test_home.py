@@ -40,7 +40,6 @@ def click(browser, selector: str) -> str:
 
 
 @pytest.mark.parametrize(("page", "width", "height"), [("", 1440, 900), ("", 390, 844), ("zh/", 390, 844)])
-@pytest.mark.sample(every=2)
 def test_the_first_screen_of_a_short_page_has_the_tour_and_the_button_to_begin(browser, address, page, width, height):
     opened(browser, f"{address}{page}index.html", width=width, height=height)
     for selector in (".tour", ".home .md-button"):
@@ -125,8 +124,8 @@ def test_next_stays_on_the_chosen_path(newcomer, address):
     assert next_after_replicas(".map-log a") == "transactions.html"
 
 
-@pytest.mark.parametrize("folder", ["", "zh/"])
-@pytest.mark.sample(every=2)
+@pytest.mark.parametrize("folder", ["", "zh/"], ids=["en", "zh"])
+@pytest.mark.soak(in_ci=["en"], covering="the keys, which are the same in both languages")
 def test_keys_alone_lead_through_the_tour_to_the_core_path(newcomer, address, folder):
     opened(newcomer, f"{address}{folder}index.html")
     keyboard = ActionChains(newcomer)

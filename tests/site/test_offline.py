@@ -24,10 +24,10 @@ from tests.site.workbench.student import RIGHT, Student, answered
 pytestmark = pytest.mark.long
 SCRIPTS = ("player/words.js", "player/offline-copy.js", "player/offline.js")
 FEWER_FILES = r"""
-  const [every] = arguments, { json } = Response.prototype;
+  const [keepsAll] = arguments, { json } = Response.prototype;
   const ALIKE = /figures\/|\.html$|work\/|laboratory\/lesson-|search_index|lunr\//;
   const OPENED = /index.html|zh\/distribution.html|partition-consistent|board.css|lesson-ping|00_ping/;
-  const isKept = ([file], place) => !ALIKE.test(file) || OPENED.test(file) || place % every === 0;
+  const isKept = ([file]) => keepsAll || !ALIKE.test(file) || OPENED.test(file);
   Response.prototype.json = async function () {
     const list = await json.call(this);
     return { ...list, files: Object.fromEntries(Object.entries(list.files).filter(isKept)) };
@@ -223,7 +223,7 @@ def gone_offline(reader, web_server, address, amount):
     try:
         command("Network.disable", {})  # it would log and copy each file
         reader.browser.get(address + "index.html")
-        reader.browser.execute_script(FEWER_FILES, amount(100, soak=1))
+        reader.browser.execute_script(FEWER_FILES, amount(False, soak=True))
         assert "works offline" in reader.keep()
         command("Network.enable", {})
         command("Network.clearBrowserCache", {})

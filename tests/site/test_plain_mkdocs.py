@@ -55,7 +55,7 @@ def test_mkdocs_serve_gives_the_same_pages_and_files(site, tmp_path, amount):
         until(lambda: fetch(f"{address}laboratory/editor.js"))
         # Only a page that was opened as a file loads the search index as a script.
         names = [name for name in listed(site) if not name.endswith("search_index.js")]
-        chosen = [*names[:: amount(200, soak=1)], *OF_EACH_KIND]
+        chosen = amount(OF_EACH_KIND, soak=names)
         assert set(chosen) <= set(names)
         for name in chosen:
             built = (site / name).read_bytes()
@@ -69,6 +69,8 @@ OF_EACH_KIND = (
     *("index.html", "paxos.html", "zh/zab.html", "lesson-paxos.html", "zh/lecture-raft.html", "zh/words.js"),
     *("figures/board.css", "figures/legend.js", "figures/cluster-n1.js", "figures/tour.svg", "figures/lecture-raft.js"),
     *("zh/figures/widget.two-quorums.js", "work/03_paxos.js", "laboratory/manifest.json", "search/search_index.json"),
+    *("figures/ping.answered.js", "figures/ping.answered.txt", "figures/ping.answered.svg"),
+    *("zh/figures/ping.answered.rounds.js", "player/player.js", "laboratory/simulator.tgz"),
 )
 
 

@@ -170,7 +170,7 @@ def test_invariants_hold_until_one_is_refuted_and_then_the_witness_stays(player)
     assert player.text(".tp-alarm") == "✗ Step 3: AC1 (all decisions are the same): refuted, p1 decided Commit(T1)"
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.soak(in_ci=["390"], covering="a phone, where labels have the least room")
 @pytest.mark.parametrize("width", [1280, 800, 390])
 def test_labels_never_collide_nor_leave_the_drawing_nor_widen_the_page(browser, address, width, amount):
     look(browser, width=width)
@@ -178,7 +178,8 @@ def test_labels_never_collide_nor_leave_the_drawing_nor_widen_the_page(browser, 
     stories = browser.execute_script(
         "return [...document.querySelectorAll('figure.story[id^=story-]')].map((each) => each.id)"
     )
-    for story in stories[:: -amount(6, soak=1)]:  # from the end, where the stories have the most nodes and faults
+    crowded = ["story-storm", "story-peers-help", "story-paxos-commit-gives-up"]  # with many faults, or many nodes
+    for story in amount(crowded, soak=stories):
         Player(browser, story.removeprefix("story-"))
     assert browser.execute_script(OVERLAPS) == []
     assert browser.execute_script(OUTSIDE) == []

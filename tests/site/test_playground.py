@@ -109,8 +109,10 @@ def test_a_typed_value_stays_text_and_the_run_is_downloaded(browser, address, tm
     assert "a5" in performance.start.machines
 
 
-@pytest.mark.parametrize(("folder", "width", "scheme"), [("", 1440, "light"), ("zh/", 360, "dark")])
-@pytest.mark.sample(every=2)
+@pytest.mark.parametrize(
+    ("folder", "width", "scheme"), [("", 1440, "light"), ("zh/", 360, "dark")], ids=["en-laptop", "zh-phone"]
+)
+@pytest.mark.soak(in_ci=["en-laptop"], covering="the layout with the panels beside the board")
 def test_a_released_link_opens_and_axe_finds_nothing_on_the_board(browser, address, axe, folder, width, scheme):  # noqa: F811
     look(browser, width=width, prefers_color_scheme=scheme, prefers_reduced_motion="no-preference")
     board = follow(browser, address + folder + (FOURTH / "playground.link").read_text().strip())

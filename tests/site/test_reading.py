@@ -31,7 +31,7 @@ STEP = re.compile(r"\]\(([\w-]+)\.md\?step=(\d+)#story-([\w-]+)\)")
 
 
 @pytest.mark.parametrize("page", ["lesson-ping", "paxos", "zookeeper", "scenario-files", "zh/lesson-ping"])
-@pytest.mark.sample("zh")
+@pytest.mark.soak(in_ci=["zh/lesson-ping"], covering="Chinese text mixed with names from the code")
 def test_a_table_on_a_phone_keeps_words_whole(browser, address, page):
     look(browser, width=390, height=844)
     browser.get(f"{address}{page}.html")
@@ -79,7 +79,7 @@ RENDERED = """
 
 
 @pytest.mark.parametrize("page", ["two-phase-commit", "zab"])
-@pytest.mark.sample("zab")
+@pytest.mark.soak(in_ci=["zab"], covering="a long chapter with steps")
 def test_little_is_loaded_and_drawn_before_the_first_figure(browser, address, site, page):
     """This many elements took 0.3 s of the main thread on a slow machine. No page is tested by a clock."""
     assert (site / f"{page}.html").stat().st_size < 300_000  # This includes the tasks of its steps.

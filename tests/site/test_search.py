@@ -41,6 +41,13 @@ MISSPELLED = {
     "neighbour": "neighbor",
 }
 """Typos and British spellings, each with the query whose first result it must share."""
+MISSPELLED_IN_CI = ("ephemral", "leadr electoin", "neighbour")
+"""A missing letter, typos in two words, and a British spelling."""
+TERMS_IN_CI = {
+    "en": ("install", "CAP", "split brain", "Multi-Paxos"),
+    "zh": ("安装", "CAP", "复制状态机", "Multi-Paxos"),
+}
+"""A common word, an abbreviation, a phrase, and a term that contains another chapter's term."""
 LEFT_ALONE = ("four", "promise", "snapsh", "zxid", "may_commit", "qqqqqqqq")
 """Correct words that resemble others, the beginning of a word, a name, and letters that resemble no word."""
 TYPED = {
@@ -188,7 +195,8 @@ def test_a_search_finds_words_in_the_text_and_a_terms_chapter_first(browser, add
     chapters = yaml.safe_load((SOURCES / f"search.{language}.yml").read_text("utf-8"))
     listed = [(term, name) for name, terms in chapters.items() for term in terms]
     assert len(dict(listed)) == len(listed) >= 100
-    wanted = dict(listed[:: amount(30, soak=1)]) | TYPED[language]
+    terms = amount(TERMS_IN_CI[language], soak=dict(listed))
+    wanted = {term: dict(listed)[term] for term in terms} | TYPED[language]
     browser.get(f"{home}index.html")
     words, link = IN_THE_TEXT[language]
     box = browser.find_element(By.CSS_SELECTOR, "input.md-search__input")
@@ -203,8 +211,8 @@ def test_a_search_finds_words_in_the_text_and_a_terms_chapter_first(browser, add
     assert [mark for mark in shown if mark.is_displayed()], "the first result has a sentence with the word"
     assert not browser.find_elements(By.CSS_SELECTOR, ".md-search-result .md-tag")
     if language == "en":
-        for typed, meant in list(MISSPELLED.items())[:: amount(3, soak=1)]:
-            pages = [first_page(browser, query) for query in (typed, meant)]
+        for typed in amount(MISSPELLED_IN_CI, soak=MISSPELLED):
+            pages = [first_page(browser, query) for query in (typed, MISSPELLED[typed])]
             assert pages[0] == pages[1] != "", typed
         corrected = browser.execute_script(CORRECTED, [*MISSPELLED, *LEFT_ALONE])
         assert [query.removesuffix(f" {typed}") for typed, query in zip(MISSPELLED, corrected, strict=False)] == [

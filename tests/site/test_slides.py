@@ -41,7 +41,7 @@ def press(browser, *keys):
     ActionChains(browser).send_keys(*keys).perform()
 
 
-@pytest.mark.sample("lecture/multi-paxos-zh")
+@pytest.mark.soak(in_ci=["lecture/multi-paxos-zh/"], covering="slides with logs, in Chinese")
 @pytest.mark.parametrize("edition", ["", "zh/"])
 @pytest.mark.parametrize("name", lecture_files())
 def test_one_key_leads_to_the_end_and_all_words_are_large(browser, address, edition, name):

@@ -14,7 +14,7 @@ pytestmark = pytest.mark.long
 
 
 @pytest.mark.parametrize(("language", "folder", "width"), [("en", "", 1280), ("zh", "zh/", 390)])
-@pytest.mark.sample("zh")
+@pytest.mark.soak(in_ci=["zh-zh/-390"], covering="a translated widget on a phone")
 def test_the_controls_pick_the_run(browser, address, language, folder, width):
     look(browser, width=width)
     browser.get(f"{address}{folder}sessions.html#dial-outage")

@@ -24,10 +24,13 @@ from consensus_lab.sim.faults import Drop
 from consensus_lab.sim.reading import BadChoice, read_choice
 from consensus_lab.site.browser.live_story import LiveStory
 from tests.board.svg.reading import SEAT, Reading, faults_of, jumps_in
+from tests.site.chosen_stories import OF_EACH_SUBJECT
 
 pytestmark = pytest.mark.long
 
 BRANCHES = 500
+SEEDS_IN_CI = [str(seed) for seed in range(12)]
+"""A seed chooses the language modulo 4 and the details modulo 3, so these have each combination."""
 LONGEST_BEGINNING = 60
 """A branch leaves its story within so many steps, because a storm's hundreds of steps would only cost time."""
 
@@ -38,7 +41,9 @@ def faults_in(deck: Deck, first: int = 0, *, details: bool = False, story: Frame
     return faults + jumps_in(slides, WIDE) + jumps_in(slides, NARROW)
 
 
-@pytest.mark.sample(every=24)
+@pytest.mark.soak(
+    in_ci=[*OF_EACH_SUBJECT, "zookeeper/processors", "zookeeper/bytes"], covering="each subject, a diagram and bytes"
+)
 @pytest.mark.parametrize("story", scenario_files())
 def test_no_text_covers_anything_in_any_round_of_a_story(story):
     performance = load_scenario(story).perform()
@@ -86,7 +91,7 @@ def random_branch(seed: int) -> tuple[Deck, int, Deck]:
     return deck, first, story
 
 
-@pytest.mark.sample(every=25)
+@pytest.mark.soak(in_ci=SEEDS_IN_CI, covering="both languages, with and without details")
 @pytest.mark.parametrize("seed", range(BRANCHES))
 def test_no_text_covers_anything_in_a_random_branch(seed):
     with speaking("zh" if seed % 4 == 3 else "en"):
@@ -110,7 +115,7 @@ def room_taken(slides: list[Slide], size: Size) -> Counter[str]:
     return most
 
 
-@pytest.mark.sample(every=25)
+@pytest.mark.soak(in_ci=SEEDS_IN_CI, covering="branches of stories and of free boards")
 @pytest.mark.parametrize("seed", range(BRANCHES))
 def test_a_random_branch_keeps_the_seats_of_its_story_unless_it_needs_more_room(seed):
     deck, first, story = random_branch(seed)

@@ -89,8 +89,9 @@ def test_a_dropped_send_is_refuted_by_a_run_without_progress_whose_cast_can_be_m
         ("transactions/crashes", "Client.go_on", "step == add", "step != add"),
         ("paxos/one-proposer", "Proposer.be_told", "ctx.broadcast(self.waiting, decided)", "pass"),
     ],
+    ids=["decision", "reply"],
 )
-@pytest.mark.sample(every=2)
+@pytest.mark.soak(in_ci=["decision"], covering="a client that never gets its result")
 def test_a_missing_decision_or_reply_is_shown_although_it_breaks_no_claim(change):
     found = verdict_on(edit(*change))
     assert found.ruling == "not falsified"
@@ -108,8 +109,11 @@ def test_a_missing_decision_or_reply_is_shown_although_it_breaks_no_claim(change
         (("transactions/crashes", "Client.begin", "not self.sent", "True"), "WHOLE"),
         (("three-phase-commit/commits", "Participant.restore", "self.undo is None", "True"), "UNDONE"),
     ],
+    ids=["no-reply", "wrong-reply", "exception", "lock-kept", "dirty-read", "not-whole", "not-undone"],
 )
-@pytest.mark.sample(every=4)
+@pytest.mark.soak(
+    in_ci=["no-reply", "exception", "dirty-read"], covering="a missing reply, an exception and a violated invariant"
+)
 def test_a_mistake_that_the_story_and_its_claims_overlook_is_refuted(change, says):
     assert says in verdict_on(edit(*change)).headline
 
@@ -122,8 +126,9 @@ def test_a_mistake_that_the_story_and_its_claims_overlook_is_refuted(change, say
         ((PING, "Caller.conclude", "if self", "if True or self"), "your rules then lead to 'decide "),
         ((COMMITS, "Coordinator.tell", "if isinstance", "if True or isinstance"), "state = State.DONE"),
     ],
+    ids=["message", "restored-state", "decision", "state"],
 )
-@pytest.mark.sample(every=3)
+@pytest.mark.soak(in_ci=["message", "state"], covering="a difference in what is sent, and in what is kept")
 def test_a_broken_promise_that_no_claim_states_is_not_green(change, says):
     found = verdict_on(edit(*change))
     assert found.ruling == "not falsified"
@@ -142,7 +147,7 @@ def test_no_edit_is_green_while_one_crash_splits_the_first_attempt_at_three_phas
 
 
 @pytest.mark.parametrize("protocol", [name for name, each in built_in().items() if each.edits.proof])
-@pytest.mark.sample("ping")
+@pytest.mark.soak(in_ci=["ping"], covering="every edit of a protocol that has a proof")
 def test_the_green_edits_are_exactly_the_harmless_ones(protocol):
     green = (each for each in (*ours(protocol), *mechanical(protocol)) if verdict_on(each).ruling == "proved")
     assert {f"{each.rule}: {each.what}" for each in green} == set(HARMLESS.get(protocol, ()))
@@ -154,7 +159,7 @@ def test_the_oracle_tells_a_wrong_edit_from_none():
 
 
 @pytest.mark.parametrize("protocol", protocols())
-@pytest.mark.sample("ping")
+@pytest.mark.soak(in_ci=["ping"], covering="a protocol that has a proof")
 def test_a_sample_of_wrong_edits_is_never_green(protocol):
     """`python -m tests.site.browser.edit_proof` tries all of them."""
     for wrong in list(ours(protocol))[:2]:

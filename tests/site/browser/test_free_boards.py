@@ -85,8 +85,10 @@ def test_the_page_learns_both_limits_of_the_number_of_nodes() -> None:
     assert f"{size['least']} to {size['most']}" in refusal
 
 
-@pytest.mark.long
-@pytest.mark.sample(every=32)
+@pytest.mark.soak(
+    in_ci=["ping", "two-phase-commit", "paxos", "raft", "zookeeper", "paxos/promise-forgotten", "zab/one-write"],
+    covering="boards with a call, votes, proposers, a log and a tree; a faulty story and a correct one",
+)
 @pytest.mark.parametrize("name", [*free_boards(), *scenario_files()])
 def test_whatever_the_page_offers_gives_a_run_that_a_link_and_a_file_repeat(name: str) -> None:
     reader = Reader(name)

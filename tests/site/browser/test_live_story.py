@@ -15,6 +15,7 @@ from consensus_lab.site.browser.live_story import as_written
 from consensus_lab.site.build import SOURCES
 from consensus_lab.site.laboratory import sentences_in
 from tests.site.browser.asking import END, START, ask, choices, offered, opened, searched, source
+from tests.site.chosen_stories import FAMILIES, OF_EACH_FAMILY, OF_EACH_SUBJECT
 from tests.site.menu import stories_in
 
 COMMITS = "two-phase-commit/commits"
@@ -32,17 +33,15 @@ def edit_and_search(story: str, steps: int | None) -> Any:
     return told
 
 
-@pytest.mark.long
 @pytest.mark.parametrize("story", FIGURES)
-@pytest.mark.sample(every=12)
+@pytest.mark.soak(in_ci=OF_EACH_SUBJECT, covering="each subject, and the usual kinds of faults")
 def test_every_figure_can_be_taken_over(story: str) -> None:
     """A search is hardest to begin where a link is cut or a node is paused."""
     verbs = [step.choice.verb for step in as_written(story)[0].trace]
     edit_and_search(story, next((at for at, verb in enumerate(verbs, 1) if verb in ("cut", "partition", "pause")), 1))
 
 
-@pytest.mark.long
-@pytest.mark.sample(every=30)
+@pytest.mark.soak(in_ci=OF_EACH_FAMILY, covering=FAMILIES)
 @pytest.mark.parametrize("story", FIGURES)
 def test_every_figure_can_be_taken_over_at_its_end(story: str) -> None:
     told = edit_and_search(story, None)

@@ -13,6 +13,7 @@ from consensus_lab.sim import World
 from consensus_lab.site.browser import schedules
 from consensus_lab.site.browser.live_story import as_written
 from tests.site.browser.asking import END, START, changed, choices, opened, searched
+from tests.site.chosen_stories import FAMILIES, OF_EACH_FAMILY
 
 COMMITS, PAUSED = "two-phase-commit/commits", "zookeeper/holder-paused"
 
@@ -86,8 +87,7 @@ def test_the_first_figures_are_proved_on_the_slowest_laptop(name: str) -> None:
     assert by_default(name).ruling == "proved"
 
 
-@pytest.mark.long
-@pytest.mark.sample(every=25)
+@pytest.mark.soak(in_ci=OF_EACH_FAMILY, covering=FAMILIES)
 @pytest.mark.usefixtures("slowest_laptop")
 @pytest.mark.parametrize("name", list(scenario_files()))
 def test_the_default_check_of_every_figure_has_a_result_within_a_count_of_states(name: str) -> None:

@@ -40,12 +40,12 @@ print(json.dumps(results))
 all the parts of one process must be allowed the same groups of files."""
 
 
-def some_parts(product: Product, *, of_stories: bool, every: int) -> list[Part]:
-    """The course's first part of each kind, and a sample of the others."""
+def some_parts(product: Product, *, of_stories: bool, all_of_them: bool) -> list[Part]:
+    """All of the course's parts, or one of each kind, since the kind decides which code makes a part."""
     candidates = [part for part in Edition(Contents()).parts if part.product is product and is_cacheable(part)]
     parts = [part for part in candidates if bool(own_files_of(part)) == of_stories]
     first_of_kind = {part.kind: part for part in reversed(parts)}
-    return list(dict.fromkeys([*first_of_kind.values(), *parts[::every]]))
+    return parts if all_of_them else list(first_of_kind.values())
 
 
 @pytest.mark.parametrize(
@@ -61,7 +61,7 @@ def some_parts(product: Product, *, of_stories: bool, every: int) -> list[Part]:
     ids=lambda value: getattr(value, "name", None),
 )
 def test_a_part_opens_only_the_files_that_its_key_covers(product, of_stories, amount):
-    parts = some_parts(product, of_stories=of_stories, every=amount(150, soak=1))
+    parts = some_parts(product, of_stories=of_stories, all_of_them=amount(False, soak=True))
     listed = json.dumps([(part.product.name, part.arguments, part.kind) for part in parts])
     command = [sys.executable, "-c", WATCHED]
     done = subprocess.run(command, input=listed, cwd=REPO, capture_output=True, text=True, check=False)

@@ -10,10 +10,9 @@ from consensus_lab.grading.lessons import find_lesson, lesson_in, lessons
 from consensus_lab.grading.projects.bank import known_bugs
 from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.workbook import start
-from consensus_lab.site.laboratory import add_laboratory
 from tests.cli.test_commands import invoke
 from tests.site.grader.both_places import compare, marks_in, on_command_line, solved
-from tests.site.grader.tab import Refused, tab_on
+from tests.site.grader.tab import Refused, add_python, tab_on
 
 pytestmark = pytest.mark.long
 
@@ -48,7 +47,9 @@ def pieces_of_the_banks():
 
 @pytest.mark.timeout(3600)
 @pytest.mark.parametrize(("name", "stage", "wrong_answers"), list(pieces_of_the_banks()))
-@pytest.mark.sample("00")
+@pytest.mark.soak(
+    in_ci=["00_ping"], covering="a whole lesson; the next test has exercises of other lessons and projects"
+)
 def test_the_whole_bank_gets_the_marks_and_first_sentences_of_the_command_line(tab, name, stage, wrong_answers):
     counts, differences = compare(tab, find_lesson(name), only=stage, part=wrong_answers)
     assert not differences, "\n".join(differences)
@@ -56,6 +57,7 @@ def test_the_whole_bank_gets_the_marks_and_first_sentences_of_the_command_line(t
     assert counts["points left out"] == LEFT_OUT.get(name[:2], 0)
 
 
+@pytest.mark.soak(in_ci=["03-2", "20-2"], covering="a lesson's rule, and a project's stage")
 @pytest.mark.parametrize(("name", "number"), [("03", 2), ("20", 2), ("00", 3), ("24", 1)])
 def test_a_sample_gets_the_marks_and_first_sentences_of_the_command_line(tab, name, number, amount):
     lesson = find_lesson(name)
@@ -127,7 +129,7 @@ AWKWARD = {
 }
 
 
-@pytest.mark.sample("memory", "exit")
+@pytest.mark.soak(in_ci=["memory", "exit"], covering="the two that a worker handles differently from a process")
 @pytest.mark.parametrize("kind", AWKWARD)
 def test_awkward_code_costs_the_same_tests_and_gets_the_same_sentence(tab, installed, kind):
     text = sending(AWKWARD[kind])
@@ -146,6 +148,7 @@ def test_awkward_code_costs_the_same_tests_and_gets_the_same_sentence(tab, insta
     ],
     ids=["full stack", "loop in C", "caught limit"],
 )
+@pytest.mark.soak(in_ci=["full stack", "caught limit"], covering="a worker that dies, and one that has to be ended")
 def test_code_that_ends_the_worker_leaves_the_other_exercises_their_points(tab, code, said):
     verdict = tab.at(PING.name).grade(sending(code))
     assert said in verdict["failures"][0]["sentence"]
@@ -233,7 +236,7 @@ def aging_tab(tab):
     tab.visit(PING.name)
 
 
-def test_grades_and_proofs_do_not_depend_on_how_long_the_tab_has_been_open(aging_tab):
+def test_grades_and_proofs_do_not_depend_on_how_long_the_tab_has_been_open(aging_tab, amount):
     """C's `clock()` counts microseconds in 32 bits, so it overflows after 36 minutes, and wraps around after 72."""
     reads_the_clocks = f"import time\ntime.process_time(), time.process_time_ns()\n{SOLVED}"
     texts = (SOLVED, reads_the_clocks, sending("pass"))
@@ -246,7 +249,7 @@ def test_grades_and_proofs_do_not_depend_on_how_long_the_tab_has_been_open(aging
     marks, proof = at_first
     assert [{status for status, _, _ in each.values()} for each in marks] == [{"pass"}, {"pass"}, {"fail"}]
     assert proof["ruling"] == "proved"
-    for hours in (0.6, 3, 2 * 24, 60 * 24):
+    for hours in amount((0.6, 60 * 24), soak=(0.6, 3, 2 * 24, 60 * 24)):
         aging_tab.move_clocks(hours)
         assert verdicts() == at_first
         failure = aging_tab.grade("import time\nraise OSError(int(time.monotonic()))", **FIRST)["failures"][0]
@@ -300,7 +303,7 @@ def test_a_new_build_with_a_teachers_lesson_replaces_the_snapshot(tab, tmp_path)
     with pytest.raises(Refused, match="built without the grader for this lesson"):
         tab.visit(own.name).grade(SOLVED)
     tab.at(PING.name).run(STORED, damage=False)
-    add_laboratory(tab.site, [*lessons(), own])
+    add_python(tab.site, [*lessons(), own])
     assert not tab.visit(PING.name).run(STORED, damage=False)
     assert tab.visit(own.name).grade(SOLVED, **FIRST)["exercises"]["SendingCaller"]["passed"]
 

@@ -72,7 +72,10 @@ def test_a_teachers_lesson_gets_the_same_page(tmp_path):
             own_lessons([shutil.copytree(own[0].folder, tmp_path / name)])
 
 
-@pytest.mark.sample(every=5)
+@pytest.mark.soak(
+    in_ci=["01_two_phase_commit-BlockingAdversary", "17_raft-Saboteur"],
+    covering="a commit protocol and a replicated log",
+)
 @pytest.mark.parametrize(("lesson", "exercise"), GAMES, ids=lambda each: each.name)
 def test_each_game_can_be_won_for_all_points_by_what_is_offered(lesson, exercise, tmp_path):
     book, games = start(lesson, tmp_path), games_of(lesson, exercise)
