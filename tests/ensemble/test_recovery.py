@@ -215,6 +215,7 @@ def test_a_students_log_may_send_a_large_snapshot_as_one_message(servers: Server
     assert max(map(int, sizes)) > 9 * MB
 
 
+@pytest.mark.soak(in_ci=["raft"], covering="a transfer on a log that another leader must finish")
 def test_the_leader_dies_in_the_middle_of_the_transfer(servers: Servers, amount: Callable[..., int]) -> None:
     sender = stop_halfway(servers, amount(10, soak=100) * MB)
     servers.by_number[sender].kill()
@@ -227,6 +228,7 @@ def test_the_leader_dies_in_the_middle_of_the_transfer(servers: Servers, amount:
     servers.assert_recovered()
 
 
+@pytest.mark.soak(in_ci=["zab"], covering="an interrupted synchronization of ZooKeeper's own server")
 def test_the_receiver_dies_in_the_middle_of_the_transfer(servers: Servers, amount: Callable[..., int]) -> None:
     stop_halfway(servers, amount(10, soak=100) * MB)
     servers.by_number[BEHIND].kill()
@@ -235,6 +237,7 @@ def test_the_receiver_dies_in_the_middle_of_the_transfer(servers: Servers, amoun
     servers.assert_recovered()
 
 
+@pytest.mark.soak(in_ci=["multi-paxos"], covering="the log that writes the most for each command")
 def test_the_majority_is_away_while_a_client_keeps_writing(servers: Servers, amount: Callable[..., int]) -> None:
     """One follower is dead, and the other is frozen with its connections open. Each attempt to write takes a second."""
     attempts = amount(4, soak=60)

@@ -12,7 +12,8 @@ pytestmark = pytest.mark.long
 
 
 def test_in_storms_servers_keep_what_they_promise(first_seed: int, amount):
-    for seed in range(first_seed, first_seed + amount(4, soak=60)):
+    """Seeds 1 and 2 play the two mixes of conditions and observers that `test_whole_servers` leaves out."""
+    for seed in range(first_seed, first_seed + amount(2, soak=60)):
         print(f"seed {seed}")
         storm(seed, ROUGH if seed % 2 else STORMY, 150, ("n4",) if seed // 2 % 2 else ())
 

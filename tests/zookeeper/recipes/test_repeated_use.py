@@ -121,7 +121,7 @@ def test_the_same_search_refutes_a_wrong_variant(trial: type[Trial], kind: type,
 
 
 @pytest.mark.soak(
-    in_ci=["Lock-2+2, c1 unlucky, c2 unlucky, no path"], covering="losses at both clients, and a missing path"
+    in_ci=["Follower-3+2, c1 unlucky, c2 unlucky, no path"], covering="losses at both clients, and a missing path"
 )
 @pytest.mark.parametrize(("trial", "bound"), LARGE, ids=named)
 def test_it_keeps_its_promise_within_larger_bounds(trial: type[Trial], bound: Bound) -> None:

@@ -244,6 +244,7 @@ def check_the_whole_run(watched: Watched, tmp_path: Path) -> None:
     assert (replayed.diverged, replayed.change) == (None, None)
 
 
+@pytest.mark.soak(in_ci=["multi-paxos"], covering="the log whose board test_ensemble_on_a_log.py leaves to the soak")
 @pytest.mark.parametrize("log", ["multi-paxos", "raft"])
 def test_so_does_the_board_of_an_ensemble_on_a_log(log: str, first_seed: int, amount, tmp_path: Path) -> None:
     with ExitStack() as ending:

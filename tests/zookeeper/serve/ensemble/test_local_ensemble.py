@@ -94,9 +94,11 @@ def test_a_leader_is_killed_and_everything_goes_on():
             assert reader.get("/before")[0] == b"1"
 
 
+@pytest.mark.soak(in_ci=["never ends"], covering="the time limit, which is reported like any other exception")
 @pytest.mark.parametrize(
     ("body", "told"),
     [('raise ValueError("what now?")', r"raised ValueError .*what now\?"), ("while True: pass", "raised TimeLimit")],
+    ids=["raises", "never ends"],
 )
 def test_a_rule_that_raises_or_never_ends_stops_its_server_with_a_sentence(body: str, told: str, tmp_path: Path):
     rules = tmp_path / "mine.py"

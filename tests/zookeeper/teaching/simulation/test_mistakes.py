@@ -59,7 +59,7 @@ def test_the_message_says_what_to_write_instead(mistake: str, tmp_path: Path, mo
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("command", [["check"], ["fuzz", "--seeds", "1"], ["lint"]])
+@pytest.mark.parametrize("command", [["check"], ["fuzz", "--seeds", "1"], ["lint"]], ids=["check", "fuzz", "lint"])
 def test_a_forgotten_await_is_told_once(command: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     Path("mine.py").write_text(
