@@ -152,7 +152,7 @@ def forbidden(steps):
     ]
 
 
-@pytest.mark.sample("presumed-nothing")
+@pytest.mark.soak(in_ci=["presumed-nothing-57-True"], covering="the default variant")
 @pytest.mark.parametrize(
     ("variant", "states", "conforms"),  # what TLC counts, and whether it accepts all steps but late answers
     [

@@ -25,7 +25,10 @@ def counts_of(progress: Progress) -> tuple[int, int, int]:
     return progress.distinct, progress.generated, progress.depth
 
 
-@pytest.mark.sample("python-3", "python-5", "numpy-4", "numpy-6")
+@pytest.mark.soak(
+    in_ci=["python-3 managers", "python-5 managers", "numpy-3 managers", "numpy-5 managers"],
+    covering="the two published counts, with each engine",
+)
 @pytest.mark.parametrize(
     ("managers", "counts"),
     [
@@ -35,13 +38,17 @@ def counts_of(progress: Progress) -> tuple[int, int, int]:
         (6, (50_816, 402_306, 20)),
         (7, (296_448, 2_744_706, 23)),
     ],
+    ids=[f"{managers} managers" for managers in range(3, 8)],
 )
 @pytest.mark.parametrize("engine", ["python", "numpy"])
 def test_two_phase_of_the_tla_examples(managers: int, counts: tuple[int, int, int], engine: Engine) -> None:
     assert counts_of(explore(two_phase.cast(managers), network="set", engine=engine).always().progress) == counts
 
 
-@pytest.mark.sample(every=2)
+@pytest.mark.soak(
+    in_ci=["one ballot", "MCPaxosTiny"],
+    covering="a single ballot, and a published model with competing values",
+)
 @pytest.mark.parametrize(
     ("values", "ballots", "counts"),
     [
@@ -50,6 +57,7 @@ def test_two_phase_of_the_tla_examples(managers: int, counts: tuple[int, int, in
         (2, 2, (3_921, 23_563, 17)),  # published as PaxosHowToWinATuringAward/MCPaxosTiny
         (2, 3, (185_369, 1_361_380, 25)),  # MCPaxosSmall
     ],
+    ids=["one ballot", "one value", "MCPaxosTiny", "MCPaxosSmall"],
 )
 def test_paxos_of_the_tla_examples(values: int, ballots: int, counts: tuple[int, int, int]) -> None:
     space = paxos_tla.space(values, ballots)
@@ -67,13 +75,14 @@ def nothing(process: Process) -> None:
     """nothing, for what counts is what its clients were told"""
 
 
+@pytest.mark.soak(in_ci=["single-copy-register.rs", "linearizable-register.rs", "paxos.rs"], covering="each example")
 @pytest.mark.parametrize(
     ("cast", "counts"),
     [
         pytest.param(single_copy.cast(2, 1), (93, 121, 9), id="single-copy-register.rs"),
         pytest.param(abd.cast(2, 2), (544, 875, 25), id="linearizable-register.rs"),
         pytest.param(paxos.cast(2), (16_668, 32_971, 21), id="paxos.rs"),
-        pytest.param(paxos.cast(3), (1_194_428, 2_420_477, 28), id="paxos.rs with 3 clients", marks=pytest.mark.soak),
+        pytest.param(paxos.cast(3), (1_194_428, 2_420_477, 28), id="paxos.rs with 3 clients"),
     ],
 )
 def test_examples_of_stateright(cast: Cast, counts: tuple[int, int, int]) -> None:

@@ -35,7 +35,7 @@ def both_ways(name: str) -> tuple[StateSearch, StateSearch]:
     )
 
 
-@pytest.mark.sample("2PC", "Paxos", "ZAB")
+@pytest.mark.soak(in_ci=["2PC", "Paxos", "ZAB"], covering="a commit protocol, a single value, and a log on FIFO links")
 @pytest.mark.parametrize(
     ("cast", "bound"),
     [
@@ -52,7 +52,15 @@ def test_walks_come_to_nothing_that_a_search_leaves_out(cast: Cast, bound: dict[
     assert views(exploration.walking(walks=200)) <= views(exploration)
 
 
-@pytest.mark.sample("single-copy", "two-phase commit, a loss", "two-phase commit, a crash, a reset", "election")
+@pytest.mark.soak(
+    in_ci=[
+        "single-copy-register.rs",
+        "two-phase commit, a loss, a duplicate",
+        "two-phase commit, a crash, a reset",
+        "election of two",
+    ],
+    covering="a published model, faults of messages and of nodes, and FIFO links",
+)
 @pytest.mark.parametrize("name", SMALL)
 def test_depth_first_finds_the_states_that_are_found_level_by_level(name: str) -> None:
     level, deep = both_ways(name)
@@ -66,7 +74,10 @@ def of(mutant: Any) -> Exploration:
     return explore(two_phase_commit.cast(**mutant.cast, **{mutant.role: mutant.kind}), crashes=1)
 
 
-@pytest.mark.sample("CommitsAtTheFirstYes", "WritesLazily", "WaitsAndNeverAsks")
+@pytest.mark.soak(
+    in_ci=["CommitsAtTheFirstYes", "WritesLazily", "WaitsAndNeverAsks"],
+    covering="violations without and with a crash, and a mistake that violates no invariant",
+)
 @pytest.mark.parametrize("mutant", ALONE, ids=lambda mutant: mutant.name)
 def test_depth_first_the_same_wrong_answers_fall_by_a_way_that_may_be_longer(mutant: Any) -> None:
     claim = Always(two_phase_commit.INVARIANTS)

@@ -67,7 +67,7 @@ def check_answers(cast: Cast, claim: Always, bound: Bound) -> int:
     return sum(answer is not None for _, answer in evaluator.answers)
 
 
-@pytest.mark.sample("two-phase-commit")
+@pytest.mark.soak(in_ci=["two-phase-commit"], covering="a commit protocol; the next test covers Paxos")
 @pytest.mark.parametrize("name", CASTS)
 @settings(max_examples=5)
 @given(crashes=st.integers(0, 1), timeouts=st.none() | st.integers(0, 2))
@@ -79,7 +79,7 @@ def test_incremental_checks_of_the_reference_have_the_same_results(
     check_answers(cast, Always(cast.invariants), Bound(crashes=crashes, timeouts=timeouts))
 
 
-@pytest.mark.sample("SmallPromiseQuorum")
+@pytest.mark.soak(in_ci=["SmallPromiseQuorum"], covering="a violation that needs no fault")
 @pytest.mark.parametrize("mutant", ["ForgetPromise", "SmallPromiseQuorum", "OwnValue", "NoPromiseCheck"])
 def test_incremental_checks_of_a_wrong_answer_have_the_same_results(mutant: str) -> None:
     wrong = next(each for each in bank("paxos") if each.name == mutant)

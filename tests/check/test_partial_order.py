@@ -14,7 +14,7 @@ from tests.check.toys import fine, views
 pytestmark = pytest.mark.long
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.soak(in_ci=["2PC", "Paxos, tried again"], covering="unlimited and limited timeouts")
 @pytest.mark.parametrize(
     ("cast", "bound"),
     [
@@ -37,7 +37,10 @@ def test_it_spares_half_the_states_of_a_paxos_without_rivals() -> None:
     assert "; messages that no rule will ever handle are delivered immediately" in verdict.bounded_by
 
 
-@pytest.mark.sample("CommitsAtTheFirstYes", "AbortsAfterACrash", "TellsOnlyCommits", "ForgetsTheLock", "AsksOnce")
+@pytest.mark.soak(
+    in_ci=["CommitsAtTheFirstYes", "AbortsAfterACrash", "AsksOnce"],
+    covering="violations without and with a crash, and a mistake that violates no invariant",
+)
 @pytest.mark.parametrize("mutant", [pytest.param(m, id=m.name) for m in bank("two-phase-commit")])
 def test_verdicts_and_the_shortest_ways_are_those_of_the_full_search(mutant: Any) -> None:
     played = two_phase_commit.cast(**{**mutant.cast, mutant.role: mutant.kind})

@@ -33,8 +33,7 @@ def raised(world: World, by: int) -> World:
     return replace(world, machines=machines, network=replace(world.network, flight=flight), decisions=decisions)
 
 
-@pytest.mark.sample("distinguished")
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["distinguished"], covering="ballots in a cast that also chooses a leader")
 @pytest.mark.parametrize("cast", CASTS.values(), ids=CASTS)
 @settings(max_examples=20)
 @given(seed=st.integers(1, 10_000), length=st.integers(0, 60), by=st.integers(1, 5))

@@ -28,10 +28,11 @@ from tests.check.wrong_variants.asking import ask
 pytestmark = pytest.mark.long
 
 
-@pytest.mark.sample("3", "5")
+@pytest.mark.soak(in_ci=["3 managers", "5 managers"], covering="the two sizes whose full counts are published")
 @pytest.mark.parametrize(
     ("managers", "counts"),
     [(3, (80, 318, 11)), (4, (166, 869, 14)), (5, (314, 2_048, 17)), (6, (553, 4_328, 20)), (7, (920, 8_410, 23))],
+    ids=[f"{managers} managers" for managers in range(3, 8)],
 )
 def test_two_phase_has_as_many_orbits_as_tlc_finds_with_its_symmetry_set(
     managers: int, counts: tuple[int, ...]
@@ -99,7 +100,7 @@ def all_names(exchangeable: tuple[Family, ...]) -> list[dict[str, str]]:
     ]
 
 
-@pytest.mark.sample("2PC, a cut", "3PC, FIFO links")
+@pytest.mark.soak(in_ci=["2PC, a cut", "3PC, FIFO links"], covering="cuts and queues, which belong to pairs of nodes")
 @pytest.mark.parametrize(
     ("cast", "bound"),
     [
@@ -133,7 +134,10 @@ WHOLE = [pytest.param(mutant, id=mutant.name) for mutant in bank("two-phase-comm
 """The wrong answers that are searched from the first step on."""
 
 
-@pytest.mark.sample("CommitsAtTheFirstYes", "TellsOnlyCommits", "WritesLazily", "WaitsForEver", "CommitsAlone")
+@pytest.mark.soak(
+    in_ci=["CommitsAtTheFirstYes", "WritesLazily", "CommitsAlone", "WaitsForEver"],
+    covering="violations after no fault, a crash and a timeout, and a node that never decides",
+)
 @pytest.mark.parametrize("mutant", WHOLE)
 def test_every_wrong_answer_is_refuted_in_as_many_steps(mutant: Mutant) -> None:
     with pytest.raises(Falsified) as refused:

@@ -27,8 +27,15 @@ def committed(view: View) -> bool:
     }
 
 
-@pytest.mark.sample("all willing-cooperative", "all willing-presumed-commit", "p1 unwilling-presumed")
-@pytest.mark.long
+@pytest.mark.soak(
+    in_ci=[
+        "all willing-cooperative",
+        "all willing-presumed-commit",
+        "p1 unwilling-presumed-nothing",
+        "p1 unwilling-presumed-abort",
+    ],
+    covering="each variant, and each presumption with the outcome that it presumes",
+)
 @pytest.mark.parametrize("variant", [name for name in VARIANTS if name != "paxos-commit"])
 @pytest.mark.parametrize("unwilling", [(), ("p1",)], ids=["all willing", "p1 unwilling"])
 def test_it_is_safe_with_any_single_crash(variant: str, unwilling: tuple[str, ...]) -> None:

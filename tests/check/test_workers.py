@@ -71,8 +71,10 @@ SEARCHES = {
 }
 
 
-@pytest.mark.sample("FIFO links", "the order of decisions")
-@pytest.mark.long
+@pytest.mark.soak(
+    in_ci=["FIFO links", "the order of decisions"],
+    covering="states in which the order of messages or of decisions matters",
+)
 @pytest.mark.parametrize("name", SEARCHES)
 def test_the_verdict_and_the_counts_do_not_depend_on_the_number_of_workers(name: str, forked: list[int]) -> None:
     exploration = SEARCHES[name]()
@@ -83,8 +85,7 @@ def test_the_verdict_and_the_counts_do_not_depend_on_the_number_of_workers(name:
     assert forked
 
 
-@pytest.mark.sample("WritesLazily")
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["WritesLazily"], covering="a counterexample with a crash")
 @pytest.mark.parametrize("name", ["CommitsWithAMajority", "WritesLazily", "AbortsAfterACrash"])
 def test_several_workers_find_the_same_counterexample(name: str) -> None:
     mutant = next(mutant for mutant in bank("two-phase-commit") if mutant.name == name)

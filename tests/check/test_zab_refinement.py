@@ -101,7 +101,18 @@ def test_each_listed_difference_is_needed_for_some_step(difference: Difference, 
     assert any(explain(step.event, others) is None for step in takes_it)
 
 
-@pytest.mark.sample(every=4)
+@pytest.mark.soak(
+    in_ci=[
+        "VotesByItsZxidAlone",
+        "CountsOnItsLastZxid",
+        "EntersItsEpochAtOnce",
+        "CutsNobodysLog",
+        "EntersTheEpochWhenUpToDate",
+        "DeliversWhatItLogs",
+        "LogsWithoutForcing",
+    ],
+    covering="each phase, both roles, and a mistake that the specification allows",
+)
 @pytest.mark.parametrize("mutant", bank("zab"), ids=lambda mutant: mutant.name)
 def test_a_wrong_answer_takes_a_step_that_the_specification_forbids(mutant: Mutant) -> None:
     stage = runs.played(runs.story_of(mutant), to_the_end=False)

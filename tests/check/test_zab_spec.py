@@ -8,8 +8,10 @@ from tests.check.models.zab_spec_properties import Counts, search
 from tests.check.models.zab_spec_state import History, Received, State, last_zxid
 
 
-@pytest.mark.sample(every=2)
-@pytest.mark.long
+@pytest.mark.soak(
+    in_ci=["2 servers, a restart", "3 servers, two transactions"],
+    covering="both sizes, a timeout, a restart, a second epoch and a second transaction",
+)
 @pytest.mark.parametrize(
     ("servers", "bounds", "counts"),
     [
@@ -20,6 +22,15 @@ from tests.check.models.zab_spec_state import History, Received, State, last_zxi
         (3, Bounds(timeouts=0, transactions=1, epoch=1, restarts=0), Counts(445, 760, 17)),
         (3, Bounds(timeouts=0, transactions=2, epoch=1, restarts=0), Counts(1_015, 2_062, 22)),
         (3, Bounds(timeouts=1, transactions=1, epoch=1, restarts=0), Counts(5_170, 8_608, 21)),
+    ],
+    ids=[
+        "2 servers",
+        "2 servers, a timeout",
+        "2 servers, a restart",
+        "2 servers, a restart, two transactions",
+        "3 servers",
+        "3 servers, two transactions",
+        "3 servers, a timeout",
     ],
 )
 def test_as_many_states_as_tlc_counts_and_all_ten_properties_in_each(

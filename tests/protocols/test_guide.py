@@ -274,8 +274,16 @@ def test_a_name_in_a_descriptor_that_points_at_nothing_is_reported(installed, ol
     assert str(file) in printed
 
 
-@pytest.mark.sample(every=7)
-@pytest.mark.parametrize(("old", "new"), [row[:2] for row in WRONG_NAMES])
+@pytest.mark.soak(
+    in_ci=[
+        "did you mean paxos/duel",
+        "rules: there is no parameter 'variants'",
+        "boards: the cast of",
+        "the protocol.toml of primary-backup names 'teaching.player:PLAYR'",
+    ],
+    covering="a wrong story, parameter, cast and reference to code",
+)
+@pytest.mark.parametrize(("old", "new"), [pytest.param(old, new, id=sentence) for old, new, sentence in WRONG_NAMES])
 def test_such_a_name_does_not_stop_the_list_of_all_stories(installed, old, new):
     file = installed / "protocol.toml"
     file.write_text(file.read_text("utf-8").replace(old, new), "utf-8")

@@ -23,6 +23,7 @@ from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import World
 from consensus_lab.sim.pickers import Seeded, steps_of
+from tests.scenarios.varied_stories import VARIED_STORIES
 
 
 class VotesByAnotherName(Participant):
@@ -77,9 +78,11 @@ def test_every_protocol_has_a_free_board():
     assert set(protocols()) <= set(free_boards())
 
 
-@pytest.mark.long
+@pytest.mark.soak(
+    in_ci=["ping", "three-phase-commit:first-attempt", "paxos", "raft", "zookeeper:master", "zookeeper:ensemble"],
+    covering="a client and a server, a named variant, several roles, a log, a recipe and an ensemble",
+)
 @pytest.mark.parametrize("name", free_boards())
-@pytest.mark.sample(every=3)
 def test_a_board_takes_all_that_it_offers_and_is_saved(name):
     run = Run(name).on()
     cast = run.start.cast
@@ -99,8 +102,7 @@ def test_a_board_takes_all_that_it_offers_and_is_saved(name):
         assert not other.world.violations()
 
 
-@pytest.mark.long
-@pytest.mark.sample(every=8)
+@pytest.mark.soak(in_ci=VARIED_STORIES, covering="each protocol and each kind of script")
 @pytest.mark.parametrize("name", scenario_files())
 def test_what_a_story_offers_can_be_done(name):
     run = Run(name)

@@ -12,6 +12,7 @@ from consensus_lab.scenarios.scenario import Performance, Scenario, load_scenari
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.scenarios.user_files import BadInput
 from tests.conftest import REPO
+from tests.scenarios.varied_stories import VARIED_STORIES
 
 STORIES = REPO / "tests" / "stories"
 NAMES = tuple(scenario_files())
@@ -49,8 +50,7 @@ def test_every_shipped_scenario_has_a_summary(performance: Performance):
     assert all(sentence.strip() for sentences in performance.captions.values() for sentence in sentences)
 
 
-@pytest.mark.sample(every=3)
-@pytest.mark.long
+@pytest.mark.soak(in_ci=VARIED_STORIES, covering="each protocol and each kind of script")
 def test_a_performance_written_as_a_trace_replays_to_the_same_text(performance: Performance, tmp_path: Path):
     file = tmp_path / "story.trace"
     file.write_text(performance.text(), encoding="utf-8")
@@ -60,8 +60,7 @@ def test_a_performance_written_as_a_trace_replays_to_the_same_text(performance: 
     assert replayed.trace.text(record.header, record.captions) == performance.text()
 
 
-@pytest.mark.sample(every=3)
-@pytest.mark.long
+@pytest.mark.soak(in_ci=VARIED_STORIES, covering="each protocol and each kind of script")
 def test_a_performance_is_the_same_each_time(performance: Performance):
     assert load_scenario(performance.scenario.name).perform().text() == performance.text()
 

@@ -5,7 +5,7 @@ from contextlib import suppress
 import pytest
 from hypothesis import given, settings
 
-from consensus_lab.check.wrong_variants import bank
+from consensus_lab.check.wrong_variants import Mutant, bank
 from consensus_lab.grading.exercise_checks import perform
 from consensus_lab.kernel import Invariant, View
 from consensus_lab.kernel.context import TimeLimit
@@ -19,22 +19,38 @@ from consensus_lab.sim.pickers import Seeded
 from tests.check.wrong_variants.banks import protocols_with_bank
 from tests.sim.worlds import after, gossip, numbers, trail
 
+WRONG_ANSWERS = [
+    pytest.param(name, mutant, id=f"{name}-{mutant.name}") for name in protocols_with_bank() for mutant in bank(name)
+]
 
-@pytest.mark.long
-@pytest.mark.parametrize("name", protocols_with_bank())
-def test_verdicts_are_those_of_the_world(name: str):
-    """In stories that refute a claim: of every sixth wrong answer its own."""
+
+@pytest.mark.soak(
+    in_ci=[
+        "ping-BooksTwice",
+        "copies-ReadsTheOldValue",
+        "two-phase-commit-AbortsAfterACrash",
+        "two-phase-commit-CountsAndForgetsToCommit",
+        "three-phase-commit-CommitsInTwoPhases",
+        "paxos-VotesWithoutPromising",
+        "multi-paxos-AnswersFromItsStore",
+        "election-CountsAnyRound",
+        "zab-CommitsOnOneDisk",
+    ],
+    covering="each protocol, and claims about memory, disks, faults, decisions and their order",
+)
+@pytest.mark.parametrize(("name", "mutant"), WRONG_ANSWERS)
+def test_verdicts_are_those_of_the_world(name: str, mutant: Mutant):
+    """Each wrong answer plays its own story, which either violates an invariant or fails an `expect` line."""
+    cast = protocol(name).cast(**mutant.cast, **{mutant.role: mutant.kind})
+    stage, checker = Stage(cast, Seeded(1), words_of(name)), InvariantChecker(cast)
+    with suppress(ScriptError):
+        perform(stage, mutant.script)
     refuted = set()
-    for mutant in bank(name)[::6]:
-        cast = protocol(name).cast(**mutant.cast, **{mutant.role: mutant.kind})
-        stage, checker = Stage(cast, Seeded(1), words_of(name)), InvariantChecker(cast)
-        with suppress(ScriptError):
-            perform(stage, mutant.script)
-        for step in stage.steps:
-            found = checker.violations(step.world)
-            assert found == step.world.violations()
-            refuted |= {violation.invariant.name for violation in found}
-    assert refuted
+    for step in stage.steps:
+        found = checker.violations(step.world)
+        assert found == step.world.violations()
+        refuted |= {violation.invariant.name for violation in found}
+    assert refuted or mutant.refutes == "expect"
 
 
 @summary

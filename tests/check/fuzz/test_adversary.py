@@ -80,7 +80,7 @@ def test_a_large_command_has_a_short_text_that_can_be_read_back():
         parse(f"(b'' + b'.' * {MOST_FILLED}, b'' + b'.' * 1)", {})
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["grant"], covering="a stale reply in a log with terms; the test of the relay covers ballots")
 @pytest.mark.parametrize(
     ("log", "check", "without"),
     [
@@ -90,7 +90,6 @@ def test_a_large_command_has_a_short_text_that_can_be_read_back():
     ],
     ids=["vote", "promise", "grant"],
 )
-@pytest.mark.sample("grant")
 def test_it_finds_an_old_reply_that_is_taken_for_a_new_one(log: str, check: str, without: str, tmp_path: Path):
     search = GuidedSearch(edited(log, check, without, tmp_path), ask, 1)
     assert any(not each.is_stall for each in search.suspects(1_000_000))
@@ -115,7 +114,7 @@ def test_a_relay_finds_figure_8_whatever_limits_a_message(entries, size, burst, 
     assert any(relay.suspects(3_000 if has_rule else 60_000)) != has_rule
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["ballot used twice"], covering="a mistake that shows only after a crash")
 @pytest.mark.parametrize(
     ("log", "servers", "right", "wrong"),
     [
@@ -126,7 +125,6 @@ def test_a_relay_finds_figure_8_whatever_limits_a_message(entries, size, burst, 
     ],
     ids=["ballot used twice", "log of an earlier view change", "leader learns", "old acknowledgement"],
 )
-@pytest.mark.sample("ballot")
 def test_a_relay_finds_a_run_in_which_the_logs_differ(log: str, servers: int, right: str, wrong: str, tmp_path: Path):
     played = edited(log, right, wrong, tmp_path, servers)
     world = World.of(played)

@@ -122,9 +122,8 @@ CASTS = {
 }
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["datagrams", "connections"], covering="both kinds of links")
 @pytest.mark.parametrize("name", CASTS)
-@pytest.mark.sample(every=2)
 def test_a_run_in_phases_and_a_world_agree_after_every_choice(name: str, first_seed: int, amount) -> None:
     """The seeds take turns: one mix of a schedule after the other, and every kind that it may have."""
     cast = CASTS[name]()

@@ -83,8 +83,10 @@ def test_a_menu_contains_only_possible_faults_that_the_protocol_withstands() -> 
         menu_of(paxos.cast(), ["flood"])
 
 
-@pytest.mark.sample("ping", "copies", "transactions", "two-phase", "three-phase", "paxos", "election")
-@pytest.mark.long
+@pytest.mark.soak(
+    in_ci=["ping", "two-phase-commit", "paxos", "election"],
+    covering="very short runs, disks, both kinds of links and a leader",
+)
 @pytest.mark.parametrize("name", protocols())
 def test_every_kind_of_fault_that_can_strike_does(name: str) -> None:
     cast = protocol(name).cast()
@@ -114,8 +116,10 @@ def test_a_campaign_does_not_confuse_old_and_new_journals(
     assert Campaign(cast, menu_of(cast)).run(range(1, 40)) is None
 
 
-@pytest.mark.sample("two-phase-commit", "paxos", "election", "zookeeper")
-@pytest.mark.long
+@pytest.mark.soak(
+    in_ci=["two-phase-commit", "election", "zookeeper"],
+    covering="both kinds of links, and clients that run programs",
+)
 @pytest.mark.parametrize("name", protocols())
 def test_the_coverage_of_a_campaign_is_counted_for_every_protocol(name: str) -> None:
     cast = protocol(name).cast()

@@ -12,7 +12,17 @@ SEEDS = {aimless: 2_500, menu_of: 500}
 """So many, with faults that hit anybody, and also with those that are aimed at a leader."""
 
 
-@pytest.mark.sample("copies-aimed", "paxos-any", "multi-paxos-aimed", "election-any", "zab-aimed", "zookeeper-any")
+@pytest.mark.soak(
+    in_ci=[
+        "copies-aimed",
+        "paxos-any node",
+        "multi-paxos-aimed",
+        "election-any node",
+        "zab-aimed",
+        "zookeeper-any node",
+    ],
+    covering="both menus of faults, on both kinds of links",
+)
 @pytest.mark.parametrize("menu", SEEDS, ids=["any node", "aimed"])
 @pytest.mark.parametrize("name", protocols())
 def test_the_reference_survives(name: str, menu, first_seed: int, amount) -> None:

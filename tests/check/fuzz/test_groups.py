@@ -65,8 +65,7 @@ def test_the_same_servers_stall_if_they_are_taken_for_one_cluster():
     assert len(failure.error.down) == 4
 
 
-@pytest.mark.long
-@pytest.mark.sample("cut-writer", "hand-over")
+@pytest.mark.soak(in_ci=["cut-writer", "hand-over"], covering="an aimed fault and a script")
 @pytest.mark.parametrize("kind", ["cut-writer", "cut-answerer", *FAULT_SCRIPTS])
 def test_an_aimed_fault_or_a_script_cuts_only_links_within_a_group(kind):
     bank = cast().claiming()

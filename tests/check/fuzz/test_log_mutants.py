@@ -92,7 +92,10 @@ def under_load(name: str, wrong: Mutant, **played: Any) -> Cast:
     return cast
 
 
-@pytest.mark.sample("multi-paxos-OneNumberForAll", "zab-KeepsTheHistory", "zab-DeliversWhatItLogs")
+@pytest.mark.soak(
+    in_ci=["multi-paxos-OneNumberForAllClients", "zab-KeepsTheHistoryInMemory", "zab-DeliversWhatItLogs"],
+    covering="both logs, with mistakes in the clients' table, in recovery and in broadcast",
+)
 @pytest.mark.parametrize(("name", "mutant"), CASES)
 def test_it_is_killed_by_this_claim_in_this_seed(name: str, mutant: str) -> None:
     seed, claim = KILLED[name][mutant]
@@ -109,12 +112,13 @@ def casts() -> dict[str, tuple[str, Mutant, set[int]]]:
     found: dict[str, tuple[str, Mutant, set[int]]] = {}
     for name, mutant in CASES:
         wrong = wrong_answer(name, mutant)
-        _, _, seeds = found.setdefault(f"{name}-{sorted(wrong.cast.items())}", (name, wrong, set()))
+        parameters = ", ".join(f"{parameter}={value}" for parameter, value in sorted(wrong.cast.items()))
+        _, _, seeds = found.setdefault(f"{name}-{parameters}", (name, wrong, set()))
         seeds.add(KILLED[name][mutant][0])
     return found
 
 
-@pytest.mark.sample("zab-[('sync_limit', 2)]")
+@pytest.mark.soak(in_ci=["zab-sync_limit=2"], covering="the only cast of ZAB that keeps its heartbeats")
 @pytest.mark.parametrize("key", casts())
 def test_the_reference_survives_the_seeds_that_killed(key: str, first_seed: int, amount) -> None:
     name, wrong, seeds = casts()[key]

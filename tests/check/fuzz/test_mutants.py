@@ -101,7 +101,18 @@ def played(name: str, mutant: str) -> Cast:
     return cast
 
 
-@pytest.mark.sample(every=9)
+@pytest.mark.soak(
+    in_ci=[
+        "two-phase-commit-CommitsAtTheFirstYes",
+        "two-phase-commit-AsksOnce",
+        "three-phase-commit-CommitsInTwoPhases",
+        "paxos-ForgetAccepted",
+        "paxos-PromiseOnlyOnce",
+        "election-CountsAnyRound",
+        "election-StandsThoughItObserves",
+    ],
+    covering="each protocol, violations and stalls, and a violation before the first step",
+)
 @pytest.mark.parametrize(("name", "mutant"), CASES)
 def test_it_is_killed_within_so_many_seeds_and_shrunk_to_so_many_steps(name: str, mutant: str) -> None:
     cast = played(name, mutant)

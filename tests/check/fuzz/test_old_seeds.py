@@ -29,8 +29,10 @@ RECORDED = {
 """The number of choices, and a digest of them with their times."""
 
 
-@pytest.mark.long
-@pytest.mark.sample("CachedNodes", "NodesInPlace-paxos", "NodesInPlace-zab")
+@pytest.mark.soak(
+    in_ci=[*(f"CachedNodes-{name}" for name in RECORDED), "NodesInPlace-paxos", "NodesInPlace-zab"],
+    covering="every recorded run, and the second engine on both kinds of links",
+)
 @pytest.mark.parametrize("name", RECORDED)
 @pytest.mark.parametrize("engine", [CachedNodes, NodesInPlace])
 def test_old_seeds_give_their_old_runs(name: str, engine: type[NodeEngine]) -> None:

@@ -29,8 +29,8 @@ def test_plain_fuzz_finds_the_bug_in_the_change_of_members():
     assert invoke("fuzz", MODEL, *again, "--no-shrink").exit_code == 1
 
 
+@pytest.mark.soak(in_ci=["1001"], covering="one range of seeds besides the default one")
 @pytest.mark.parametrize("first", [1_001, 2_001, 3_001])
-@pytest.mark.sample("1001")
 def test_its_aimed_seeds_find_it_from_other_first_seeds(first):
     assert fuzz.make_campaign(raft_members.cast(), None, fuzz.STEPS, fuzz.AIMED).run(range(first, first + 1_000))
 

@@ -15,21 +15,34 @@ from tests.check.fuzz.runs import as_steps
 
 pytestmark = pytest.mark.long
 
+CASTS = {
+    "2PC": lambda: cast_of("two-phase-commit", {}),
+    "a log on three": lambda: replicated_log.cast(3, 6),
+    "a log on two": lambda: replicated_log.cast(2),
+    "Raft on five": lambda: raft.cast(5),
+}
+
 
 def schedule_of(plot: str) -> Schedule:
     return Schedule("", "", (Mix.of(plot, "hold"),), steps=600)
 
 
+@pytest.mark.soak(
+    in_ci=[f"{name}-{plot}" for name in ("2PC", "a log on three") for plot in FAULT_SCRIPTS],
+    covering="every script, on a commit protocol and on a log",
+)
 @pytest.mark.parametrize("plot", FAULT_SCRIPTS)
-def test_right_protocols_withstand_it(plot: str, first_seed: int, amount):
-    casts = cast_of("two-phase-commit", {}), replicated_log.cast(3, 6), replicated_log.cast(2), raft.cast(5)
-    for cast in casts[: amount(2, soak=len(casts))]:
-        campaign = Campaign(cast, (), schedule=schedule_of(plot))
-        assert campaign.run(range(first_seed, first_seed + amount(1, soak=100))) is None
-        assert campaign.statistics.struck[plot]
+@pytest.mark.parametrize("name", CASTS)
+def test_right_protocols_withstand_it(name: str, plot: str, first_seed: int, amount):
+    campaign = Campaign(CASTS[name](), (), schedule=schedule_of(plot))
+    assert campaign.run(range(first_seed, first_seed + amount(1, soak=100))) is None
+    assert campaign.statistics.struck[plot]
 
 
-@pytest.mark.sample("outage", "late-answers", "few-copies")
+@pytest.mark.soak(
+    in_ci=["outage", "late-answers", "few-copies"],
+    covering="a long silence, held messages and changing leaders",
+)
 @pytest.mark.parametrize("plot", FAULT_SCRIPTS)
 def test_a_world_repeats_it(plot: str, first_seed: int):
     doomed = replace(replicated_log.cast(3, 6), eventually=(Invariant("NEVER", "", lambda view: "never"),))

@@ -48,7 +48,18 @@ def check_against_a_world(cast: Cast, seed: int, nodes: NodeEngine, claims: Inva
     assert violation == next(map(str, world.violations()), None), f"seed {seed}"
 
 
-@pytest.mark.sample(every=10)
+@pytest.mark.soak(
+    in_ci=[
+        "paxos-ForgetAccepted",
+        "paxos-VoteOnlyOnce",
+        "multi-paxos-CommitsWhatItProposes",
+        "multi-paxos-AnswersFromItsStore",
+        "election-HalfIsEnough",
+        "election-SpeaksOnce",
+        "zab-AcknowledgesWithoutItsDisk",
+    ],
+    covering="each protocol, with mistakes in disks, quorums, reads and progress",
+)
 @pytest.mark.parametrize(("name", "mutant"), WRONG)
 def test_a_wrong_answer_fails_at_the_same_event(name: str, mutant: str, first_seed: int, amount) -> None:
     wrong = next(each for each in bank(name) if each.name == mutant)

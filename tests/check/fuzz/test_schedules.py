@@ -45,8 +45,10 @@ def fuzz(*words: str) -> Result:
     return CliRunner().invoke(main, ["fuzz", *words])
 
 
-@pytest.mark.sample("CommitsOldTerm", "VoteNotSaved", "ReadsAtLeader", "AppliesTwice", "ResetsTimerEagerly")
-@pytest.mark.long
+@pytest.mark.soak(
+    in_ci=["CommitsOldTerm", "VoteNotSaved", "ReadsAtLeader", "AppliesTwice", "ResetsTimerEagerly"],
+    covering="bugs in commits, disks, reads and repeated requests, and a stall",
+)
 @pytest.mark.parametrize("bug", raft_bugs.BUGS, ids=lambda bug: bug.__name__)
 def test_a_known_bug_is_refuted_from_outside_by_a_run_that_a_world_repeats(bug: type) -> None:
     servers, seed = REFUTED[bug.__name__]
@@ -63,8 +65,10 @@ def test_a_known_bug_is_refuted_from_outside_by_a_run_that_a_world_repeats(bug: 
         assert not as_steps(campaign.cast, failure.trail[:-1])[-1].world.violations(), "it ends at the contradiction"
 
 
-@pytest.mark.sample("aimed", "mixed", "partitions")
-@pytest.mark.long
+@pytest.mark.soak(
+    in_ci=["aimed", "mixed", "partitions"],
+    covering="aimed faults, mixed faults and a single kind of fault",
+)
 @pytest.mark.parametrize("name", SCHEDULES)
 def test_a_right_raft_survives_every_schedule(name: str, first_seed: int, amount) -> None:
     for servers in (3, 5):

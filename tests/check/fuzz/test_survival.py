@@ -19,8 +19,10 @@ VARIANTS = [("paxos", {"foresight": True}), ("copies", {"prefer": "availability"
 """With rules that the usual casts do not have."""
 
 
-@pytest.mark.sample(every=2)
-@pytest.mark.long
+@pytest.mark.soak(
+    in_ci=["ping", "clocks", "transactions", "two-phase-commit", "three-phase-commit", "voting", "multi-paxos", "zab"],
+    covering="the small protocols that test_fresh_seeds.py leaves out, and a log on each kind of links",
+)
 @pytest.mark.parametrize("name", protocols())
 def test_the_reference_survives(name: str, amount) -> None:
     campaign, seeds = usual_campaign(name), amount(100, soak=300)

@@ -49,7 +49,7 @@ def invoke(*arguments: object) -> Result:
     return CliRunner().invoke(main, list(map(str, arguments)))
 
 
-@pytest.mark.sample("election")
+@pytest.mark.soak(in_ci=["election"], covering="rules that iterate over sets and dicts")
 @pytest.mark.parametrize("name", protocols())
 def test_the_shipped_protocols_are_clean(name: str) -> None:
     shown = invoke("lint", name)
@@ -61,7 +61,7 @@ def test_so_is_the_text_of_the_exercises(lesson: Lesson) -> None:
     assert lint_file(lesson.folder / "exercise.py") == []
 
 
-@pytest.mark.sample("00", "09")
+@pytest.mark.soak(in_ci=["00_ping", "09_sessions"], covering="a lesson on a protocol and a lesson on ZooKeeper")
 @pytest.mark.parametrize("lesson", lessons(), ids=lambda lesson: lesson.name)
 def test_so_are_the_exercises_when_they_are_tried_out(lesson: Lesson, pytestconfig, monkeypatch) -> None:
     if not pytestconfig.getoption("--soak"):  # each class would start two interpreters

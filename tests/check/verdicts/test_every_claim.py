@@ -125,9 +125,30 @@ def test_a_stopped_cluster_refutes_it_or_does_not_judge_it(refuter: Refuter) -> 
     assert left.violations() or left.unseen(*end.cast.invariants)
 
 
-@pytest.mark.long
+@pytest.mark.soak(
+    in_ci=[
+        "ping-ONCE",
+        "copies-LATEST",
+        "clocks-CLOCK",
+        "transactions-WHOLE",
+        "two-phase-commit-AC2",
+        "two-phase-commit-AC4",
+        "three-phase-commit-NONBLOCKING",
+        "voting-Agreement",
+        "paxos-P2b",
+        "paxos-Memory",
+        "multi-paxos-Linearizable",
+        "election-OBSERVERS",
+        "zab-Durable",
+        "raft-LogMatching",
+        "replicated-commit-MONEY",
+        "replicated-log-InOrder",
+        "atomic-commit-UNANIMOUS",
+        "zookeeper-FENCED",
+    ],
+    covering="each protocol, and claims about memory, disks, faults, decisions and their order",
+)
 @each(ALWAYS)
-@pytest.mark.sample(every=2)
 def test_every_engine_of_check_refutes_it(refuter: Refuter) -> None:
     trace = list(trace_of(str(refuter)))
     bound = {name: sum(isinstance(step.choice, kind) for step in trace[-LAST:]) for name, kind in FAULTS.items()}

@@ -29,7 +29,6 @@ OF_NO_NODE = {"Agreement", "P2", "Validity", "OneCommandPerBallot", "ONCE", "Dur
 
 @pytest.mark.long
 @each(REFUTERS)
-@pytest.mark.sample(every=2)
 def test_the_headline_is_short_and_comes_before_the_rule(refuter):
     violation = fuzzed(str(refuter)).error.violation
     headline, claim = violation.headline, violation.invariant

@@ -15,6 +15,17 @@ from tests.check.wrong_variants.equivalents import OF_PAXOS, Equivalent
 pytestmark = pytest.mark.long
 
 SEARCHED = [(name, mutant) for name in protocols_with_bank() for mutant in bank(name) if mutant.search]
+EACH_KIND_OF_SEARCH = [
+    "ping-FailsOnSilence",
+    "copies-ReadsTheOldValue",
+    "two-phase-commit-ForgetsTheLock",
+    "two-phase-commit-AbortsAndTellsNobody",
+    "three-phase-commit-CommitsAfterOneRound",
+    "paxos-PromiseOnlyOnce",
+    "multi-paxos-LeadsOnAfterACrash",
+    "election-AnswersEveryone",
+    "zab-AcknowledgesBeforeItLogs",
+]
 
 
 def bounds() -> list[tuple[str, Mutant]]:
@@ -43,7 +54,7 @@ def test_every_wrong_answer_that_a_lesson_uses_has_a_search():
     }
 
 
-@pytest.mark.sample(every=15)
+@pytest.mark.soak(in_ci=EACH_KIND_OF_SEARCH, covering="each protocol, with invariants and goals")
 @each(SEARCHED)
 def test_the_shortest_run_that_refutes_it_has_so_many_steps(protocol: str, mutant: Mutant):
     searched = exploration(protocol, mutant)
@@ -53,7 +64,7 @@ def test_the_shortest_run_that_refutes_it_has_so_many_steps(protocol: str, mutan
     assert story is None or len(story.trace) - len(searched.beginning.choices) == mutant.search.steps
 
 
-@pytest.mark.sample(every=12)
+@pytest.mark.soak(in_ci=EACH_KIND_OF_SEARCH, covering="each protocol, with invariants and goals")
 @each(bounds())
 def test_the_reference_survives_the_same_search(protocol: str, mutant: Mutant):
     """Invariants of every state are searched as far as the longest run that refutes a wrong answer there."""

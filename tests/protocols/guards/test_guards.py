@@ -53,7 +53,6 @@ def test_the_chapter_explains_every_guard_that_safety_needs(protocol):
 
 
 @pytest.mark.long
-@pytest.mark.sample(every=4)
 @pytest.mark.parametrize(("protocol", "name"), NEEDED)
 def test_its_story_violates_an_invariant_only_without_the_guard(protocol, name):
     story = ledger_of(protocol).stories[name]
@@ -66,8 +65,18 @@ def test_its_story_violates_an_invariant_only_without_the_guard(protocol, name):
     pytest.fail(f"{story!r} violates nothing without this guard")
 
 
-@pytest.mark.long
-@pytest.mark.sample(every=40)
+@pytest.mark.soak(
+    in_ci=[
+        "two-phase-commit-Coordinator.accept_refusal: upon(No, when=State.WAIT)",
+        "three-phase-commit-TerminatingParticipant.stand: lower_peers",
+        "paxos-Proposer.heed: max(self.seen, nack.promised)",
+        "multi-paxos-Server.lead: request not in under_way",
+        "raft-Server.vote: request.term < self.current_term",
+        "election-Elector.hear: heard.state is State.LOOKING",
+        "zab-Follower.follow_commit: upon(COMMIT, when=State.FOLLOWING)",
+    ],
+    covering="each protocol, and guards that are a rule's state, a condition or a maximum",
+)
 @pytest.mark.parametrize(("protocol", "name"), OTHERS)
 def test_random_runs_stay_safe_without_any_other_guard(protocol, name, first_seed, amount):
     guard = guards_of(protocol)[name]

@@ -22,8 +22,7 @@ CASTS = {
 }
 
 
-@pytest.mark.sample("all")
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["all"], covering="crashes of each role, when acceptors inform all learners")
 @pytest.mark.parametrize("parameters", CASTS.values(), ids=CASTS)
 def test_after_a_crash_at_any_point_every_learner_still_learns_one_value(parameters: dict):
     start = World.of(cast(**parameters))

@@ -15,7 +15,6 @@ from tests.protocols.raft.refutations import SEARCHES, fifo
 from tests.protocols.raft.wrong_rules import WRONG_RULES
 
 pytestmark = pytest.mark.long
-SOAK = pytest.mark.soak
 EVERYTHING = {"servers": 5, "members": 3, "clients": 2, "snapshot_every": 2, "reads": True, "pre_vote": True}
 RECOVERS = {"check_quorum": True, "catch_up": True}
 
@@ -37,13 +36,14 @@ def test_the_properties_have_the_names_of_the_paper() -> None:
     assert cast().invariants[:5] == FIGURE_3
 
 
+@pytest.mark.soak(in_ci=["two elections and a command"], covering="a new leader after a commit")
 @pytest.mark.parametrize(
     ("parameters", "bound"),
     [
         pytest.param({"no_op": False}, fifo(2), id="two elections and a command"),
-        pytest.param({"commands": 0}, fifo(2), id="two elections with their no-ops", marks=SOAK),
-        pytest.param({}, {"timeouts": 1}, id="a command, in any order", marks=SOAK),
-        pytest.param({"servers": 2}, {"timeouts": 2, "crashes": 1}, id="a crash of one of two", marks=SOAK),
+        pytest.param({"commands": 0}, fifo(2), id="two elections with their no-ops"),
+        pytest.param({}, {"timeouts": 1}, id="a command, in any order"),
+        pytest.param({"servers": 2}, {"timeouts": 2, "crashes": 1}, id="a crash of one of two"),
     ],
 )
 def test_check_proves_them(parameters: dict, bound: dict) -> None:
@@ -66,15 +66,30 @@ def test_every_wrong_variant_has_a_search() -> None:
     assert SEARCHES.keys() == {*VARIANTS, *WRONG_RULES} - {"correct"}
 
 
+@pytest.mark.soak(
+    in_ci=[
+        "votes-twice",
+        "votes-for-longer-log",
+        "keeps-conflicts",
+        "commits-old-terms",
+        "forgets-entries",
+        "discards-whole-log",
+        "reads-too-early",
+        "changes-as-published",
+    ],
+    covering="mistakes in elections, replication, commits, disks, snapshots, reads and reconfiguration",
+)
 @pytest.mark.parametrize("variant", SEARCHES)
-@pytest.mark.sample(every=2)
 def test_check_refutes_a_wrong_variant(variant: str) -> None:
     with pytest.raises(Falsified, match=f"This violates {SEARCHES[variant].violated} "):
         SEARCHES[variant].of(variant).always()
 
 
+@pytest.mark.soak(
+    in_ci=["reads-locally", "reads-too-early", "overlaps-changes", "changes-as-published"],
+    covering="reads and reconfiguration, which the proof above leaves out",
+)
 @pytest.mark.parametrize("variant", SEARCHES)
-@pytest.mark.sample("changes-as-published", "overlaps-changes", "reads-")
 def test_the_same_search_finds_nothing_without_the_mistake(variant: str) -> None:
     assert SEARCHES[variant].of("correct").always().proved
 

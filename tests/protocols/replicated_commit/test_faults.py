@@ -74,8 +74,7 @@ def test_a_run_with_old_messages_between_groups_fails_in_the_simulator_too():
     assert "This violates" in investigate(campaign.cast, failure, shrinks=False).claim
 
 
-@pytest.mark.long
-@pytest.mark.sample("shard=NeverPays")
+@pytest.mark.soak(in_ci=["shard=NeverPays"], covering="a wrong shard, found with the descriptor's cast and options")
 @pytest.mark.parametrize("mistake", ["shard=NeverPays", "shard=AbortsAlone", "replica=TimeoutBesideLog"])
 def test_the_default_bound_of_check_refutes_the_mistake(mistake, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)

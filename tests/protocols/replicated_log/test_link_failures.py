@@ -24,8 +24,8 @@ def test_three_servers_can_lose_links_in_20_ways_that_leave_a_majority():
     assert {"La aL", "aL bL", "La bL", "La aL ab ba"} <= set(failures_among_three())
 
 
+@pytest.mark.soak(in_ci=["PreVote and check-quorum"], covering="the variant that the comparison chapter shows")
 @pytest.mark.parametrize("name", RECOVERING)
-@pytest.mark.sample("PreVote")
 def test_with_check_quorum_no_failure_among_three_stalls(name: str, first_seed: int, amount):
     for seed in range(first_seed, first_seed + amount(1, soak=5)):
         assert stalls_among_three(LOGS[name], seed) == [], f"seed {seed}"
@@ -52,8 +52,8 @@ def column_in_chapter(folder: str, name: str) -> list[str]:
     return [row.split("|")[2 + COLUMNS.index(name)].strip(" *") for row in rows]
 
 
+@pytest.mark.soak(in_ci=["ZAB"], covering="both languages, and a log other than Raft, which the tests above cover")
 @pytest.mark.parametrize("name", COLUMNS)
-@pytest.mark.sample("ZAB")
 def test_the_table_of_the_comparison_chapter_is_measured(name: str):
     outcomes = [commits(LOGS[name], servers, failure) for servers, failure in NAMED.values()]
     stalls = str(len(stalls_among_three(LOGS[name])))

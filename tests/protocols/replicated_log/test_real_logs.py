@@ -51,10 +51,9 @@ def cast_of(log: type, servers: int = 3) -> Cast:
     return replicated_log.cast(servers, commands=4, compact_every=2, padded=True, server=log)
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["3-InTinyChunks", "3-CompactingMultiPaxos"], covering="both logs")
 @pytest.mark.parametrize("log", PERSISTENT)
 @pytest.mark.parametrize("servers", [3, 5])
-@pytest.mark.sample("3")
 def test_it_survives_all_faults(log: type, servers: int, first_seed: int, amount):
     played = cast_of(log, servers)
     failure = Campaign(played, menu_of(played)).run(range(first_seed, first_seed + amount(20, soak=1000)))

@@ -27,7 +27,10 @@ HARMLESS_IN_STORMS = {
 OTHERS = [mutant for mutant in bank("election") if mutant.name not in CHATTER | HARMLESS_IN_STORMS.keys()]
 
 
-@pytest.mark.sample(every=4)
+@pytest.mark.soak(
+    in_ci=["LongestLogFirst", "CountsAnyRound", "BelievesFollowers", "AnswersForItself", "StandsThoughItObserves"],
+    covering="mistakes in the order of votes, rounds, joining, answering and observing",
+)
 @pytest.mark.parametrize("mutant", OTHERS, ids=lambda mutant: mutant.name)
 def test_a_storm_finds_it(mutant: Mutant):
     wrong, right = cast(**mutant.cast, peer=mutant.kind), cast(**mutant.cast)
@@ -39,7 +42,10 @@ def test_a_storm_finds_it(mutant: Mutant):
     pytest.fail("forty storms were not enough")
 
 
-@pytest.mark.sample(every=3)
+@pytest.mark.soak(
+    in_ci=["ChangesItsMindSilently", "TakesAnyWelcome"],
+    covering="a mistake during the election and one after it",
+)
 @pytest.mark.parametrize("name", HARMLESS_IN_STORMS)
 def test_mutants_that_survive_storms_are_refuted_by_their_stories(name: str):
     mutant = next(mutant for mutant in bank("election") if mutant.name == name)

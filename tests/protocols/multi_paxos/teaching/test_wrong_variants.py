@@ -36,7 +36,7 @@ def falls(players: Cast, seed: int) -> bool:
     return any(step.world.violations() for step in steps)
 
 
-@pytest.mark.sample("SkipsTheHole", "LeavesTheStoreOut")
+@pytest.mark.soak(in_ci=["SkipsTheHole", "LeavesTheStoreOut"], covering="a mistake in the log and one in a snapshot")
 @pytest.mark.parametrize("mutant", FOUND, ids=lambda mutant: mutant.name)
 def test_a_storm_finds_it_and_not_the_reference(mutant: Mutant):
     parameters = {"clients": 3, "snapshot_every": 2, **mutant.cast, "wishes": ("add", "red", "get")}

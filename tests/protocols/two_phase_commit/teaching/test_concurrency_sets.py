@@ -51,8 +51,7 @@ def test_states_are_listed_in_their_order_and_the_coordinator_first():
     ]
 
 
-@pytest.mark.long
-@pytest.mark.sample("two-phase-commit")
+@pytest.mark.soak(in_ci=["two-phase-commit"], covering="the protocol whose sets show that it blocks")
 @pytest.mark.parametrize("protocol", ["two-phase-commit", "three-phase-commit"])
 def test_more_participants_change_nothing(protocol: str):
     assert structure(protocol, 2) == structure(protocol, 3)
