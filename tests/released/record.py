@@ -51,6 +51,10 @@ def members_of(kind: object) -> set[str]:
     """The methods, properties and declared fields that a class has from this package, without the private ones."""
     bases = kind.__mro__ if inspect.isclass(kind) else ()
     ours = [base for base in bases if base.__module__.startswith("consensus_lab")]
+    for base in ours:
+        for name in list(vars(base)):
+            # A message's words are loaded on first use. A placeholder for which there are none disappears then.
+            getattr(base, name, None)
     return {name for base in ours for name in (*vars(base), *inspect.get_annotations(base)) if name[0] != "_"}
 
 
