@@ -11,6 +11,7 @@ from tests.ensemble.clients import client, need
 from tests.ensemble.rounds import tree_of
 from tests.ensemble.servers import APACHE, OURS, RELEASED, Ensemble, ensemble
 from tests.patience import PATIENCE
+from tests.released.history import COMMITS
 
 pytestmark = pytest.mark.long
 
@@ -23,8 +24,12 @@ def replace(servers: Ensemble, sid: int, kind: str) -> None:
     servers.settle()
 
 
-@pytest.mark.parametrize("old", [APACHE, RELEASED], ids=["Apache", "released"])
-def test_a_client_stays_connected_and_nothing_is_lost(tmp_path: Path, amount, old: str) -> None:
+@pytest.mark.soak(in_ci=["Apache", "0.7.0"], covering="Apache's server, and our last release")
+@pytest.mark.parametrize("version", ["Apache", "0.6.0", "0.7.0"])
+def test_a_client_stays_connected_and_nothing_is_lost(tmp_path: Path, monkeypatch, amount, version: str) -> None:
+    old = APACHE if version == "Apache" else RELEASED
+    if old == RELEASED:
+        monkeypatch.setattr("tests.ensemble.servers.RELEASE", COMMITS[version])
     need(old)
     written = {}
     with ensemble(tmp_path, 3 * old) as servers, client(servers.hosts, timeout=60.0) as zk:
