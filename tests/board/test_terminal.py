@@ -145,8 +145,9 @@ def test_the_lines_show_exactly_the_messages_that_were_sent(height, leaders):
             arrows = tuple(message(sender, to) for sender, to in pairs)
             drawing = drawn(row_of("x"), height=height, arrows=arrows, cards=tuple(cards))
             left_out = re.search(r"messages not drawn: (\d)", drawing.plain())
-            assert read_arrows(drawing) <= set(pairs), drawing.plain()
-            assert len(read_arrows(drawing)) + (int(left_out[1]) if left_out else 0) == count, drawing.plain()
+            shown = read_arrows(drawing)
+            assert shown <= set(pairs), drawing.plain()
+            assert len(shown) + (int(left_out[1]) if left_out else 0) == count, drawing.plain()
             assert not drawing.overflow
             if left_out:
                 drawing = drawn(row_of("x"), height=height + 2, arrows=arrows, cards=tuple(cards), details=True)
