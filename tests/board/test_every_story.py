@@ -213,7 +213,6 @@ def test_no_round_says_one_thing_twice_or_shows_python(story):
     assert not raw_values(*texts, *told_in_every_way(deck.start, deck.steps), *on_the_site(performed(story)))
 
 
-@varied_pictures_in_ci
 @pytest.mark.parametrize("story", STORIES)
 def test_the_steps_in_the_order_of_their_rounds_do_what_they_did(story):
     deck = english_deck(story)
