@@ -47,7 +47,9 @@ def for_the_handout(stories: tuple[Story, ...], language: str) -> str:
 
 
 @pytest.mark.long
-@pytest.mark.parametrize("lesson", [each for each in lessons() if "(Prediction)" in each.read("exercise.py")])
+@pytest.mark.parametrize(
+    "lesson", [each for each in lessons() if "(Prediction)" in each.read("exercise.py")], ids=lambda lesson: lesson.name
+)
 def test_a_handout_lists_the_stories_and_choices_that_learn_asks(lesson: Lesson):
     stories = stories_of(lesson, lesson.exercise_named("Forecast"))
     assert len(stories) >= 4

@@ -19,7 +19,7 @@ def name_of(command: str) -> str:
     return command.partition(" --")[0].replace("exercise.py:", "")
 
 
-@pytest.mark.soak(in_ci=["check WholeConfiguration", "zk run ExclusiveLock"], covering="both commands")
+@pytest.mark.long
 @pytest.mark.parametrize(("lesson", "command"), COMMANDS, ids=[name_of(command) for _, command in COMMANDS])
 def test_a_right_answer_passes(lesson: Lesson, command: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)

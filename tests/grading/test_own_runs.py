@@ -166,7 +166,6 @@ def test_every_lesson_offers_to_run_its_code():
     assert offers("12") == ["Run my ExclusiveLock", "Run my SharedLock", "Run my SturdyLock", "Run my FencedStore"]
 
 
-@pytest.mark.soak(in_ci=["07", "12"], covering="a student's server, and a student's recipes")
 @pytest.mark.parametrize("number", ["07", "08", "09", "10", "11", "12", "13", "14", "15", "16"])
 def test_each_board_of_a_lesson_on_zookeeper_runs_the_students_file_without_harm(number, tmp_path):
     book = solved(number, tmp_path)

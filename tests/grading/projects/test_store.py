@@ -64,13 +64,15 @@ def test_a_solution_passes_every_stage(module: str):
 
 
 @pytest.mark.soak(
-    in_ci=["raft-solution_quorum"], covering="another log and another design than those of the main solution"
+    in_ci=["raft-solution_quorum-FastReads", "multi-paxos-solution-NoFaults"],
+    covering="both logs, both designs, and reads that bypass the log",
 )
+@pytest.mark.parametrize("stage", [stage.name for stage in STORE.exercises])
 @pytest.mark.parametrize("module", ["solution", "solution_quorum"])
 @pytest.mark.parametrize("log", LOGS)
-def test_a_solution_passes_on_other_logs(log: str, module: str, tmp_path: Path):
-    report = grade(on_log(log, module, tmp_path), briefly=True)
-    assert (failures(report), report.score) == ([], 100)
+def test_a_solution_passes_on_other_logs(log: str, module: str, stage: str, tmp_path: Path):
+    report = grade(on_log(log, module, tmp_path), only=stage, briefly=True)
+    assert (failures(report), report.passed, report.score) == ([], (stage,), report.max_score)
 
 
 @pytest.mark.parametrize(("name", "stage"), [("CountsARetryTwice", "NoFaults"), ("ReadsAtADeposedLeader", "FastReads")])
@@ -120,8 +122,7 @@ def test_each_way_to_judge_refutes_a_bug(name: str, tmp_path: Path):
 
 
 @pytest.mark.soak(
-    in_ci=["OneNumberForAllClients", "IgnoresARetry", "LosesItsTableInARestart", "ReadsAtAnyServer"],
-    covering="a stall, and a wrong answer in each stage for which the test above has none",
+    in_ci=["OneNumberForAllClients", "LosesItsTableInARestart"], covering="the stages that the test above leaves out"
 )
 @pytest.mark.parametrize("name", [name for name in BUGS if name not in ALWAYS])
 def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(name: str, tmp_path: Path):
