@@ -1,6 +1,7 @@
 """On generated protocols, the checker finds exactly what a plain walk over every story step finds."""
 
-from collections.abc import Callable
+import gc
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import cache, cached_property
 from random import Random
@@ -88,15 +89,22 @@ def case_of(seed: int) -> Case:
 
 
 @pytest.fixture(scope="module")
-def walked() -> Callable[[int], Case]:
+def walked(few_objects: None) -> Iterator[Callable[[int], Case]]:
     """The tests of this module share their walks, which are freed afterward."""
-    return cache(case_of)
+    with pytest.MonkeyPatch.context() as patch:
+        # The checker would set this flag by itself, and keep it after the objects are unfrozen.
+        patch.setattr("consensus_lab.check.engine.search._has_frozen_objects", True)
+        yield cache(case_of)
 
 
 @pytest.fixture
 def cases(walked: Callable[[int], Case], first_seed: int, amount: Callable[..., int]) -> list[Case]:
     seeds = range(first_seed, first_seed + amount(40, soak=200))
-    return [walked(seed) for seed in seeds]
+    cases = [walked(seed) for seed in seeds]
+    # The searches in numpy need many full collections, which should skip the walks. `few_objects` unfreezes them.
+    gc.collect()
+    gc.freeze()
+    return cases
 
 
 @pytest.mark.parametrize(

@@ -36,6 +36,15 @@ BY_NAME = {str(refuter): refuter for refuter in REFUTERS}
 FAULTS = {"crashes": Crash, "losses": Drop, "duplicates": Duplicate, "resets": Reset}
 LAST = 2
 """Steps that a search must find by itself."""
+FIRST_SEEDS = {
+    "raft-ElectionSafety": 169,
+    "raft-LeaderCompleteness": 35,
+    "raft-FreshReads": 14,
+    "replicated-commit-ATOMIC": 77,
+    "replicated-commit-AGREEMENT": 9,
+    "replicated-commit-LINEARIZABLE": 33,
+}
+"""Few seeds refute these claims, so the fuzzer begins with one that does. An outdated entry only costs time."""
 ENGINES: dict[str, Callable[..., Exploration]] = {
     "python": lambda cast, **bound: explore(cast, engine="python", **bound),
     "numpy": lambda cast, **bound: explore(cast, engine="numpy", workers=2, **bound),
@@ -68,7 +77,8 @@ def test_every_claim_has_a_refuter() -> None:
 def fuzzed(name: str) -> Failure:
     cast = BY_NAME[name].cast
     menu = [kind for kind in menu_of(cast) if kind in ("crash", "loss", "duplication", "reset", "slow-node")]
-    failure = Campaign(cast, menu, steps=120).run(range(1, 200))
+    first = FIRST_SEEDS.get(name, 1)
+    failure = Campaign(cast, menu, steps=120).run([*range(first, 200), *range(1, first)])
     assert failure is not None
     return failure
 
