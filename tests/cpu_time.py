@@ -14,8 +14,9 @@ import pytest
 
 MOST_FOR_A_QUICK_TEST = 2.0
 """The seconds above which a case is reported as too slow for `make test`."""
-WORTH_A_SEARCH = 0.05
-"""Searching for running children takes longer than most tests do, so it happens only after this many seconds."""
+WORTH_A_SEARCH = 0.5
+"""Searching for running children is slow, so it happens only after a test of this many seconds, and after each file."""
+ENDS_ITS_FILE = pytest.StashKey[bool]()
 COSTLIEST_SHOWN = 10
 
 
@@ -74,11 +75,16 @@ def pytest_collection_finish() -> None:
     meter.lap(search=False)  # so that the first test isn't charged for the collection
 
 
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> None:
+    item.stash[ENDS_ITS_FILE] = nextitem is None or nextitem.path != item.path
+
+
 @pytest.hookimpl(wrapper=True)
-def pytest_runtest_makereport(call: pytest.CallInfo) -> Iterator[None]:
+def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo) -> Iterator[None]:
     """Put the time into the report, which xdist carries to the process that prints the summary."""
     report = yield
-    report.cpu_seconds = meter.lap(search=call.duration > WORTH_A_SEARCH)
+    report.cpu_seconds = meter.lap(search=call.duration > WORTH_A_SEARCH or item.stash.get(ENDS_ITS_FILE, False))
     return report
 
 

@@ -5,16 +5,18 @@ restores what it finds, so the guilty test is the only one that fails.
 
 A stand-in is whatever a test puts in place of a function, a class or a constant. It can stay behind in two ways:
 
-- The test assigns it and never restores the original. We look for that in all of our modules, and in the other modules
-  and classes that the test's file has imported.
+- The test assigns it and never restores the original. After each test, we look at the modules and classes that its file
+  names. Looking at all of our modules takes longer than most tests do, so that happens at the end of each file.
 - A module is first imported while the stand-in is in place, and copies it with `from ... import`. `monkeypatch` knows
   nothing of that copy. The remedy is to import the module before patching.
 """
 
 import os
+import re
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from functools import lru_cache, partial
+from pathlib import Path
 from types import FunctionType, MethodType, ModuleType
 from typing import NamedTuple
 from unittest.mock import NonCallableMock
@@ -47,13 +49,12 @@ class Change(NamedTuple):
 
 
 class Attributes:
-    """A copy of the attributes of all our modules, and of the modules and classes that one file of tests imports."""
+    """A copy of the attributes of some modules and classes."""
 
-    def __init__(self, test_file: ModuleType) -> None:
-        self.test_file = test_file
+    def __init__(self, owners: Iterable[Owner]) -> None:
         self.last_import = last_import()
-        imported = [value for value in vars(test_file).values() if is_watched(value)]
-        self.copies = {owner: vars(owner).copy() for owner in (*our_modules(), *imported)}
+        self.old_modules = set(our_modules())
+        self.copies = {owner: vars(owner).copy() for owner in owners}
 
     def changes(self) -> list[Change]:
         changes = []
@@ -70,12 +71,11 @@ class Attributes:
     def new_modules(self) -> list[ModuleType]:
         if last_import() == self.last_import:
             return []
-        return [module for module in our_modules() if module not in self.copies]
+        return [module for module in our_modules() if module not in self.old_modules]
 
     def value_named(self, name: str) -> object:
-        """The value that this name had in every module that had it, or ABSENT if there was no such single value."""
-        of_modules = [copy for owner, copy in self.copies.items() if isinstance(owner, ModuleType)]
-        values = [copy[name] for copy in of_modules if name in copy]
+        """The value of this name in every old module that has it, or ABSENT if there is no such single value."""
+        values = [vars(module)[name] for module in self.old_modules if name in vars(module)]
         return values[0] if values and all(value is values[0] for value in values) else ABSENT
 
 
@@ -88,13 +88,21 @@ def our_modules() -> list[ModuleType]:
     return [module for module in named_so if isinstance(module, ModuleType)]
 
 
+def named_in(test_file: ModuleType) -> list[Owner]:
+    """What a file imports, and those of our modules that it mentions elsewhere, as in `patch("consensus_lab.x.y")`."""
+    imported = [value for value in vars(test_file).values() if is_watched(value)]
+    words = set(re.findall(r"\w+", Path(test_file.__file__).read_text("utf-8")))
+    mentioned = [module for module in our_modules() if words.issuperset(module.__name__.split("."))]
+    return imported + mentioned
+
+
 def is_watched(value: object) -> bool:
     """A class that a test defines is that test's own business."""
     return issubclass(type(value), Owner) and not is_made_by_a_test(value)
 
 
 def are_equal(before: Mapping[str, object], now: Mapping[str, object]) -> bool:
-    """This is quick enough to run on every module after every test, because Python skips identical values."""
+    """This is quick enough to run after every test, because Python skips identical values."""
     try:
         return before == now
     except Exception:  # Some values, such as arrays, refuse to be compared.
@@ -133,7 +141,7 @@ class Guard:
     def note_the_stand_ins(self) -> None:
         """Call this before the teardown. Whatever the teardown then replaces was a stand-in, even a plain number."""
         if self.attributes.new_modules():
-            self.before_teardown = Attributes(self.attributes.test_file)
+            self.before_teardown = Attributes(our_modules())
 
     def check(self, suspect: str) -> None:
         """Restore whatever was left behind, and fail if there was anything."""
@@ -187,14 +195,14 @@ GUARD = pytest.StashKey[Guard]()
 @lru_cache(maxsize=1)
 def current_attributes(test_file: ModuleType) -> Attributes:
     """Copying takes longer than most tests, so one copy serves until something changes."""
-    return Attributes(test_file)
+    return Attributes(named_in(test_file))
 
 
 @pytest.fixture(autouse=True, scope="module")
 def nothing_left_by_the_file(request: pytest.FixtureRequest) -> Iterator[None]:
-    guard = Guard(Attributes(request.module))
+    guard = Guard(Attributes([*our_modules(), *named_in(request.module)]))
     yield
-    guard.check(f"A shared fixture of {request.node.nodeid}")
+    guard.check(f"A shared fixture or a helper of {request.node.nodeid}")
 
 
 @pytest.fixture(autouse=True)
