@@ -21,7 +21,8 @@ def running(command: list, environment: dict[str, str], folder: Path, log: Path)
     """Start a server, and yield the address that it prints. Ctrl-C must then end it quietly, with all its workers."""
     with log.open("w") as output:
         streams = {"stdin": subprocess.DEVNULL, "stdout": output, "stderr": output}
-        server = subprocess.Popen(command, cwd=folder, env=environment, **streams)
+        # Linux compares priorities within a session. In ours, the server's workers would give way to all other tests.
+        server = subprocess.Popen(command, cwd=folder, env=environment, start_new_session=True, **streams)
     try:
         until(lambda: ADDRESS.search(log.read_text("utf-8")) or server.poll() is not None)
         assert server.poll() is None, log.read_text("utf-8")

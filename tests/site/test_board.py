@@ -1,6 +1,7 @@
 """A figure's board in a real browser: rounds, the way to the steps and back, motion, and that it fits a window."""
 
 import re
+from itertools import product
 
 import pytest
 from selenium.webdriver.common.by import By
@@ -64,17 +65,19 @@ def page(browser, address):
     return browser
 
 
-@pytest.mark.parametrize("name", PAGES)
+@pytest.mark.soak(
+    in_ci=["1440-900-en-contrast-some", "390-844-zh-zab-some"], covering="logs on each screen and in each language"
+)
+@pytest.mark.parametrize(("name", "extent"), [*product(FIGURES_IN_CI, ["some"]), *product(PAGES, ["all"])])
 @pytest.mark.parametrize("folder", ["", "zh/"], ids=["en", "zh"])
 @pytest.mark.parametrize(("width", "height"), [(1440, 900), (390, 844)])
-@pytest.mark.soak(in_ci=["1440-900-en-contrast", "390-844-zh-zab"], covering="logs on each screen and in each language")
 def test_a_figure_fits_the_window_in_every_round_with_all_text_whole(
-    browser, address, name, folder, width, height, amount
+    browser, address, name, folder, width, height, extent
 ):
     look(browser, width=width, height=height)
     browser.get(f"{address}{folder}{name}.html")
     stories = [each.get_attribute("id") for each in browser.find_elements(By.CSS_SELECTOR, "figure[id^=story-]")]
-    chosen = amount(FIGURES_IN_CI.get(name, stories[1:]), soak=stories[1:])
+    chosen = stories[1:] if extent == "all" else FIGURES_IN_CI[name]
     players = (Player(browser, story.removeprefix("story-"), "untouched") for story in chosen)
     assert stories
     assert [fault for player in players for fault in player.run(MEASURE)] == []

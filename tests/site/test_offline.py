@@ -213,7 +213,7 @@ def test_a_full_storage_is_reported_and_given_back(reader, tmp_path):
 
 
 @pytest.fixture
-def gone_offline(reader, web_server, address, amount):
+def gone_offline(reader, web_server, address, extent):
     """The course is kept, and then its server is gone.
 
     This is the address of the other tests, so they share the snapshot of Python. A page loads all of Python's files
@@ -223,7 +223,7 @@ def gone_offline(reader, web_server, address, amount):
     try:
         command("Network.disable", {})  # it would log and copy each file
         reader.browser.get(address + "index.html")
-        reader.browser.execute_script(FEWER_FILES, amount(False, soak=True))
+        reader.browser.execute_script(FEWER_FILES, extent == "all")
         assert "works offline" in reader.keep()
         command("Network.enable", {})
         command("Network.clearBrowserCache", {})
@@ -237,6 +237,8 @@ def gone_offline(reader, web_server, address, amount):
         command("Storage.clearDataForOrigin", {"origin": address.removesuffix("/course/"), "storageTypes": kept})
 
 
+@pytest.mark.soak(in_ci=["some"], covering="the files that this visit uses; see FEWER_FILES")
+@pytest.mark.parametrize("extent", ["some", "all"])
 def test_the_whole_course_works_without_its_server(reader, address, gone_offline):
     assert reader.fetch("sitemap.xml") is None, "it is not in the copy"
     reader.browser.get(address + "zh/distribution.html")

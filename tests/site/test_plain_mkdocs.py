@@ -44,7 +44,9 @@ def test_mkdocs_build_gives_the_whole_course_in_both_languages(site, tmp_path):
         assert text_of((tmp_path / name).read_text("utf-8")) == text_of((site / name).read_text("utf-8")), name
 
 
-def test_mkdocs_serve_gives_the_same_pages_and_files(site, tmp_path, amount):
+@pytest.mark.soak(in_ci=["some"], covering="a file of each kind")
+@pytest.mark.parametrize("extent", ["some", "all"])
+def test_mkdocs_serve_gives_the_same_pages_and_files(site, tmp_path, extent):
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
         port = probe.getsockname()[1]
@@ -55,7 +57,7 @@ def test_mkdocs_serve_gives_the_same_pages_and_files(site, tmp_path, amount):
         until(lambda: fetch(f"{address}laboratory/editor.js"))
         # Only a page that was opened as a file loads the search index as a script.
         names = [name for name in listed(site) if not name.endswith("search_index.js")]
-        chosen = amount(OF_EACH_KIND, soak=names)
+        chosen = names if extent == "all" else OF_EACH_KIND
         assert set(chosen) <= set(names)
         for name in chosen:
             built = (site / name).read_bytes()

@@ -170,16 +170,17 @@ def test_invariants_hold_until_one_is_refuted_and_then_the_witness_stays(player)
     assert player.text(".tp-alarm") == "✗ Step 3: AC1 (all decisions are the same): refuted, p1 decided Commit(T1)"
 
 
-@pytest.mark.soak(in_ci=["390"], covering="a phone, where labels have the least room")
+@pytest.mark.soak(in_ci=["390-some"], covering="the crowded stories on a phone, where labels have the least room")
+@pytest.mark.parametrize("extent", ["some", "all"])
 @pytest.mark.parametrize("width", [1280, 800, 390])
-def test_labels_never_collide_nor_leave_the_drawing_nor_widen_the_page(browser, address, width, amount):
+def test_labels_never_collide_nor_leave_the_drawing_nor_widen_the_page(browser, address, width, extent):
     look(browser, width=width)
     browser.get(address + "two-phase-commit.html")
     stories = browser.execute_script(
         "return [...document.querySelectorAll('figure.story[id^=story-]')].map((each) => each.id)"
     )
     crowded = ["story-storm", "story-peers-help", "story-paxos-commit-gives-up"]  # with many faults, or many nodes
-    for story in amount(crowded, soak=stories):
+    for story in stories if extent == "all" else crowded:
         Player(browser, story.removeprefix("story-"))
     assert browser.execute_script(OVERLAPS) == []
     assert browser.execute_script(OUTSIDE) == []

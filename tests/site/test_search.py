@@ -188,14 +188,16 @@ def test_how_a_query_is_read_and_its_results_are_shown(browser, address):
     assert "1.p1 < 1.p2" in texts(browser, f"{first} p")[0], "the course's text stays text"
 
 
-@pytest.mark.parametrize(("language", "folder"), [("en", ""), ("zh", "zh/")])
-def test_a_search_finds_words_in_the_text_and_a_terms_chapter_first(browser, address, site, amount, language, folder):
+@pytest.mark.soak(in_ci=["en-some", "zh-some"], covering="both languages, with TERMS_IN_CI and MISSPELLED_IN_CI")
+@pytest.mark.parametrize("extent", ["some", "all"])
+@pytest.mark.parametrize(("language", "folder"), [("en", ""), ("zh", "zh/")], ids=["en", "zh"])
+def test_a_search_finds_words_in_the_text_and_a_terms_chapter_first(browser, address, site, extent, language, folder):
     """The English pages are opened as files, and the Chinese ones come from a server."""
     home = address + folder if folder else f"{site.as_uri()}/"
     chapters = yaml.safe_load((SOURCES / f"search.{language}.yml").read_text("utf-8"))
     listed = [(term, name) for name, terms in chapters.items() for term in terms]
     assert len(dict(listed)) == len(listed) >= 100
-    terms = amount(TERMS_IN_CI[language], soak=dict(listed))
+    terms = dict(listed) if extent == "all" else TERMS_IN_CI[language]
     wanted = {term: dict(listed)[term] for term in terms} | TYPED[language]
     browser.get(f"{home}index.html")
     words, link = IN_THE_TEXT[language]
@@ -211,7 +213,7 @@ def test_a_search_finds_words_in_the_text_and_a_terms_chapter_first(browser, add
     assert [mark for mark in shown if mark.is_displayed()], "the first result has a sentence with the word"
     assert not browser.find_elements(By.CSS_SELECTOR, ".md-search-result .md-tag")
     if language == "en":
-        for typed in amount(MISSPELLED_IN_CI, soak=MISSPELLED):
+        for typed in MISSPELLED if extent == "all" else MISSPELLED_IN_CI:
             pages = [first_page(browser, query) for query in (typed, MISSPELLED[typed])]
             assert pages[0] == pages[1] != "", typed
         corrected = browser.execute_script(CORRECTED, [*MISSPELLED, *LEFT_ALONE])

@@ -48,20 +48,21 @@ def some_parts(product: Product, *, of_stories: bool, all_of_them: bool) -> list
     return parts if all_of_them else list(first_of_kind.values())
 
 
-@pytest.mark.parametrize(
-    ("product", "of_stories"),
-    [
-        (Product.TEXT, True),
-        (Product.FILES, True),
-        (Product.TEXT, False),
-        (Product.FILES, False),
-        (Product.LECTURE, False),
-        (Product.LESSON, False),
-    ],
-    ids=lambda value: getattr(value, "name", None),
-)
-def test_a_part_opens_only_the_files_that_its_key_covers(product, of_stories, amount):
-    parts = some_parts(product, of_stories=of_stories, all_of_them=amount(False, soak=True))
+KINDS_OF_PARTS = {
+    "text of stories": (Product.TEXT, True),
+    "files of stories": (Product.FILES, True),
+    "other text": (Product.TEXT, False),
+    "other files": (Product.FILES, False),
+    "lectures": (Product.LECTURE, False),
+    "lessons": (Product.LESSON, False),
+}
+
+
+@pytest.mark.soak(in_ci=[f"{kind}-some" for kind in KINDS_OF_PARTS], covering="each kind of part")
+@pytest.mark.parametrize("extent", ["some", "all"])
+@pytest.mark.parametrize(("product", "of_stories"), KINDS_OF_PARTS.values(), ids=list(KINDS_OF_PARTS))
+def test_a_part_opens_only_the_files_that_its_key_covers(product, of_stories, extent):
+    parts = some_parts(product, of_stories=of_stories, all_of_them=extent == "all")
     listed = json.dumps([(part.product.name, part.arguments, part.kind) for part in parts])
     command = [sys.executable, "-c", WATCHED]
     done = subprocess.run(command, input=listed, cwd=REPO, capture_output=True, text=True, check=False)

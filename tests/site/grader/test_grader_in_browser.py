@@ -236,7 +236,9 @@ def aging_tab(tab):
     tab.visit(PING.name)
 
 
-def test_grades_and_proofs_do_not_depend_on_how_long_the_tab_has_been_open(aging_tab, amount):
+@pytest.mark.soak(in_ci=["minutes and months"], covering="the first overflow, and many wraparounds")
+@pytest.mark.parametrize("ages", [(0.6, 60 * 24), (3, 2 * 24)], ids=["minutes and months", "hours and days"])
+def test_grades_and_proofs_do_not_depend_on_how_long_the_tab_has_been_open(aging_tab, ages):
     """C's `clock()` counts microseconds in 32 bits, so it overflows after 36 minutes, and wraps around after 72."""
     reads_the_clocks = f"import time\ntime.process_time(), time.process_time_ns()\n{SOLVED}"
     texts = (SOLVED, reads_the_clocks, sending("pass"))
@@ -249,7 +251,7 @@ def test_grades_and_proofs_do_not_depend_on_how_long_the_tab_has_been_open(aging
     marks, proof = at_first
     assert [{status for status, _, _ in each.values()} for each in marks] == [{"pass"}, {"pass"}, {"fail"}]
     assert proof["ruling"] == "proved"
-    for hours in amount((0.6, 60 * 24), soak=(0.6, 3, 2 * 24, 60 * 24)):
+    for hours in ages:
         aging_tab.move_clocks(hours)
         assert verdicts() == at_first
         failure = aging_tab.grade("import time\nraise OSError(int(time.monotonic()))", **FIRST)["failures"][0]
