@@ -177,16 +177,7 @@ def test_check_says_so_of_a_cast_that_a_trace_cannot_name() -> None:
     assert "but it cannot be replayed: line 2: there is no protocol" in failing("check", "made.py:Maker")
 
 
-@pytest.mark.soak(
-    in_ci=[
-        "chinese_names.py-check",
-        "counter_service.py-check",
-        "decides_at_start.py-fuzz",
-        "no_invariants.py-check",
-        "one_node.py-fuzz",
-    ],
-    covering="both commands, Chinese names, a service, an empty run, an exception and a crash",
-)
+@pytest.mark.long
 @pytest.mark.parametrize("command", ["fuzz --seeds 100 --shortest", "check --crashes 1"], ids=["fuzz", "check"])
 @pytest.mark.parametrize("shape", sorted(path.name for path in SHAPES.glob("*.py")))
 def test_the_traces_of_every_shape_replay(shape: str, command: str) -> None:

@@ -136,18 +136,7 @@ def test_real_processes_decide_the_same(shape: str, decision: str) -> None:
 # -- check, fuzz and sweep --------------------------------------------------------------------------------------------
 
 
-@pytest.mark.soak(
-    in_ci=[
-        "alarm_clock.py-python",
-        "chinese_names.py-numpy",
-        "counter_service.py-numpy",
-        "decides_at_start.py-python",
-        "one_node.py-numpy",
-        "pipeline.py-python",
-        "token_ring.py-python",
-    ],
-    covering="both engines, timers, Chinese names, a service, an empty run, a crash, FIFO links and an endless run",
-)
+@pytest.mark.long
 @pytest.mark.parametrize("engine", ["python", "numpy"])
 @pytest.mark.parametrize("shape", WITH_CLAIMS)
 def test_check_proves_the_right_one_and_refutes_the_wrong_one(shape: str, engine: str) -> None:
