@@ -29,7 +29,6 @@ def test_paxos_is_kept_undecided_and_every_message_arrives(amount) -> None:
     assert taken == steps
 
 
-@pytest.mark.soak(in_ci=["eager"], covering="retries after a rejection, with a separate learner")
 @pytest.mark.parametrize(
     "cast",
     [paxos.cast(learners=1, retry="eager", nack=True), paxos.cast(retry="distinguished"), paxos.cast(servers=3)],

@@ -123,7 +123,7 @@ def heard_enough(view: Any) -> bool:
 LENGTHS = ("CommitsWithAMajority", "CountsMessagesInsteadOfVoters", "WritesLazily", "AbortsAfterACrash")
 
 
-@pytest.mark.soak(in_ci=["CountsMessagesInsteadOfVoters", "WritesLazily"], covering="a duplicate and a crash")
+@pytest.mark.long
 @pytest.mark.parametrize("name", LENGTHS)
 def test_both_engines_falsify_by_a_trail_of_one_length(name: str) -> None:
     mutant = next(mutant for mutant in bank("two-phase-commit") if mutant.name == name)

@@ -50,7 +50,10 @@ def test_two_phase_commit_blocks_when_its_coordinator_crashes() -> None:
     )
 
 
-@pytest.mark.soak(in_ci=["skeen-1", "course-1", "termination-1"], covering="each variant")
+@pytest.mark.soak(
+    in_ci=["skeen-1", "termination-1"],
+    covering="deciding by timeouts, and deciding by a termination protocol",
+)
 @pytest.mark.parametrize("crashes", [1, 2])
 @pytest.mark.parametrize("variant", ["skeen", "course", "termination"])
 def test_three_phase_commit_does_not_while_there_are_only_crashes(variant: str, crashes: int) -> None:

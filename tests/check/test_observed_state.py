@@ -79,7 +79,6 @@ def test_incremental_checks_of_the_reference_have_the_same_results(
     check_answers(cast, Always(cast.invariants), Bound(crashes=crashes, timeouts=timeouts))
 
 
-@pytest.mark.soak(in_ci=["SmallPromiseQuorum"], covering="a violation that needs no fault")
 @pytest.mark.parametrize("mutant", ["ForgetPromise", "SmallPromiseQuorum", "OwnValue", "NoPromiseCheck"])
 def test_incremental_checks_of_a_wrong_answer_have_the_same_results(mutant: str) -> None:
     wrong = next(each for each in bank("paxos") if each.name == mutant)

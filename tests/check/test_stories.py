@@ -28,10 +28,7 @@ def falsify(mutant: Mutant) -> Falsified:
     return refused.value
 
 
-@pytest.mark.soak(
-    in_ci=["CommitsAtTheFirstYes", "CountsMessagesInsteadOfVoters", "WritesLazily", "CommitsAlone"],
-    covering="runs with no fault, a duplicate, a crash and a timeout",
-)
+@pytest.mark.long
 @pytest.mark.parametrize("mutant", UNSAFE, ids=lambda mutant: mutant.name)
 def test_every_unsafe_mutant_falls_by_a_causal_trail_of_known_length_that_replays(mutant: Mutant, traces: Path) -> None:
     story = falsify(mutant).verdict.story

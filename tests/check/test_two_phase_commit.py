@@ -65,7 +65,10 @@ def test_three_coordinators_with_different_votes_decide_alike() -> None:
     assert verdict.progress.distinct == 49_070
 
 
-@pytest.mark.long
+@pytest.mark.soak(
+    in_ci=["no timeouts", "timeouts", "a crash, a loss", "FIFO, a reset"],
+    covering="both kinds of links and each kind of fault",
+)
 @pytest.mark.parametrize(
     ("links", "bound", "distinct"),
     [
@@ -77,6 +80,7 @@ def test_three_coordinators_with_different_votes_decide_alike() -> None:
         (Links.FIFO, {"crashes": 1}, 14_550),
         (Links.FIFO, {"crashes": 1, "resets": 1}, 35_822),
     ],
+    ids=["no timeouts", "timeouts", "a crash", "a crash, a loss", "two crashes", "FIFO, a crash", "FIFO, a reset"],
 )
 def test_the_space_searched_with_two_participants_is_pinned(links: Links, bound: dict[str, Any], distinct: int) -> None:
     played = replace(two_phase_commit.cast(2), links=links)

@@ -151,6 +151,10 @@ CLAUSE_OF_REDUCTION = {
 """The checker leaves a reduction out where it would be wrong. These words show that a search has really used it."""
 
 
+@pytest.mark.soak(
+    in_ci=["plain", "numpy", "depth first", "symmetry", "partial order", "skip ignored"],
+    covering="each engine and each reduction; test_traps.py also covers the workers",
+)
 @pytest.mark.parametrize("way", WAYS)
 def test_an_invariant_is_refuted_if_and_only_if_a_story_violates_it(cases: list[Case], way: str):
     outcomes = set()
@@ -169,6 +173,10 @@ def test_an_invariant_is_refuted_if_and_only_if_a_story_violates_it(cases: list[
     assert outcomes == {True, False}
 
 
+@pytest.mark.soak(
+    in_ci=["plain", "partial order", "skip ignored"],
+    covering="the reductions that change which messages are in flight; test_traps.py has blocked runs for every way",
+)
 @pytest.mark.parametrize("way", WAYS)
 def test_a_run_is_reported_as_blocked_if_and_only_if_a_story_gets_stuck_there(cases: list[Case], way: str):
     outcomes = set()

@@ -65,10 +65,7 @@ def test_a_known_bug_is_refuted_from_outside_by_a_run_that_a_world_repeats(bug: 
         assert not as_steps(campaign.cast, failure.trail[:-1])[-1].world.violations(), "it ends at the contradiction"
 
 
-@pytest.mark.soak(
-    in_ci=["aimed", "mixed", "partitions"],
-    covering="aimed faults, mixed faults and a single kind of fault",
-)
+@pytest.mark.long
 @pytest.mark.parametrize("name", SCHEDULES)
 def test_a_right_raft_survives_every_schedule(name: str, first_seed: int, amount) -> None:
     for servers in (3, 5):
