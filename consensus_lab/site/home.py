@@ -87,14 +87,13 @@ def tour_files() -> dict[str, str]:
 # -- short paths -------------------------------------------------------------------------------------------------------
 
 
-def path_neighbors(home: str, page: str, titles: Mapping[str, str]) -> str:
+def path_neighbors(home: str, page: str, titles: Mapping[str, str], skipped: set[str]) -> str:
     """Return what the paths add to the end of a page. `home` is the text of the home page.
 
     Each path that has this page adds a hidden element, which names the pages before and after it. `player/paths.js`
     uses that of the reader's path for the links at the foot of the page. A short path begins and ends at the home page.
-    All paths skip the page of a lesson whose steps are in a chapter.
+    All paths leave out the `skipped` pages.
     """
-    skipped = _pages_of_lessons_in_steps()
     added = _invitation_after(page, home)
     for name, pages in short_paths(home).items():
         if page in pages:
@@ -118,7 +117,8 @@ def short_paths(home: str) -> dict[str, list[str]]:
     return paths
 
 
-def _pages_of_lessons_in_steps() -> set[str]:
+def pages_of_lessons_in_steps() -> set[str]:
+    """Return the pages of the lessons whose steps are in a chapter. This reads every chapter."""
     pages = set()
     for chapter in chapters():
         text = read_page(SOURCES / "pages" / f"{chapter.page}.md")

@@ -29,7 +29,7 @@ def text_of(page: str, folder: str = "pages") -> str:
 
 def neighbors(page: str, path: str) -> dict[str, str]:
     """The pages to which a path changes the links at the foot of a page."""
-    added = home.path_neighbors(text_of("index"), page, Titles())
+    added = home.path_neighbors(text_of("index"), page, Titles(), home.pages_of_lessons_in_steps())
     element = re.search(rf'data-on-path="{path}"[^>]*', added)
     return dict(re.findall(r'data-(prev|next)="([\w-]+)\.html"', element[0])) if element else {}
 
@@ -39,7 +39,7 @@ def test_the_core_path_goes_from_two_phase_commit_to_paxos_and_offers_zookeeper(
     index = text_of("index", folder)
     assert home.short_paths(index) == home.short_paths(text_of("index"))
     assert home.short_paths(index)["core"][:2] == ["two-phase-commit", "paxos"]
-    invitation = home.path_neighbors(index, "paxos", Titles())
+    invitation = home.path_neighbors(index, "paxos", Titles(), skipped=set())
     for link in ("zab.md", "lesson-ensemble.md", "lesson-own-zookeeper.md", "index.md#the-course"):
         assert f"]({link})" in invitation
 
