@@ -29,6 +29,7 @@ from consensus_lab.language.sentences import language, language_option, speak
 ABSENT = object()
 NOT_SET_BY_TESTS = {"PYTEST_CURRENT_TEST", "HYPOTHESIS_NO_PLUGINS"}
 """pytest sets the first variable for each test, and our grader sets the second one when it is imported."""
+SET_BY_PYTEST = {"sys.last_type", "sys.unraisablehook", "threading.excepthook"}
 
 Owner = ModuleType | type
 
@@ -121,6 +122,8 @@ def is_made_by_a_test(value: object) -> bool:
 
 def is_a_stand_in(change: Change) -> bool:
     """Caches, counters and newly imported submodules change a module too, but they replace no function or constant."""
+    if f"{change.owner.__name__}.{change.name}" in SET_BY_PYTEST:
+        return False
     if change.old is ABSENT or change.old is None:
         return is_made_by_a_test(change.new)
     is_code = callable(change.old) or isinstance(change.old, ModuleType | property | classmethod)
