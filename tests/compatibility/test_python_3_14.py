@@ -18,7 +18,10 @@ pytestmark = pytest.mark.long
 PYODIDE = "pyodide@314.0.7"
 PLAIN_PYTHON = ("--only-binary=:all:", "--platform=any", "--python-version=3.14.2", "--implementation=py", "--abi=none")
 PACKAGES = ("pytest", "click", "hypothesis", "polib")
-TESTS = ("tests/kernel", "tests/check/lint", "tests/protocols")
+TESTS = {
+    "kernel, lint and Paxos": ("tests/kernel", "tests/check/lint", "tests/protocols/paxos"),
+    "other protocols": ("tests/protocols", "--ignore=tests/protocols/paxos"),
+}
 OLDER_HYPOTHESIS = "ignore:Generating overly large repr"  # the last one in plain Python; newer ones say nothing
 LEFT_OUT = "not properties and not mutants and not crash and not storm and not hash_seed"
 
@@ -29,7 +32,9 @@ def installed(*command: str | Path) -> None:
         missing(f"needs {command[-1]}, which could not be installed; is there a network? {done.stderr[-1000:]}")
 
 
-def test_python_3_14_runs_the_tests_of_kernel_protocols_and_lint(tmp_path: Path):
+@pytest.mark.soak(in_ci=["kernel, lint and Paxos"], covering="the code that inspects Python, and a protocol on it")
+@pytest.mark.parametrize("part", TESTS)
+def test_python_3_14_runs_the_tests_of_kernel_protocols_and_lint(tmp_path: Path, part: str):
     node = needs("node")
     installed(needs("npm"), "install", "--silent", "--no-audit", "--no-fund", "--prefix", tmp_path, PYODIDE)
     packages = tmp_path / "packages"
@@ -37,6 +42,6 @@ def test_python_3_14_runs_the_tests_of_kernel_protocols_and_lint(tmp_path: Path)
     script = Path(__file__).with_name("pyodide.mjs")
     pyodide = tmp_path / "node_modules" / "pyodide" / "pyodide.mjs"
     options = ["-q", "--tb=short", "-p", "no:cacheprovider", "-m", "not long", "-k", LEFT_OUT, "-W", OLDER_HYPOTHESIS]
-    command = [node, "--stack-size=7600", script, pyodide, REPO, packages, *options, *TESTS]
+    command = [node, "--stack-size=7600", script, pyodide, REPO, packages, *options, *TESTS[part]]
     ran = subprocess.run(list(map(str, command)), capture_output=True, text=True, timeout=1800, check=False)
     assert ran.returncode == 0, ran.stdout[-10_000:] + ran.stderr[-2_000:]

@@ -88,9 +88,13 @@ def test_the_run_that_refutes_a_wrong_answer_shows_no_python(name):
     assert not raw_values(*witnesses, *report, *told_in_every_way(World.of(cast), stage.trace))
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("command", ["check --timers late", "fuzz"])
-@pytest.mark.parametrize(("body", "words"), [("return True", "Txn 1.1 was delivered"), ("raise KeyError", "KeyError")])
+@pytest.mark.soak(in_ci=["violation-fuzz", "error-check"], covering="both commands, and both kinds of failure")
+@pytest.mark.parametrize("command", ["check --timers late", "fuzz"], ids=["check", "fuzz"])
+@pytest.mark.parametrize(
+    ("body", "words"),
+    [("return True", "Txn 1.1 was delivered"), ("raise KeyError", "KeyError")],
+    ids=["violation", "error"],
+)
 def test_the_commands_show_none_either(command, body, words, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "mine.py").write_text(f"{PEER}        {body}\n", encoding="utf-8")

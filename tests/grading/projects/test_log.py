@@ -30,10 +30,13 @@ def test_the_solution_passes_every_stage():
     assert re.search(r"3 servers send \d+\.\d messages and force 3\.0 records .* It takes \d+ ms", costs)
 
 
-def test_the_raft_of_the_library_passes_every_stage_and_earns_nothing():
-    report = graded(LOG, Answer("solution_raft"))
+@pytest.mark.soak(in_ci=["NoFaults", "Crashes", "Snapshots"], covering="replication, recovery and compaction")
+@pytest.mark.parametrize("stage", [stage.name for stage in LOG.exercises])
+def test_the_raft_of_the_library_passes_every_stage_and_earns_nothing(stage: str):
+    report = graded(LOG, Answer("solution_raft"), only=stage)
     assert [result.message for result in report.results if result.status != "pass"] == []
-    assert (report.score, report.own_work().score) == (110, 0)
+    assert report.score == report.max_score > 0
+    assert report.own_work().score == 0
 
 
 def test_a_fixed_leader_passes_the_first_stage_and_not_the_second(tmp_path: Path):

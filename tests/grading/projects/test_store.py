@@ -57,6 +57,7 @@ def test_other_commands_are_no_requests(command):
     assert request_in(command) is None
 
 
+@pytest.mark.soak(in_ci=["solution"], covering="every stage; the test on other logs has the second design's reads")
 @pytest.mark.parametrize("module", ["solution", "solution_quorum"])
 def test_a_solution_passes_every_stage(module: str):
     report = graded(STORE, Answer(module))

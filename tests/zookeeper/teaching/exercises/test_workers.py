@@ -90,7 +90,7 @@ def test_a_right_design_gets_all_points_and_is_told_what_it_has_survived(design,
     assert "completed 24 tasks and counted each one once" in told
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["SideBySide", "MastersFail"], covering="sharing out tasks, and recovering them from the tree")
 @pytest.mark.parametrize("stage", SIMULATED)
 def test_a_design_with_another_tree_passes(stage: str, warm):
     (result,) = graded(WORKERS, INBOXES, only=stage, start=warm).results
