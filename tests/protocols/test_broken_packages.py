@@ -96,6 +96,17 @@ def test_the_commands_and_the_chapters_of_the_others_work(damage):
         assert "broken" not in name or about(name)
 
 
+@pytest.mark.soak(
+    in_ci=[
+        "module that exits",
+        "package that raises",
+        "cast that raises",
+        "descriptor that is no TOML",
+        "wrong story",
+        "wrong lecture",
+    ],
+    covering="damage to a package's code, cast, descriptor, stories and lectures",
+)
 def test_play_without_a_story_opens_the_start_page(damage):
     async def start_page() -> str:
         async with running(open_session(), (100, 40), view="start") as (app, _):

@@ -52,7 +52,22 @@ def test_the_chapter_explains_every_guard_that_safety_needs(protocol):
     assert [words for words in ledger_of(protocol).explanations if words not in chapter] == []
 
 
-@pytest.mark.long
+@pytest.mark.soak(
+    in_ci=[
+        "two-phase-commit-Coordinator.count_vote: self.votes == self.participants",
+        "two-phase-commit-Participant.vote: upon(VoteRequest, when=State.INIT)",
+        "three-phase-commit-Coordinator.count_preack: self.prepared == self.participants",
+        "paxos-Acceptor.accept: accept.ballot >= self.promised",
+        "paxos-Proposer.next_ballot: max(self.ballot, self.seen)",
+        "multi-paxos-Leader.choose_command: told",
+        "raft-Server.may_commit: self.term_at(index) == self.current_term",
+        "raft-Server.holders_of: match >= index",
+        "election-Elector.compare: heard.election_epoch < self.logical_clock",
+        "zab-Leader.hear_epoch_ack: self.is_ahead(ack)",
+        "zab-sync_follower: not sync.queue",
+    ],
+    covering="each protocol, and each kind of guard that removal.py knows",
+)
 @pytest.mark.parametrize(("protocol", "name"), NEEDED)
 def test_its_story_violates_an_invariant_only_without_the_guard(protocol, name):
     story = ledger_of(protocol).stories[name]

@@ -55,7 +55,10 @@ def test_the_bank_survives_on_every_log(log, first_seed, amount):
     assert campaign.statistics.deciding == campaign.statistics.runs
 
 
-@pytest.mark.long
+@pytest.mark.soak(
+    in_ci=["ForgetsTooSoon", "ReadIgnoresLock", "VoteOfEarlierAttempt", "SpeaksBeforeLog"],
+    covering="mistakes in forgetting, locking, retrying and logging",
+)
 @pytest.mark.parametrize("name", MISTAKES)
 def test_the_fuzzer_refutes_the_mistake_with_a_seed_that_the_right_bank_passes(name):
     parameters, seed = MISTAKES[name]

@@ -27,10 +27,6 @@ HARMLESS_IN_STORMS = {
 OTHERS = [mutant for mutant in bank("election") if mutant.name not in CHATTER | HARMLESS_IN_STORMS.keys()]
 
 
-@pytest.mark.soak(
-    in_ci=["LongestLogFirst", "CountsAnyRound", "BelievesFollowers", "AnswersForItself", "StandsThoughItObserves"],
-    covering="mistakes in the order of votes, rounds, joining, answering and observing",
-)
 @pytest.mark.parametrize("mutant", OTHERS, ids=lambda mutant: mutant.name)
 def test_a_storm_finds_it(mutant: Mutant):
     wrong, right = cast(**mutant.cast, peer=mutant.kind), cast(**mutant.cast)
