@@ -8,7 +8,7 @@ from click.testing import CliRunner, Result
 
 from consensus_lab.cli import main
 from consensus_lab.grading.credit.internals import borrowed
-from consensus_lab.grading.lessons import SOLUTIONS, Lesson
+from consensus_lab.grading.lessons import SOLUTIONS, Lesson, find_lesson
 from consensus_lab.grading.workbook import Workbook
 from tests.grading.lessons import rule_lessons, started
 
@@ -22,11 +22,18 @@ def test_no_solution_calls_the_library_for_its_answer(lesson: Lesson):
     assert list(borrowed(Workbook(lesson, lesson.folder / SOLUTIONS))) == []
 
 
-@pytest.mark.soak(
-    in_ci=["01_two_phase_commit"], covering="rules, a prediction and a schedule; test_lessons.py grades all solutions"
-)
+def test_a_solution_earns_all_points_on_this_system(tmp_path: Path):
+    """This must stay a quick test, because the simulated macOS and the other Pythons run only those."""
+    assert_that_the_solution_earns_all_points(find_lesson("01_two_phase_commit"), tmp_path)
+
+
+@pytest.mark.soak(in_ci=["00_ping"], covering="a student's first lesson; test_lessons.py grades all solutions")
 @pytest.mark.parametrize("lesson", rule_lessons(), ids=lambda lesson: lesson.name)
 def test_the_solutions_earn_all_points_without_calling_the_library(lesson: Lesson, tmp_path: Path):
+    assert_that_the_solution_earns_all_points(lesson, tmp_path)
+
+
+def assert_that_the_solution_earns_all_points(lesson: Lesson, tmp_path: Path):
     book = started(lesson, tmp_path)
     folder = str(book.exercise.parent)
     assert invoke("learn", "solution", folder, "1").exit_code == 1
