@@ -9,6 +9,7 @@ import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
@@ -97,6 +98,7 @@ def test_a_worker_that_is_killed_midway_loses_nothing(tmp_path: Path, protocol: 
     assert sweep.tally.counters["survived"] == 60
 
 
+@patch.dict(os.environ)  # dask sets variables for its workers in the process that starts them
 def test_a_cluster_started_by_the_sweep_ends_with_it() -> None:
     sweep = Sweep(SEEDS, Cluster(workers=1)).run(range(1, 5))
     assert sweep.tally.counters["survived"] == 4
