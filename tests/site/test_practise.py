@@ -11,12 +11,16 @@ from tests.site.waiting import until
 
 pytestmark = pytest.mark.long
 
+SLOWER_CLOCK = "const every = setInterval; window.setInterval = (act, pause) => every(act, 10 * pause);"
+"""The page stops a Python that is silent for 30 seconds. On a busy machine, drawing a problem can take longer."""
+
 
 class Reader:
     def __init__(self, browser, address):
         browser.get(address + "paxos.html#practise")
         self.browser, self.box = browser, browser.find_element(By.CLASS_NAME, "practise")
         browser.execute_script("arguments[0].dataset.seed = 'fixed'", self.box)
+        browser.execute_script(SLOWER_CLOCK)
         self.number = 0
 
     def find(self, selector):
