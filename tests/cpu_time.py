@@ -12,8 +12,8 @@ from contextlib import suppress
 import psutil
 import pytest
 
-MOST_FOR_A_QUICK_TEST = 2.0
-"""The seconds above which a case is reported as too slow for `make test`."""
+MOST_FOR_A_QUICK_TEST = 4.0
+"""The seconds above which a case is reported as too slow for `make test`. Grading one lesson has to fit."""
 WORTH_A_SEARCH = 0.5
 """Searching for running children is slow, so it happens only after a test of this many seconds, and after each file."""
 ENDS_ITS_FILE = pytest.StashKey[bool]()

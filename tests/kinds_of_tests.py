@@ -28,6 +28,8 @@ SOAKED = {"first_seed", "amount"}
 BUILT_SITE = ("tests/site/test_", "tests/site/workbench/")
 """On a small machine one worker runs all of these files. They share the built site, a browser, and the snapshots of
 Python in that browser."""
+WITH_THEIR_OWN_SERVER = ("tests/site/test_local_server.py", "tests/site/test_plain_mkdocs.py")
+"""These take minutes and need no Python in the browser, so another worker runs them, after the site has been built."""
 OFTEN_WAITING = ("tests/ensemble/", "tests/interop/", "tests/zookeeper/")
 """Their real servers leave a core unused, which the worker of the built site can take. At the end nobody could."""
 FIRST = (*BUILT_SITE, "tests/site/", *OFTEN_WAITING, "tests/released/", "tests/grading/")
@@ -119,6 +121,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
 
 def place_in_the_run(item: pytest.Item) -> int:
+    if item.nodeid.startswith(WITH_THEIR_OWN_SERVER):
+        return FIRST.index("tests/released/")
     return next((place for place, path in enumerate(FIRST) if item.nodeid.startswith(path)), len(FIRST))
 
 
@@ -129,7 +133,8 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> object:
 
     class SharingTheSite(LoadFileScheduling):
         def _split_scope(self, nodeid: str) -> str:
-            return "the built site" if nodeid.startswith(BUILT_SITE) else super()._split_scope(nodeid)
+            is_shared = nodeid.startswith(BUILT_SITE) and not nodeid.startswith(WITH_THEIR_OWN_SERVER)
+            return "the built site" if is_shared else super()._split_scope(nodeid)
 
     return SharingTheSite(config, log) if config.option.dist == "loadfile" and len(config.option.tx) < 5 else None
 
