@@ -28,6 +28,8 @@ SOAKED = {"first_seed", "amount"}
 BUILT_SITE = ("tests/site/test_", "tests/site/workbench/")
 """On a small machine one worker runs all of these files. They share the built site, a browser, and the snapshots of
 Python in that browser."""
+STEPS_OF_THE_SITE = "tests/site/steps/"
+"""A second worker shares its browser among these files in the same way."""
 WITH_THEIR_OWN_SERVER = ("tests/site/test_local_server.py", "tests/site/test_plain_mkdocs.py")
 """These take minutes and need no Python in the browser, so another worker runs them, after the site has been built."""
 OFTEN_WAITING = ("tests/ensemble/", "tests/interop/", "tests/zookeeper/")
@@ -133,6 +135,8 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> object:
 
     class SharingTheSite(LoadFileScheduling):
         def _split_scope(self, nodeid: str) -> str:
+            if nodeid.startswith(STEPS_OF_THE_SITE):
+                return STEPS_OF_THE_SITE
             is_shared = nodeid.startswith(BUILT_SITE) and not nodeid.startswith(WITH_THEIR_OWN_SERVER)
             return "the built site" if is_shared else super()._split_scope(nodeid)
 

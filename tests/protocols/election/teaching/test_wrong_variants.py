@@ -27,6 +27,18 @@ HARMLESS_IN_STORMS = {
 OTHERS = [mutant for mutant in bank("election") if mutant.name not in CHATTER | HARMLESS_IN_STORMS.keys()]
 
 
+@pytest.mark.soak(
+    in_ci=[
+        "BelievesFollowers",
+        "AnswersForItself",
+        "StandsThoughItObserves",
+        "LongestLogFirst",
+        "CountsAnyRound",
+        "HalfIsEnough",
+        "SpeaksOnce",
+    ],
+    covering="mistakes in joining, answering, observing, comparing logs, rounds, quorums and resending",
+)
 @pytest.mark.parametrize("mutant", OTHERS, ids=lambda mutant: mutant.name)
 def test_a_storm_finds_it(mutant: Mutant):
     wrong, right = cast(**mutant.cast, peer=mutant.kind), cast(**mutant.cast)
