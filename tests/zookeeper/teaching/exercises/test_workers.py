@@ -78,7 +78,7 @@ def warm():
         yield started
 
 
-@pytest.mark.soak(in_ci=["reference"], covering="all stages; the next test grades the other design in the simulator")
+@pytest.mark.soak(in_ci=["reference"], covering="all stages; the next test grades two stages of the other design")
 @pytest.mark.timeout(1200)
 @pytest.mark.parametrize("design", [REFERENCE, INBOXES], ids=["reference", "inboxes"])
 def test_a_right_design_gets_all_points_and_is_told_what_it_has_survived(design, warm):
