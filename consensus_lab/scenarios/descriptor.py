@@ -111,6 +111,16 @@ class Tour:
 
 
 @dataclass(frozen=True)
+class OwnSystem:
+    """A real system that runs on the rules of all of a learner's lessons. The course's path has a stop for it."""
+
+    command: Texts  # the arguments of `consensus-lab` that run it in the terminal, until the learner leaves
+    work_option: str = ""  # the option of that command that takes one of the learner's files
+    choice_option: str = ""  # the option for a file into which it writes the name of a lesson that should open next
+    name: str = ""  # as in "Run my NAME"
+
+
+@dataclass(frozen=True)
 class Subcommand:
     """A command of a subject of the course. `cli/subject_commands.py` reads these."""
 
@@ -264,8 +274,9 @@ class Protocol:
     browser: InBrowser = InBrowser()
     markers: Mapping[str, Marker] = field(default_factory=dict)  # further kinds of markers for pages, by their names
 
-    # The next five keys are ignored in the descriptors of other packages.
+    # The next six keys are ignored in the descriptors of other packages.
     tour: Tour | None = None
+    own_system: OwnSystem | None = None
     # References to functions that offer experiments for any cast with a certain parameter, by that parameter's name.
     experiments_by_parameter: Mapping[str, str] = field(default_factory=dict)
     subcommands: Mapping[str, Subcommand] = field(default_factory=dict)  # of `consensus-lab`, by their names

@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.site.sources import SOURCES, read_yaml
+from consensus_lab.steps.path import Stop
 
 PATHS = ("Build consensus", "Use ZooKeeper")
 """The two paths through the course. Each is a tab of the menu, which is divided into parts that list the chapters."""
@@ -42,6 +43,14 @@ def chapters() -> tuple[Chapter, ...]:
                             Chapter(len(numbered_chapters) + 1, file.removesuffix(".md"), title, path, part)
                         )
     return tuple(numbered_chapters)
+
+
+def title_of_stop(stop: Stop) -> str:
+    """Return what the site calls a stop of the course's path, in the current language."""
+    if stop.own_system is not None:
+        return tr("Your {system}", system=stop.own_system.name)
+    titles = {chapter.page: tr(chapter.title) for chapter in chapters()}
+    return titles[stop.page] if stop.lesson else tr("The tour")
 
 
 def with_numbers(config: str) -> str:
