@@ -19,13 +19,15 @@ from consensus_lab.installation import IN_BROWSER, PROTOCOLS, file_of, offered
 from consensus_lab.language.catalogue import ENGLISH, NOT_IN_SIMULATOR, languages, of_protocols, translations
 from consensus_lab.old_versions.archives import SIMULATORS, packed_simulator, packed_stories, simulator_in, stories_in
 from consensus_lab.scenarios.descriptor import descriptors, is_ours
-from consensus_lab.scenarios.releases import ARCHIVES
+from consensus_lab.scenarios.released_stories import name_and_release
+from consensus_lab.scenarios.releases import ARCHIVES, archive_file
 from consensus_lab.site.browser.links import simulator_of, stories_of
 from consensus_lab.site.browser.worker import SENTENCES
 from consensus_lab.site.downloads import Role, files_below, own_files, role_of, roles_in
 from consensus_lab.site.fetching.archives import Files, archive, checksum
 from consensus_lab.site.fetching.libraries import libraries_folder
 from consensus_lab.site.fetching.pyodide import pyodide_folder
+from consensus_lab.steps.files import steps_of
 
 FOLDER = "laboratory"  # the site's folder from which the pages load Python
 CATALOGUES = ("excerpts", "board", "checker", "reasons", "rules", "runs", "site")
@@ -93,7 +95,7 @@ def _own_parts(lessons: Iterable[Lesson]) -> Iterator[tuple[str, Files]]:
             file = lesson.folder / name
             if file.is_file():
                 lesson_files[f"consensus_lab/_lessons/{lesson.name}/{file.name}"] = file.read_bytes()
-        yield f"lesson-{lesson.name}", lesson_files
+        yield f"lesson-{lesson.name}", lesson_files | _archived_stories_for(lesson)
 
     for language_code in sorted(set(languages()) - {ENGLISH}):
         for archive_name, sentences in (
@@ -105,12 +107,29 @@ def _own_parts(lessons: Iterable[Lesson]) -> Iterator[tuple[str, Files]]:
             yield f"{archive_name}-{language_code}", {f"consensus_lab/site/browser/{SENTENCES}": text.encode()}
 
 
+def _archived_stories_for(lesson: Lesson) -> Files:
+    """Return the archives of the earlier releases whose stories a lesson's steps replay on the learner's rules."""
+    files: dict[str, bytes] = {}
+    for step in steps_of(lesson).all:
+        if released := name_and_release(step.replayed_story):
+            _, release = released
+            if archive_file(release).is_file():
+                files |= _whole_stories(release)
+    return files
+
+
+@cache
+def _whole_stories(release: str) -> Files:
+    """Return an archive of a release's stories that needs no other archive, under its path in the browser."""
+    path = archive_file(release).relative_to(PACKAGE.parent).as_posix()
+    return {path: packed_stories(stories_in(release))}
+
+
 def _for_old_links() -> Iterator[tuple[str, Files]]:
     """Yield the archives that a page fetches only to open a link of an earlier release. Each has one file."""
     for file in sorted(ARCHIVES.glob("*.json.gz")):
         release = file.name.removesuffix(".json.gz")
-        whole = packed_stories(stories_in(release))
-        yield stories_of(release).name, {file.relative_to(PACKAGE.parent).as_posix(): whole}
+        yield stories_of(release).name, _whole_stories(release)
     for file in sorted(SIMULATORS.glob("*.tar.xz")):
         release = file.name.removesuffix(".tar.xz")
         # The browser's package has no folder `_site`, so it looks for the site's sources where a checkout has them.

@@ -47,7 +47,10 @@ def _problems_of_runs(lesson: Lesson, step: Step) -> Iterator[str]:
 
 def _problems_of_story(step: Step) -> Iterator[str]:
     story = story_of(step.story)
-    if not story.violations and not misses_goal(story.end, step.goal):
+    does_harm = bool(story.violations) or misses_goal(story.end, step.goal)
+    if step.harmless and does_harm:
+        yield f"the story {step.story} does harm, although the step says harmless = true"
+    if not step.harmless and not does_harm:
         advice = "if its harm is a stall, name what never happens in the key goal"
         yield f"the story {step.story} does no harm; {advice}"
 
@@ -65,7 +68,7 @@ def _problems_of_exercise(lesson: Lesson, step: Step, folder: Path, grader: Call
         assert faulty is not None
         if faulty.error:
             yield f"the starting code fails in the story: {faulty.error}"
-        elif not _harm_in(faulty, step):
+        elif not step.harmless and not _harm_in(faulty, step):
             yield "the starting code does no harm in the story, so it is not the rule that the learner has seen fail"
 
     if (lesson.folder / SOLUTIONS).is_file():

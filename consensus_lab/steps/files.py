@@ -4,8 +4,9 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from consensus_lab.grading.lessons import STEPS, Exercise, Lesson, lessons
+from consensus_lab.scenarios.releases import read_release
 from consensus_lab.scenarios.user_files import BadInput, suggest
-from consensus_lab.turns.files import NAME, located_story, read_keys
+from consensus_lab.turns.files import NAME, RELEASE_OF_FORMAT_1, located_story, read_keys
 
 
 @dataclass(frozen=True)
@@ -18,9 +19,10 @@ class Step:
     name: str  # saved progress and the anchors of pages refer to it, so it never changes
     title: str = ""
     situation: str = ""  # introduces the step where no chapter does: in the terminal, and on a teacher's own page
-    story: str = ""  # the run that fails, for `load_scenario`
+    story: str = ""  # the run that fails, for `load_story`
     harm: str = ""  # says what has gone wrong in that run, without giving away the turn; also only without a chapter
     goal: str = ""  # if the harm is a stall: the claim that never becomes true in that run, such as "p1 decided"
+    harmless: bool = False  # whether the story shows the protocol at work, so that nothing goes wrong in it
     turn: str = ""  # for `load_turn`
     exercise: str = ""  # the name of a class in exercise.py
     start: str = ""  # the faulty method with which the editor opens; by default, the blank of exercise.py
@@ -44,6 +46,8 @@ class Steps:
     step: tuple[Step, ...] = ()
     core: bool = False  # whether the lesson belongs to the core path; this counts only for a built-in lesson
     ending: str = ""  # is shown after the last main step, with the offer to run the learner's protocol
+    format: int = 1
+    release: str = RELEASE_OF_FORMAT_1  # whose version of the course's stories the steps play
 
     @property
     def all(self) -> tuple[Step, ...]:
@@ -73,7 +77,9 @@ def steps_of(lesson: Lesson) -> Steps:
         mistake = _mistake_in(step, steps, lesson)
         if mistake:
             raise BadInput(f"{file}, step {step.name!r}: {mistake}")
-    return replace(steps, step=tuple(_with_paths(step, lesson.folder) for step in steps.all))
+    release = read_release(steps.release)
+    located = tuple(_with_paths(step, lesson.folder, release) for step in steps.all)
+    return replace(steps, step=located, release=release)
 
 
 def core_path() -> tuple[Lesson, ...]:
@@ -99,7 +105,9 @@ def _mistake_in(step: Step, steps: Steps, lesson: Lesson) -> str:
     return ""
 
 
-def _with_paths(step: Step, folder: Path) -> Step:
-    """A step names its own files relative to the lesson's folder."""
+def _with_paths(step: Step, folder: Path, release: str) -> Step:
+    """A step names its own files relative to the lesson's folder, and built-in stories relative to its release."""
     turn = str(folder / step.turn) if step.turn.lower().endswith(".toml") else step.turn
-    return replace(step, story=located_story(step.story, folder), replay=located_story(step.replay, folder), turn=turn)
+    story = located_story(step.story, folder, release)
+    replay = located_story(step.replay, folder, release)
+    return replace(step, story=story, replay=replay, turn=turn)

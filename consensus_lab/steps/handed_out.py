@@ -13,10 +13,9 @@ from pathlib import Path
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.kernel import Cast
 from consensus_lab.scenarios.descriptor import descriptors
-from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.user_modules import CurrentSource, files_of
 from consensus_lab.steps.files import Step
-from consensus_lab.turns.files import load_turn
+from consensus_lab.turns.files import load_story, load_turn
 from consensus_lab.turns.moments import moment_of
 
 
@@ -49,7 +48,7 @@ def _needed_files(step: Step) -> Iterator[Path]:
 
 
 def _files_of_story(name: str) -> Iterator[Path]:
-    story = load_scenario(name)
+    story = load_story(name)
     if story.path:
         yield story.path
     yield from _files_of_cast(story.cast)

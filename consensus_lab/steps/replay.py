@@ -15,12 +15,13 @@ from consensus_lab.kernel.cast import protocol_reference, quoted
 from consensus_lab.kernel.trace import BadText, read_parameters
 from consensus_lab.language.sentences import translated
 from consensus_lab.scenarios.catalogue import recast, roles
-from consensus_lab.scenarios.scenario import Performance, load_scenario
+from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_class
 from consensus_lab.steps.files import Step
 from consensus_lab.steps.rerun import Rerun, first_violation, rerun
+from consensus_lab.turns.files import load_story
 
 
 @dataclass(frozen=True)
@@ -35,7 +36,7 @@ class Replay:
 
 def story_of(name: str) -> Performance:
     """Play a story that a step names. Raises BadInput."""
-    story = load_scenario(name).perform()
+    story = load_story(name).perform()
     if story.failure:
         raise BadInput(story.failure)
     return story

@@ -8,7 +8,7 @@ from pathlib import Path
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim.trace_files import write_whole
 from consensus_lab.turns.adversary import is_timely
-from consensus_lab.turns.files import Turn
+from consensus_lab.turns.files import Turn, run_header
 from consensus_lab.turns.moments import Moment, moment_of
 from consensus_lab.turns.outcomes import SEARCH_COMMAND, Outcome, outcome_of
 from consensus_lab.turns.search import Search, is_stall
@@ -24,7 +24,7 @@ def store_missing_runs(turn: Turn) -> list[Path]:
     for move in turn.moves:
         file = turn.run_file(move)
         if not file.exists():
-            write_whole(file, Search(moment, move).text())
+            write_whole(file, run_header() + Search(moment, move).text())
             written.append(file)
     return written
 

@@ -1,16 +1,30 @@
-"""Reads a turn from its file, ``turns/NAME.toml``. The stored run of each move is beside it, in ``NAME.MOVE.txt``."""
+"""Reads a turn from its file, ``turns/NAME.toml``. The stored run of each move is beside it, in ``NAME.MOVE.txt``.
+
+The course's stories change between releases, and a stored run must match its story step by step. A turn therefore names
+the release whose stories it plays, as a lecture does. The file steps.toml follows the same rules.
+"""
 
 import os
 import re
+import tomllib
 import unicodedata
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TypeVar
 
 from consensus_lab.language.bad_input import cited
+from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.descriptor import descriptor, descriptors, from_toml
+from consensus_lab.scenarios.released_stories import STORY_NAME, is_archived, named_scenario
+from consensus_lab.scenarios.releases import current_release, read_release
+from consensus_lab.scenarios.scenario import Scenario, load_scenario
+from consensus_lab.scenarios.script import Beat, read_beats
 from consensus_lab.scenarios.user_files import BadInput, read_text, suggest
 
+FORMAT = 2
+"""The format of steps.toml, of turns and of their stored runs. Format 1 recorded neither its number nor its release."""
+RELEASE_OF_FORMAT_1 = "0.7.0"
+RUN_HEADER = re.compile(r"(?P<key>format|release) ?[:：] ?(?P<value>.*)", re.IGNORECASE)
 FOLDER = "turns"
 """The folder of a protocol's turns, beside that of its stories."""
 NAME = re.compile(r"[a-z0-9]+(-[a-z0-9]+)*")
@@ -49,6 +63,8 @@ class Turn:
     harm: tuple[str, ...] = ()  # the invariants that a client would notice; by default, all that the story checks
     goal: str = ""  # a claim such as "p1 decided"; a move stalls if only the protocol's move leads there
     synchronous: bool = False  # whether the protocol assumes that messages always arrive before timers run out
+    format: int = 1
+    release: str = RELEASE_OF_FORMAT_1  # whose version of the story it plays
     move: tuple[Move, ...] = ()
 
     file: Path | None = None  # not a key: where the turn was read from
@@ -102,15 +118,62 @@ def _protocol_with(file: Path) -> str:
     return ""
 
 
-def located_story(name: str, folder: Path, protocol: str = "") -> str:
-    """Complete the name of a story that a file in `folder` mentions, so that `load_scenario` finds it."""
+def located_story(name: str, folder: Path, release: str, protocol: str = "") -> str:
+    """Complete the name of a story that a file of this folder and release mentions, so that `load_story` finds it."""
     if name.lower().endswith((".txt", ".py")):
         return str(folder / name)
-    return f"{protocol}/{name}" if protocol and "/" not in name else name
+    if protocol and "/" not in name:
+        name = f"{protocol}/{name}"
+    if STORY_NAME.fullmatch(name) and is_archived(name, release):
+        return f"{name}@{release}"
+    return name
+
+
+def load_story(name: str) -> Scenario:
+    """Load a story by its file, as ``PROTOCOL/NAME``, or as ``PROTOCOL/NAME@RELEASE``. Raises BadInput."""
+    return named_scenario(name, load_scenario)
+
+
+def run_header() -> str:
+    """The lines with which a new stored run begins."""
+    return f"format: {FORMAT}\nrelease: {current_release()}\n\n"
+
+
+def read_run(file: Path) -> tuple[Beat, ...]:
+    """Read the script of a stored run. Raises BadInput if its header asks for a later version of this program."""
+    beats = list(read_beats(read_text(file)))
+    header: dict[str, object] = {}
+    while beats and (line := RUN_HEADER.fullmatch(beats[0].text)):
+        value = line["value"]
+        header[line["key"].lower()] = int(value) if re.fullmatch("[0-9]{1,9}", value) else value
+        del beats[0]
+    _check_version(header, file)
+    return tuple(beats)
+
+
+def _check_version(keys: dict[str, object], file: Path) -> None:
+    """Raise BadInput unless we can read a file with these values of `format` and `release`."""
+    format_number = keys.get("format", 1)
+    if not isinstance(format_number, int) or format_number < 1:
+        raise BadInput(f"{file}: the format must be a number such as {FORMAT}, not {cited(str(format_number))}")
+    if format_number > FORMAT:
+        raise BadInput(tr("{file} has a newer format: update consensus-lab", file=file))
+    if format_number > 1 and "release" not in keys:
+        advice = f'it names the release whose stories the file plays, such as "{current_release()}"'
+        raise BadInput(f"{file}: the key release is missing; {advice}")
+    try:
+        read_release(str(keys.get("release", RELEASE_OF_FORMAT_1)))
+    except BadInput as error:
+        raise BadInput(f"{file}: {error}") from None
 
 
 def read_keys(cls: type[Keys], file: Path) -> Keys:
     """Read a turn or steps.toml into a dataclass. Raises BadInput, which quotes the line of a syntax error."""
+    try:
+        table = tomllib.loads(read_text(file))
+    except (ValueError, RecursionError):
+        table = {}  # `from_toml` reports the mistake below.
+    _check_version(table, file)  # This comes first, because a later format may have keys that we don't know.
     try:
         return from_toml(cls, file)
     except BadInput as error:
@@ -131,11 +194,12 @@ def _read(file: Path, protocol: str) -> Turn:
     mistake = _mistake_in(turn)
     if mistake:
         raise BadInput(f"{file}: {mistake}")
-    story = located_story(turn.story, file.parent, protocol)
+    release = read_release(turn.release)
+    story = located_story(turn.story, file.parent, release, protocol)
     if not protocol and NAME.fullmatch(story):
         advice = "name the story as PROTOCOL/NAME, or by the path of its file"
         raise BadInput(f"{file}: this turn belongs to no installed protocol, so {advice}")
-    return replace(turn, story=story, file=file)
+    return replace(turn, story=story, release=release, file=file)
 
 
 def _mistake_in(turn: Turn) -> str:

@@ -12,13 +12,13 @@ from consensus_lab.kernel.cast import PACKAGE_PREFIX, protocol_reference, quoted
 from consensus_lab.kernel.trace import BadText, read_parameters
 from consensus_lab.scenarios.catalogue import recast, roles
 from consensus_lab.scenarios.descriptor import Protocol, descriptor_of
-from consensus_lab.scenarios.scenario import Performance, load_scenario
+from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.script import claiming
 from consensus_lab.scenarios.script_runner import switched_on
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import located
 from consensus_lab.sim import Choice, Deliver, Fire, Impossible, Recover, RuleFailed, Submit, World, WorldStep
-from consensus_lab.turns.files import Move, Turn
+from consensus_lab.turns.files import Move, Turn, load_story
 
 OCCURRENCE = re.compile(r"(?P<beginning>.*?)(?: +#(?P<number>[1-9][0-9]{0,3}))?")
 """The key `before` of a turn, such as "deliver p1 -> coordinator Yes" or "fire p2 DecisionOverdue #2"."""
@@ -111,7 +111,7 @@ def is_noticed(choice: Choice) -> bool:
 
 def moment_of(turn: Turn) -> Moment:
     """Play the story of a turn up to the node's move. Raises BadInput."""
-    story = load_scenario(turn.story).perform()
+    story = load_story(turn.story).perform()
     if story.failure:
         raise BadInput(story.failure)
     try:

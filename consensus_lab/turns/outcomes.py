@@ -10,10 +10,10 @@ from consensus_lab.language.sentences import in_paragraphs, tr
 from consensus_lab.presentation.facts import called
 from consensus_lab.scenarios.narration import Fold
 from consensus_lab.scenarios.scenario import Performance
-from consensus_lab.scenarios.script import TextScript, read_beats
-from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.scenarios.script import TextScript
+from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Sync
-from consensus_lab.turns.files import Move, Turn
+from consensus_lab.turns.files import Move, Turn, read_run
 from consensus_lab.turns.moments import Moment
 from consensus_lab.turns.stalls import misses_goal
 
@@ -65,7 +65,7 @@ def outcome_of(moment: Moment, move: Move) -> Outcome:
     story = moment.story.scenario
     # The requests that the story submits must not be waiting in the cast, or a line `run` would submit them too early.
     cast = replace(moment.cast_for(move), requests=story.cast.requests)
-    script = TextScript(str(file), story.title, cast, beats=read_beats(read_text(file)))
+    script = TextScript(str(file), story.title, cast, beats=read_run(file))
     # The story's title and variant speak of its own faulty rule, which this run does not have.
     run = replace(story, title=move.text, cast=cast, script=script.perform, path=file, variant="").perform()
     if run.failure:

@@ -4,7 +4,7 @@ A clicker has only two keys. So "next" always does what is pointed at, and "prev
 moves. The class first votes on the question. The pointer then appears at the last move, the teacher moves it to the
 favorite and plays that move's run, and after the verdict either picks another move or shows the answer.
 
-Unlike a story, a turn always comes from the installed release, because a lecture names none of its rounds.
+Unlike a story, a built-in turn always comes from the installed release, because a lecture names none of its rounds.
 """
 
 from __future__ import annotations

@@ -64,8 +64,12 @@ def test_every_key_of_the_steps_is_read(name: str):
     assert (steps.ending, steps.core) == (written["ending"], written.get("core", False))
     for step, table in zip(steps.all, written["step"], strict=True):
         for key, value in table.items():
-            is_a_file = str(value).endswith((".txt", ".toml"))
-            assert getattr(step, key) == (str(folder / value) if is_a_file else value)
+            if str(value).endswith((".txt", ".toml")):
+                assert getattr(step, key) == str(folder / value)
+            elif key in ("story", "replay"):
+                assert getattr(step, key) == f"{value}@{RELEASE}"
+            else:
+                assert getattr(step, key) == value
 
 
 @pytest.mark.long

@@ -4,10 +4,11 @@ import pytest
 
 from consensus_lab.grading.lessons import lessons
 from consensus_lab.scenarios.descriptor import built_in
+from consensus_lab.scenarios.releases import current_release
 from consensus_lab.steps import checking
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.replay import replay
-from consensus_lab.turns.files import load_turn, turns_of
+from consensus_lab.turns.files import FORMAT, load_turn, turns_of
 
 STEPS = {f"{lesson.short}/{step.name}": (lesson, step) for lesson in lessons() for step in steps_of(lesson).all}
 TURNS = [name for protocol in built_in() for name in turns_of(protocol)]
@@ -17,6 +18,12 @@ TURNS = [name for protocol in built_in() for name in turns_of(protocol)]
 @pytest.mark.parametrize("name", STEPS)
 def test_the_parts_of_a_step_show_what_they_claim(name):
     assert list(checking.problems_of(*STEPS[name])) == []
+
+
+def test_steps_and_turns_play_todays_stories():
+    """A teacher's copy of one of these files then keeps its meaning in later releases."""
+    files = {lesson.name: steps_of(lesson) for lesson, _ in STEPS.values()} | {name: load_turn(name) for name in TURNS}
+    assert [name for name, keys in files.items() if (keys.format, keys.release) != (FORMAT, current_release())] == []
 
 
 def test_every_turn_belongs_to_a_step():
