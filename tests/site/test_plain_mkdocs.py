@@ -6,9 +6,11 @@ import re
 import socket
 import subprocess
 import sys
+from types import SimpleNamespace
 
 import pytest
 
+from consensus_lab.site.publishing import plugin
 from consensus_lab.site.sources import SOURCES
 from tests.patience import PATIENCE, until
 from tests.site.local_server import fetch, request, running
@@ -74,6 +76,17 @@ OF_EACH_KIND = (
     *("figures/ping.answered.js", "figures/ping.answered.txt", "figures/ping.answered.svg"),
     *("zh/figures/ping.answered.rounds.js", "player/player.js", "laboratory/simulator.tgz"),
 )
+
+
+def test_mkdocs_serve_makes_no_figure_before_it_serves(monkeypatch):
+    monkeypatch.setattr(plugin, "_will_follow_edits", lambda: True)
+    monkeypatch.setattr(plugin, "expand_site", lambda *arguments: pytest.fail("it has expanded all pages"))
+    config = SimpleNamespace(config_file_path=SOURCES / "mkdocs.yml", docs_dir=SOURCES / "pages")
+    course = plugin.Course()
+    course.on_config(config)
+    assert os.listdir(config.docs_dir) == []
+    course.on_post_build(config)
+    assert config.docs_dir == SOURCES / "pages"
 
 
 def test_without_the_package_mkdocs_stops_and_says_what_to_install(tmp_path):

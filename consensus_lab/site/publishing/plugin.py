@@ -40,13 +40,22 @@ class Course:
     def on_config(self, config: MkDocsConfig) -> None:
         sources = Path(config.config_file_path).resolve().parent
         self._contents = Contents(sources, Addresses(repository=known_address()))
-        languages = [ENGLISH] if _will_follow_edits() else languages_of(sources)
-        expanded = Path(self._cleanup.enter_context(tempfile.TemporaryDirectory(prefix="consensus-lab-site-")))
+        self._docs_dir = config.docs_dir
+        folder = Path(self._cleanup.enter_context(tempfile.TemporaryDirectory(prefix="consensus-lab-site-")))
         with _as_plugin_error():
             require_tools(sources)
-            self._configs = expand_site(self._contents, languages, expanded, in_tenths(log.info))
+            if _will_follow_edits():
+                # mkdocs insists on a build before it serves, but nobody will see that one. So it gets no pages.
+                config.docs_dir = str(folder)
+                config.nav = None
+            else:
+                self._expand_pages(config, folder)
+
+    def _expand_pages(self, config: MkDocsConfig, expanded: Path) -> None:
+        """Write the pages of all languages into this folder, and point mkdocs at the English ones."""
+        languages = languages_of(self._contents.sources)
+        self._configs = expand_site(self._contents, languages, expanded, in_tenths(log.info))
         settings = read_yaml(self._configs[ENGLISH])
-        self._docs_dir = config.docs_dir
         config.docs_dir = str(expanded / settings["docs_dir"])
         config.nav = settings["nav"]
         config.copyright = settings.get("copyright")
@@ -79,7 +88,7 @@ class Course:
 
 
 def _will_follow_edits() -> bool:
-    """Return whether `on_serve` will be called. It then makes the translations and fetches Python in the background."""
+    """Return whether `on_serve` will be called. Its server makes each page when a browser asks for it."""
     command = click.get_current_context(silent=True)
     return command is not None and bool(command.params.get("livereload"))
 
