@@ -41,8 +41,8 @@ MISSPELLED = {
     "neighbour": "neighbor",
 }
 """Typos and British spellings, each with the query whose first result it must share."""
-MISSPELLED_IN_CI = ("ephemral", "leadr electoin", "neighbour")
-"""A missing letter, typos in two words, and a British spelling."""
+MISSPELLED_IN_CI = ("ephemral", "leadr electoin", "synchronisation")
+"""A missing letter, typos in two words, and a British spelling that a name in the API also has."""
 TERMS_IN_CI = {
     "en": ("install", "CAP", "split brain", "Multi-Paxos"),
     "zh": ("安装", "CAP", "复制状态机", "Multi-Paxos"),

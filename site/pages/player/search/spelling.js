@@ -62,8 +62,9 @@
         const lowercase = typed.toLowerCase();
         const american = BRITISH.reduce((word, [ending, replacement]) => word.replace(ending, replacement), lowercase);
         if (american !== lowercase && this.beginsAWord(american)) {
-          // A few names in the API have the British spelling, and they must still be found.
-          return this.counts.has(lowercase) ? `${american} ${typed}` : american;
+          // A few names in the API have the British spelling, and they must still be found. They have capitals.
+          const mayBeAName = typed !== lowercase && this.counts.has(lowercase);
+          return mayBeAName ? `${american} ${typed}` : american;
         }
         // The reader may still be typing, so the beginning of a word is not a mistake.
         if (this.beginsAWord(lowercase)) return typed;
