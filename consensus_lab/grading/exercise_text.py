@@ -1,4 +1,4 @@
-"""Works on the text of an exercise file, even one that does not run: finds a class in it, or restores a class.
+"""Works on the text of an exercise file, even one that does not run: finds, restores or sets aside a class.
 
 The other modules of the grader use `parse` from here too, because it is safe to call from several threads.
 """
@@ -6,11 +6,19 @@ The other modules of the grader use `parse` from here too, because it is safe to
 from __future__ import annotations
 
 import ast
+import builtins
+import io
 import re
+import sys
 import textwrap
 import threading
-from collections.abc import Sequence
+import tokenize
+import warnings
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
+from functools import lru_cache
+from itertools import chain, pairwise
 
 from consensus_lab.language.sentences import in_paragraphs
 
@@ -18,8 +26,13 @@ Function = ast.FunctionDef | ast.AsyncFunctionDef
 """The syntax tree of a rule. It may be `async`, as the recipes for ZooKeeper are."""
 IMPORT = re.compile(r"^(?:from (?P<module>[\w.]+) )?import (?P<names>\([^)]*\)|[\w., *]+(?=#|\r?$))", re.MULTILINE)
 """Matches an unindented ``import NAMES`` or ``from MODULE import NAMES``. The names may be in parentheses."""
-TOP_LEVEL_LINE = re.compile(r"^(?:[A-Za-z_@]|# )", re.MULTILINE)
-"""Matches the start of an unindented statement, decorator or comment, which ends the class above it."""
+DEFINITION = re.compile(r"@|(?:class|def|async +def)\s")
+HEADER = re.compile(r"^(?:class|def|async +def) +(?P<name>\w+)", re.MULTILINE)
+END_OF_HEADER = re.compile(r"\s*(?:class |def |async def |\)).*:\s*(?:#.*)?$")
+MAY_BEGIN_STATEMENT = re.compile(r"(?!(?:else|elif|except|finally)\b)[^\s)\]}]")
+MAY_OPEN_STRING = re.compile(r"\"{3}|'{3}|\\$")
+DOCSTRING = re.compile(r"[ \t]+[rR]?(?P<quotes>\"{3}|'{3})")
+"""Matches the beginning of an indented line that opens with triple quotes."""
 
 
 @dataclass(frozen=True)
@@ -30,14 +43,313 @@ class Solution:
     rule: str  # the source code
 
 
+# -- where statements begin and end ------------------------------------------------------------------------------------
+# In a valid file, Python's parser says where. In any other, the tokenizer finds the lines that are inside strings, and
+# we try the compiler on the pieces between the other unindented lines. A line that may belong to a class stays with it.
+# A "row" is the index of a line, counted from 0.
+
+
+@dataclass(frozen=True)
+class Block:
+    """A top-level statement of a file, with its decorators. Python may be unable to read it."""
+
+    rows: range  # without the blank lines and the detached, unindented comments that follow it
+    source: str
+
+    @property
+    def name(self) -> str:
+        """The name of the class or function. Empty for any other statement."""
+        header = HEADER.search(self.source) if DEFINITION.match(self.source) else None
+        return header["name"] if header else ""
+
+
+def lines_of(text: str) -> list[str]:
+    """The lines of a text with their ends. Unlike `str.splitlines`, this splits only where Python does."""
+    return io.StringIO(text, newline="").readlines()
+
+
+def with_plain_line_ends(text: str) -> str:
+    return text.replace("\r\n", "\n").replace("\r", "\n")
+
+
 def class_block(text: str, name: str) -> tuple[int, int] | None:
-    """The offsets in `text` at which a class begins and ends, including its decorators. None if it is not there."""
-    header = re.search(rf"^(?:@.*\n)*class {re.escape(name)}\b", text, re.MULTILINE)
-    if header is None:
+    """The offsets in `text` at which a class begins and ends, including its decorators. None if it is not there.
+
+    If the file defines the class twice, this is the later one, since that is the one that runs.
+    """
+    lines = lines_of(text)
+    for block in reversed(blocks_of(text)):
+        if block.name == name:
+            return len("".join(lines[: block.rows.start])), len("".join(lines[: block.rows.stop]))
+    return None
+
+
+@lru_cache(maxsize=16)
+def blocks_of(text: str) -> tuple[Block, ...]:
+    """Divide a file into its top-level statements."""
+    lines = lines_of(with_plain_line_ends(text))
+    if syntax_error_in(text) is None:
+        statements = _tree_of(text).body
+        starts = [first_line_of(node) - 1 for node in statements if node.col_offset == 0]
+    else:
+        starts = _starts_despite_errors(lines)
+    in_strings = rows_in_strings(lines)
+    blocks = []
+    for start, following in pairwise([*starts, len(lines)]):
+        end = _end_of_block(lines, range(start, following), in_strings)
+        blocks.append(Block(range(start, end), "".join(lines[start:end])))
+    return tuple(blocks)
+
+
+def _end_of_block(lines: list[str], rows: range, in_strings: set[int]) -> int:
+    """The row after a statement. `rows` reach from its beginning to the next statement."""
+    own_rows = [row for row in rows if row in in_strings or (lines[row].strip() and not lines[row].startswith("#"))]
+    end_of_code = own_rows[-1] + 1
+    # Comments directly below the code are usually its last lines, commented out, unless they touch the next statement.
+    end = end_of_code
+    while end < rows.stop and lines[end].startswith("#"):
+        end += 1
+    touches_next_statement = end == rows.stop and end < len(lines)
+    return end_of_code if touches_next_statement else end
+
+
+def _starts_despite_errors(lines: list[str]) -> list[int]:
+    """The rows at which the top-level statements of an invalid file begin."""
+    in_strings = rows_in_strings(lines)
+    code_rows = [row for row, line in enumerate(lines) if row not in in_strings and is_code(line)]
+    candidates = [row for row in code_rows if row == code_rows[0] or MAY_BEGIN_STATEMENT.match(lines[row])]
+    # No bracket can contain a definition, so it begins a statement whatever was left open above it.
+    sections: list[list[int]] = []
+    for row in candidates:
+        is_decorated = bool(sections) and lines[sections[-1][-1]].startswith("@")
+        if not sections or (DEFINITION.match(lines[row]) and not is_decorated):
+            sections.append([])
+        sections[-1].append(row)
+
+    starts = []
+    for section, following in pairwise([*sections, [len(lines)]]):
+        start, limit = section[0], following[0]
+        while start < limit:
+            starts.append(start)
+            ends = [row for row in section if row > start and not DEFINITION.match(lines[row])]
+            start = _next_start(lines, start, [*ends, limit])
+    return starts
+
+
+def _next_start(lines: list[str], start: int, candidates: list[int]) -> int:
+    """Choose the row at which the statement after the one at `start` begins. The last candidate always fits."""
+    complete = (row for row in candidates if syntax_error_in("".join(lines[start:row])) is None)
+    earliest = next(complete, candidates[0])
+    if not DEFINITION.match(lines[start]):
+        return earliest
+    limit = candidates[-1]
+    return next(row for row in candidates if row >= earliest and not _has_lost_indentation(lines, row, limit))
+
+
+def _has_lost_indentation(lines: list[str], row: int, limit: int) -> bool:
+    """Whether the unindented line at `row` seems to belong to the definition above it."""
+    rest = "".join(lines[row:limit])
+    error = syntax_error_in(rest)
+    if error is None:
+        return False
+    touches_definition = is_code(lines[row - 1])
+    return touches_definition or isinstance(error, IndentationError) or "self." in rest
+
+
+def is_code(line: str) -> bool:
+    """Whether a line is neither blank nor a comment."""
+    return bool(line.strip()) and not line.lstrip().startswith("#")
+
+
+def rows_in_strings(lines: list[str]) -> set[int]:
+    """The rows that begin inside a string."""
+    return {row for string in long_strings(lines) for row in string[1:]}
+
+
+def long_strings(lines: list[str]) -> Iterator[range]:
+    """The rows of each string that has several lines. A string that its author has not closed yet is left out."""
+    row = 0
+    while row < len(lines):
+        last = row + _rows_of_open_string(lines[row:]) if MAY_OPEN_STRING.search(lines[row]) else row
+        # To the tokenizer, the quotes that open the next docstring close a string that was left open.
+        ends_at_docstring = DOCSTRING.match(lines[last]) and END_OF_HEADER.match(lines[last - 1])
+        if last > row and not ends_at_docstring:
+            yield range(row, last + 1)
+            row = last
+        row += 1
+
+
+def _rows_of_open_string(lines: list[str]) -> int:
+    """The number of further lines over which the strings of the first line go on."""
+    further_rows = 0
+    depth = 0  # From Python 3.12 on, an f-string consists of several tokens.
+    for token in tokens_of(lines):
+        kind = tokenize.tok_name[token.type]
+        if kind.endswith("STRING_START"):
+            depth += 1
+        elif kind.endswith("STRING_END"):
+            depth -= 1
+        elif depth == 0 and (kind in ("NEWLINE", "NL") or token.start[0] - 1 > further_rows):
+            break
+        if depth == 0 and (kind == "STRING" or kind.endswith("STRING_END")):
+            further_rows = token.end[0] - 1
+    return further_rows
+
+
+def tokens_of(lines: list[str]) -> Iterator[tokenize.TokenInfo]:
+    """Python's tokens of these lines, up to the first error."""
+    readable_lines = map(_readable, lines)
+    with suppress(tokenize.TokenError, SyntaxError, ValueError):
+        yield from tokenize.generate_tokens(lambda: next(readable_lines, ""))
+
+
+def syntax_error_in(source: str) -> SyntaxError | None:
+    """The first error that keeps Python from compiling a text. Looking for it runs none of the code."""
+    try:
+        with _ONE_AT_A_TIME, warnings.catch_warnings(action="ignore"):
+            compile(_readable(source), "<exercise>", "exec", dont_inherit=True)
+    except SyntaxError as error:
+        return error
+    except (ValueError, RecursionError, MemoryError) as error:
+        return SyntaxError(str(error))
+    return None
+
+
+def _tree_of(source: str) -> ast.Module:
+    with _ONE_AT_A_TIME, warnings.catch_warnings(action="ignore"):
+        return parse(_readable(source))
+
+
+def _readable(text: str) -> str:
+    """Replace the bytes of a student's file that could not be decoded."""
+    return text.encode(errors="replace").decode()
+
+
+# -- setting half-written code aside -----------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True)
+class Flaw:
+    """A mistake that keeps a whole file from loading."""
+
+    name: str  # of the class or function that has it, or empty
+    line: int  # its number in the file
+    code: str  # the text of that line
+    error: SyntaxError | NameError
+
+    @property
+    def message(self) -> str:
+        """What Python says, such as "SyntaxError: invalid syntax"."""
+        return f"{type(self.error).__name__}: {self.error.args[0]}"
+
+
+@dataclass(frozen=True)
+class Remainder:
+    """What is left of a file without its half-written statements, and without those that need them."""
+
+    text: str  # Blank lines stand for what was set aside, so every line keeps its number.
+    flaws: tuple[Flaw, ...]  # empty if nothing was set aside
+    lost: Mapping[str, Flaw]  # the names that were set aside, each with the flaw that is to blame
+
+
+@lru_cache(maxsize=16)
+def set_aside_broken(text: str) -> Remainder:
+    """Make a file loadable, without running any of it.
+
+    A statement is broken if it has a syntax error, or if loading it would look up a name that the file never defines.
+    """
+    lines = lines_of(with_plain_line_ends(text))
+    blocks = blocks_of(text)
+    names = {block: _names_bound_by(block) for block in blocks}
+    known = {*dir(builtins), *chain.from_iterable(names.values())}
+    blamed: dict[Block, Flaw] = {}
+    for block in blocks:
+        flaw = _syntax_flaw(block) or _unknown_name(block, known)
+        if flaw is not None:
+            blamed[block] = flaw
+    if not blamed:
+        return Remainder(text, (), {})
+
+    flaws = tuple(blamed.values())
+    needs = {block: _used_names(_tree_of(block.source)) for block in blocks if block not in blamed}
+    lost: dict[str, Flaw] = {}
+    waiting = list(blamed)
+    while waiting:
+        broken = waiting.pop(0)
+        lost = dict.fromkeys(names[broken], blamed[broken]) | lost
+        lines[broken.rows.start : broken.rows.stop] = ["\n"] * len(broken.rows)
+        for block, needed in needs.items():
+            # An earlier definition of the same name must not run in place of the broken one.
+            if block not in blamed and names[broken] & {block.name, *needed}:
+                blamed[block] = blamed[broken]
+                waiting.append(block)
+    return Remainder("".join(lines), flaws, lost)
+
+
+def _names_bound_by(block: Block) -> set[str]:
+    """The global names that a statement defines. If Python cannot read it, these are the ones that it may define."""
+    if syntax_error_in(block.source) is not None:
+        return {block.name} if block.name else set(re.findall(r"\w+", block.source.partition("=")[0]))
+    tree = _tree_of(block.source)
+    if not block.name:
+        return _names_bound_in(tree)
+    declarations = [node.names for node in ast.walk(tree) if isinstance(node, ast.Global)]
+    return {block.name, *chain.from_iterable(declarations)}
+
+
+def _names_bound_in(tree: ast.AST) -> set[str]:
+    """The names that a tree binds at any depth, apart from parameters."""
+    names = set()
+    for node in ast.walk(tree):
+        if isinstance(node, ast.alias):
+            names.add(_bound_name(node))
+        elif isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store):
+            names.add(node.id)
+        elif vars(node).get("name"):  # a definition, a type parameter, or a name in `except` or in a pattern
+            names.add(vars(node)["name"])
+    return names
+
+
+def _syntax_flaw(block: Block) -> Flaw | None:
+    error = syntax_error_in("\n" * block.rows.start + block.source)  # Python's message may cite a line's number.
+    if error is None:
         return None
-    following = TOP_LEVEL_LINE.search(text, header.end())
-    end = following.start() if following else len(text)
-    return header.start(), end
+    line = min(error.lineno or block.rows.stop, block.rows.stop)
+    return Flaw(block.name, line, lines_of(block.source)[line - 1 - block.rows.start].strip(), error)
+
+
+def _unknown_name(block: Block, known: set[str]) -> Flaw | None:
+    """Find a name that is looked up during loading and is defined nowhere, such as `self` outside of a method."""
+    if "*" in known:  # `from helpers import *` may define any name.
+        return None
+    tree = _tree_of(block.source)
+    defined = known | _names_bound_in(tree)
+    evaluates_annotations = "annotations" not in known and sys.version_info < (3, 14)
+    for name in _looked_up_on_loading(tree, evaluates_annotations):
+        if name.id not in defined and not name.id.startswith("__"):
+            error = NameError(f"name {name.id!r} is not defined", name=name.id)
+            code = lines_of(block.source)[name.lineno - 1].strip()
+            return Flaw(block.name, block.rows.start + name.lineno, code, error)
+    return None
+
+
+def _looked_up_on_loading(node: ast.AST, evaluates_annotations: bool) -> Iterator[ast.Name]:
+    """The names that are certain to be looked up when a statement is loaded. Branches and methods may never run."""
+    if isinstance(node, ast.Name):
+        yield node
+    for field, value in ast.iter_fields(node):
+        is_conditional = field in ("body", "orelse", "handlers", "cases", "elt", "ifs")
+        if is_conditional and not isinstance(node, ast.Module | ast.ClassDef):
+            continue
+        if field in ("annotation", "returns") and not evaluates_annotations:
+            continue
+        children = value if isinstance(value, list) else [value]
+        for child in children[:1] if isinstance(node, ast.BoolOp) else children:
+            if isinstance(child, ast.AST):
+                yield from _looked_up_on_loading(child, evaluates_annotations)
+
+
+# -- restoring a class -------------------------------------------------------------------------------------------------
 
 
 def with_exercise_of(text: str, original: str, name: str) -> str:
@@ -69,10 +381,7 @@ def _with_class_of(text: str, original: str, name: str) -> tuple[str, int]:
         before = f"{text.rstrip()}\n\n\n"
         return before + source, len(before)
     start, end = block
-    after = text[end:]
-    if after:
-        source += "\n\n"
-    return text[:start] + source + after, start
+    return text[:start] + source + text[end:], start
 
 
 def _place_for_imports(text: str, class_start: int) -> int | None:
@@ -166,7 +475,7 @@ def _bound_name(alias: ast.alias) -> str:
     return (alias.asname or alias.name).partition(".")[0]
 
 
-def _used_names(node: ast.stmt) -> set[str]:
+def _used_names(node: ast.AST) -> set[str]:
     return {part.id for part in ast.walk(node) if isinstance(part, ast.Name)}
 
 

@@ -17,10 +17,16 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from itertools import count
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
 from consensus_lab.grading.difference_from_library import difference_in
-from consensus_lab.grading.exercise_text import definitions_of, parse, with_exercise_of
+from consensus_lab.grading.exercise_text import (
+    definitions_of,
+    parse,
+    set_aside_broken,
+    with_exercise_of,
+    with_plain_line_ends,
+)
 from consensus_lab.grading.judged import summed, survived
 from consensus_lab.grading.lessons import STEPS, Exercise, Lesson, find_lesson, lesson_of
 from consensus_lab.grading.projects.used_files import companions
@@ -28,13 +34,14 @@ from consensus_lab.grading.reports import Report
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.legacy_encodings import guess_text
 from consensus_lab.scenarios import remembered
-from consensus_lab.scenarios.user_files import DECLARED_ENCODING, BadInput, python_source, read_text
+from consensus_lab.scenarios.user_files import DECLARED_ENCODING, BadInput, python_text, read_text
 from consensus_lab.sim.trace_files import write_whole
 
 PRIVATE = ".consensus-lab"
 BYTE_ORDER_MARK = "\N{BYTE ORDER MARK}"
 VERSION = 1
 """The version of the format of state.json, which records a student's progress."""
+StoredVerdict = Literal["passed", "failed", "untested"]
 
 
 @dataclass(frozen=True)
@@ -87,6 +94,7 @@ class Workbook:
     #   unsafe       the optional stages of a project that have found a fault in the required work, or were cut short
     #   hints        by exercise: how many hints were shown
     #   versions     by exercise: a checksum of the code with which it passed
+    #   failed       by exercise: a checksum of the code with which it failed when it was last graded
     #   differences  by exercise: the lines that say where it first acted differently from the library's solution
     #   judged       by exercise: how many runs, cases and faults its tests have played (see `grading.judged`)
     #
@@ -160,6 +168,8 @@ class Workbook:
         # A version is a checksum of the exercise's code.
         passing_versions = {name: version for name, version in report.versions.items() if name in report.passed}
         entries["versions"] = old.get("versions", {}) | passing_versions
+        failing_versions = {name: version for name, version in report.versions.items() if name in failed}
+        entries["failed"] = old_values("failed") | failing_versions
         passed = (self.passed - decided) | set(report.passed)
         entries["passed"] = [exercise.name for exercise in self.lesson.exercises if exercise.name in passed]
         entries["differences"] = old_values("differences") | _differences_in(report)
@@ -239,7 +249,8 @@ class Workbook:
                 files = (self.exercise, *companions(self.lesson, self.exercise).values())
                 checksum = _checksum(b"\0".join(file.read_bytes() for file in files))
                 return dict.fromkeys(names, checksum)
-            module = parse(python_source(self.exercise.read_bytes()))
+            # A half-written exercise counts as changed, and leaves the checksums of the others as they are.
+            module = parse(set_aside_broken(python_text(self.exercise.read_bytes())).text.encode())
             checksums = {}
             for name in names:
                 code = ast.unparse(definitions_of(module, {name}))  # Comments and layout do not count as changes.
@@ -255,6 +266,21 @@ class Workbook:
         changed = {name for name, checksum in self.versions.items() if name in stored and stored[name] != checksum}
         stale = changed & self.passed
         return tuple(exercise for exercise in self.lesson.exercises if exercise.name in stale)
+
+    @property
+    def verdicts(self) -> dict[str, StoredVerdict]:
+        """What the tests have said of each exercise as it is now. Code that has changed since is untested."""
+        progress = self.progress
+        verdicts: dict[str, StoredVerdict] = {exercise.name: "untested" for exercise in self.lesson.exercises}
+        for name, version in self.versions.items():
+            if version == _checksum(b""):
+                continue  # Its class is missing or half-written.
+            # The earliest releases stored no checksums.
+            if name in progress.get("passed", ()) and progress.get("versions", {}).get(name, version) == version:
+                verdicts[name] = "passed"
+            elif progress.get("failed", {}).get(name) == version:
+                verdicts[name] = "failed"
+        return verdicts
 
     @property
     def absent(self) -> tuple[Exercise, ...]:
@@ -294,6 +320,27 @@ class Workbook:
         return hints[: revealed[exercise.name]]
 
     # -- files -------------------------------------------------------------------------------------------------------
+
+    def runnable(self) -> Workbook:
+        """This workbook, or a copy without the half-written code that keeps its file from loading. Raises BadInput.
+
+        The copy has the same name and line numbers, and the modules and stories beside the file are copied with it.
+        """
+        remainder = set_aside_broken(self.text)
+        if not remainder.flaws:
+            return self
+        folder = self.traces / "runnable"
+        with writing(folder):
+            folder.mkdir(parents=True, exist_ok=True)
+            for outdated in folder.glob("*.py"):
+                if not self.exercise.with_name(outdated.name).exists():
+                    outdated.unlink()
+            for file in self.exercise.parent.iterdir():
+                is_needed = file.suffix == ".py" or file.name in self.lesson.files
+                if is_needed and file.is_file() and file.name != self.exercise.name:
+                    write_whole(folder / file.name, file.read_bytes())
+            write_whole(folder / self.exercise.name, self._encoded(remainder.text))
+        return Workbook(self.lesson, folder / self.exercise.name)
 
     def reset(self, only: Exercise | None = None) -> Path:
         """Restore the file, or `only` one exercise in it, as it was shipped. Returns the path of the backup.
@@ -355,7 +402,7 @@ class Workbook:
         except OSError as error:
             raise BadInput(f"cannot read {self.exercise}: {error.strerror}") from None
         text = data.decode(_codec_of(data), "surrogateescape")
-        return text.removeprefix(BYTE_ORDER_MARK).replace("\r\n", "\n")
+        return with_plain_line_ends(text.removeprefix(BYTE_ORDER_MARK))
 
     def write(self, text: str) -> None:
         """Replace the student's file. If the new text has fewer comments, the old one is backed up. Raises BadInput."""
@@ -372,7 +419,7 @@ class Workbook:
         codec = _codec_of(data)
         old_text = data.decode(codec, "surrogateescape")
         byte_order_mark = BYTE_ORDER_MARK if old_text.startswith(BYTE_ORDER_MARK) else ""
-        line_end = "\r\n" if "\r\n" in old_text else "\n"
+        line_end = next((end for end in ("\r\n", "\n", "\r") if end in old_text), "\n")
         # A character that an older encoding lacks is written as an escape, which means the same inside a string.
         errors = "surrogateescape" if codec == "utf-8" else "backslashreplace"
         return (byte_order_mark + text.replace("\n", line_end)).encode(codec, errors)
@@ -547,7 +594,7 @@ def _is_valid_entry(name: str, value: object) -> bool:
             return _is_dict_of_counts(value)
         case "judged":
             return isinstance(value, dict) and all(_is_dict_of_counts(counts) for counts in value.values())
-        case "versions":
+        case "versions" | "failed":
             return isinstance(value, dict) and all(isinstance(checksum, str) for checksum in value.values())
         case "differences":
             return isinstance(value, dict) and all(_is_list_of_strings(lines) for lines in value.values())

@@ -1,103 +1,277 @@
 """The part of exercise.py that a step's editor holds, and how it gets back into the file.
 
 That part is the body of the exercise's class after its docstring. At first it is a single method, but it includes any
-helper that the learner adds. It is found with patterns, so a syntax error in the file does no harm.
+helper that the learner adds. A syntax error in the file does no harm.
 """
 
 from __future__ import annotations
 
+import ast
 import re
-from typing import NamedTuple
+import tokenize
+from dataclasses import dataclass, replace
+from difflib import SequenceMatcher
 
-from consensus_lab.grading.exercise_text import class_block, with_exercise_of
+from consensus_lab.grading.exercise_text import (
+    DOCSTRING,
+    HEADER,
+    Flaw,
+    class_block,
+    definitions_of,
+    is_code,
+    lines_of,
+    long_strings,
+    rows_in_strings,
+    set_aside_broken,
+    syntax_error_in,
+    tokens_of,
+    with_exercise_of,
+    with_plain_line_ends,
+)
 from consensus_lab.grading.lessons import Lesson
+from consensus_lab.language.sentences import tr
 from consensus_lab.steps.files import Step
 
 INDENT = "    "
-HEADING = re.compile(
-    r'''
-    (?: @.*\n )* class\ [^:]*: .*\n?        # the decorators, and the line that begins the class
-    (?: \s* (?P<docstring_indent> ^[ \t]+ ) [rR]? ( """ | \'\'\' ) (?s:.*?) \2 .*\n? )?
-    (?: [ \t]*\n )*                         # blank lines
-    ''',
-    re.VERBOSE | re.MULTILINE,
-)
 QUESTION = re.compile(r"""raise NotImplementedError\((?:\s*f?"[^"\n]*"|\s*f?'[^'\n]*')*,?\s*\)""")
 """The statement that stands in for a missing rule."""
 
 
-class _Body(NamedTuple):
-    """Where the methods of a class are in a file."""
+@dataclass(frozen=True)
+class Body:
+    """A file, cut around the methods of one class."""
 
-    start: int
-    end: int  # before the blank lines that follow
-    indent: str
+    exercise: str
+    before: str
+    source: str
+    after: str
+    indent: str  # of the methods
+
+    @property
+    def file_text(self) -> str:
+        return self.before + self.source + self.after
+
+    @property
+    def method(self) -> str:
+        """What the editor shows: the source without the class's indentation."""
+        return tidy("".join(self._shown_lines()))
+
+    def _shown_lines(self) -> list[str]:
+        lines = lines_of(self.source)
+        verbatim = _verbatim_rows(lines)
+        return [line if row in verbatim else line.removeprefix(self.indent) for row, line in enumerate(lines)]
+
+    def holding(self, method: str) -> Body:
+        """The same file with the editor's text in this place."""
+        typed = lines_of(tidy(method)) if method.strip() else []
+        verbatim = _verbatim_rows(typed)
+        # Even a line that the learner has not indented gets the class's indentation, and so stays inside the class.
+        lines = [line if row in verbatim or line == "\n" else self.indent + line for row, line in enumerate(typed)]
+        indented = self._with_lines(lines)
+
+        # A line that the learner has not touched keeps its bytes, so a comment at the margin stays there.
+        old_lines = lines_of(self.source)
+        for old, new, size in SequenceMatcher(None, self._shown_lines(), typed).get_matching_blocks():
+            lines[new : new + size] = old_lines[old : old + size]
+        untouched = self._with_lines(lines)
+        if untouched == indented:
+            return indented
+        reads_back = untouched.method == indented.method and body_of(untouched.file_text, self.exercise) == untouched
+        return untouched if reads_back and (untouched._is_valid or not indented._is_valid) else indented
+
+    def _with_lines(self, lines: list[str]) -> Body:
+        before = self.before
+        if lines and not self.source and not before.endswith("\n\n"):
+            before += "\n"
+        if self.source and not lines:
+            before = before.rstrip("\n") + "\n"
+        return replace(self, before=before, source="".join(lines))
+
+    @property
+    def _is_valid(self) -> bool:
+        return syntax_error_in(f"class {self.exercise}:\n{self.source}") is None
+
+
+def body_of(text: str, exercise: str) -> Body | None:
+    """Cut a file around the methods of the class `exercise`. None if it is not there."""
+    text = with_plain_line_ends(text).removesuffix("\n") + "\n"
+    block = class_block(text, exercise)
+    if block is None:
+        return None
+    start, end = block
+    header, rest = _split_header(text[start:end])
+    lines = lines_of(rest)
+    in_strings = rows_in_strings(lines)
+    indents = [_indent_of(line) for row, line in enumerate(lines) if is_code(line) and row not in in_strings]
+    indent = next(filter(None, indents), INDENT)
+    first = _first_row_after_docstring(lines)
+    before = text[:start] + header + "".join(lines[:first])
+    return Body(exercise, before, "".join(lines[first:]), text[end:], indent)
+
+
+def body_for_writing(text: str, lesson: Lesson, exercise: str) -> Body:
+    """Like `body_of`, but a missing class is added first."""
+    body = body_of(text, exercise)
+    if body is None:
+        body = body_of(with_exercise_of(with_plain_line_ends(text), lesson.read("exercise.py"), exercise), exercise)
+    assert body is not None
+    return body
+
+
+def _split_header(source: str) -> tuple[str, str]:
+    """Split a class after the line with its colon. Code that follows the colon gets a line of its own."""
+    keyword = HEADER.search(source)
+    assert keyword is not None
+    decorators = source[: keyword.start()]
+    lines = lines_of(source[keyword.start() :])
+    depth = 0
+    for token in tokens_of(lines):
+        if token.type == tokenize.NEWLINE:
+            break
+        if token.string in ("(", "[", "{"):
+            depth += 1
+        elif token.string in (")", "]", "}"):
+            depth -= 1
+        elif token.string == ":" and depth == 0:
+            line_count, column = token.end
+            last_line = lines[line_count - 1]
+            if is_code(last_line[column:]):
+                lines[line_count - 1 : line_count] = [last_line[:column] + "\n", INDENT + last_line[column:].lstrip()]
+            return decorators + "".join(lines[:line_count]), "".join(lines[line_count:])
+    return decorators + lines[0], "".join(lines[1:])
+
+
+def _first_row_after_docstring(lines: list[str]) -> int:
+    """The first row of a class's body that is not blank and follows its docstring, if it has one."""
+    filled_rows = [row for row, line in enumerate(lines) if line.strip()]
+    if not filled_rows:
+        return len(lines)
+    first = filled_rows[0]
+    opening = DOCSTRING.match(lines[first])
+    if opening is None:
+        return first
+    end = next((string.stop for string in long_strings(lines) if string.start == first), first + 1)
+    _, closing, rest = "".join(lines[first:end])[opening.end() :].partition(opening["quotes"])
+    if not closing or is_code(rest):
+        return first
+    return next((row for row in filled_rows if row >= end), end)
+
+
+def _verbatim_rows(lines: list[str]) -> set[int]:
+    """The rows whose indentation is part of a string's value. A docstring is indented with the code."""
+    rows: set[int] = set()
+    for string in long_strings(lines):
+        begins_line = DOCSTRING.match(" " + lines[string.start]) is not None
+        is_in_expression = "".join(lines[: string.start]).rstrip().endswith(("(", "[", "{", ",", "\\"))
+        if is_in_expression or not begins_line:
+            rows.update(string[1:])
+    return rows
+
+
+def _indent_of(line: str) -> str:
+    return line.removesuffix(line.lstrip(" \t"))
+
+
+def tidy(method: str) -> str:
+    """Remove blank lines at the beginning, and end with a single line break."""
+    without_blank_lines = re.sub(r"\A(?:[ \t]*\n)+", "", with_plain_line_ends(method))
+    return without_blank_lines.rstrip() + "\n"
+
+
+def reindented(method: str, old: str, new: str) -> str:
+    """Turn each level of indentation from `old` into `new`, such as from four spaces into a tab."""
+    lines = lines_of(method)
+    verbatim = _verbatim_rows(lines)
+    for row, line in enumerate(lines):
+        if row not in verbatim:
+            lines[row] = _indent_of(line).replace(old, new) + line.lstrip(" \t")
+    return "".join(lines)
+
+
+def indent_in(text: str, exercise: str) -> str:
+    """One level of indentation, as this class of a file has it."""
+    body = body_of(text, exercise)
+    return body.indent if body else INDENT
 
 
 def method_in(text: str, exercise: str) -> str | None:
     """What the editor shows of the class `exercise` in a file, without its indentation. None if it is not there."""
-    text = text.replace("\r\n", "\n")
-    body = _body_of(text, exercise)
-    if body is None:
-        return None
-    lines = text[body.start : body.end].split("\n")
-    return _tidy("\n".join(line.removeprefix(body.indent) for line in lines))
+    body = body_of(text, exercise)
+    return body.method if body else None
 
 
 def with_method(text: str, lesson: Lesson, exercise: str, method: str) -> str:
     """Put the editor's text into a file, whose other lines stay as they are. A missing class is added first."""
-    text = text.replace("\r\n", "\n")
-    body = _body_of(text, exercise)
-    if body is None:
-        text = with_exercise_of(text, lesson.read("exercise.py"), exercise)
-        body = _body_of(text, exercise)
-        assert body is not None
-    # Even a line that the learner has not indented gets the class's indentation, and so stays inside the class.
-    lines = [body.indent + line if line.strip() else "" for line in _tidy(method).split("\n")]
-    before, after = text[: body.start], text[body.end :].lstrip("\n")
-    if body.start == body.end:  # The class has no methods, so `before` ends with the blank lines below it.
-        before = before.rstrip("\n") + "\n\n"
-    return before + "\n".join(lines) + ("\n\n" + after if after else "")
+    return body_for_writing(text, lesson, exercise).holding(method).file_text
+
+
+# -- whose code it is, and whether it can run --------------------------------------------------------------------------
 
 
 def is_unwritten(text: str, lesson: Lesson, exercise: str) -> bool:
     """Whether a file lacks this exercise, or still has the blank that the lesson came with."""
-    method = method_in(text, exercise)
-    blank = method_in(lesson.read("exercise.py"), exercise) or ""
-    if method is None or method == blank:
+    body = body_of(text, exercise)
+    if body is None:
         return True
+    blank = body_of(lesson.read("exercise.py"), exercise)
+    if blank is None or "raise NotImplementedError" not in body.method:
+        return False
     # The blank of an earlier release may ask its question in other words.
-    return QUESTION.sub("", method) == QUESTION.sub("", blank) and QUESTION.search(method) is not None
+    return QUESTION.sub("", body.method) == QUESTION.sub("", reindented(blank.method, blank.indent, body.indent))
+
+
+def is_as_given(text: str, lesson: Lesson, step: Step) -> bool:
+    """Whether a file has nothing of the learner's for this step: only its blank, or its untouched faulty rule."""
+    return editor_text(text, lesson, step) == starting_method(lesson, step, indent_in(text, step.exercise))
 
 
 def editor_text(text: str, lesson: Lesson, step: Step) -> str:
     """What a step's editor opens with: the learner's own work in the file `text`, or else the step's faulty rule."""
     if not is_unwritten(text, lesson, step.exercise):
         return method_in(text, step.exercise) or ""
-    return starting_method(lesson, step)
+    return starting_method(lesson, step, indent_in(text, step.exercise))
 
 
-def starting_method(lesson: Lesson, step: Step) -> str:
+def starting_method(lesson: Lesson, step: Step, indent: str = INDENT) -> str:
+    """The step's faulty rule, or else its blank, for a file that is indented with `indent`."""
     if step.start:
-        return _tidy(step.start)
-    return method_in(lesson.read("exercise.py"), step.exercise) or ""
+        return reindented(tidy(step.start), INDENT, indent)
+    blank = body_of(lesson.read("exercise.py"), step.exercise)
+    return reindented(blank.method, blank.indent, indent) if blank else ""
 
 
-def _tidy(method: str) -> str:
-    """Remove blank lines at the beginning, and end with a single line break."""
-    without_blank_lines = re.sub(r"\A(?:[ \t]*\n)+", "", method.replace("\r\n", "\n"))
-    return without_blank_lines.rstrip() + "\n"
+def blocking_flaw(text: str, lesson: Lesson, exercise: str) -> Flaw | None:
+    """The mistake that keeps an exercise from being judged: in its class, or in code that it or its tests need."""
+    lost = set_aside_broken(text).lost
+    if not lost or exercise in lost:
+        return lost.get(exercise)
+    # A test gets the learner's classes as attributes, as in `submission.Voter`.
+    tests = definitions_of(lesson.parsed("test_exercise.py"), {f"Test{exercise}"})
+    attributes = {node.attr for node in ast.walk(tests) if isinstance(node, ast.Attribute)}
+    needed = [other.name for other in lesson.exercises if other.name in attributes]
+    return next((lost[name] for name in needed if name in lost), None)
 
 
-def _body_of(text: str, exercise: str) -> _Body | None:
-    block = class_block(text, exercise)
-    if block is None:
-        return None
-    block_start, block_end = block
-    heading = HEADING.match(text, block_start, block_end)
-    start = heading.end() if heading else block_end
-    body = text[start:block_end]
-    first_line = re.match(r"[ \t]+", body)
-    docstring_indent = heading["docstring_indent"] if heading else None
-    indent = docstring_indent or (first_line[0] if first_line else INDENT)
-    return _Body(start, start + len(body.rstrip()), indent)
+def missing_def_advice(text: str, lesson: Lesson, exercise: str) -> str:
+    """If the learner has deleted the line that begins the rule, a sentence that gives it back. Otherwise empty."""
+    method = method_in(text, exercise)
+    rule = lesson.exercise_named(exercise).rule
+    if method is None or re.search(rf"\bdef\s+{rule}\b", method):
+        return ""
+    blank = method_in(lesson.read("exercise.py"), exercise) or ""
+    header = re.search(rf"^(?:async )?def {rule}\b(?s:.*?):$", blank, re.MULTILINE)
+    if header is None:
+        return ""
+    sentence = "The first line of the rule is missing. Put it back, with your code indented below it: {line}"
+    return tr(sentence, line=" ".join(header[0].split()))
+
+
+def hand_in_notice(text: str) -> str:
+    """If a part of the file is half-written, a sentence that says where. Otherwise empty."""
+    flaws = set_aside_broken(text).flaws
+    if not flaws:
+        return ""
+    if not flaws[0].name:
+        return tr("The file can't be handed in yet, because Python cannot run line {line}.", line=flaws[0].line)
+    sentence = "The file can't be handed in yet, because Python cannot run line {line}, in {name}."
+    return tr(sentence, line=flaws[0].line, name=flaws[0].name)

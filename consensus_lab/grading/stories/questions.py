@@ -24,7 +24,7 @@ from functools import cache, cached_property
 from typing import Any
 
 from consensus_lab.board.deck import Deck
-from consensus_lab.grading.exercise_text import definitions_of, parse
+from consensus_lab.grading.exercise_text import definitions_of, parse, set_aside_broken
 from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.grading.predictions import Prediction, Story
 from consensus_lab.grading.schedules import Adversary, Game
@@ -107,7 +107,7 @@ def choices_in(text: str, exercise: Exercise) -> dict[str, str] | None:
     """Read the student's multiple-choice answers from the text of a file, by the name of each story or game.
 
     They are stored as the method's only statement, ``return {"it is back": "p1 undecided"}[story.name]``. Returns None
-    if the method has any other code, or if the file is not valid Python.
+    if the method has any other code, or if its class is not valid Python.
     """
     match _only_statement(text, exercise):
         case ast.Raise():  # The method still raises NotImplementedError, so nothing is chosen yet.
@@ -173,8 +173,9 @@ def _quoted(text: str) -> str:
 
 def _only_statement(text: str, exercise: Exercise) -> ast.stmt | None:
     """The single statement of the exercise's method. None unless the method is simple enough to be rewritten."""
+    loadable = set_aside_broken(text).text
     try:
-        module = parse(text.encode(errors="replace").decode())  # The text may carry bytes that were not UTF-8.
+        module = parse(loadable.encode(errors="replace").decode())  # The text may carry bytes that were not UTF-8.
     except (SyntaxError, ValueError):
         return None
     methods = [method for method in _methods_of(module, exercise.name) if method.name == exercise.rule]
