@@ -14,6 +14,7 @@ from functools import cache
 from pathlib import Path
 
 from consensus_lab.scenarios.descriptor import FILE, PACKAGE, Protocol, built_in
+from consensus_lab.site.cache.packed import packed_once
 
 
 class Role(Enum):
@@ -105,16 +106,27 @@ def files_below(place: Path) -> Iterator[Path]:
 def own_files() -> dict[Role, dict[str, bytes]]:
     """Return this package's files for the simulator's and the grader's archive, by their paths in the archive."""
     archives: dict[Role, dict[str, bytes]] = {Role.SIMULATOR: {}, Role.GRADER: {}}
+    # The descriptors count as sources, because they decide the roles.
+    sources = [file for file in files_below(PACKAGE) if file.suffix == ".py" or file.name == FILE]
+    code = packed_once("code", sources, _shortened_code)
     for file in files_below(PACKAGE):
         path = file.relative_to(PACKAGE.parent).as_posix()
         role = role_of(path)
-        if role is Role.LEFT_OUT:
-            continue
-        content = file.read_bytes()
-        if file.suffix == ".py":
-            content = without_outer_prose(content) if _is_read_by_people(file, role) else without_prose(content)
-        archives[role][path] = content
+        if role is not Role.LEFT_OUT:
+            archives[role][path] = code[path] if path in code else file.read_bytes()
     return archives
+
+
+def _shortened_code() -> dict[str, bytes]:
+    """Return the Python files that a browser gets, without the prose that it doesn't need."""
+    code = {}
+    for file in files_below(PACKAGE):
+        path = file.relative_to(PACKAGE.parent).as_posix()
+        role = role_of(path)
+        if file.suffix == ".py" and role is not Role.LEFT_OUT:
+            content = file.read_bytes()
+            code[path] = without_outer_prose(content) if _is_read_by_people(file, role) else without_prose(content)
+    return code
 
 
 def _is_read_by_people(file: Path, role: Role) -> bool:

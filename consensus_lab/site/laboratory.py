@@ -23,6 +23,7 @@ from consensus_lab.scenarios.released_stories import name_and_release
 from consensus_lab.scenarios.releases import ARCHIVES, archive_file
 from consensus_lab.site.browser.links import simulator_of, stories_of
 from consensus_lab.site.browser.worker import SENTENCES
+from consensus_lab.site.cache.packed import packed_once
 from consensus_lab.site.downloads import Role, files_below, own_files, role_of, roles_in
 from consensus_lab.site.fetching.archives import Files, archive, checksum
 from consensus_lab.site.fetching.libraries import libraries_folder
@@ -136,10 +137,14 @@ def _for_old_links() -> Iterator[tuple[str, Files]]:
         yield simulator_of(release).name, {f"site/{SIMULATORS.name}/{file.name}": _whole_simulator(release)}
 
 
-@cache
 def _whole_simulator(release: str) -> bytes:
     """Return an archive of a release's simulator that needs no other archive."""
-    return packed_simulator(simulator_in(release), effort=1)  # A reader of the local site may be waiting for it.
+
+    def pack() -> Files:
+        return {release: packed_simulator(simulator_in(release), effort=1)}  # A reader may be waiting for it.
+
+    sources = [*SIMULATORS.glob("*.tar.xz"), *ARCHIVES.glob("*.json.gz"), PACKAGE / "old_versions" / "archives.py"]
+    return packed_once(f"simulator-{release}", sources, pack)[release]
 
 
 def _installed() -> dict[Role, Files]:
