@@ -60,6 +60,7 @@ class Turn:
     before: str = ""  # the beginning of the step in which the node acts; " #2" selects the second such step
     cast: str = ""  # changes to the story's cast, besides giving the node's role its usual class
     question: str = ""  # tells the learner what the node knows, and asks for its move
+    event: str = ""  # the words beside the node, if "timer ran out" or "just restarted" would miss the point
     harm: tuple[str, ...] = ()  # the invariants that a client would notice; by default, all that the story checks
     goal: str = ""  # a claim such as "p1 decided"; a move stalls if only the protocol's move leads there
     synchronous: bool = False  # whether the protocol assumes that messages always arrive before timers run out

@@ -11,7 +11,7 @@ from consensus_lab.board.style import style_of
 from consensus_lab.board.topics import Topics
 from consensus_lab.kernel import CLIENT, Address
 from consensus_lab.kernel.node import Node
-from consensus_lab.language.sentences import in_paragraphs, tr
+from consensus_lab.language.sentences import in_paragraphs, tr, translated
 from consensus_lab.presentation.facts import called
 from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Standing, restored
 from consensus_lab.sim import Deliver, Fire, Recover, World
@@ -105,6 +105,8 @@ def _incoming(moment: Moment) -> tuple[Arrow, ...]:
 def _card_as_known(card: Card, moment: Moment) -> Card:
     if card.name != moment.node:
         return card._replace(writing=False)
+    if moment.turn.event:
+        return card._replace(event=translated(moment.turn.event))
     if isinstance(moment.choice, Fire):
         return card._replace(event=tr("timer ran out"))
     if isinstance(moment.choice, Recover):
