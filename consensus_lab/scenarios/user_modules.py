@@ -45,7 +45,11 @@ class CurrentSource(SourceFileLoader):
     That cache compares only the file's size and its time in whole seconds, so it may miss a quick edit.
     """
 
+    text: str | None = None  # If this is set, it is compiled in place of what the file contains.
+
     def get_data(self, path: str) -> bytes:
+        if self.text is not None:
+            return python_source(self.text.encode(errors="replace"))
         return python_source(super().get_data(path))
 
     def get_code(self, fullname: str) -> CodeType:
@@ -93,11 +97,16 @@ class UserModules(Loader):
         file = Path(os.path.abspath(path))
         user_module = self._known_module(file)
         if user_module is None or user_module.is_outdated():
-            user_module = self._run(path, file)
+            user_module = self._run(path, file, file.parent)
+            self._loaded[file] = user_module
         if self._running:  # another file of the user's imports this one, and must be run again if this one changes
             _, importer = self._running[-1]
             importer.files.update(user_module.files)
         return user_module
+
+    def run_text(self, text: str, path: Path, folder: Path) -> ModuleType:
+        """Run a text as a new module, whose errors name `path`. It may import files in `folder`. Raises BadInput."""
+        return self._run(path, Path(os.path.abspath(path)), folder.absolute(), text).module
 
     def _known_module(self, file: Path) -> UserModule | None:
         """The module of a file that has been run, or that is still being run because the imports form a circle."""
@@ -106,14 +115,16 @@ class UserModules(Loader):
                 return user_module
         return self._loaded.get(file)
 
-    def _run(self, path: Path, file: Path) -> UserModule:
+    def _run(self, path: Path, file: Path, folder: Path, text: str | None = None) -> UserModule:
         """Run a file as a new module. `path` is its name as the user wrote it, and `file` is its absolute path."""
         name = f"consensus_lab_user_{path.stem}_{next(self._numbers)}"
-        spec = importlib.util.spec_from_file_location(name, path, loader=CurrentSource(name, str(path)))
+        loader = CurrentSource(name, str(path))
+        loader.text = text
+        spec = importlib.util.spec_from_file_location(name, path, loader=loader)
         if spec is None or spec.loader is None:
             raise BadInput(f"{path} is not a Python file")
         user_module = UserModule(importlib.util.module_from_spec(spec), {file: _read(file) or b""})
-        self._prepare(file.parent)
+        self._prepare(folder)
         sys.modules[name] = user_module.module  # dataclasses look up their own module
         self._running.append((file, user_module))
         try:
@@ -128,7 +139,6 @@ class UserModules(Loader):
             self._running.pop()
         for cls in classes_in(user_module.module).values():
             check_returned_values(cls)
-        self._loaded[file] = user_module
         return user_module
 
     def _prepare(self, folder: Path) -> None:

@@ -16,7 +16,7 @@ from collections.abc import Iterable
 from dataclasses import MISSING, dataclass, field
 from inspect import get_annotations
 from types import CellType, FunctionType
-from typing import Any
+from typing import Any, TypeVar
 
 from consensus_lab.kernel import Context
 from consensus_lab.language.bad_input import BadInput
@@ -27,6 +27,8 @@ from consensus_lab.protocols.election.peer import Peer as ElectionPeer
 from consensus_lab.protocols.zab.messages import Connected
 from consensus_lab.protocols.zab.peer import Peer
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
+
+PeerT = TypeVar("PeerT", bound=Peer)
 
 LIBRARY = ("consensus_lab.protocols", "consensus_lab.kernel", "consensus_lab.zookeeper", "consensus_lab.old_versions")
 """The packages whose classes are not a user's."""
@@ -42,7 +44,7 @@ SHARED = frozenset({"initial_vote", "abdicate", "learn"})
 """The methods of the election lesson's server that a real server calls too. ZAB replaces all its other methods."""
 
 
-class ElectingPeer(QuorumPeer):
+class ElectingPeer(Peer):
     """A ZAB server that also has the attributes and methods of the election lesson's server.
 
     A student's rules from that lesson use them, and can so run on a real server.
@@ -63,18 +65,27 @@ class ElectingPeer(QuorumPeer):
 
 
 def server_of(classes: Iterable[type]) -> type[QuorumPeer]:
-    """Return a real server's class that has the rules (methods) of these user-written classes.
+    """Return a real server's class that has the rules (methods) of these user-written classes."""
+    return with_rules(QuorumPeer, classes)
+
+
+def with_rules(server: type[PeerT], classes: Iterable[type]) -> type[PeerT]:
+    """Return a subclass of a real or simulated server of ZAB that has the rules of these user-written classes.
 
     If two classes define the same rule, the later one counts. Raises BadInput if a class is not a server.
     """
     classes = tuple(classes)
-    has_election_rules = any(issubclass(user_class, ElectionPeer) for user_class in classes)
-    server: type[QuorumPeer] = ElectingPeer if has_election_rules else QuorumPeer
+    if any(issubclass(user_class, ElectionPeer) for user_class in classes):
+        server = put_upon(server, ElectingPeer, own_attributes(ElectingPeer))
+    own_code: list[Any] = []
     for user_class in classes:
         for user_base in layers_of(user_class):
             attributes = own_attributes(user_base)
             check(user_class, attributes)
             server = put_upon(server, user_base, attributes)  # a subclass with copies of these attributes
+            own_code += attributes.values()
+            # The report of a failure looks for the user's line in the files of these methods.
+            server.given_code = tuple(own_code)  # type: ignore[attr-defined]
     return server
 
 
@@ -85,10 +96,10 @@ def layers_of(user_class: type) -> list[type]:
     """
     if not issubclass(user_class, Elector):
         raise BadInput(f"{user_class.__name__} is not a server of the protocols election or zab")
-    return [base for base in reversed(user_class.__mro__) if base is not object and not _is_of_the_library(base)]
+    return [base for base in reversed(user_class.__mro__) if base is not object and not is_of_the_library(base)]
 
 
-def _is_of_the_library(base: type) -> bool:
+def is_of_the_library(base: type) -> bool:
     """Return whether a class belongs to this project, and so is not copied.
 
     The course's deliberately broken servers, in wrong_variants.py, are treated like classes that a user wrote.
@@ -128,7 +139,7 @@ def check(user_class: type, attributes: dict[str, Any]) -> None:
             raise BadInput(f"{class_name} defines {name}, which belongs to a server without ZAB")
 
 
-def put_upon(server: type[QuorumPeer], layer: type, attributes: dict[str, Any]) -> type[QuorumPeer]:
+def put_upon(server: type[PeerT], layer: type, attributes: dict[str, Any]) -> type[PeerT]:
     """Return a new subclass of `server` into which these `attributes` of the user's class `layer` are copied.
 
     The subclass gets the name of the user's class.

@@ -1,0 +1,95 @@
+"""Lets a student's class replace a part of a server, such as its session tracker.
+
+The simulator and the real servers both use this. An existing object keeps its fields
+and only gets another class, so all references to it stay valid. The library's classes
+are never changed, and other servers in the same process are not affected.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any, TypeVar
+
+from consensus_lab.zookeeper.core.authority import Authority
+from consensus_lab.zookeeper.core.changes import OutstandingChanges
+from consensus_lab.zookeeper.core.connection import Connection
+from consensus_lab.zookeeper.core.containers import ContainerManager
+from consensus_lab.zookeeper.core.data_tree import DataTree
+from consensus_lab.zookeeper.core.log_names import LogNames
+from consensus_lab.zookeeper.core.processors.final import FinalRequestProcessor
+from consensus_lab.zookeeper.core.processors.prep import PrepRequestProcessor
+from consensus_lab.zookeeper.core.processors.sync import SyncRequestProcessor
+from consensus_lab.zookeeper.core.sessions import ExpiryQueue, SessionTracker
+from consensus_lab.zookeeper.core.watches import WatchManager
+from consensus_lab.zookeeper.wire.jute import OutputArchive
+
+T = TypeVar("T")
+
+REPLACEABLE = (
+    SessionTracker,
+    ExpiryQueue,
+    Authority,
+    PrepRequestProcessor,
+    OutstandingChanges,
+    SyncRequestProcessor,
+    FinalRequestProcessor,
+    WatchManager,
+    DataTree,
+    Connection,
+    ContainerManager,
+    OutputArchive,
+    LogNames,
+)
+"""The classes of a real server that a student's class may extend."""
+
+
+class OwnParts:
+    """A student's classes. If two of them have the same method, the later one counts."""
+
+    def __init__(self, classes: Iterable[type] = ()) -> None:
+        self.classes = tuple(dict.fromkeys(classes))
+
+    def class_for(self, original: type[T]) -> type[T]:
+        """Return a subclass with the student's methods, or `original` if none apply."""
+        own = self._extensions_of(original)
+        if not own:
+            return original
+        # A follower's session tracker is itself a subclass. Its methods come first, and
+        # call the student's wherever they would have called those of `SessionTracker`.
+        bases = own if issubclass(own[0], original) else [original, *own]
+        if len(bases) == 1:
+            return bases[0]
+        return type(own[-1].__name__, tuple(bases), {})
+
+    def put_into(self, parts: Iterable[Any]) -> None:
+        """Change the class of each of these objects that a student's class extends."""
+        for part in parts:
+            original = type(part)
+            own = self._extensions_of(original)
+            if not own:
+                continue
+            if hasattr(part, "__dict__"):
+                part.__class__ = self.class_for(original)
+                continue
+            # The part has only slots, so its new class must have the same layout. A
+            # student's class usually adds a `__dict__`, so we take only its methods.
+            members: dict[str, object] = {"__slots__": ()}
+            for kind in reversed(own):
+                for name, member in vars(kind).items():
+                    if callable(member):
+                        members[name] = member
+            part.__class__ = type(own[-1].__name__, (original,), members)
+
+    def _extensions_of(self, original: type) -> list[type]:
+        """The classes that `original` lacks and that fit it, the latest one first."""
+        part = next((base for base in original.__mro__ if base in REPLACEABLE), original)
+        extensions = []
+        for kind in reversed(self.classes):
+            others = [other for other in self.classes if other is not kind]
+            is_included = any(issubclass(other, kind) for other in (original, *others))
+            if issubclass(kind, part) and not is_included:
+                extensions.append(kind)
+        return extensions
+
+
+NO_PARTS = OwnParts()

@@ -1,0 +1,1 @@
+"""Runs real servers on the rules that a user has written, for ``--peer``."""

@@ -1,0 +1,152 @@
+"""The code of a user's server classes, in a form that one process can hand to another.
+
+`zk ensemble` reads a learner's lessons once, and writes their code into a file for its servers. So a server that is
+restarted runs the same rules as the others, even if the learner has edited a lesson in the meantime.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Iterable, Sequence
+from dataclasses import asdict, dataclass, field
+from itertools import combinations
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from types import CodeType, FunctionType
+
+from consensus_lab.language.bad_input import BadInput
+from consensus_lab.language.sentences import tr
+from consensus_lab.protocols.election.elector import Elector
+from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.scenarios.user_modules import MODULES, load_class
+from consensus_lab.zookeeper.own_parts import REPLACEABLE
+from consensus_lab.zookeeper.quorum.peer import QuorumPeer
+from consensus_lab.zookeeper.serve.ensemble.user_rules import is_of_the_library, own_attributes, server_of
+
+
+@dataclass(frozen=True)
+class ClassSource:
+    """One class of a user's."""
+
+    reference: str  # FILE.py:CLASS
+    rules: Sequence[str]  # the methods whose calls a server counts, and whose failures it reports by name
+    text: str = ""  # for the class of an exercise: the code that runs in place of the file's
+    left_out: Sequence[str] = ()  # the methods of that code that must not run, such as one that is still blank
+    helpers: dict[str, str] = field(default_factory=dict)  # from a browser: the files that it may import, by name
+
+    @classmethod
+    def of_class(cls, reference: str, kind: type, known_rules: Iterable[str]) -> ClassSource:
+        """Describe a class that runs from its file as it is. Its rules are those of `known_rules` that it overrides."""
+        place, _, name = reference.rpartition(":")
+        if place.endswith(".py"):
+            place = os.path.abspath(place)
+        own_names = _own_members(kind)
+        rules = [rule for rule in known_rules if rule in own_names and hasattr(_library_base(kind), rule)]
+        return cls(f"{place}:{name}", rules)
+
+    @property
+    def file(self) -> str:
+        return self.reference.rpartition(":")[0]
+
+    @property
+    def class_name(self) -> str:
+        return self.reference.rpartition(":")[2]
+
+    def load(self) -> type:
+        """Run the code, and return the class. Raises BadInput."""
+        if not self.text:
+            return load_class(self.reference)
+        file = Path(self.file)
+        if self.helpers:
+            with TemporaryDirectory(prefix="consensus-lab-") as folder:
+                for name, text in self.helpers.items():
+                    Path(folder, name).write_bytes(text.encode(errors="replace"))
+                module = MODULES.run_text(self.text, file, Path(folder))
+        else:
+            module = MODULES.run_text(self.text, file, file.parent)
+        kind = getattr(module, self.class_name, None)
+        if not isinstance(kind, type):
+            raise BadInput(f"{file} has no class {self.class_name}")
+        for name in self.left_out:
+            if name in vars(kind):
+                delattr(kind, name)  # The module is new, so nobody else has this class.
+        return kind
+
+
+def write_sources(file: Path, sources: Iterable[ClassSource]) -> None:
+    file.write_text(json.dumps([asdict(source) for source in sources]), encoding="utf-8")
+
+
+def read_sources(file: Path) -> list[ClassSource]:
+    return [ClassSource(**fields) for fields in json.loads(read_text(file))]
+
+
+def is_server_class(kind: type) -> bool:
+    return issubclass(kind, (Elector, *REPLACEABLE))
+
+
+def is_peer(kind: type, *, simulated: bool = False) -> bool:
+    """Whether a class has rules for the messages between servers. A `simulated` peer serves no clients."""
+    return issubclass(kind, Elector) and not (simulated and issubclass(kind, QuorumPeer))
+
+
+def load_classes(sources: Sequence[ClassSource]) -> list[type]:
+    """Return the class of each source. Raises BadInput unless they can form one server."""
+    classes = [source.load() for source in sources]
+    for kind in classes:
+        if not is_server_class(kind):
+            parts = ", ".join(part.__name__ for part in REPLACEABLE)
+            raise BadInput(f"{kind.__name__} is not a server of the protocols election or zab, nor one of {parts}")
+    _refuse_equal_helpers([kind for kind, source in zip(classes, sources, strict=True) if source.text])
+    server_of(filter(is_peer, classes))  # It raises BadInput for a method that no real server calls.
+    return classes
+
+
+def _refuse_equal_helpers(exercises: Sequence[type]) -> None:
+    """Raise BadInput if a helper that was tested in one exercise would replace another method in the whole server."""
+    sentence = "{first} and {second} both define {name}. Rename one, so that they can run together."
+    for kind in filter(is_peer, exercises):
+        for name in _own_members(kind):
+            if hasattr(QuorumPeer, name) and not hasattr(_library_base(kind), name):
+                raise BadInput(
+                    tr(
+                        "A real server already has a {name}. Rename the one in {exercise}.",
+                        name=name,
+                        exercise=kind.__name__,
+                    )
+                )
+    for first, second in combinations(exercises, 2):
+        if not any(issubclass(first, part) and issubclass(second, part) for part in (Elector, *REPLACEABLE)):
+            continue
+        of_second = _own_members(second)
+        for name, member in _own_members(first).items():
+            is_helper = not hasattr(_library_base(first), name)
+            if is_helper and name in of_second and _meaning(member) != _meaning(of_second[name]):
+                raise BadInput(tr(sentence, first=first.__name__, second=second.__name__, name=name))
+
+
+def _meaning(member: object) -> object:
+    """A value that is equal for two copies of a helper, wherever they stand in their files."""
+    if isinstance(member, property):
+        return _meaning(member.fget)
+    if isinstance(member, staticmethod | classmethod):
+        return _meaning(member.__func__)
+    if isinstance(member, FunctionType):
+        return _meaning(member.__code__), member.__defaults__
+    if isinstance(member, CodeType):
+        return member.co_code, member.co_names, [_meaning(constant) for constant in member.co_consts]
+    return member
+
+
+def _library_base(kind: type) -> type:
+    return next((base for base in kind.__mro__ if is_of_the_library(base)), object)
+
+
+def _own_members(kind: type) -> dict[str, object]:
+    """What the user has defined in a class and in its bases."""
+    members: dict[str, object] = {}
+    for base in reversed(kind.__mro__):
+        if not is_of_the_library(base):
+            members |= own_attributes(base)
+    return {name: member for name, member in members.items() if not name.startswith("__")}

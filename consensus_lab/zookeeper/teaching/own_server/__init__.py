@@ -1,0 +1,1 @@
+"""A learner's own ZooKeeper: the parts of a server, and which of their rules the learner has written."""

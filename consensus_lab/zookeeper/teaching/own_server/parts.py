@@ -1,0 +1,120 @@
+"""The seven parts of a ZooKeeper server, and the rules of each that the lessons ask for. This is only data."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+
+class ServerRule(NamedTuple):
+    """A method of a real server that a learner can write."""
+
+    name: str  # the method's name, which no other rule has
+    lesson: str
+    exercise: str  # its class in the lesson's exercise.py
+
+
+class ServerPart(NamedTuple):
+    """A part of the server. Show `title` and `job` through `translated`."""
+
+    name: str
+    title: str
+    job: str
+    rules: tuple[ServerRule, ...]
+
+    @property
+    def lesson(self) -> str:
+        """The lesson that introduces this part. Lesson 16 adds rules to two parts."""
+        return self.rules[0].lesson
+
+
+PARTS = (
+    ServerPart(
+        "election",
+        "Election",
+        "chooses the leader",
+        (
+            ServerRule("succeeds", "05_election", "JudgingPeer"),
+            ServerRule("compare", "05_election", "ComparingPeer"),
+            ServerRule("answer", "05_election", "AnsweringPeer"),
+            ServerRule("check_leader", "05_election", "CheckingPeer"),
+            ServerRule("join", "05_election", "JoiningPeer"),
+        ),
+    ),
+    ServerPart(
+        "broadcast",
+        "Broadcast",
+        "replicates each write",
+        (
+            ServerRule("log_proposal", "06_zab", "LoggingFollower"),
+            ServerRule("may_commit", "06_zab", "CommittingLeader"),
+            ServerRule("next_epoch", "06_zab", "NumberingLeader"),
+            ServerRule("is_ahead", "06_zab", "ComparingLeader"),
+            ServerRule("truncate", "06_zab", "TruncatingFollower"),
+            ServerRule("enter_epoch", "06_zab", "EnteringFollower"),
+            ServerRule("synchronise", "06_zab", "SynchronisingLeader"),
+        ),
+    ),
+    ServerPart(
+        "request-path",
+        "Request path",
+        "keeps requests in order",
+        (
+            ServerRule("find", "15_server", "Foresight"),
+            ServerRule("answer_in_turn", "15_server", "OrderlyConnection"),
+            ServerRule("forward", "16_ensemble", "AnyServer"),
+        ),
+    ),
+    ServerPart(
+        "tree",
+        "Tree",
+        "holds the znodes",
+        (
+            ServerRule("numbered", "07_znodes", "NumberingProcessor"),
+            ServerRule("next_version", "07_znodes", "VersionProcessor"),
+            ServerRule("grants", "07_znodes", "Guard"),
+            ServerRule("all_or_nothing", "07_znodes", "AtomicProcessor"),
+            ServerRule("is_abandoned", "07_znodes", "Sweeper"),
+        ),
+    ),
+    ServerPart(
+        "sessions",
+        "Sessions",
+        "track the live clients",
+        (
+            ServerRule("first_id", "09_sessions", "SessionList"),
+            ServerRule("touch", "09_sessions", "SessionList"),
+            ServerRule("round_up", "09_sessions", "Buckets"),
+            ServerRule("close_session", "09_sessions", "ForgettingTree"),
+            ServerRule("revalidate", "16_ensemble", "AnyServer"),
+            ServerRule("is_older_than", "16_ensemble", "HonestTree"),
+        ),
+    ),
+    ServerPart(
+        "watches",
+        "Watches",
+        "tell clients of changes",
+        (
+            ServerRule("concerned", "08_watches", "WatchTable"),
+            ServerRule("missed", "08_watches", "RememberingTree"),
+            ServerRule("concerned_from_above", "08_watches", "SubtreeTable"),
+        ),
+    ),
+    ServerPart(
+        "disk",
+        "Disk",
+        "makes writes durable",
+        (
+            ServerRule("write_buffer", "15_server", "Writer"),
+            ServerRule("durable", "15_server", "PatientProcessor"),
+            ServerRule("after", "15_server", "RecoveryLogs"),
+        ),
+    ),
+)
+
+RULES = tuple(rule for part in PARTS for rule in part.rules)
+
+REPEATED = (ServerRule("succeeds", "16_ensemble", "MyPeer"), ServerRule("may_commit", "16_ensemble", "MyPeer"))
+"""Lesson 16 has these rules again. Its version runs only if the learner has not written the one in `RULES`."""
+
+LESSONS = tuple(sorted({rule.lesson for rule in RULES}))
+"""The names of the lessons that have server rules."""

@@ -1,0 +1,267 @@
+"""Finds the server rules that a learner has written: in a file, in the folders of lessons, or in the site's export.
+
+The work on a lesson is only read here, and none of its code runs before `OwnRules.classes` is called. Any other Python
+file has to be run, because only the bases of its classes tell which of them belong in a server.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any, Literal, NamedTuple
+
+from consensus_lab.grading.lessons import Lesson, find_lesson, recognized
+from consensus_lab.grading.workbook import Workbook
+from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.user_files import BadInput, python_name, read_text
+from consensus_lab.scenarios.user_modules import classes_in, load_class, load_module
+from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.methods import with_method
+from consensus_lab.zookeeper.serve.own_rules.sources import ClassSource, is_peer, is_server_class, load_classes
+from consensus_lab.zookeeper.teaching.own_server.exercise_code import ExerciseCode
+from consensus_lab.zookeeper.teaching.own_server.parts import LESSONS, PARTS, REPEATED, RULES, ServerPart, ServerRule
+
+Verdict = Literal["passed", "failed", "untested"]
+EXERCISE_FILE = "exercise.py"
+EXPORT_FORMAT = "consensus-lab-progress"
+EXPORT_VERSION = 1
+
+
+class WrittenRule(NamedTuple):
+    """A rule of the learner's. Its verdict is the stored one, if that was given to the present code."""
+
+    name: str
+    lesson: str
+    exercise: str  # the name of its class
+    file: str
+    verdict: Verdict
+
+
+@dataclass
+class OwnRules:
+    """The learner's server rules. A server runs the library's version of all others."""
+
+    written: dict[str, WrittenRule] = field(default_factory=dict)  # by the rule's name
+    sources: list[ClassSource] = field(default_factory=list)  # their classes, of which a later one takes precedence
+    notes: list[str] = field(default_factory=list)  # sentences about the rules that are left out
+
+    def of(self, part: ServerPart) -> list[WrittenRule]:
+        return [self.written[rule.name] for rule in part.rules if rule.name in self.written]
+
+    def next_lesson(self, part: ServerPart) -> str:
+        """The lesson with the first rule of this part that is still the library's, or else the part's own lesson."""
+        return next((rule.lesson for rule in part.rules if rule.name not in self.written), part.lesson)
+
+    def classes(self) -> list[type]:
+        """Run the learner's code, and return its classes without their unwritten rules. Raises BadInput."""
+        return load_classes(self.sources)
+
+    def peer_classes(self) -> list[type]:
+        """Those of the `classes` that a simulated server of ZAB can run: see `user_rules.with_rules`."""
+        return [kind for kind in self.classes() if is_peer(kind, simulated=True)]
+
+    def with_starting_rule(self, name: str) -> OwnRules:
+        """The same rules, except that this one is the faulty version with which its step begins."""
+        rule = next(rule for rule in RULES if rule.name == name)
+        lesson = find_lesson(rule.lesson)
+        step = next(step for step in steps_of(lesson).all if step.exercise == rule.exercise and step.start)
+        text = with_method(lesson.read(EXERCISE_FILE), lesson, rule.exercise, step.start)
+        code = ExerciseCode(lesson, text).needed_by(rule.exercise)
+        changed = OwnRules(dict(self.written), list(self.sources), list(self.notes))
+        changed._leave_out(name)
+        changed.sources.append(ClassSource(f"starting_rule.py:{rule.exercise}", rules=(), text=code))
+        return changed
+
+    def summary(self) -> list[str]:
+        """Lines that say whose rules each part of the server runs."""
+        lines = [f"{len(self.written)} of the {len(RULES)} server rules are yours, and any others are the library's"]
+        for part in PARTS:
+            names = [
+                rule.name if rule.verdict == "passed" else f"{rule.name} ({rule.verdict})" for rule in self.of(part)
+            ]
+            if names:
+                lines.append(f"{part.title.lower()}: {', '.join(names)}")
+        other_classes = [source.class_name for source in self.sources if not source.rules]
+        if other_classes:
+            lines.append(f"other methods are replaced by {', '.join(other_classes)}")
+        return [*lines, *self.notes]
+
+    # -- collecting ----------------------------------------------------------------------------------------------------
+
+    def add_path(self, place: str) -> None:
+        """Add the rules in whatever ``--peer`` names. Raises BadInput."""
+        path = Path(place)
+        if os.path.isdir(path):
+            for file in _exercise_files(path):
+                self._add_lesson_file(file)
+        elif not os.path.isfile(path):
+            if ":" not in path.name:
+                raise BadInput(f"there is no file or folder {place}; a single class is written FILE.py:CLASS")
+            self._add_class(place)
+        elif not python_name(path):
+            self.add_records(_read_export(path))
+        elif not self._add_lesson_file(path):
+            names = [name for name, kind in classes_in(load_module(path)).items() if is_server_class(kind)]
+            if not names:
+                raise BadInput(f"{place} belongs to no lesson, and none of its classes extends a part of the server")
+            for name in names:
+                self._add_class(f"{place}:{name}")
+
+    def add_workbook(self, book: Workbook) -> None:
+        if book.lesson.name in LESSONS:
+            file = os.path.abspath(book.exercise)
+            self._add_work(book.lesson, file, read_text(book.exercise), book.verdicts, helpers={})
+
+    def add_records(self, records: Mapping[str, Any]) -> None:
+        """Add the work that a browser has stored, which has one record for each lesson."""
+        for name in LESSONS:
+            if name in records:
+                lesson = find_lesson(name)
+                helpers = dict(records[name]["files"])
+                text = helpers.pop(EXERCISE_FILE)
+                verdicts = _verdicts_in_browser(lesson, text, records[name].get("marks", {}))
+                self._add_work(lesson, f"{name}/{EXERCISE_FILE}", text, verdicts, helpers)
+
+    def _add_lesson_file(self, file: Path) -> bool:
+        """Return False if the file belongs to no lesson."""
+        name = recognized(file)
+        if name in LESSONS:
+            self.add_workbook(Workbook(find_lesson(name), file))
+        return bool(name)
+
+    def _add_class(self, reference: str) -> None:
+        """Add a whole class. It is put on top of the earlier ones, so its rules can call theirs with ``super()``."""
+        kind = load_class(reference)
+        source = ClassSource.of_class(reference, kind, [rule.name for rule in RULES])
+        self.sources.append(source)
+        for rule in RULES:
+            if rule.name in source.rules:
+                self.written[rule.name] = WrittenRule(rule.name, rule.lesson, kind.__name__, source.file, "untested")
+
+    def _add_work(
+        self, lesson: Lesson, file: str, text: str, verdicts: Mapping[str, Verdict], helpers: dict[str, str]
+    ) -> None:
+        code = ExerciseCode(lesson, text)
+        asked_rules = [rule for rule in (*RULES, *REPEATED) if rule.lesson == lesson.name]
+        for exercise in dict.fromkeys(rule.exercise for rule in asked_rules):
+            names = [rule.name for rule in asked_rules if rule.exercise == exercise]
+            flaw = code.flaws.get(exercise)
+            if flaw is not None:
+                sentence = "Your {rules} cannot run, because of a mistake in {file}, line {line}."
+                self.notes.append(tr(sentence, rules=", ".join(names), file=_short(file), line=flaw.line))
+                continue
+            written_names = code.written_rules(exercise, names)
+            verdict = verdicts.get(exercise, "untested")
+            for name in written_names:
+                self._choose(WrittenRule(name, lesson.name, exercise, file, verdict))
+            running = tuple(name for name in written_names if self.written[name].file == file)
+            if running:
+                left_out = tuple(name for name in names if name not in running)
+                source = ClassSource(f"{file}:{exercise}", running, code.needed_by(exercise), left_out, helpers)
+                self.sources.append(source)
+
+    def _choose(self, new: WrittenRule) -> None:
+        """Let a rule replace one that was found earlier, unless it is only lesson 16's repetition of that one."""
+        old = self.written.get(new.name)
+        if old is None or _is_repeated(old) or not _is_repeated(new):
+            self._leave_out(new.name)
+            self.written[new.name] = new
+        if old is not None and old.file != new.file:
+            used, unused = (new, old) if self.written[new.name] is new else (old, new)
+            sentence = "{rule} is written twice. The one in {used} runs, and not the one in {unused}."
+            self.notes.append(tr(sentence, rule=new.name, used=_short(used.file), unused=_short(unused.file)))
+
+    def _leave_out(self, name: str) -> None:
+        """Remove a rule from the classes of the lessons, and drop a class that has no other."""
+        self.written.pop(name, None)
+        kept = []
+        for source in self.sources:
+            other_rules = tuple(rule for rule in source.rules if rule != name)
+            if name not in source.rules:
+                kept.append(source)
+            elif other_rules or not source.text:
+                kept.append(replace(source, rules=other_rules, left_out=(*source.left_out, name)))
+        self.sources = kept
+
+
+def rules_in(places: Iterable[str | Path]) -> OwnRules:
+    """The rules in these files, folders, exports of the site, and classes (FILE.py:CLASS). Raises BadInput."""
+    own = OwnRules()
+    for place in places:
+        own.add_path(str(place))
+    return own
+
+
+def rules_of(workbooks: Iterable[Workbook]) -> OwnRules:
+    """The rules in these copies of lessons. Raises BadInput if a file cannot be read."""
+    own = OwnRules()
+    for book in workbooks:
+        own.add_workbook(book)
+    return own
+
+
+def _is_repeated(rule: WrittenRule) -> bool:
+    return ServerRule(rule.name, rule.lesson, rule.exercise) in REPEATED
+
+
+def _short(file: str) -> str:
+    """A file's name with that of its folder, such as 06_zab/exercise.py."""
+    return "/".join(Path(file).parts[-2:])
+
+
+def _exercise_files(folder: Path) -> list[Path]:
+    """The file of a lesson's folder, or those in a folder of lessons. Raises BadInput if there is none."""
+    if os.path.isfile(folder / EXERCISE_FILE):
+        return [folder / EXERCISE_FILE]
+    files = [file for file in folder.glob(f"*/{EXERCISE_FILE}") if os.path.isfile(file)]
+    if not files:
+        raise BadInput(f"{folder} has no {EXERCISE_FILE}, and neither has any folder in it")
+    # A later file takes precedence, so 06_zab comes after a copy such as 06_zab-old.
+    return sorted(files, key=lambda file: (file.parent.name in LESSONS, file))
+
+
+# -- the site's export of all progress ---------------------------------------------------------------------------------
+
+
+def _verdicts_in_browser(lesson: Lesson, text: str, marks: Mapping[str, Any]) -> dict[str, Verdict]:
+    with TemporaryDirectory(prefix="consensus-lab-") as folder:
+        file = Path(folder, EXERCISE_FILE)
+        file.write_bytes(text.encode(errors="replace"))
+        versions = Workbook(lesson, file).versions
+    verdicts: dict[str, Verdict] = {}
+    for name, version in versions.items():
+        if name in marks and marks[name].get("version") == version:
+            verdicts[name] = "passed" if marks[name].get("passed") else "failed"
+    return verdicts
+
+
+def _read_export(file: Path) -> dict[str, Any]:
+    """The records in a file from "Export all progress", by the names of their lessons. Raises BadInput."""
+    text = read_text(file, "replace")
+    try:
+        export = json.loads(text)
+    except (ValueError, RecursionError):
+        export = None
+    if not isinstance(export, dict) or export.get("format") != EXPORT_FORMAT:
+        raise BadInput(f"{file} is neither a Python file nor a complete file from the site's Export all progress")
+    version = export.get("version")
+    if isinstance(version, int) and version > EXPORT_VERSION:
+        raise BadInput(f"{file} was exported by a newer version of the site: upgrade consensus-lab")
+    records = export.get("lessons")
+    if not isinstance(records, dict) or not all(map(_is_sound, records.values())):
+        raise BadInput(f"{file} is damaged: export your progress again")
+    return records
+
+
+def _is_sound(record: object) -> bool:
+    match record:
+        case {"files": dict(files), "marks": dict(marks)}:
+            has_plain_names = all(re.fullmatch(r"\w{1,80}\.py", name) for name in files)
+            has_texts = EXERCISE_FILE in files and all(isinstance(text, str) for text in files.values())
+            return has_plain_names and has_texts and all(isinstance(mark, dict) for mark in marks.values())
+    return False
