@@ -25,7 +25,7 @@ from consensus_lab.check.lint.targets import lint_file
 from consensus_lab.cli import terminal_width, wrap_line
 from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.grading.difference_from_library import LINES, difference_in, without_the_answer
-from consensus_lab.grading.findings import without_the_run
+from consensus_lab.grading.findings import without_steps, without_the_run
 from consensus_lab.grading.lessons import Exercise
 from consensus_lab.grading.pictures.files import store_picture
 from consensus_lab.grading.reports import LOOK, Report, Result, command_in, lending
@@ -38,7 +38,8 @@ from consensus_lab.presentation.facts import Names
 from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim.trace_files import command
-from consensus_lab.steps.own_rules import own_boards
+from consensus_lab.steps.own_rules import offer_of_name, own_boards
+from consensus_lab.steps.path import lesson_after, system_for
 
 if TYPE_CHECKING:
     from consensus_lab.board.terminal import Span
@@ -515,6 +516,9 @@ def _lacks_required(book: Workbook, report: Report) -> bool:
 
 def _own_board_lines(book: Workbook) -> Iterator[str]:
     """Offer to run the student's own rules. If a lesson has several boards, an exercise's number chooses one."""
+    system = system_for(book.lesson)
+    if system is not None:
+        yield tr("{offer}: press z in learn.", offer=offer_of_name(system.name))
     boards = own_boards(book.lesson)
     if len(boards) == 1:
         yield tr("{offer}: use learn run {typed}, or press m in learn.", offer=boards[0].offer, typed=book.typed)
@@ -525,7 +529,7 @@ def _own_board_lines(book: Workbook) -> Iterator[str]:
 
 def _end_of_lesson(book: Workbook, report: Report) -> Iterator[str]:
     """Name the next lesson. This one is not called done if the student's file lacks one of its exercises."""
-    next_lesson = book.lesson.following
+    next_lesson = lesson_after(book.lesson)
     is_project = book.lesson.is_project
     if next_lesson is None:
         if not _lacks_required(book, report):
@@ -653,3 +657,70 @@ def print_lines(*lines: str) -> None:
     color = False if os.environ.get("NO_COLOR") else None  # With None, click uses colors only on a terminal.
     for line in lines:
         click.echo(wrap_line(line, terminal_width()), color=color)
+
+
+# -- fitting a failure into the terminal -------------------------------------------------------------------------------
+# `learn` shows the cause of a failure, and as much of the rest as it has room for.
+#
+# The raw steps of a run are left out, because the key o opens the board, which draws them and tells them in plain
+# sentences. If a run is already told in sentences, we show its end, because at its beginning all is still well.
+
+INDENT = "  "
+NUMBERED_STEP = re.compile(r" *\d+\. ")
+
+
+def rows_of(lines: Sequence[str], width: int) -> list[str]:
+    """Return the rows that these lines take in a terminal of this width."""
+    rows = []
+    for line in lines:
+        rows += wrap_line(line, width).split("\n")
+    return rows
+
+
+def short_failure(result: Result, width: int, height: int) -> list[str]:
+    """Describe a failed test in `height` rows. Its name and its first sentence are always whole, even if longer."""
+    # `written` is false if the test failed only because the student has not written its rule yet.
+    message = without_steps(result.message) if result.written else without_the_run(result.message)
+    headline, *details = message.splitlines() or [""]
+    # Omit two kinds of lines. The comparison with our solution is saved for the last hint, and the command that opens
+    # the run is replaced by the key o.
+    difference = difference_in(result.message)
+    details = [line for line in details if line.strip() not in difference and not command_in(line)]
+
+    cause_rows = rows_of([f"{INDENT}{result.number} {result.name}", INDENT + click.style(headline, bold=True)], width)
+    key_rows = []
+    if result.written and command_in(result.message):
+        key_rows = rows_of([INDENT + tr("Press o to watch this run.")], width)
+
+    free_rows = height - len(cause_rows) - len(key_rows)
+    detail_rows = rows_of([INDENT + line for line in details], width)
+    if free_rows <= 0:
+        detail_rows = []
+    elif len(detail_rows) > free_rows:
+        detail_rows = _shortened(details, width, free_rows)
+    return [*cause_rows, *detail_rows, *key_rows]
+
+
+def _shortened(details: list[str], width: int, height: int) -> list[str]:
+    """Cut the details of a failure down to `height` rows, one of which says that something is missing.
+
+    A plain text loses its end. A run of numbered steps loses its first steps instead, because its last steps and the
+    states after them show what went wrong.
+    """
+    omission = click.style(INDENT + tr("... 'consensus-lab grade' shows the rest."), dim=True)
+    lines = [INDENT + line for line in details]
+    end_of_steps = 0
+    for index, line in enumerate(details):
+        if NUMBERED_STEP.match(line):
+            end_of_steps = index + 1
+    step_lines = lines[:end_of_steps]
+    rows_after_steps = rows_of(lines[end_of_steps:], width)
+    if not step_lines:
+        return [*rows_after_steps[: height - 1], omission]
+
+    step_rows = rows_of(step_lines, width)
+    while len(step_lines) > 1 and len(step_rows) + len(rows_after_steps) >= height:
+        first_line = step_lines.pop(0)
+        rows_of_first_line = len(rows_of([first_line], width))
+        del step_rows[:rows_of_first_line]
+    return [omission, *step_rows, *rows_after_steps][:height]

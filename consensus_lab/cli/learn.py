@@ -32,6 +32,7 @@ from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim.trace_files import command as play_command
 from consensus_lab.sim.trace_files import write_whole
 from consensus_lab.steps.own_rules import own_board, own_command
+from consensus_lab.steps.path import lesson_after, path_lessons
 
 
 class LearnGroup(Group):
@@ -96,7 +97,7 @@ def present_workbook() -> Workbook:
     """Choose the lesson to continue, and return the student's folder for it (its workbook).
 
     That is the unfinished lesson whose file was saved last. If all started lessons are finished, it is the one after
-    them, and if none is started, the first lesson of the course.
+    them, and if none is started, the first lesson of the path.
     """
     books = [workbook_of(lesson) for lesson in course()]
     started = [book for book in books if book.started]
@@ -104,11 +105,11 @@ def present_workbook() -> Workbook:
     if unfinished:
         return max(unfinished, key=lambda book: book.exercise.stat().st_mtime)
 
-    for book in reversed(started):
-        next_lesson = book.lesson.following
-        if next_lesson:
+    for book in sorted(started, key=lambda book: book.exercise.stat().st_mtime, reverse=True):
+        next_lesson = lesson_after(book.lesson)
+        if next_lesson and not workbook_of(next_lesson).started:
             return workbook_of(next_lesson)
-    return books[0]
+    return next(map(workbook_of, path_lessons()), books[0])
 
 
 def work_on(book: Workbook) -> None:

@@ -7,17 +7,17 @@ session react. An exercise that asks for predictions is shown as a `PredictionQu
 from __future__ import annotations
 
 import os
-import re
 import shutil
 import signal
 import subprocess
 import sys
 import time
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
@@ -25,8 +25,7 @@ import click
 from consensus_lab.board.deck import Deck
 from consensus_lab.board.terminal import draw_picture
 from consensus_lab.cli import grade_report, in_rows, paragraphs, terminal_width, wrap_line
-from consensus_lab.grading.difference_from_library import difference_in
-from consensus_lab.grading.findings import without_steps, without_the_run
+from consensus_lab.cli.grade_report import INDENT, rows_of, short_failure
 from consensus_lab.grading.grade import GraderFailed, grade
 from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.grading.projects.used_files import companions
@@ -39,8 +38,13 @@ from consensus_lab.language.command_lines import shell_word, words_of
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.comparison import Comparison
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.steps.own_rules import board_for, own_boards
+from consensus_lab.steps.own_rules import board_for, offer_of_name, own_boards
+from consensus_lab.steps.path import has_steps, is_optional, lesson_after, side_lessons, system_for
+from consensus_lab.tui.preferences import Preferences
+from consensus_lab.tui.screens import again
 from consensus_lab.tui.screens.again import in_terminal
+from consensus_lab.tui.steps.child_commands import run_own_system, workbooks_beside
+from consensus_lab.tui.steps.folders import Folders
 
 if TYPE_CHECKING:
     from prompt_toolkit.input import Input
@@ -180,6 +184,8 @@ class LearnSession:
             return self._reset(ask)
         if key == "a":
             return self._add_absent_exercises()
+        if key == "z":
+            return self._run_own_system()
         if key in ("\n", "\r"):
             return True  # Enter only grades again.
 
@@ -233,17 +239,41 @@ class LearnSession:
             self.report = None
             return True
 
-        next_lesson = self.book.lesson.following
+        next_lesson = lesson_after(self.book.lesson)
         if next_lesson is None:
             note = "That was the last lesson. 'consensus-lab scenarios' lists all stories that you can step through."
             self.below = [tr(note)]
             return False
-        folder = self.book.exercise.parent.parent / next_lesson.name  # beside the folder of this lesson
-        if (folder / "exercise.py").is_file():
-            self.book = Workbook(next_lesson, folder / "exercise.py")
-        else:
-            self.book = start(next_lesson, folder)
+        self.book = self._workbook_for(next_lesson)
         self._go_to(self.book.next)
+        return True
+
+    def _folders(self) -> Folders:
+        """Return where the student's lessons are: beside this one, or else where the steps have saved them."""
+        folders = Folders(Preferences.of_user())
+        for book in (*workbooks_beside(self.book), self.book):
+            folders.choose(book)
+        return folders
+
+    def _workbook_for(self, lesson: Lesson) -> Workbook:
+        """Return the student's copy of a lesson. If there is none, start it beside this one. Raises BadInput."""
+        folder = Path(os.path.normpath(self.book.exercise.parent / os.pardir / lesson.name))
+        if (folder / "exercise.py").is_file():
+            return Workbook(lesson, folder / "exercise.py")
+        return self._folders().find(lesson) or start(lesson, folder)
+
+    def _run_own_system(self) -> bool:
+        """Run real servers on all of the student's lessons. Return whether the student has picked a lesson there."""
+        system = system_for(self.book.lesson)
+        picked = run_own_system(system, self._folders()) if system else None
+        if picked is None or picked == self.book.lesson:
+            return False
+        book = self._workbook_for(picked)
+        if has_steps(picked):
+            again.open_screen(["learn", "steps", str(book.exercise)])
+        else:
+            self.book = book
+            self._go_to(book.next)
         return True
 
     def _has_stale_stages(self) -> bool:
@@ -432,16 +462,22 @@ class LearnSession:
         """Say that the lesson is finished, and offer the next one and any extra stages."""
         yield from grade_report.survived_lines(self.book, self.report)
         yield from self._own_board_lines()
-        next_lesson = self.book.lesson.following
+        next_lesson = lesson_after(self.book.lesson)
         is_project = self.book.lesson.is_project
         if not next_lesson:
-            yield tr("Passed. You have finished the whole course.")
+            yield tr("Passed. That was the last lesson of the course.")
         elif is_project:
             sentence = "Passed. You have finished this project. Press n for the next one: {title}."
             yield tr(sentence, title=next_lesson.title)
         else:
             sentence = "Passed. You have finished this lesson. Press n for the next one: {title}."
             yield tr(sentence, title=next_lesson.title)
+        after_next = lesson_after(next_lesson) if next_lesson and is_optional(next_lesson) else None
+        if after_next is not None:
+            yield tr("You may skip it: consensus-lab learn continue {name}", name=after_next.short)
+        side_trips = [lesson.short for lesson in side_lessons(self.book.lesson) if lesson != next_lesson]
+        if side_trips:
+            yield tr("Side trips, for 'consensus-lab learn continue': {names}", names=tr(", ").join(side_trips))
         for extra in grade_report.open_extras(self.book):
             values = {"number": extra.number, "question": extra.question}
             if is_project:
@@ -451,6 +487,9 @@ class LearnSession:
 
     def _own_board_lines(self) -> Iterator[str]:
         """Offer the free board on which the current exercise runs, and say how to reach the lesson's other boards."""
+        system = system_for(self.book.lesson)
+        if system is not None:
+            yield click.style(tr("{offer}: press z.", offer=offer_of_name(system.name)), bold=True)
         current = board_for(self.book.lesson, self.exercise)
         if current is None:
             return
@@ -482,6 +521,9 @@ class LearnSession:
             yield tr("d debug")
         if self.has_passed and (self.book.is_finished or not self.book.lesson.is_project):
             yield tr("s solution")
+        system = system_for(self.book.lesson)
+        if system is not None:
+            yield tr("z run my {system}", system=system.name)
         yield from (tr("l list"), tr("r reset"), tr("q quit"))
 
     # -- keys that show something ------------------------------------------------------------------------------------
@@ -862,73 +904,6 @@ def rounds_worth_playing(deck: Deck, first_round: int) -> list[int]:
     if len(rounds) <= MOST_ROUNDS_IN_FULL:
         return list(rounds)
     return [number for number in rounds if number == deck.last or has_news(deck, number)]
-
-
-# -- fitting a failure into the terminal -------------------------------------------------------------------------------
-# The screen shows the cause of a failure, and as much of the rest as it has room for.
-#
-# The raw steps of a run are left out, because the key o opens the board, which draws them and tells them in plain
-# sentences. If a run is already told in sentences, we show its end, because at its beginning all is still well.
-
-INDENT = "  "
-NUMBERED_STEP = re.compile(r" *\d+\. ")
-
-
-def rows_of(lines: Sequence[str], width: int) -> list[str]:
-    """Return the rows that these lines take in a terminal of this width."""
-    rows = []
-    for line in lines:
-        rows += wrap_line(line, width).split("\n")
-    return rows
-
-
-def short_failure(result: Result, width: int, height: int) -> list[str]:
-    """Describe a failed test in `height` rows. Its name and its first sentence are always whole, even if longer."""
-    # `written` is false if the test failed only because the student has not written its rule yet.
-    message = without_steps(result.message) if result.written else without_the_run(result.message)
-    headline, *details = message.splitlines() or [""]
-    # Omit two kinds of lines. The comparison with our solution is saved for the last hint, and the command that opens
-    # the run is replaced by the key o.
-    difference = difference_in(result.message)
-    details = [line for line in details if line.strip() not in difference and not command_in(line)]
-
-    cause_rows = rows_of([f"{INDENT}{result.number} {result.name}", INDENT + click.style(headline, bold=True)], width)
-    key_rows = []
-    if result.written and command_in(result.message):
-        key_rows = rows_of([INDENT + tr("Press o to watch this run.")], width)
-
-    free_rows = height - len(cause_rows) - len(key_rows)
-    detail_rows = rows_of([INDENT + line for line in details], width)
-    if free_rows <= 0:
-        detail_rows = []
-    elif len(detail_rows) > free_rows:
-        detail_rows = _shortened(details, width, free_rows)
-    return [*cause_rows, *detail_rows, *key_rows]
-
-
-def _shortened(details: list[str], width: int, height: int) -> list[str]:
-    """Cut the details of a failure down to `height` rows, one of which says that something is missing.
-
-    A plain text loses its end. A run of numbered steps loses its first steps instead, because its last steps and the
-    states after them show what went wrong.
-    """
-    omission = click.style(INDENT + tr("... 'consensus-lab grade' shows the rest."), dim=True)
-    lines = [INDENT + line for line in details]
-    end_of_steps = 0
-    for index, line in enumerate(details):
-        if NUMBERED_STEP.match(line):
-            end_of_steps = index + 1
-    step_lines = lines[:end_of_steps]
-    rows_after_steps = rows_of(lines[end_of_steps:], width)
-    if not step_lines:
-        return [*rows_after_steps[: height - 1], omission]
-
-    step_rows = rows_of(step_lines, width)
-    while len(step_lines) > 1 and len(step_rows) + len(rows_after_steps) >= height:
-        first_line = step_lines.pop(0)
-        rows_of_first_line = len(rows_of([first_line], width))
-        del step_rows[:rows_of_first_line]
-    return [omission, *step_rows, *rows_after_steps][:height]
 
 
 # -- single keys -------------------------------------------------------------------------------------------------------

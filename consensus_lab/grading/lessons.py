@@ -20,7 +20,6 @@ import tomllib
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cached_property
-from itertools import pairwise
 from pathlib import Path
 from typing import NamedTuple
 
@@ -43,6 +42,8 @@ CHINESE = ("README.zh.md", "hints.zh.md")
 """The handouts in Chinese. A lesson may have them, and then a student gets them, too."""
 STEPS = "steps.toml"
 """The lesson's steps, if it has any. The package `steps` reads this file."""
+PATH = "path.toml"
+"""The file beside the built-in lessons that states the path through them. `steps.path` reads it."""
 
 # These three files are not copied for a student.
 SOLUTIONS = "solution.py"
@@ -302,14 +303,6 @@ class Lesson:
         code_lines = self.read(SOLUTIONS).splitlines()[docstring_end:]
         reasons = docstring.partition("\n\n")[2]
         return Solution(in_paragraphs(reasons), "\n".join(code_lines).strip("\n"))
-
-    @property
-    def following(self) -> Lesson | None:
-        """The next lesson of the course, or None after the last one."""
-        for lesson, successor in pairwise(course()):
-            if lesson == self:
-                return successor
-        return None
 
 
 def _files_named_in(file: Path) -> list[str]:

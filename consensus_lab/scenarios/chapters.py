@@ -42,6 +42,9 @@ def chapters() -> dict[str, list[str]]:
         subject = descriptor(name.partition("/")[0])
         title = subject.chapter or subject.title or subject.name
         stories_by_chapter.setdefault(title, []).append(name)
+    basic = [subject.story(name) for subject in descriptors() for name in subject.first_stories]
+    for names in stories_by_chapter.values():
+        names.sort(key=lambda name: basic.index(name) if name in basic else len(basic))
     return stories_by_chapter
 
 

@@ -211,6 +211,7 @@ class Protocol:
     module: str = ""  # a reference to the module with `cast` and `messages`, if that is not the package itself
 
     # Stories are named without the protocol, unless they belong to another one.
+    first_stories: Texts = ()  # the basic ones, which the start page lists before all others
     key_stories: Texts = ()  # the few stories that a lecture needs
     pairs: tuple[tuple[str, str], ...] = ()  # stories that are best seen side by side
     keywords: str = ""  # the words by which a teacher may search for the protocol
@@ -349,6 +350,7 @@ class Protocol:
         Each entry has a key of the file, the kind of thing that this key names, and the names. An example is
         ``("rivals", "protocol", ["zab"])``.
         """
+        yield "first_stories", "story", map(self.story, self.first_stories)
         yield "key_stories", "story", map(self.story, self.key_stories)
         yield "pairs", "story", map(self.story, chain.from_iterable(self.pairs))
         yield "topics", "story", map(self.story, chain.from_iterable(self.topics.values()))

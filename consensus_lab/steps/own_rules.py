@@ -149,7 +149,7 @@ def own_boards(lesson: Lesson) -> list[OwnBoard]:
     boards = []
     for cast, parts in _casts_with_parts(lesson):
         has_recipe = RECIPE in cast.parameters
-        offer = _offer_of_name(parts[0].exercise.name) if has_recipe else _offer_of_protocol(descriptor(cast.protocol))
+        offer = offer_of_name(parts[0].exercise.name) if has_recipe else _offer_of_protocol(descriptor(cast.protocol))
         boards.append(OwnBoard(offer, tuple(parts), cast))
     return sorted(boards, key=lambda board: board.number)
 
@@ -203,26 +203,28 @@ def _cast_of_recipe(part: Part) -> Cast:
     return make_cast(part.protocol, cast_words({RECIPE: part.base}))
 
 
-def _offer_of_name(name: str) -> str:
+def offer_of_name(name: str) -> str:
     return tr("Run my {protocol}", protocol=name)
 
 
 def _offer_of_protocol(subject: Protocol) -> str:
+    if subject.own_system is not None:  # "Run my ..." is the name of its real servers.
+        return tr("Simulate my {protocol}", protocol=subject.own_system.name)
     title = subject.title or subject.name
     if title.startswith(("A ", "The ")):  # It describes the protocol, and is no name.
         return tr("Run my protocol")
     is_proper_name = " " not in title  # "Multi-Paxos" keeps its capital, and "Two-phase commit" does not.
-    return _offer_of_name(translated(title) if is_proper_name else translated(title).lower())
+    return offer_of_name(translated(title) if is_proper_name else translated(title).lower())
 
 
 def _offer_of_project(project: Lesson) -> str:
     """A project that runs a subject's command is named after that subject, and a recipe after its class."""
     for subject in descriptors():
         if project.command and project.command[0] in subject.subcommands:
-            return _offer_of_protocol(subject)
+            return tr("Run {protocol} on my project", protocol=translated(subject.title))
     for parameter in project.board[1:]:
         if parameter.startswith(f"{RECIPE}="):
-            return _offer_of_name(parameter.rpartition(":")[2])
+            return offer_of_name(parameter.rpartition(":")[2])
     return tr("Run my protocol")
 
 

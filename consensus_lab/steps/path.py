@@ -2,11 +2,9 @@
 
 from dataclasses import dataclass, replace
 
-from consensus_lab.grading.lessons import STEPS, Exercise, Lesson, course, lessons
+from consensus_lab.grading.lessons import PATH, STEPS, Exercise, Lesson, course, lessons
 from consensus_lab.scenarios.descriptor import OwnSystem, descriptor, from_toml
 from consensus_lab.steps.files import steps_of
-
-FILE = "path.toml"
 
 
 @dataclass(frozen=True)
@@ -48,12 +46,12 @@ class _PathFile:
 def stops() -> tuple[Stop, ...]:
     """The stops in their order. A teacher's kit may have only some of the lessons, and then the others are left out."""
     built_in = lessons()
-    if not built_in or not built_in[0].folder.with_name(FILE).is_file():
+    if not built_in or not built_in[0].folder.with_name(PATH).is_file():
         return ()
     installed = {lesson.name for lesson in built_in}
     kept = []
     is_available = True
-    for stop in from_toml(_PathFile, built_in[0].folder.with_name(FILE)).stop:
+    for stop in from_toml(_PathFile, built_in[0].folder.with_name(PATH)).stop:
         if stop.lesson:
             is_available = stop.lesson in installed
         elif stop.system:  # It needs the lesson that leads to it.

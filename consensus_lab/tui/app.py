@@ -25,6 +25,7 @@ from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.claims import BadClaim
+from consensus_lab.scenarios.descriptor import OwnSystem, descriptor
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Choice
 from consensus_lab.tui.board.lecture import SlideScreen, Talk
@@ -59,7 +60,7 @@ from consensus_lab.tui.screens.reports import SIGNS, coverage_dialog, help_dialo
 from consensus_lab.tui.screens.settings import PartitionEditor, fields_dialog, hide_dialog, links
 from consensus_lab.tui.screens.stepping import SteppingScreen
 from consensus_lab.tui.session import Branch, LiveSession, Session
-from consensus_lab.tui.steps import CONTINUE, PREFIX
+from consensus_lab.tui.steps import CONTINUE, PREFIX, SYSTEM
 from consensus_lab.tui.stops import Stop, offered_stops, read_stop
 from consensus_lab.tui.textual_fixes import KeysInOrder, with_wide_characters
 from consensus_lab.tui.view_model import Hidden, ViewModel
@@ -67,7 +68,8 @@ from consensus_lab.tui.widgets.branches import tree
 from consensus_lab.tui.widgets.pane import Pane
 
 if TYPE_CHECKING:
-    from consensus_lab.tui.steps.progress import Progress
+    from consensus_lab.grading.lessons import Lesson
+    from consensus_lab.tui.steps.progress import Place, Progress
     from consensus_lab.tui.steps.walk import Walk
 
 THEMES = ("textual-dark", "textual-light", "nord", "solarized-light", "gruvbox", "ansi-dark", "ansi-light")
@@ -320,11 +322,63 @@ class SteppingApp(KeysInOrder):
         self.ask(TourScreen(), go_on)
 
     def _open_steps(self, name: str) -> None:
-        """Open the steps to which a row of the start page leads. Raises BadInput."""
+        """Open the lesson or the real system to which a row of the start page leads."""
         from consensus_lab.tui.steps.entries import place_named
+
+        try:
+            system = descriptor(name.removeprefix(SYSTEM)).own_system if name.startswith(SYSTEM) else None
+            place = self.run_own_system(system) if system else place_named(name, self.progress)
+            walk = self.enter_lesson(place) if place else None
+        except BadInput as error:
+            self._show_start_page(name, returns=False, notice=str(error))
+            return
+        if walk is None:
+            self._show_start_page(name, returns=False)
+        else:
+            self.show_steps(walk)
+
+    def enter_lesson(self, place: Place) -> Walk | None:
+        """Return the walk that begins at a place. A lesson without steps runs in `learn` instead. Raises BadInput."""
+        from consensus_lab.steps.path import has_steps
         from consensus_lab.tui.steps.walk import Walk
 
-        self.show_steps(Walk(place_named(name, self.progress), self.progress))
+        if has_steps(place.lesson):
+            return Walk(place, self.progress)
+        self.progress.visit(place)
+        self.preferences.remember("story", CONTINUE)
+        self.run_learn(place.lesson)
+        return None
+
+    def run_learn(self, lesson: Lesson) -> None:
+        """Raises BadInput."""
+        from consensus_lab.tui.steps.child_commands import run_learn
+
+        folders = self.progress.folders
+        self._lend_terminal(partial(run_learn, folders.open(lesson), folders), ["learn", "continue", lesson.name])
+
+    def run_own_system(self, system: OwnSystem) -> Place | None:
+        """Return the place of the lesson that the learner has picked there, if any. Raises BadInput."""
+        from consensus_lab.tui.steps.child_commands import run_own_system
+        from consensus_lab.tui.steps.progress import Place
+
+        picked = self._lend_terminal(partial(run_own_system, system, self.progress.folders), system.command)
+        return Place(picked) if picked else None
+
+    def _lend_terminal(self, run: Callable[[], Lesson | None], words: Sequence[str]) -> Lesson | None:
+        """Call `run` while the screen is suspended. Raises BadInput, with the command `words` if it has no terminal."""
+        picked = None
+        trouble = ""
+        try:
+            with self.suspend():
+                try:
+                    picked = run()
+                except (BadInput, OSError) as error:  # Textual would not resume after an exception.
+                    trouble = str(error)
+        except SuspendNotSupported:
+            trouble = tr("This needs a terminal: consensus-lab {words}", words=" ".join(words))
+        if trouble:
+            raise BadInput(trouble)
+        return picked
 
     def show_steps(self, walk: Walk) -> None:
         from consensus_lab.tui.steps.screen import StepsScreen
@@ -432,10 +486,10 @@ class SteppingApp(KeysInOrder):
             highlighted = str(self.preferences.get("story"))
         self._show_start_page(highlighted, returns)
 
-    def _show_start_page(self, highlighted: str, returns: bool) -> None:
+    def _show_start_page(self, highlighted: str, returns: bool, notice: str = "") -> None:
         from consensus_lab.tui.steps.entries import entries
 
-        self.ask(StartPage(highlighted, returns=returns, steps=entries(self.progress)), self.open)
+        self.ask(StartPage(highlighted, returns=returns, steps=entries(self.progress), notice=notice), self.open)
 
     def action_catalogue(self) -> None:
         self.ask(Catalogue(self.session.name), self.open)

@@ -153,7 +153,7 @@ def test_without_a_terminal_the_present_exercise_is_graded_once(tmp_path: Path, 
     monkeypatch.chdir(tmp_path)
     none = CliRunner().invoke(main, ["learn"])
     assert (none.exit_code, none.stdout) == (2, "")
-    assert "to start one, run 'consensus-lab learn start 00_ping'" in none.stderr
+    assert "to start one, run 'consensus-lab learn start 01_two_phase_commit'" in none.stderr
     book: Workbook = start(find_lesson("01"), tmp_path / "mine")
     book.remember(passed=[exercise.name for exercise in book.lesson.exercises if exercise.number != FORECAST])
     graded = CliRunner().invoke(main, ["learn", "continue", "mine"])

@@ -19,7 +19,7 @@ from importlib.metadata import PackageNotFoundError, distribution, requires
 from pathlib import Path
 
 from consensus_lab import __version__
-from consensus_lab.grading.lessons import PACKAGE, Lesson, is_secret, lessons
+from consensus_lab.grading.lessons import HOMES, PACKAGE, PATH, Lesson, is_secret, lessons
 from consensus_lab.scenarios.user_files import BadInput, read_text
 
 WHEEL = f"consensus_lab-{__version__}-py3-none-any.whl"  # pip reads the name, so it cannot be chosen
@@ -168,6 +168,9 @@ def _package_with(course: Iterable[Lesson]) -> dict[str, bytes]:
         target = source.relative_to(PACKAGE)
         if SKIPPED_FOLDERS.isdisjoint(target.parts):
             sources[target] = source
+    for home in HOMES:
+        if (home / PATH).is_file():
+            sources[Path("_lessons", PATH)] = home / PATH
     for lesson in course:
         for source in sorted(lesson.folder.iterdir()):
             if not is_secret(source.name):

@@ -18,6 +18,7 @@ from consensus_lab.tui.board.sheet import MARGIN, Canvas, Sheet, SheetScreen
 from consensus_lab.tui.keys import START_GROUPS, every_key
 from consensus_lab.tui.screens.catalogue import Catalogue, about
 from consensus_lab.tui.screens.reports import help_dialog
+from consensus_lab.tui.steps import CONTINUE
 
 if TYPE_CHECKING:
     from consensus_lab.tui.steps.entries import StartRow
@@ -33,11 +34,12 @@ class StartPage(SheetScreen):
     BINDINGS += [Binding(digit, f"digit({digit!r})") for digit in "0123456789"]
 
     def __init__(
-        self, current: str = "", *, returns: bool = False, steps: Mapping[str, StartRow] | None = None
+        self, current: str = "", *, returns: bool = False, steps: Mapping[str, StartRow] | None = None, notice: str = ""
     ) -> None:
         """`returns`: there is a run to return to. `steps` has the rows that lead into the lessons, by their names."""
         super().__init__()
         self.steps = steps or {}
+        self.notice = notice  # why the row that was chosen last could not be opened
         first_rows = [TOUR, *self.steps] if tour_file() else list(self.steps)
         self.chapters = {tr("Start here"): first_rows} if first_rows else {}
         self.chapters |= {**chapters(), tr("Lectures"): list(lecture_files()), tr("Free boards"): list(free_boards())}
@@ -83,7 +85,8 @@ class StartPage(SheetScreen):
         self.app.push_screen(help_dialog(START_GROUPS))
 
     def action_search(self) -> None:
-        self.app.push_screen(Catalogue("" if self.chosen in self.steps else self.chosen), self._found)
+        lessons = {name: row.title for name, row in self.steps.items() if name != CONTINUE}
+        self.app.push_screen(Catalogue("" if self.chosen in self.steps else self.chosen, lessons), self._found)
 
     def _found(self, name: str | None) -> None:
         if name is not None:
@@ -115,7 +118,7 @@ class StartPage(SheetScreen):
         if self.chosen == TOUR:
             advice = tr("New to consensus? Press Enter to take the tour.")
         elif self.chosen in self.steps:
-            advice = tr("Learn by doing. Press Enter to open the steps.")
+            advice = tr("Learn by doing. Press Enter to open the chosen row.")
         else:
             advice = tr("Choose a story. ★ marks the few that a lecture needs.")
         name = [(Span("consensus lab", bold=True), None), (Span(advice, "grey"), None)]
@@ -126,6 +129,7 @@ class StartPage(SheetScreen):
         head = Sheet().flow(name, width).to(2).flow(tabs, width, 1).add(rule)
         summaries = {each: self._summary(each, width) for each in names}
         foot = Sheet().add(rule).add(summaries[self.chosen].to(max(len(each.lines) for each in summaries.values())))
+        foot.say(self.notice, width, "amber")
         if names[-1] not in self.steps:
             foot.say(f"consensus-lab play {self.chosen}", width, "grey")
         keys = [tr("⏎ open"), tr("↑ ↓ story"), tr("← → chapter"), tr("/ search"), tr("f free board")]
@@ -136,7 +140,10 @@ class StartPage(SheetScreen):
 
     def _summary(self, name: str, width: int) -> Sheet:
         if name in self.steps:
-            return Sheet().flow(((span, None) for span in self.steps[name].about), width, 2)
+            spans = self.steps[name].about
+            if len(spans) == 1:
+                return Sheet().say(spans[0].text, width, spans[0].tone)
+            return Sheet().flow(((span, None) for span in spans), width, 2)
         if name in free_boards():
             free = (
                 "A board without a story: you submit the requests, inject the faults, and choose the number of nodes."

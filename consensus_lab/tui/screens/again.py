@@ -34,10 +34,21 @@ def arguments(session: Session, *, debugs: bool) -> list[str]:
 
 def in_terminal(words: list[str]) -> None:
     """Run `consensus-lab` with these arguments, and then wait for a key, so that its output can be read."""
+    _run(words)
+    click.pause(tr("Press any key to go back."))
+
+
+def open_screen(words: list[str]) -> None:
+    """Run a command that has a screen of its own. Wait for a key only if it fails, so that the reason can be read."""
+    if _run(words) != 0:
+        click.pause(tr("Press any key to go back."))
+
+
+def _run(words: list[str]) -> int:
+    command = [sys.executable, "-m", "consensus_lab", "--lang", language(), *words]
     # Ctrl-C reaches both processes, but is meant only for the child, which may be a debugger.
     old_handler = signal.signal(signal.SIGINT, lambda *_: None)
     try:
-        subprocess.run([sys.executable, "-m", "consensus_lab", "--lang", language(), *words], check=False)
+        return subprocess.run(command, check=False).returncode
     finally:
         signal.signal(signal.SIGINT, old_handler)
-    click.pause(tr("Press any key to go back."))

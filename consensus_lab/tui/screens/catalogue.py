@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from functools import cache
 from itertools import groupby
 
@@ -20,7 +21,9 @@ from consensus_lab.tui.screens.dialog import Entries, SearchDialog
 class Catalogue(SearchDialog):
     """A list of all stories and free boards. It answers with the name of one."""
 
-    def __init__(self, current: str) -> None:
+    def __init__(self, current: str, lessons: Mapping[str, str] | None = None) -> None:
+        """`lessons` has the titles of further rows of the start page, by their names."""
+        self._lessons = lessons or {}
         entries: list[tuple[str, str | None]] = []  # each has a label, and a story's name or None for a heading
         starred = key_stories()
         for protocol, names in groupby(scenario_files(), _protocol_of):
@@ -32,6 +35,9 @@ class Catalogue(SearchDialog):
         for name in free_boards():
             label = tr("Free board: {title}", title=title_of(name))
             entries.append((f"  {label}", name))
+        if self._lessons:
+            entries.append((tr("Lessons"), None))
+            entries += [(f"  {title}", name) for name, title in self._lessons.items()]
         super().__init__(tr("stories"), entries, current)
 
     def on_mount(self) -> None:
@@ -42,14 +48,18 @@ class Catalogue(SearchDialog):
         """Search the titles, both translated and in English. Search the summaries only if no title matches."""
         if not typed.strip():
             return self.entries
-        labels = {name: str(label) for label, name in self.entries if name}  # An entry without a name is a heading.
+        lessons = {name: tr("Lesson: {title}", title=title) for name, title in self._lessons.items()}
+        found_lessons = [(f"  {lessons[name]}", name) for name in search(typed, lessons)]
+        # An entry without a name is a heading.
+        labels = {name: str(label) for label, name in self.entries if name and name not in lessons}
         with_titles = {name: f"{label} {_english_title(name)}" for name, label in labels.items()}
         names = search(typed, with_titles)
-        if not names:
+        if not names and not found_lessons:
             with_summaries = {name: f"{label} {_translated_summary(name)}" for name, label in labels.items()}
             names = search(typed, with_summaries)
         # The best matches come first, and there are no headings. So each entry names its protocol.
-        return [(f"{labels[name]} ({_protocol_of(name)})", name) for name in names]
+        found_stories = [(f"{labels[name]} ({_protocol_of(name)})", name) for name in names]
+        return [*found_stories[:1], *found_lessons, *found_stories[1:]]  # Many stories must not bury a lesson.
 
 
 def _protocol_of(name: str) -> str:

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import NamedTuple
 
 from consensus_lab.board.terminal import Span, Spot, draw_picture
 from consensus_lab.language.sentences import in_paragraphs, tr, translated
 from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.sheet import Sheet
+from consensus_lab.tui.steps.ending import Ending
 from consensus_lab.tui.steps.layout import (
     LOWEST_PICTURE,
     TALLEST_PICTURE,
@@ -20,17 +20,10 @@ from consensus_lab.tui.steps.layout import (
     picture_page,
     words_of,
 )
-from consensus_lab.tui.steps.progress import MARKS, Status, legend
+from consensus_lab.tui.steps.progress import MARKS, Status, has_rule, legend
 from consensus_lab.tui.steps.prose import paragraph, prose
 from consensus_lab.tui.steps.turn import choices_sheet, question_sheet, verdict_sheet
 from consensus_lab.tui.steps.walk import Page, Part, Walk
-
-
-class Choice(NamedTuple):
-    """One of the things that the ending offers."""
-
-    text: str
-    action: str
 
 
 def step_heading(walk: Walk, width: int) -> Sheet:
@@ -75,7 +68,7 @@ def _way_on(walk: Walk) -> Offer:
         Part.STORY: tr("Enter: watch the run"),
         Part.TURN: tr("Enter: your turn"),
         Part.RULE: tr("Enter: the rule"),
-        Part.WRITING: tr("Enter: write the rule"),
+        Part.WRITING: tr("Enter: write the rule") if has_rule(walk.step, walk.lesson) else tr("Enter: your prediction"),
     }
     return words[walk.next_part] if walk.next_part else tr("Enter: go on"), "forward"
 
@@ -162,7 +155,7 @@ def contents_page(walk: Walk, statuses: Sequence[Status], width: int, height: in
         label = f"{'▸' if is_chosen else ' '}{index + 1:>2}  "
         row = paragraph(translated(each.step.title), width - 2, "blue" if is_chosen else "ink", label=label)
         row.lines[0][2:2] = [MARKS[status], Span(" ")]  # after the margin and the label
-        if each.step.exercise:
+        if has_rule(each.step, walk.lesson):
             row.lines[-1].append(Span(f"  {tr('(with a rule to write)')}", "grey"))
         row.places.append(Spot(0, 0, width, len(row.lines), Pressed(f"step({index})")))
         sheet.add(row)
@@ -175,15 +168,15 @@ def contents_page(walk: Walk, statuses: Sequence[Status], width: int, height: in
     return sheet.above(key_row((tr("Enter: open this step"), "forward"), others, width), height)
 
 
-def ending_page(
-    walk: Walk, rules: Sequence[Span], choices: Sequence[Choice], default: int, width: int, height: int
-) -> Sheet:
-    """`rules` says whose version of each rule will run, and `default` is the index of the choice that Enter takes."""
-    sheet = _spaced(heading(tr("Your own protocol"), walk.lesson.title, width))
-    if walk.steps.ending:
-        sheet = _spaced(sheet.add(prose(in_paragraphs(walk.steps.ending), width)))
-    for rule in rules:
-        sheet.say(rule.text, width, rule.tone)
-    foot = choices_sheet(tr("What next?"), [choice.text for choice in choices], width)
-    foot.add(_keys((tr("Enter: {choice}", choice=choices[default].text), "forward"), width))
-    return sheet.above(foot, height)
+def ending_page(walk: Walk, ending: Ending, notice: str, width: int, height: int) -> Sheet:
+    foot = choices_sheet(tr("What next?"), [choice.text for choice in ending.choices], width)
+    foot.add(_keys((tr("Enter: {choice}", choice=ending.default.text), "forward"), width))
+    head = heading(tr("Your own protocol"), walk.lesson.title, width)
+    rules = Sheet()
+    for line in (*ending.rule_lines(), Span(notice or ending.trouble, "amber")):
+        rules.say(line.text, width, line.tone)
+    text = in_paragraphs(walk.steps.ending)
+    words = _spaced(_spaced(Sheet()).add(prose(text, width)))
+    if sum(len(part.lines) for part in (head, words, rules, foot)) > height:
+        words = prose(text, width, is_tight=True)
+    return head.add(words).add(rules).above(foot, height)

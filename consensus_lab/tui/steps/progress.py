@@ -7,10 +7,11 @@ from pathlib import Path
 from typing import Literal, NamedTuple
 
 from consensus_lab.board.terminal import Span
-from consensus_lab.grading.lessons import STEPS, Lesson, course, lesson_in
+from consensus_lab.grading.lessons import Lesson, course, lesson_in
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.steps.files import Step, core_path, steps_of
+from consensus_lab.steps.files import Step, steps_of
+from consensus_lab.steps.path import has_steps, lesson_after, path_lessons
 from consensus_lab.tui.preferences import Preferences
 from consensus_lab.tui.steps.folders import Folders, for_learner
 
@@ -36,12 +37,15 @@ class Progress:
         self._preferences = preferences
         self.folders = Folders(preferences)
 
-    def statuses(self, lesson: Lesson, steps: tuple[Step, ...]) -> list[Status]:
-        """A step is written if its exercise has passed the tests, and has not changed since."""
+    def passed(self, lesson: Lesson) -> frozenset[str]:
+        """The exercises that have passed their tests, and have not changed since."""
         book = self.folders.find(lesson)
-        written: frozenset[str] = frozenset()
-        if book is not None and book.versions:  # A file with a syntax error has no versions.
-            written = book.passed - {exercise.name for exercise in book.stale}
+        if book is None:
+            return frozenset()
+        return frozenset(name for name, verdict in book.verdicts.items() if verdict == "passed")
+
+    def statuses(self, lesson: Lesson, steps: tuple[Step, ...]) -> list[Status]:
+        written = self.passed(lesson)
         read = self._read
         statuses: list[Status] = []
         for step in steps:
@@ -54,11 +58,11 @@ class Progress:
     def summary(self, lesson: Lesson, steps: tuple[Step, ...]) -> str:
         statuses = self.statuses(lesson, steps)
         read = len(steps) - statuses.count("new")
-        rules = sum(bool(step.exercise) for step in steps)
+        rules = [status for step, status in zip(steps, statuses, strict=True) if has_rule(step, lesson)]
         if not rules:
             return tr("steps read: {read} of {steps}", read=read, steps=len(steps))
         sentence = "steps read: {read} of {steps}, rules written: {written} of {rules}"
-        return tr(sentence, read=read, steps=len(steps), written=statuses.count("written"), rules=rules)
+        return tr(sentence, read=read, steps=len(steps), written=rules.count("written"), rules=len(rules))
 
     def mark_read(self, lesson: Lesson, step: Step) -> None:
         self._preferences.remember("read", sorted(self._read | {_key(lesson, step)}))
@@ -83,6 +87,8 @@ class Progress:
         lesson = _stored_lesson(stored.get("lesson"), stored.get("folder"))
         if lesson is None:
             return None
+        if not has_steps(lesson):
+            return Place(lesson)
         try:
             names = [step.name for step in steps_of(lesson).all]
         except BadInput:
@@ -104,22 +110,39 @@ class Progress:
         return Place(lesson, ENDING)
 
     def next_place(self) -> Place | None:
-        """Where to continue: at the last place, or on the core path. None if no lesson has steps. Raises BadInput."""
+        """Where to continue: at the last place, or on the path. None if there is no lesson. Raises BadInput."""
         last = self.last_place
         if last is not None:
-            return last
-        places = [self.place_in(lesson) for lesson in core_path() or tuple(lessons_with_steps())[:1]]
+            return last if has_steps(last.lesson) else self.place_in(self._first_unfinished(last.lesson))
+        with_steps = list(filter(has_steps, path_lessons())) or list(lessons_with_steps())[:1]
+        places = [self.place_in(lesson) for lesson in with_steps]
         unfinished = [place for place in places if place.step != ENDING]
         return next(iter(unfinished or places[-1:]), None)
+
+    def _first_unfinished(self, lesson: Lesson) -> Lesson:
+        """This lesson, or the one to which `learn` has led on from it."""
+        book = self.folders.find(lesson)
+        following = lesson_after(lesson)
+        if book is None or not book.is_finished or following is None:
+            return lesson
+        return self._first_unfinished(for_learner(following))
 
 
 def lessons_with_steps() -> Iterator[Lesson]:
     """The built-in lessons that have steps, and those of other packages and of the working folder."""
-    return (for_learner(lesson) for lesson in course() if (lesson.folder / STEPS).is_file())
+    return (for_learner(lesson) for lesson in course() if has_steps(lesson))
+
+
+def has_rule(step: Step, lesson: Lesson) -> bool:
+    """Whether a step asks for a rule. A prediction is an exercise, too, but no node runs it."""
+    exercise = step.exercise_in(lesson)
+    return exercise is not None and exercise.base != "Prediction"
 
 
 def place_in_words(place: Place) -> str:
     """Such as "Paxos: Is it enough to ask?". Raises BadInput."""
+    if not has_steps(place.lesson):
+        return place.lesson.title
     if place.step == ENDING:
         return tr("{lesson}: {step}", lesson=place.lesson.title, step=tr("Your own protocol"))
     step = steps_of(place.lesson).named(place.step)
@@ -138,4 +161,4 @@ def _stored_lesson(name: object, folder: object) -> Lesson | None:
     if isinstance(folder, str) and folder:
         own_lesson = lesson_in(Path(folder))
         return for_learner(own_lesson) if own_lesson else None
-    return next((lesson for lesson in lessons_with_steps() if lesson.name == name), None)
+    return next((for_learner(lesson) for lesson in course() if lesson.name == name), None)

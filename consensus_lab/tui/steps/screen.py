@@ -2,38 +2,38 @@
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Callable
+from contextlib import suppress
+from contextvars import copy_context
 from functools import partial
 from typing import TYPE_CHECKING
 
-from textual.app import SuspendNotSupported
-
-from consensus_lab.board.terminal import Span, motion_seconds
-from consensus_lab.grading.lessons import STEPS, find_lesson
+from consensus_lab.board.terminal import motion_seconds
+from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.kernel.context import TimeLimit
-from consensus_lab.language.sentences import tr, translated
+from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.time_limit import time_limit
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.steps.methods import is_unwritten
-from consensus_lab.steps.onward import lessons_after
-from consensus_lab.steps.own_rules import board_for, own_board
+from consensus_lab.steps.own_rules import own_board
+from consensus_lab.steps.path import system_for
 from consensus_lab.steps.story_board import board_of_story, written_step
 from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.sheet import STAGE, Canvas, Sheet, SheetScreen
 from consensus_lab.tui.opening import free_session
-from consensus_lab.tui.screens import again
 from consensus_lab.tui.screens.reports import help_dialog
+from consensus_lab.tui.steps.ending import LOADING_SECONDS, Ending
 from consensus_lab.tui.steps.folders import for_learner
 from consensus_lab.tui.steps.keys import bindings_of, step_keys
-from consensus_lab.tui.steps.pages import Choice, broken_page, contents_page, ending_page, step_page
-from consensus_lab.tui.steps.progress import Status
+from consensus_lab.tui.steps.pages import broken_page, contents_page, ending_page, step_page
+from consensus_lab.tui.steps.progress import Place, Status
 from consensus_lab.tui.steps.walk import Part, Walk
 
 if TYPE_CHECKING:
+    from consensus_lab.grading.workbook import Workbook
     from consensus_lab.tui.app import SteppingApp
+    from consensus_lab.tui.steps.examiner import Examiner, Verdict
 
-LOADING_SECONDS = 5
-"""The processor time that the learner's file may take to load."""
 FAILURES = (BadInput, TimeLimit)
 """How a teacher's step, or a learner's file, can fail."""
 
@@ -50,14 +50,15 @@ class StepsScreen(SheetScreen):
         self.trouble = ""  # why the part in sight cannot be shown
         self._typed_number = 0  # with which the learner has chosen a step in the list
         self._statuses: list[Status] = []  # of the steps, for the list of them
-        self._rules: list[Span] = []  # for the ending, and so are the choices
-        self._choices: list[Choice] = []
+        self._ending: Ending | None = None
+        self._examiner: Examiner | None = None  # only while the ending tests the learner's rules
 
     def on_mount(self) -> None:
         self._go(lambda: None)
 
     def _go(self, move: Callable[[], object]) -> None:
         """Move through the steps, and prepare the page that comes into sight."""
+        self._end_tests()
         self.trouble = ""
         self._typed_number = 0
         self.canvas.scrolled = 0
@@ -68,10 +69,10 @@ class StepsScreen(SheetScreen):
                 from consensus_lab.tui.steps.writing import WritingScreen  # Only the editor needs the grader.
 
                 self.app.ask(WritingScreen(walk), self._after_writing)
-            elif walk.part in (Part.CONTENTS, Part.ENDING):
+            elif walk.part is Part.CONTENTS:
                 self._statuses = walk.progress.statuses(walk.lesson, tuple(each.step for each in walk.order))
-                if walk.part is Part.ENDING:
-                    self._prepare_ending()
+            elif walk.part is Part.ENDING:
+                self._ending = Ending(walk)
         except FAILURES as error:
             self.trouble = str(error)
         self.draw()
@@ -97,9 +98,9 @@ class StepsScreen(SheetScreen):
 
     def sheet(self, width: int, height: int) -> Sheet:
         walk = self.walk
-        if walk.part is Part.ENDING and self._choices:
-            rules = [*self._rules, Span(self.trouble, "amber")]
-            return ending_page(walk, rules, self._choices, self._default_choice, width, height)
+        if walk.part is Part.ENDING and self._ending:
+            notice = tr("Testing your rules …") if self._examiner else self.trouble
+            return ending_page(walk, self._ending, notice, width, height)
         if self.trouble:
             return broken_page(walk, self.trouble, width, height)
         if walk.part is Part.CONTENTS and self._statuses:
@@ -114,8 +115,8 @@ class StepsScreen(SheetScreen):
     # -- keys ----------------------------------------------------------------------------------------------------------
 
     async def action_forward(self) -> None:
-        if self.walk.part is Part.ENDING:
-            await self.action_choose(self._default_choice + 1)
+        if self.walk.part is Part.ENDING and self._ending:
+            await self.run_action(self._ending.default.action)
         else:
             self._go(self.walk.forward)
 
@@ -132,8 +133,8 @@ class StepsScreen(SheetScreen):
             return
         elif self.walk.part is not Part.ENDING:
             self._go(partial(self.walk.choose, number - 1))
-        elif number <= len(self._choices):
-            await self.run_action(self._choices[number - 1].action)
+        elif self._ending and number <= len(self._ending.choices):
+            await self.run_action(self._ending.choices[number - 1].action)
 
     def _point_at(self, digit: int) -> None:
         """Choose a step in the list by its number. A digit continues the one before it, if there are so many steps."""
@@ -175,84 +176,75 @@ class StepsScreen(SheetScreen):
 
     # -- the ending ----------------------------------------------------------------------------------------------------
 
-    def _prepare_ending(self) -> None:
-        walk = self.walk
-        self._choices = [Choice(tr("Go to the start page"), "start_page")]
-        self._rules = self._rule_lines()
-        choices = []
-        for lesson in lessons_after(walk.lesson):
-            if (lesson.folder / STEPS).is_file():
-                choices.append(Choice(tr("Go on to “{title}”", title=lesson.title), f"lesson({lesson.name!r})"))
-            else:
-                sentence = "Go on to “{title}”, in your own editor"
-                choices.append(Choice(tr(sentence, title=lesson.title), f"learn({lesson.name!r})"))
-        further = len(walk.steps.main)  # the index of the first step under "Going further"
-        if further < len(walk.order):
-            title = translated(walk.order[further].step.title)
-            choices.append(Choice(tr("Going further: {title}", title=title), f"step({further})"))
-        self._choices = choices + self._choices
-        with time_limit(LOADING_SECONDS):
-            board = board_for(walk.lesson, None)
-        if board is not None and board.cast is not None:
-            self._choices.insert(0, Choice(board.offer, "run_own_protocol(False)"))
-            return
-        book = walk.progress.folders.find(walk.lesson)
-        step = written_step(book, walk.steps) if book else None
-        if step is not None:
-            offer = tr("Run my {protocol}", protocol=step.exercise)
-            self._choices.insert(0, Choice(offer, "run_own_protocol(True)"))
-
-    def _rule_lines(self) -> list[Span]:
-        """Say which rules are the learner's. The lesson's ending cannot know what was skipped."""
-        walk = self.walk
-        book = walk.progress.folders.find(walk.lesson)
-        passing, failing, skipped = [], [], []
-        for each, status in zip(walk.order, self._statuses, strict=True):
-            exercise = each.step.exercise_in(walk.lesson)
-            if exercise is None:
-                continue
-            if status == "written":
-                passing.append(exercise.rule)
-            elif book is not None and not is_unwritten(book.text, walk.lesson, exercise.name):
-                failing.append(exercise.rule)
-            elif not each.step.further:
-                skipped.append(exercise.rule)
-        lines = []
-        if passing:
-            lines.append(Span(tr("✓ Your rules that pass their tests: {rules}", rules=_listed(passing)), "green"))
-        if failing:
-            lines.append(Span(tr("✗ Your rules that have not passed yet: {rules}", rules=_listed(failing)), "amber"))
-        if skipped:
-            sentence = "· Not written, so the library's version will run: {rules}"
-            lines.append(Span(tr(sentence, rules=_listed(skipped)), "amber"))
-        return lines
-
-    @property
-    def _default_choice(self) -> int:
-        return min(1, len(self._choices) - 1) if self.walk.has_run_own_protocol else 0
-
     def action_step(self, index: int) -> None:
         self._go(partial(self.walk.open_step, index))
 
+    def action_repair(self, step: str) -> None:
+        self._go(partial(self._enter, Place(self.walk.lesson, step, is_writing=True)))
+
     def action_lesson(self, name: str) -> None:
-        def open_lesson() -> None:
-            progress = self.walk.progress
-            self.walk = Walk(progress.place_in(for_learner(find_lesson(name))), progress)
+        self._go(lambda: self._enter(self.walk.progress.place_in(for_learner(find_lesson(name)))))
 
-        self._go(open_lesson)
+    def _enter(self, place: Place) -> None:
+        walk = self.app.enter_lesson(place)
+        if walk is None:  # The learner has been in `learn`, and may be several lessons further by now.
+            self.action_start_page()
+        else:
+            self.walk = walk
 
-    def action_learn(self, name: str) -> None:
-        """A lesson without steps is graded by `learn`, which gets the terminal until the learner leaves it."""
-        try:
-            with self.app.suspend():
-                again.in_terminal(["learn", "continue", name])
-        except SuspendNotSupported:
-            self.trouble = tr("This needs a terminal: consensus-lab {words}", words=f"learn continue {name}")
+    def action_learn(self) -> None:
+        self._go(partial(self.app.run_learn, self.walk.lesson))
+
+    def action_run_own_system(self) -> None:
+        def run() -> None:
+            system = system_for(self.walk.lesson)
+            assert system is not None
+            picked = self.app.run_own_system(system)
+            self.walk.has_run_own_protocol = True
+            if picked is not None:
+                self._enter(picked)
+
+        self._go(run)
+
+    def action_test_rules(self) -> None:
+        """Test the rules that have not passed. The keys keep working meanwhile, and leaving the page ends the tests."""
+        from consensus_lab.tui.steps.examiner import Examiner
+
+        if self._examiner is not None or self._ending is None or self._ending.book is None:
+            return
+        book = self._ending.book
+        steps = self._ending.steps_with("untested", "failed")
+        examiner = Examiner(book.lesson)
+        self._examiner = examiner
+
+        def judge() -> None:
+            verdicts = [examiner.judge(book, step.exercise) for step in steps]
+            with suppress(RuntimeError):  # The program has ended meanwhile.
+                self.call_later(self._take_verdicts, examiner, book, verdicts)
+
+        threading.Thread(target=copy_context().run, args=(judge,), daemon=True).start()
+
+    def _take_verdicts(self, examiner: Examiner, book: Workbook, verdicts: list[Verdict]) -> None:
+        if examiner is not self._examiner:
+            return
+        troubles = [book.remember_report(verdict.report) if verdict.report else verdict.trouble for verdict in verdicts]
+        self._go(lambda: None)
+        self.trouble = next(filter(None, troubles), "")
+        self.draw()
+
+    def _end_tests(self) -> None:
+        if self._examiner is not None:
+            self._examiner.close()
+            self._examiner = None
+
+    def on_unmount(self) -> None:
+        self._end_tests()
 
     def action_run_own_protocol(self, uses_story: bool) -> None:
         """Open the free board. `uses_story` is for a lesson that brings its own protocol."""
         walk = self.walk
-        walk.has_run_own_protocol = True
+        if system_for(walk.lesson) is None:  # Otherwise Enter goes on offering the real servers.
+            walk.has_run_own_protocol = True
         try:
             book = walk.progress.folders.open(walk.lesson)
             step = written_step(book, walk.steps) if uses_story else None
@@ -265,7 +257,3 @@ class StepsScreen(SheetScreen):
             return
         self.dismiss(None)
         self.app.leave_steps_for(session, walk)
-
-
-def _listed(rules: list[str]) -> str:
-    return tr(", ").join(dict.fromkeys(rules))

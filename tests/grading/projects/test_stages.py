@@ -254,7 +254,7 @@ def test_a_student_who_has_finished_the_lessons_goes_on_to_the_projects(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
     monkeypatch.chdir(tmp_path)
-    last = [lesson for lesson in lessons() if not lesson.is_project][-1]
+    last = next(lesson for lesson in lessons() if lesson.short == "ensemble")  # the last side trip
     book = start(last, Path(last.name))
     book.remember(passed=[exercise.name for exercise in last.exercises])
     progress = book.progress_file.read_bytes()

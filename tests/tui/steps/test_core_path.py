@@ -20,9 +20,10 @@ import pytest
 from consensus_lab.board.tour import tour_stops
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.workbook import workbook_of
-from consensus_lab.steps.files import Step, core_path, steps_of
+from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.methods import method_in
 from consensus_lab.steps.own_rules import board_for
+from consensus_lab.steps.path import has_steps, path_lessons
 from consensus_lab.tui.steps.turn import PlayedTurn
 from consensus_lab.tui.steps.walk import OpenStep
 from consensus_lab.turns.files import load_turn
@@ -152,7 +153,7 @@ def run_my_protocol(learner: Learner, lesson: Lesson) -> None:
 
 
 def test_a_beginner_gets_from_an_empty_profile_to_the_own_paxos(learner: Learner):
-    lessons = core_path()
+    lessons = list(filter(has_steps, path_lessons()))
     with_exercises = [step for lesson in lessons for step in steps_of(lesson).main if step.exercise]
     halfway = with_exercises[len(with_exercises) // 2]
     take_the_tour(learner)

@@ -14,8 +14,8 @@ from consensus_lab.grading.workbook import start
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import in_paragraphs, tr, translated
-from consensus_lab.steps.files import core_path, steps_of
-from consensus_lab.steps.onward import lessons_after
+from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.path import path_lessons
 from consensus_lab.tui.board.sheet import Sheet
 from consensus_lab.tui.board.start import StartPage
 from consensus_lab.tui.preferences import Preferences
@@ -23,7 +23,7 @@ from consensus_lab.tui.steps import PREFIX
 from consensus_lab.tui.steps.entries import entries
 from consensus_lab.tui.steps.pages import step_page
 from consensus_lab.tui.steps.panels import Handout
-from consensus_lab.tui.steps.progress import ENDING, Place, Progress, lessons_with_steps
+from consensus_lab.tui.steps.progress import Place, Progress, lessons_with_steps
 from consensus_lab.tui.steps.prose import prose
 from consensus_lab.tui.steps.walk import Part, Walk
 
@@ -153,15 +153,8 @@ def test_a_rule_counts_as_written_only_while_it_is_the_one_that_has_passed():
 def test_a_damaged_or_outdated_place_leads_to_the_beginning(place: object):
     preferences = Preferences()
     preferences.values = {"place": place, "read": 7, "work": []}
-    first = core_path()[0]
+    first = path_lessons()[0]
     assert Progress(preferences).next_place() == Place(first, steps_of(first).main[0].name)
-
-
-def test_the_core_path_leads_on_to_zab_and_to_an_ensemble_on_ones_own_rules():
-    first, last = core_path()
-    assert lessons_after(first) == [last]
-    assert [lesson.short for lesson in lessons_after(last)] == ["zab", "ensemble"]
-    assert walk_at(ENDING, last).part is Part.ENDING
 
 
 def test_the_start_page_lists_a_teachers_lesson_and_survives_a_broken_one():

@@ -1,0 +1,44 @@
+"""Lends the terminal to another command: a real system on the learner's rules, or `learn` for a whole lesson."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from consensus_lab.grading.lessons import Lesson, lessons
+from consensus_lab.grading.workbook import Workbook
+from consensus_lab.scenarios.descriptor import OwnSystem
+from consensus_lab.tui.screens import again
+from consensus_lab.tui.steps.folders import FILE, Folders
+
+
+def run_own_system(system: OwnSystem, folders: Folders) -> Lesson | None:
+    """Run a system on all of the learner's work. Return the lesson that the learner has picked there, if any."""
+    words = list(system.command)
+    for lesson in lessons():
+        book = folders.find(lesson)
+        if book is not None and not lesson.is_project:
+            words += [system.work_option, os.path.abspath(book.exercise)]
+    with TemporaryDirectory() as folder:
+        choice_file = Path(folder, "lesson.txt")
+        again.open_screen([*words, system.choice_option, str(choice_file)])
+        picked = choice_file.read_text("utf-8").strip() if choice_file.is_file() else ""
+    return next((lesson for lesson in lessons() if lesson.name == picked), None)
+
+
+def run_learn(book: Workbook, folders: Folders) -> None:
+    """Let `learn` grade a lesson, and remember the folders of the further lessons that the learner begins there."""
+    known = [lesson for lesson in lessons() if folders.find(lesson)]
+    again.open_screen(["learn", "continue", str(book.exercise)])
+    for neighbor in workbooks_beside(book):
+        if neighbor.lesson not in known:
+            folders.choose(neighbor)
+            folders.open(neighbor.lesson)
+
+
+def workbooks_beside(book: Workbook) -> list[Workbook]:
+    """The copies of built-in lessons beside this one's folder, which is where `learn` begins the next lesson."""
+    parent = Path(os.path.abspath(book.exercise)).parent.parent
+    books = [Workbook(lesson, parent / lesson.name / FILE) for lesson in lessons()]
+    return [other for other in books if os.path.isfile(other.exercise) and other.started]

@@ -1,0 +1,169 @@
+"""The ways on from an ending, from the start page and from `learn`. test_core_path.py runs the real child commands."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import nullcontext
+from pathlib import Path
+
+import pytest
+
+from consensus_lab.cli.learn_session import LearnSession
+from consensus_lab.grading.lessons import Lesson, find_lesson
+from consensus_lab.grading.workbook import Workbook, start
+from consensus_lab.language.catalogue import speaking
+from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.methods import method_in, starting_method, with_method
+from consensus_lab.tui.app import SteppingApp
+from consensus_lab.tui.opening import open_session
+from consensus_lab.tui.preferences import Preferences
+from consensus_lab.tui.screens import again
+from consensus_lab.tui.screens.catalogue import Catalogue
+from consensus_lab.tui.steps import CONTINUE, PREFIX, SYSTEM
+from consensus_lab.tui.steps.ending import Ending
+from consensus_lab.tui.steps.entries import entries
+from consensus_lab.tui.steps.pages import ending_page
+from consensus_lab.tui.steps.progress import ENDING, Place, Progress, lessons_with_steps
+from consensus_lab.tui.steps.walk import Walk
+from tests.patience import PATIENCE
+from tests.tui.screens import on_screen, running, screen_text, typed
+
+
+def at_the_end_of(lesson: Lesson) -> Walk:
+    return Walk(Place(lesson, ENDING), Progress(Preferences()))
+
+
+def begun(name: str, parent: str = ".") -> Workbook:
+    lesson = find_lesson(name)
+    return start(lesson, Path(parent, lesson.name))
+
+
+class Children:
+    """Records the commands that get the terminal, and picks a lesson in the server's picture."""
+
+    def __init__(self) -> None:
+        self.commands: list[list[str]] = []
+        self.picked = ""
+
+    def run(self, words: list[str]) -> None:
+        self.commands.append(words)
+        if self.picked and "--choice-file" in words:
+            Path(words[-1]).write_text(self.picked, "utf-8")
+
+    def folders_in(self, index: int) -> list[str]:
+        return [Path(word).parent.name for word in self.commands[index] if word.endswith("exercise.py")]
+
+
+@pytest.fixture
+def children(monkeypatch: pytest.MonkeyPatch) -> Children:
+    children = Children()
+    monkeypatch.setattr(again, "open_screen", children.run)
+    monkeypatch.setattr(SteppingApp, "suspend", lambda app: nullcontext())
+    return children
+
+
+@pytest.mark.parametrize(
+    ("name", "run", "following", "other"),
+    [
+        ("01", "Run my two-phase commit", "02_three_phase_commit", "Skip that lesson, and go on to “Paxos”"),
+        ("03", "Run my Paxos", "05_election", "Side trip: Raft"),
+        ("04", "Run my Multi-Paxos", "05_election", "Do the graded exercises that remain (8 of 8), in your own editor"),
+        ("06", "Run my ZooKeeper", "07_znodes", "Run my ZAB, in the simulator"),
+    ],
+)
+def test_enter_runs_the_rules_and_then_follows_the_path(name: str, run: str, following: str, other: str):
+    walk = at_the_end_of(find_lesson(name))
+    assert Ending(walk).default.text == run
+    walk.has_run_own_protocol = True
+    assert Ending(walk).default.action == f"lesson({following!r})"
+    assert other in [choice.text for choice in Ending(walk).choices]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("language", ["en", "zh"])
+def test_every_ending_fits_a_small_window_and_has_a_digit_for_each_choice(language: str):
+    for lesson in lessons_with_steps():
+        book = begun(lesson.name)
+        book.write(lesson.read("solution.py"))
+        book.remember(passed=[lesson.exercises[0].name], versions=book.versions)
+        with speaking(language):
+            walk = at_the_end_of(lesson)
+            ending = Ending(walk)
+            page = ending_page(walk, ending, "", 80, 24)
+        assert len(ending.choices) <= 9
+        assert len(page.lines) <= 24, page.plain()
+        assert "foretell" not in page.plain()
+
+
+@pytest.mark.long
+@on_screen
+async def test_an_ending_tests_the_rules_that_were_written_elsewhere() -> None:
+    book = begun("01")
+    lesson = book.lesson
+    wrong, right, *_, unchanged = [step for step in steps_of(lesson).main if step.exercise]
+    methods = {
+        wrong: "def count_vote(self, yes, ctx):\n    pass",
+        right: method_in(lesson.read("solution.py"), right.exercise),
+        unchanged: starting_method(lesson, unchanged),
+    }
+    for step, method in methods.items():
+        book.write(with_method(book.text, lesson, step.exercise, method))
+    async with running(open_session(), (80, 24), view="board") as (app, pilot):
+        app.show_steps(Walk(Place(lesson, ENDING), app.progress))
+        await typed(app, pilot)
+        for line in ("untested: count_vote, inquire", "from its step: prepare", "4  Test my rules"):
+            assert line in screen_text(app)
+        await typed(app, pilot, "4")
+        async with asyncio.timeout(PATIENCE):
+            while "untested" in screen_text(app):
+                await pilot.pause(0.1)
+        for line in ("fail a test: count_vote", "pass their tests: inquire", "Repair and test count_vote", "(6 of 7)"):
+            assert line in screen_text(app)
+
+
+@pytest.mark.long
+@on_screen
+async def test_my_zookeeper_gets_all_the_work_and_returns_or_opens_the_picked_lesson(children: Children) -> None:
+    begun("election")
+    zab = begun("zab").lesson
+    async with running(open_session(), (80, 24), view="board") as (app, pilot):
+        app.show_steps(Walk(Place(zab, ENDING), app.progress))
+        await typed(app, pilot, "enter")
+        assert children.folders_in(0) == ["05_election", "06_zab"]
+        assert "Enter: Go on to “Znodes" in screen_text(app)
+        children.picked = "08_watches"
+        await typed(app, pilot, "1")
+        assert children.commands[-1][:2] == ["learn", "continue"]
+        assert "Continue with Watches" in screen_text(app)
+        children.picked = "05_election"
+        await typed(app, pilot, "8", "enter")
+        assert children.folders_in(-1) == ["05_election", "06_zab", "08_watches"]
+        assert app.screen.walk.lesson.short == "election"
+
+
+def test_learn_runs_my_zookeeper_and_opens_the_picked_lesson_beside_its_own(children: Children):
+    begun("zab", "mine")
+    session = LearnSession.of(begun("znodes", "mine"))
+    assert not session.press("z", bool)
+    assert children.folders_in(0) == ["06_zab", "07_znodes"]
+    children.picked = "09_sessions"
+    assert session.press("z", bool)
+    assert session.book.exercise == Path("mine/09_sessions/exercise.py")
+
+
+def test_the_start_page_follows_the_path_and_continues_after_a_finished_lesson():
+    progress = Progress(Preferences())
+    book = begun("znodes")
+    progress.visit(Place(book.lesson))
+    book.remember(passed=[exercise.name for exercise in book.lesson.exercises])
+    rows = entries(progress)
+    assert rows[CONTINUE].title == "Continue with Sessions"
+    assert list(rows)[5:8] == [PREFIX + "06_zab", SYSTEM + "zookeeper", PREFIX + "07_znodes"]
+    assert rows[PREFIX + "02_three_phase_commit"].title == "Three-phase commit (optional)"
+
+
+@pytest.mark.long
+def test_the_search_finds_lessons():
+    catalogue = Catalogue("", {name: row.title for name, row in entries(Progress(Preferences())).items()})
+    for words, lesson in (("own ensemble", "16_ensemble"), ("lesson 08", "08_watches"), ("watches", "08_watches")):
+        assert PREFIX + lesson in [name for _, name in catalogue.matches(words)[:2]]
