@@ -118,6 +118,8 @@ class OwnSystem:
     work_option: str = ""  # the option of that command that takes one of the learner's files
     choice_option: str = ""  # the option for a file into which it writes the name of a lesson that should open next
     name: str = ""  # as in "Run my NAME"
+    parts: str = ""  # a reference to its parts; each has a `name`, a `title`, a `job`, a `lesson` and `rules`
+    story: str = ""  # the story that the site plays on the learner's rules, since a browser cannot start the system
 
 
 @dataclass(frozen=True)
@@ -423,6 +425,7 @@ class Protocol:
             "schedules": [self.schedules.claims, *self.schedules.counting_requests],
             "browser.answers": [answer.code for answer in self.browser.answers.values()],
             "markers": [marker.text for marker in markers] + [marker.files for marker in markers],
+            "own_system.parts": [self.own_system.parts] if self.own_system else [],
             "attach": [self.attach],
             "example_request": [self.example_request],
         }
