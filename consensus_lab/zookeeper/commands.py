@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import ExitStack, contextmanager, nullcontext
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any
@@ -24,9 +24,13 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.serve.errors import DataDirError, ServeError, StoreError
 
 if TYPE_CHECKING:
+    from consensus_lab.zookeeper.own_parts import OwnParts
+    from consensus_lab.zookeeper.quorum.peer import QuorumPeer
+    from consensus_lab.zookeeper.serve.configuration.config import Config
     from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble
     from consensus_lab.zookeeper.shell.prompt import EnsemblePrompt
     from consensus_lab.zookeeper.teaching.explained import Asked
+    from consensus_lab.zookeeper.teaching.own_server.written import OwnRules
 
 BYTES_PER_LINE = 32
 MOST_ADDRESSES_IN_TITLE = 3
@@ -37,10 +41,10 @@ COMMAND_NOT_FOUND = 127
 peer_option = click.option(
     "--peer",
     "peers",
-    metavar="FILE.py:CLASS",
+    metavar="PATH",
     multiple=True,
-    help="Run the servers with the election or broadcast rules of this class, as in lessons 05 and 06. May be "
-    "repeated.",
+    help="Run the server rules that you have written in this file, lesson's folder, folder of lessons or export of the "
+    "site, or in one class (FILE.py:CLASS). May be repeated.",
 )
 
 
@@ -68,8 +72,14 @@ def command(ctx: click.Context) -> None:
 @click.option(
     "--controlled", is_flag=True, hidden=True, help="Read fault commands from `zk ensemble` on standard input."
 )
+@click.option("--rules", type=FILE, hidden=True, help="Run the rules that `zk ensemble` has collected in this file.")
 def serve(
-    config: Path | None, peers: tuple[str, ...], trace: Path | None, requests: Path | None, controlled: bool
+    config: Path | None,
+    peers: tuple[str, ...],
+    trace: Path | None,
+    requests: Path | None,
+    controlled: bool,
+    rules: Path | None,
 ) -> None:
     """Run a ZooKeeper server in the foreground until it receives SIGTERM or you press Ctrl-C.
 
@@ -79,18 +89,14 @@ def serve(
     The exit code is 0 if the server was stopped normally, 1 if it could not start or stopped after an error, and 2 if
     the configuration is invalid.
     """
-    from consensus_lab.scenarios.time_limit import rule_limit
-    from consensus_lab.scenarios.user_modules import load_class
+    from consensus_lab.zookeeper.own_parts import NO_PARTS
     from consensus_lab.zookeeper.serve.configuration.config import embedded_config, read_config
     from consensus_lab.zookeeper.serve.configuration.jvm_flags import jvm_flags
-    from consensus_lab.zookeeper.serve.ensemble.user_rules import server_of
     from consensus_lab.zookeeper.serve.foreground import run as run_server
 
     flags = jvm_flags(os.environ, config)
     environment = {**os.environ, "JVMFLAGS": flags}
     configuration = embedded_config(environment) if config is None else read_config(config, flags)
-    if peers and configuration.ensemble is None:
-        raise BadInput("--peer sets the rules for an ensemble, but this server is standalone: see `zk ensemble`")
 
     with exit_on(ServeError), ExitStack() as cleanup:
         orders = None
@@ -99,12 +105,37 @@ def serve(
 
             orders = Orders()
             cleanup.callback(orders.remove_leftovers)
-        peer_class = server_of(map(load_class, peers))
-        # With the time limit, a user's rule that loops forever stops the server instead of hanging it.
-        time_limit = rule_limit() if peers else nullcontext()
-        with time_limit:
-            when_started = orders.act_on if orders else _ignore  # It is called with the running server.
-            run_server(configuration, peer_class, recording=trace, started=when_started, requests=requests)
+        peer_class, parts = None, NO_PARTS
+        if peers or rules:
+            peer_class, parts = cleanup.enter_context(_server_classes(peers, rules, configuration))
+        when_started = orders.act_on if orders else _ignore  # It is called with the running server.
+        run_server(configuration, peer_class, recording=trace, started=when_started, requests=requests, parts=parts)
+
+
+def _server_classes(
+    peers: Sequence[str], rules: Path | None, configuration: Config
+) -> AbstractContextManager[tuple[type[QuorumPeer], OwnParts]]:
+    """The classes with the user's rules, for the options --peer and --rules of `zk serve`."""
+    from consensus_lab.zookeeper.serve.own_rules.sources import read_sources
+    from consensus_lab.zookeeper.serve.own_rules.watching import watched
+
+    if rules is not None:  # `zk ensemble` reads the counts of calls from the folder with this server's zoo.cfg.
+        return watched(read_sources(rules), configuration.path.parent if configuration.path else None)
+    own = _own_rules(peers, is_standalone=configuration.ensemble is None)
+    for line in own.summary():
+        click.echo(f"rules: {line}", err=True)
+    return watched(own.sources, folder=None)
+
+
+def _own_rules(peers: Sequence[str], *, is_standalone: bool = False) -> OwnRules:
+    """The rules that --peer names. A class that cannot be used is reported once here, and not by every server."""
+    from consensus_lab.zookeeper.teaching.own_server.written import rules_in
+
+    own = rules_in(peers)
+    if is_standalone:
+        return own.for_standalone_server()
+    own.classes()
+    return own
 
 
 def _ignore(_value: object, /) -> None:
@@ -113,6 +144,8 @@ def _ignore(_value: object, /) -> None:
 
 class ShellCommand(click.Command):
     """Reads options only up to the name of a zkCli command. Later words, such as -c, belong to that command."""
+
+    takes_arguments_verbatim = True  # They are data, so on Windows click must not expand their variables and patterns.
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         start = self._start_of_command(args)
@@ -425,7 +458,12 @@ def merge_into(trace: Path, recordings: Iterable[Path]) -> None:
 ensemble_options = together(
     click.option("--size", default=3, type=click.IntRange(1, 9), help="Number of voting servers."),
     click.option("--observers", default=0, type=click.IntRange(0, 9), help="Number of observers."),
-    click.option("--port", default=2181, type=click.IntRange(1, 65_000), help="Client port of the first server."),
+    click.option(
+        "--port",
+        default=2181,
+        type=click.IntRange(0, 65_000),
+        help="Client port of the first server. With 0, any free ports are used.",
+    ),
     click.option(
         "--data",
         type=FOLDER,
@@ -444,17 +482,17 @@ ensemble_options = together(
         "or a protocol such as multi-paxos.",
     ),
 )
-"""The options of `zk show` and `zk ensemble`. They are the parameters of `_ensemble`."""
+"""The options of `zk show` and `zk ensemble`. Apart from --peer, they are the parameters of `_ensemble`."""
 
 
 @command.subcommand(
     "Start three servers with a live board, for teaching.",
     "zk show",
-    "zk show --peer my_zab.py:CommittingLeader",
+    "zk show --peer 06_zab",
     "zk show --log multi-paxos",
 )
 @ensemble_options
-def show(**options: Any) -> None:
+def show(peers: tuple[str, ...], **options: Any) -> None:
     """Start real servers and watch them on the board, all in this terminal.
 
     At the prompt, you can type `zk shell` requests such as `create /pizza hot`, and `zk ensemble` faults such as `kill
@@ -469,7 +507,8 @@ def show(**options: Any) -> None:
         fail("zk show needs a terminal; without one, use 'consensus-lab zk ensemble'", ExitCode.BAD_INPUT)
     if options["size"] + options["observers"] == 1:
         raise BadInput("a standalone server sends no messages for the board to show: use --size 2 or more")
-    with _ensemble(**options) as local:
+    own = _own_rules(peers) if peers else None
+    with _ensemble(own=own, **options) as local:
         local.follows_requests = True  # The servers record each request's steps, for the key f.
         local.prepare()
         click.echo(f"starting {len(local.servers)} servers at {local.connect_string}")
@@ -491,6 +530,7 @@ def _abbreviated(connect_string: str) -> str:
     "Run several servers on this machine, without a board.",
     "zk ensemble",
     "zk ensemble --size 5 --observers 1",
+    "zk ensemble --peer 06_zab --peer 08_watches",
     "zk ensemble --peer my_zab.py:CommittingLeader",
     "zk ensemble --trace class.trace",
     "zk ensemble --log my_log.py:Server",
@@ -503,7 +543,7 @@ def _abbreviated(connect_string: str) -> str:
     help="Do not record what the servers do. This prevents `play --attach` from following them.",
 )
 @click.option("--requests", is_flag=True, help="Record each request's path through the servers, for `zk follow`.")
-def ensemble(no_record: bool, requests: bool, **options: Any) -> None:
+def ensemble(no_record: bool, requests: bool, peers: tuple[str, ...], **options: Any) -> None:
     """Run a whole ensemble on this machine, with one process per server, for a class or to try out a program.
 
     The command prints the client address and the leader. To inject a fault, type one of the commands below and press
@@ -521,17 +561,18 @@ def ensemble(no_record: bool, requests: bool, **options: Any) -> None:
 
     if no_record and options["trace"] is not None:
         raise BadInput("--trace needs the servers' recordings: leave out --no-record or --trace")
-    with _ensemble(**options) as local:
+    own = _own_rules(peers, is_standalone=options["size"] + options["observers"] == 1) if peers else None
+    with _ensemble(own=own, **options) as local:
         local.records = not no_record
         local.follows_requests = requests
         local.prepare()
-        _print_how_to_use(local, options["data"])
+        _print_how_to_use(local, options["data"], own)
         # Run the servers on asyncio's own event loop, and carry out typed faults until the user quits.
         run_on(plain_loop, play(local, _prompt_for(local)))
 
 
-def _print_how_to_use(local: LocalEnsemble, data_folder: Path | None) -> None:
-    """Print the address of an ensemble, where its logs are, and the commands that watch it."""
+def _print_how_to_use(local: LocalEnsemble, data_folder: Path | None, own: OwnRules | None) -> None:
+    """Print the address of an ensemble, where its logs are, the commands that use it, and whose rules it runs."""
     click.echo(f"connect to  {local.connect_string}")
     click.echo(f"logs        {local.folder / 'server*' / 'log.txt'}")
     if local.records:
@@ -541,30 +582,34 @@ def _print_how_to_use(local: LocalEnsemble, data_folder: Path | None) -> None:
         click.echo(f"watch       {attach_command}")
     if local.follows_requests:
         click.echo(f"follow      consensus-lab zk follow {shell_word(local.folder)}")
+    click.echo(f"client      {local.client_command}")
+    if own is not None:
+        click.echo("rules       " + "\n            ".join(own.summary()))
     click.echo("type        kill leader, partition 1, sessions, or help for all words\n")
 
 
 @contextmanager
 def _ensemble(
-    size: int, observers: int, port: int, data: Path | None, trace: Path | None, peers: Sequence[str], log: str | None
+    size: int,
+    observers: int,
+    port: int | None,
+    data: Path | None,
+    trace: Path | None,
+    own: OwnRules | None,
+    log: str | None,
 ) -> Iterator[LocalEnsemble]:
     """Give the block an ensemble that is not prepared yet, and lock its folder. Write its trace after the block."""
-    from consensus_lab.scenarios.user_modules import load_class
-    from consensus_lab.zookeeper.serve.ensemble.user_rules import server_of
     from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble
     from consensus_lab.zookeeper.serve.storage.data_dir import locked
     from consensus_lab.zookeeper.teaching.recordings.following import ensemble_folder
 
-    server_of(map(load_class, peers))  # A class that cannot be used is reported once here, and not by every server.
     ensemble_class = LocalEnsemble
     server_arguments = []  # for the command line of each server's process
-    for peer in peers:
-        server_arguments += ["--peer", with_absolute_path(peer)]
     if log is not None:
         from consensus_lab.zookeeper.serve.on_log.ensemble import LogEnsemble
         from consensus_lab.zookeeper.serve.on_log.main import load_log
 
-        only_for_zab = {"--peer": peers, "--observers": observers, "--trace": trace, "--size 1": size == 1}
+        only_for_zab = {"--peer": own, "--observers": observers, "--trace": trace, "--size 1": size == 1}
         conflicting = [option for option, value in only_for_zab.items() if value]
         if conflicting:
             named = " and ".join(conflicting)
@@ -574,8 +619,10 @@ def _ensemble(
         server_arguments = [with_absolute_path(log)]
 
     with exit_on(DataDirError), ensemble_folder(data) as folder, locked(folder, click.echo):
-        local = ensemble_class(folder, size, observers, port, server_arguments, click.echo)
+        local = ensemble_class(folder, size, observers, port or None, server_arguments, click.echo)
         local.is_temporary = data is None
+        if own is not None and own.sources:
+            local.use_rules(own.sources)
         yield local
         if trace is not None:
             merge_into(trace, [server.recording for server in local.servers.values()])

@@ -7,7 +7,7 @@ are never changed, and other servers in the same process are not affected.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Any, TypeVar
 
 from consensus_lab.zookeeper.core.authority import Authority
@@ -19,6 +19,7 @@ from consensus_lab.zookeeper.core.log_names import LogNames
 from consensus_lab.zookeeper.core.processors.final import FinalRequestProcessor
 from consensus_lab.zookeeper.core.processors.prep import PrepRequestProcessor
 from consensus_lab.zookeeper.core.processors.sync import SyncRequestProcessor
+from consensus_lab.zookeeper.core.server import Server
 from consensus_lab.zookeeper.core.sessions import ExpiryQueue, SessionTracker
 from consensus_lab.zookeeper.core.watches import WatchManager
 from consensus_lab.zookeeper.wire.jute import OutputArchive
@@ -43,6 +44,22 @@ REPLACEABLE = (
 """The classes of a real server that a student's class may extend."""
 
 
+def server_parts(server: Server) -> Iterator[object]:
+    """The objects inside a server whose classes a student may replace, also in the simulator."""
+    processors = server._chain  # the request processors, through which every write passes
+    tree = server.database.tree
+    yield server.sessions
+    yield server.sessions.expiry
+    yield server.authority
+    yield processors.prep
+    yield processors.prep.changes
+    yield processors.sync
+    yield processors.final
+    yield tree.data_watches
+    yield tree.child_watches
+    yield tree
+
+
 class OwnParts:
     """A student's classes. If two of them have the same method, the later one counts."""
 
@@ -60,6 +77,18 @@ class OwnParts:
         if len(bases) == 1:
             return bases[0]
         return type(own[-1].__name__, tuple(bases), {})
+
+    def put_into_server(self, server: Server) -> None:
+        """Make a new server run these classes for every request. Without any classes, it keeps its fast paths."""
+        if not self.classes:
+            return
+        server.take_no_short_cuts()
+        self.put_into([*server_parts(server), server.containers])
+        server.connection_class = self.class_for(Connection)
+        server._chain.sync.archive_class = self.class_for(OutputArchive)
+        # The library's rule has already given the sessions from the disk a time of expiry.
+        for session_id, timeout in server.database.sessions.items():
+            server.sessions.track(session_id, timeout, server.now.elapsed)
 
     def put_into(self, parts: Iterable[Any]) -> None:
         """Change the class of each of these objects that a student's class extends."""

@@ -27,6 +27,9 @@ class Authority:
     gets the root of the quota's subtree, and the limit that is exceeded.
     """
 
+    # Nearly all nodes have this ACL, which allows everything, so `grants` is not asked.
+    unchecked_acl: AccessList | None = OPEN_ACL_UNSAFE
+
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
         self.exceeded: Callable[[str, Excess], None] = lambda path, excess: None
@@ -36,7 +39,7 @@ class Authority:
 
         None stands for a node without an ACL. With the setting skipACL, all is allowed.
         """
-        if acl is None or acl is OPEN_ACL_UNSAFE or self._settings.skip_acl:
+        if acl is None or acl is self.unchecked_acl or self._settings.skip_acl:
             return True
         return self.grants(acl, perms, ids)
 

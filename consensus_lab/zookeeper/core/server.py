@@ -97,6 +97,7 @@ class Server:
     # request types that go to `take_write`.
     _opening_class: type[SessionOpening] = SessionOpening
     _write_types = WRITES
+    connection_class = Connection  # a student's class may take its place
 
     def __init__(
         self,
@@ -136,12 +137,13 @@ class Server:
             settings.large_request_threshold, settings.large_requests_most
         )
 
-        reads = Reads(database.tree, settings, self.authority)
+        self._reads = Reads(database.tree, settings, self.authority)
         # The two "hot" objects handle the most frequent requests with less overhead.
-        self._hot_reads = HotReads(database.tree, reads)
+        self._hot_reads = HotReads(database.tree, self._reads)
         self._hot_writes = HotWrites(*self._chain)
+        self._takes_short_cuts = True
         # These tables choose the code for a request by its type.
-        self._read_handlers = self._make_read_handlers(reads, self._hot_reads)
+        self._read_handlers = self._make_read_handlers()
         self._inline_reads = self._read_handlers  # until `take_no_short_cuts`
         # The fast paths for writes bypass the processor that writes the audit log.
         self._fast_paths = {} if audit else self._make_fast_paths()
@@ -175,12 +177,15 @@ class Server:
 
     def take_no_short_cuts(self) -> None:
         """Turn the fast paths off, so that a replaced part sees every request."""
+        self._takes_short_cuts = False
+        self.authority.unchecked_acl = None
+        self._read_handlers = self._make_read_handlers()
         self._inline_reads = {}
         self._fast_paths = {}
 
     def connect(self, address: str, now: Now, ids: Ids = ()) -> Connection:
         """Register a new client. `ids` are those that its TLS certificate proves."""
-        return Connection(
+        return self.connection_class(
             address, ids, self.authority, self._connections_with_output, now.elapsed
         )
 
@@ -438,18 +443,19 @@ class Server:
 
     # -- reads and writes --------------------------------------------------------------
 
-    def _make_read_handlers(self, reads: Reads, hot_reads: HotReads) -> dict[int, Read]:
+    def _make_read_handlers(self) -> dict[int, Read]:
         """Return the function that answers each type of read."""
         handlers: dict[int, Read] = {}
         for type in WAYS:  # all types of reads
             # A server that forwards its writes treats a sync as one of them.
             if type not in self._write_types:
-                handlers[type] = partial(reads.answer, type)
-        # The most frequent reads have faster code of their own.
-        handlers[OpCode.get_data] = hot_reads.get_data
-        handlers[OpCode.exists] = hot_reads.exists
-        handlers[OpCode.get_children] = hot_reads.get_children
-        handlers[OpCode.ping] = hot_reads.ping
+                handlers[type] = partial(self._reads.answer, type)
+        handlers[OpCode.ping] = self._hot_reads.ping
+        if self._takes_short_cuts:
+            # The most frequent reads have faster code of their own.
+            handlers[OpCode.get_data] = self._hot_reads.get_data
+            handlers[OpCode.exists] = self._hot_reads.exists
+            handlers[OpCode.get_children] = self._hot_reads.get_children
         return handlers
 
     def _make_write_handlers(self) -> dict[int, RequestHandler]:

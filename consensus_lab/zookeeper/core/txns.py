@@ -15,6 +15,7 @@ from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.jute import (
     InputArchive,
     JuteError,
+    OutputArchive,
     buffer,
     decode,
     encode,
@@ -79,6 +80,7 @@ def encode_txn(
     type: int,
     txn: Any,
     digest: int | None,
+    archive: type[OutputArchive] = OutputArchive,
 ) -> bytes:
     """Encode one transaction. `digest` is the tree's digest after it, or None if
     digests are off.
@@ -86,7 +88,7 @@ def encode_txn(
     header = HEADER.pack(session_id, cxid, zxid, time, type)
     # A digest is stored after the VERSION of the algorithm that has computed it.
     tail = b"" if digest is None else _DIGEST.pack(VERSION, digest)
-    return b"%b%b%b" % (header, encode_body(txn), tail)
+    return b"%b%b%b" % (header, encode_body(txn, archive), tail)
 
 
 def digest_within(record: bytes) -> int | None:
@@ -101,23 +103,26 @@ def digest_within(record: bytes) -> int | None:
     return int.from_bytes(record[-8:], "big", signed=True)
 
 
-def encode_body(txn: Any) -> bytes:
+def encode_body(txn: Any, archive: type[OutputArchive] = OutputArchive) -> bytes:
     """Encode the record between a transaction's header and its digest."""
     # Nearly all transactions are a setData or a create with the open ACL. These two
-    # shortcuts give the same bytes as the general codec.
-    if type(txn) is r.SetDataTxn:
+    # shortcuts give the same bytes as the general codec, unless that is a student's.
+    is_standard = archive is OutputArchive
+    if is_standard and type(txn) is r.SetDataTxn:
         path = buffer(utf8(txn.path))
         return b"".join((path, buffer(txn.data), _pack_int(txn.version)))
-    if type(txn) is r.CreateTxn and txn.acl is OPEN_ACL_UNSAFE:
+    if is_standard and type(txn) is r.CreateTxn and txn.acl is OPEN_ACL_UNSAFE:
         path = buffer(utf8(txn.path))
         tail = _EPHEMERAL_AND_CVERSION.pack(txn.ephemeral, txn.parent_cversion)
         return b"".join((path, buffer(txn.data), OPEN_LIST, tail))
     if type(txn) is tuple:  # the parts of a multi
-        parts = [r.Txn(part_type, encode_body(record)) for part_type, record in txn]
-        return encode(r.MultiTxn(tuple(parts)))
+        parts = [
+            r.Txn(part_type, encode_body(record, archive)) for part_type, record in txn
+        ]
+        return encode(r.MultiTxn(tuple(parts)), archive)
     if txn is None:  # a closeSession that does not name its nodes
         return b""
-    return encode(txn)
+    return encode(txn, archive)
 
 
 def decode_txn(data: bytes) -> LoggedTxn:

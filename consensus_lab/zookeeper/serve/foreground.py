@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from consensus_lab.net.platforms.event_loop import fastest_loop, on_stop_signals, run_on, tune_interpreter
 from consensus_lab.net.platforms.processes import allow_many_files
+from consensus_lab.zookeeper.own_parts import NO_PARTS, OwnParts
 from consensus_lab.zookeeper.serve.configuration.config import Config
 from consensus_lab.zookeeper.serve.standalone import Standalone
 from consensus_lab.zookeeper.serve.storage.recovery import without_collector
@@ -48,23 +49,24 @@ def run(
     recording: Path | None = None,
     started: Started = lambda server: None,
     requests: Path | None = None,
+    parts: OwnParts = NO_PARTS,
 ) -> None:
     """Run a server in the foreground until it ends, on uvloop if the extra `fast` is installed.
 
     For a member of an ensemble, `peer` is the class with the rules for election and broadcast, and `recording` is the
     file that records the messages it receives. `requests` is the file that records the steps of each client request.
-    `started` is called with the server once it has started.
+    `started` is called with the server once it has started. `parts` are a user's classes for its other parts.
     """
 
     def make() -> Standalone:
         if config.ensemble is None:
-            return Standalone(config)
+            return Standalone(config, parts)
         # Imported late, because the modules of an ensemble account for a third of the startup time.
         from consensus_lab.zookeeper.serve.ensemble.member import Member
 
         if peer is None:
-            return Member(config, recording=recording)
-        return Member(config, peer, recording)
+            return Member(config, recording=recording, parts=parts)
+        return Member(config, peer, recording, parts)
 
     run_server(make, started, requests)
 

@@ -9,13 +9,15 @@ commands; those that concern the network, the clients or the clock are executed 
 from __future__ import annotations
 
 import asyncio
+import json
 import sys
 import textwrap
+from collections import Counter
 from collections.abc import Callable, Sequence
 from contextlib import closing, suppress
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
-from typing import ClassVar, Protocol
+from typing import TYPE_CHECKING, ClassVar, Protocol
 
 from consensus_lab.net.platforms.disk import open_to_append
 from consensus_lab.net.platforms.event_loop import from_any_thread, on_stop_signals
@@ -27,7 +29,11 @@ from consensus_lab.zookeeper.serve.faults.control import Control
 from consensus_lab.zookeeper.serve.faults.reports import SERVING, State
 from consensus_lab.zookeeper.serve.faults.words import FAULT_WORDS, NO_LEADER, FaultCommands
 from consensus_lab.zookeeper.serve.layout import Layout
+from consensus_lab.zookeeper.serve.own_rules.counts import COUNT_FILES, calls_in
 from consensus_lab.zookeeper.wire.numbers import hexadecimal
+
+if TYPE_CHECKING:
+    from consensus_lab.zookeeper.serve.own_rules.sources import ClassSource
 
 # -- one server: a `Child` that runs `zk serve`, with its folder, its recording and its role ---------------------------
 
@@ -224,10 +230,27 @@ class LocalEnsemble:
         server.recording.unlink(missing_ok=True)
         if self.records:
             server.command = [*server.command, "--trace", str(server.recording)]
-        for old_file in server.folder.glob("requests*.jsonl"):
+        for old_file in (*server.folder.glob("requests*.jsonl"), *server.folder.glob(COUNT_FILES)):
             old_file.unlink()
         if self.follows_requests:
             server.command = [*server.command, "--requests", str(server.folder / "requests.jsonl")]
+
+    def use_rules(self, sources: Sequence[ClassSource]) -> None:
+        """Have each server run these classes of the user's, from its next start on."""
+        file = self.folder.absolute() / "rules.json"
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(json.dumps([asdict(source) for source in sources]), encoding="utf-8")
+        if "--rules" not in self.options:
+            self.options = [*self.options, "--rules", str(file)]
+            for server in self.servers.values():
+                server.command = [*server.command, "--rules", str(file)]
+
+    def rule_calls(self) -> Counter[str]:
+        """How often the servers together have called each of the user's rules, including servers that were killed."""
+        calls: Counter[str] = Counter()
+        for server in self.servers.values():
+            calls.update(calls_in(server.folder))
+        return calls
 
     def _warn_of_old_data(self, count: int) -> None:
         """Warn if the folder holds the data of an ensemble of another size or kind, or if a server's data is gone."""
@@ -295,6 +318,10 @@ class LocalEnsemble:
         """The connect string for clients, with the addresses of all servers."""
         return self.layout.connect_string
 
+    @property
+    def client_command(self) -> str:
+        return f"consensus-lab zk shell {self.connect_string}"
+
     def start(self) -> None:
         """Start all servers, and do not wait for them."""
         for server in self.servers.values():
@@ -338,6 +365,8 @@ class LocalEnsemble:
         preferred = [candidate for candidate in candidates if candidate in PREFERRED]
         if len(preferred) != 1 and len(candidates) != 1:
             self.say(f"{words[0]!r} is not a command; use one of {', '.join(candidates or WORDS)}")
+            if not candidates and any(word.startswith("/") for word in words):
+                self.say(f"to send requests, open a client in another terminal: {self.client_command}")
             return True
 
         command = preferred[0] if preferred else candidates[0]

@@ -16,7 +16,9 @@ from typing import Any
 
 from consensus_lab.language.escaping import shortened
 from consensus_lab.zookeeper.core.data_tree import DataTree
+from consensus_lab.zookeeper.core.log_names import LogNames
 from consensus_lab.zookeeper.core.server import Server
+from consensus_lab.zookeeper.own_parts import NO_PARTS, OwnParts
 from consensus_lab.zookeeper.serve.configuration.config import Config
 from consensus_lab.zookeeper.serve.configuration.core_settings import core_settings, unknown_providers
 from consensus_lab.zookeeper.serve.configuration.settings import NO_METRICS, PROMETHEUS, Settings
@@ -54,10 +56,11 @@ class Standalone:
     facts: EnsembleFacts = EnsembleFacts()  # what the admin server and the metrics say about the ensemble, if any
     _commit: GroupCommit | None = None  # only a server that writes its log itself has one
 
-    def __init__(self, config: Config) -> None:
+    def __init__(self, config: Config, parts: OwnParts = NO_PARTS) -> None:
+        self.own_parts = parts  # the user's classes, which each new tree and core gets
         self.config: Config = config
         self.settings = config.settings
-        self.folder = DataDir(self.settings.snapshot_dir, self.settings.log_dir)
+        self.folder = DataDir(self.settings.snapshot_dir, self.settings.log_dir, parts.class_for(LogNames))
         self.metrics = Metrics(shown=self.settings.metrics_class != NO_METRICS)
         self.ports: list[ClientPort] = []
         self.failure: ServeError | None = None
@@ -195,7 +198,9 @@ class Standalone:
         return recovered
 
     def _new_tree(self) -> DataTree:
-        return DataTree(digests=self.settings.digest_enabled, extended=self.settings.extended_types)
+        tree = DataTree(digests=self.settings.digest_enabled, extended=self.settings.extended_types)
+        self.own_parts.put_into([tree])  # Replaying the log already runs the tree's rules.
+        return tree
 
     def _make_service(self, recovered: Recovered) -> None:
         """Open the transaction log, and create the service that handles the clients' requests."""
@@ -226,7 +231,9 @@ class Standalone:
 
     def _new_core(self, admit: Callable[[ConnectRequest], bool]) -> Server:
         """Return the core that decides what each request does. It asks `admit` before it gives a client a session."""
-        return Server(self.database, core_settings(self.config), now(), admit, audit_log(self.settings))
+        core = Server(self.database, core_settings(self.config), now(), admit, audit_log(self.settings))
+        self.own_parts.put_into_server(core)
+        return core
 
     async def _open_network(self) -> None:
         """Listen on clientPort and on secureClientPort, if they are set."""
@@ -412,7 +419,8 @@ class Standalone:
             LOG.debug("%s", context["message"])
         elif self.failure is None:
             LOG.error("%s", context["message"], exc_info=error)
-            self.fail(BrokenError(f"internal error: {type(error).__name__}: {error}"))
+            cause = "error in a server with your rules" if self.own_parts.classes else "internal error"
+            self.fail(BrokenError(f"{cause}: {type(error).__name__}: {error}"))
 
     def fail(self, error: ServeError) -> None:
         """Stop serving at once. Nothing more is acknowledged."""

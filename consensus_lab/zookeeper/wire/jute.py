@@ -212,8 +212,8 @@ Reader = Callable[[InputArchive], Any]
 Writer = Callable[[OutputArchive, Any], None]
 
 
-def encode(value: Record) -> bytes:
-    archive = OutputArchive()
+def encode(value: Record, archive_class: type[OutputArchive] = OutputArchive) -> bytes:
+    archive = archive_class()
     archive.write_record(value)
     return archive.getvalue()
 
@@ -333,11 +333,15 @@ def _vector_codec(element_annotation: Any) -> tuple[Reader, Writer]:
     return read, write
 
 
+def _write_buffer(archive: OutputArchive, value: bytes | None) -> None:
+    archive.write_buffer(value)  # In lesson 15, a subclass overrides this method.
+
+
 _PRIMITIVE_CODECS: dict[str, tuple[Reader, Writer]] = {
     "boolean": (InputArchive.read_boolean, OutputArchive.write_boolean),
     "int": (InputArchive.read_int, OutputArchive.write_int),
     "long": (InputArchive.read_long, OutputArchive.write_long),
-    "buffer": (InputArchive.read_buffer, OutputArchive.write_buffer),
+    "buffer": (InputArchive.read_buffer, _write_buffer),
     "ustring": (InputArchive.read_ustring, OutputArchive.write_ustring),
 }
 

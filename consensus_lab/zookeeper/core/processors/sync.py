@@ -18,6 +18,7 @@ from consensus_lab.zookeeper.core.processors.final import FinalRequestProcessor
 from consensus_lab.zookeeper.core.requests import Batch, Request
 from consensus_lab.zookeeper.core.settings import Now
 from consensus_lab.zookeeper.core.txns import encode_txn
+from consensus_lab.zookeeper.wire.jute import OutputArchive
 
 Apply = Callable[[Batch], None]
 """Applies a batch of writes after they are on disk."""
@@ -30,6 +31,8 @@ class SyncRequestProcessor:
     """The writes that wait for the disk, in batches. One function applies all writes of
     a batch.
     """
+
+    archive_class = OutputArchive  # encodes the transactions, and may be a student's
 
     def __init__(
         self, next_processor: FinalRequestProcessor | AuditRequestProcessor
@@ -55,6 +58,7 @@ class SyncRequestProcessor:
             request.txn_type,
             request.txn,
             request.digest,
+            self.archive_class,
         )
         if recording.recorder:
             recording.recorder.transaction_made(request, record)

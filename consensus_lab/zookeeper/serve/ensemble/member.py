@@ -34,6 +34,7 @@ from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.replay import replay_all
 from consensus_lab.zookeeper.core.server import Server
 from consensus_lab.zookeeper.core.settings import Now, Settings
+from consensus_lab.zookeeper.own_parts import NO_PARTS, OwnParts
 from consensus_lab.zookeeper.quorum.batches import Prepared, txn_of
 from consensus_lab.zookeeper.quorum.handshake import STEP_OF
 from consensus_lab.zookeeper.quorum.leading_server import LeadingServer
@@ -86,8 +87,14 @@ class Member(Standalone):
     `peer` is the class with the rules for election and broadcast. `recording` is the file for --trace, if any.
     """
 
-    def __init__(self, config: Config, peer: type[QuorumPeer] = QuorumPeer, recording: Path | None = None) -> None:
-        super().__init__(config)
+    def __init__(
+        self,
+        config: Config,
+        peer: type[QuorumPeer] = QuorumPeer,
+        recording: Path | None = None,
+        parts: OwnParts = NO_PARTS,
+    ) -> None:
+        super().__init__(config, parts)
         assert config.ensemble is not None
         self.ensemble = config.ensemble
         self.mode = "looking"
@@ -326,6 +333,7 @@ class Member(Standalone):
         database.tree.set_data(CONFIG, str(active).encode(), znode_version, active.version, now().wall)
 
         is_leader = role == "leader"
+        self.own_parts.put_into_server(core)
         self.service.core = core
         self.observation.watch(core)
         # These metrics record how long each write waits. Only a leader also waits for a quorum's acknowledgments.

@@ -620,7 +620,7 @@ class FaultyClient(Client):
             self._requested_session = request.session_id
             clients_ahead = self._faults.clients_ahead
             tree = self._service.core.database.tree
-            if len(clients_ahead) < MAX_RECORDED and tree.is_older_than(request.last_zxid_seen):
+            if len(clients_ahead) < MAX_RECORDED and request.last_zxid_seen > tree.last_processed_zxid:
                 clients_ahead[request.session_id] = request.last_zxid_seen
 
     # -- answers -------------------------------------------------------------------------------------------------------

@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 import os
 from collections.abc import Iterable, Sequence
-from dataclasses import asdict, dataclass, field
+from dataclasses import dataclass, field
 from itertools import combinations
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -18,11 +18,14 @@ from types import CodeType, FunctionType
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.election.elector import Elector
+from consensus_lab.scenarios.time_limit import time_limit
 from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.scenarios.user_modules import MODULES, load_class
 from consensus_lab.zookeeper.own_parts import REPLACEABLE
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.serve.ensemble.user_rules import is_of_the_library, own_attributes, server_of
+
+LOAD_WITHIN = 20.0  # seconds of CPU time for the code outside of the rules, including its imports
 
 
 @dataclass(frozen=True)
@@ -74,11 +77,8 @@ class ClassSource:
         return kind
 
 
-def write_sources(file: Path, sources: Iterable[ClassSource]) -> None:
-    file.write_text(json.dumps([asdict(source) for source in sources]), encoding="utf-8")
-
-
 def read_sources(file: Path) -> list[ClassSource]:
+    """Read the file that `LocalEnsemble.use_rules` has written."""
     return [ClassSource(**fields) for fields in json.loads(read_text(file))]
 
 
@@ -93,7 +93,8 @@ def is_peer(kind: type, *, simulated: bool = False) -> bool:
 
 def load_classes(sources: Sequence[ClassSource]) -> list[type]:
     """Return the class of each source. Raises BadInput unless they can form one server."""
-    classes = [source.load() for source in sources]
+    with time_limit(LOAD_WITHIN):
+        classes = [source.load() for source in sources]
     for kind in classes:
         if not is_server_class(kind):
             parts = ", ".join(part.__name__ for part in REPLACEABLE)

@@ -43,6 +43,7 @@ class DataDir:
 
     snapshot_dir: Path
     log_dir: Path
+    log_names: type[LogNames] = LogNames  # chooses the logs that follow a snapshot, and may be a student's class
 
     def open(self, *, autocreate: bool = True) -> None:
         """Create missing folders, and check that each holds the right kind of files. Raises DataDirError."""
@@ -80,7 +81,7 @@ class DataDir:
         A log is named after its first zxid. So the last log that begins at or before this zxid is included, too.
         """
         log_by_name = {log.path.name: log for log in self.logs()}
-        needed_names = LogNames(log_by_name).after(zxid)
+        needed_names = self.log_names(log_by_name).after(zxid)
         return [log_by_name[name] for name in needed_names]
 
     def log_named(self, zxid: int) -> Path:

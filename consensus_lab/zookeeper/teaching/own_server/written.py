@@ -77,9 +77,23 @@ class OwnRules:
         changed.sources.append(ClassSource(f"starting_rule.py:{rule.exercise}", rules=(), text=code))
         return changed
 
+    def for_standalone_server(self) -> OwnRules:
+        """The rules that apply to a server without an ensemble. This runs the learner's code. Raises BadInput."""
+        unused = [source for source, kind in zip(self.sources, self.classes(), strict=True) if is_peer(kind)]
+        if not unused:
+            return self
+        if unused == self.sources and not any(source.text for source in unused):
+            raise BadInput("--peer sets the rules for an ensemble, but this server is standalone: see `zk ensemble`")
+        names = [name for source in unused for name in source.rules or [source.class_name]]
+        return OwnRules(
+            {name: rule for name, rule in self.written.items() if name not in names},
+            [source for source in self.sources if source not in unused],
+            [*self.notes, tr("A standalone server has no use for {rules}.", rules=", ".join(names))],
+        )
+
     def summary(self) -> list[str]:
         """Lines that say whose rules each part of the server runs."""
-        lines = [f"{len(self.written)} of the {len(RULES)} server rules are yours, and any others are the library's"]
+        lines = [f"{len(self.written)} of yours, and {len(RULES) - len(self.written)} of the library's"]
         for part in PARTS:
             names = [
                 rule.name if rule.verdict == "passed" else f"{rule.name} ({rule.verdict})" for rule in self.of(part)

@@ -24,6 +24,7 @@ from consensus_lab.zookeeper.core.settings import Now, Settings
 from consensus_lab.zookeeper.core.snapshot import chunks, load
 from consensus_lab.zookeeper.core.txns import decode_txn
 from consensus_lab.zookeeper.core.watches import Mode, WatchManager
+from consensus_lab.zookeeper.own_parts import OwnParts
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.events import (
     CloseRequested,
@@ -36,7 +37,7 @@ from consensus_lab.zookeeper.teaching.simulation.events import (
     WatchFired,
 )
 from consensus_lab.zookeeper.teaching.simulation.object_state import HistoryEntry
-from consensus_lab.zookeeper.teaching.simulation.replaced_parts import replace_parts, server_parts
+from consensus_lab.zookeeper.teaching.simulation.replaced_parts import classes_in
 from consensus_lab.zookeeper.teaching.simulation.wire import ConnectionCodec, frames_in
 from consensus_lab.zookeeper.wire.jute import decode
 from consensus_lab.zookeeper.wire.opcodes import OpCode
@@ -192,8 +193,7 @@ class LiveServer:
         """Start a real server on the present database, without any connections."""
         self.server = Server(self.database, Settings(digest_enabled=False, tick_time=TICK), self.now)
         if self.part is not None:
-            self.server.take_no_short_cuts()  # a fast path would bypass the student's methods
-            replace_parts(server_parts(self.server), self.part)
+            OwnParts(classes_in(self.part)).put_into_server(self.server)
         self.connections: dict[Address, Connection] = {}
         self.codecs: dict[Address, ConnectionCodec] = {}
 
@@ -301,7 +301,6 @@ class LiveServer:
         connection = self.server.connect("127.0.0.1", self.now)
         self.codecs[client] = codec
         self.connections[client] = connection
-        replace_parts([connection], self.part)  # the student's class may be a subclass of Connection
         # A server that has lost its log may not know the client's session number. Then we ask for the id -1, which no
         # session has, so that the real server answers "expired".
         is_known = greeting.session < len(self.sessions)

@@ -97,7 +97,7 @@ def test_a_leader_is_killed_and_everything_goes_on():
 @pytest.mark.soak(in_ci=["never ends"], covering="the time limit, which is reported like any other exception")
 @pytest.mark.parametrize(
     ("body", "told"),
-    [('raise ValueError("what now?")', r"raised ValueError .*what now\?"), ("while True: pass", "raised TimeLimit")],
+    [('raise ValueError("what now?")', r"raised ValueError: what now\?"), ("while True: pass", "was stopped")],
     ids=["raises", "never ends"],
 )
 def test_a_rule_that_raises_or_never_ends_stops_its_server_with_a_sentence(body: str, told: str, tmp_path: Path):
@@ -109,7 +109,7 @@ def test_a_rule_that_raises_or_never_ends_stops_its_server_with_a_sentence(body:
         with client(hosts) as writer:
             for number in range(5):
                 writer.create_async(f"/{number}")
-            typed.until(rf"stops: rule hear_acks? {told}.* \(.*mine\.py, line 7\)")
+            typed.until(rf"down: rule may_commit {told}.* \(.*mine\.py, line 7\)")
 
 
 def test_what_happened_becomes_a_trace(tmp_path: Path):
