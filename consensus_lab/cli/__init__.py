@@ -75,6 +75,8 @@ EXIT_CODES = (
 
 COMMAND = "consensus-lab "
 """How every command line begins."""
+EXPANDED_ON_WINDOWS = re.compile(r"[$%~*?\[]")
+"""The characters of variables, home folders and file patterns."""
 START_TIME_KEY = f"{__name__}.begun"
 """The key in `click.Context.meta` for the time at which the command began."""
 EARLY_PROCESS_KEY = f"{__name__}.early_process"
@@ -124,6 +126,25 @@ def _load_command(name: str) -> click.Command | None:
     return command
 
 
+def _must_stay_verbatim(arguments: list[str]) -> bool:
+    """Return whether click would expand these arguments on Windows, although their command takes them as data.
+
+    There, click expands variables and file patterns even between quotes. A subject's command opts out with the
+    attribute `takes_arguments_verbatim`. Our own commands take files, and rely on the expansion.
+    """
+    if not any(EXPANDED_ON_WINDOWS.search(argument) for argument in arguments):
+        return False
+    from consensus_lab.cli.subject_commands import subject_commands
+
+    # Only the option --lang and its value can come before the name of a command.
+    names = (word for word in arguments if not word.startswith("-") and word not in languages())
+    name = next(names, "")
+    command = _load_command(name) if name in subject_commands() else None
+    while isinstance(command, click.Group):
+        command = command.commands.get(next(names, ""))
+    return bool(getattr(command, "takes_arguments_verbatim", False))
+
+
 def _start_tests_early(ctx: click.Context, args: list[str]) -> None:
     """If `grade` is about to be imported, start the process for its tests, so that both do their imports at once."""
     needs_tests = args[0] == "grade" and not {"-h", "--help", "--again", "--debug", "--step"}.intersection(args)
@@ -141,6 +162,7 @@ class LazyGroup(click.Group):
     def main(self, *args: Any, **kwargs: Any) -> Any:
         """Run a command line. Its language ends with it, which matters to a program that runs several of them."""
         with temporary_choice():
+            kwargs.setdefault("windows_expand_args", not _must_stay_verbatim(sys.argv[1:]))
             return super().main(*args, **kwargs)
 
     def list_commands(self, ctx: click.Context) -> list[str]:
