@@ -188,7 +188,7 @@ def test_a_verdict_names_the_missing_call_or_the_line_that_never_ran(tmp_path):
     slips = {
         "CountingCoordinator": (
             "if len(self.votes) > 99:\n    self.conclude(Commit(yes.tx), ctx)",
-            "The line with self.conclude never ran in the step that needed it (exercise.py, line 35).",
+            "self.conclude never ran in the step that needed it. Check its condition (exercise.py, line 34).",
         ),
         "PromisingParticipant": (
             "if not tx:\n    return\n    ctx.force(Prepared(tx, self.value, tx))\nctx.reply(Yes(tx))",

@@ -91,6 +91,7 @@ def add_advice(failure: Refuted, file: Path, exercise: str, loaded: ModuleType, 
             missing_await
             or _find_dead_line(code, file.name)
             or _find_misspelled_field(code, module, loaded, file.name)
+            or _find_shared_collection(code, file.name)
             or _advice_from_case(failure, code, file, known_names)
         )
         if advice:
@@ -125,6 +126,29 @@ def _report_earlier_step(failure: Refuted, known_names: Container[str]) -> None:
         trial, error = found
         failure.args = trial.failure(error).args
         failure.case.earlier_failure = trial
+
+
+def _find_shared_collection(code: ast.AST, file_name: str) -> str:
+    """Name an empty collection in the body of a class that a method fills. It carries values from test to test."""
+    filled = set()
+    for node in ast.walk(code):
+        match node:
+            case ast.Attribute(value=target, attr="add" | "append" | "extend" | "update" | "setdefault"):
+                filled.add(ast.unparse(target))
+            case ast.Subscript(value=target, ctx=ast.Store()):
+                filled.add(ast.unparse(target))
+    attributes = [node for node in ast.walk(code) if isinstance(node, ast.Attribute)]
+    assigned = {ast.unparse(node) for node in attributes if isinstance(node.ctx, ast.Store)}
+    for statement in code.body if isinstance(code, ast.ClassDef) else ():
+        match statement:
+            case ast.Assign(targets=[ast.Name(id=name)], value=value) if f"self.{name}" in filled - assigned:
+                if ast.unparse(value) in ("set()", "[]", "{}", "list()", "dict()"):
+                    sentence = (
+                        "{name} belongs to the class, so all nodes share it, and it keeps its values from earlier "
+                        "tests. Use a field of the node instead ({file}, line {number})."
+                    )
+                    return tr(sentence, name=name, file=file_name, number=statement.lineno)
+    return ""
 
 
 def _code_of_exercise(module: ast.Module, exercise: str) -> ast.AST:
@@ -393,9 +417,10 @@ class Gap:
         written_calls = _matching_calls(code, context_methods + helpers, content_names)
         executed_lines = lines_in_file(file, student_lines)
         if written_calls and not any(call.lineno in executed_lines for call in written_calls):
-            first_call = written_calls[0]
-            skipped = "The line with {call} never ran in the step that needed it ({file}, line {number})."
-            return tr(skipped, call=ast.unparse(first_call.func), file=file.name, number=first_call.lineno)
+            return _advice_on_skipped(written_calls[0], code, executed_lines, file.name)
+        has_broadcast = any(function is Context.broadcast.__code__ for function, _ in student_lines)
+        if has_broadcast and "broadcast" in context_methods:
+            return tr("ctx.broadcast ran, but the collection of its receivers was empty.")
 
         known_helpers = [f"self.{helper}" for helper in helpers if helper in known_names]
         # The lesson may have introduced another method for the same effect, such as `send` instead of `reply`.
@@ -407,6 +432,23 @@ class Gap:
         if not suggestions:
             return _missing_in_words(type(self.expected[0]))
         return tr("A call to {call} is missing.", call=tr(" or ").join(suggestions))
+
+
+def _advice_on_skipped(call: ast.Call, code: ast.AST, executed_lines: Container[int], file_name: str) -> str:
+    """Say that a call never ran. An editor marks the line that we name, so we prefer the condition that skipped it."""
+    name = ast.unparse(call.func)
+    conditions = []
+    for node in ast.walk(code):
+        if isinstance(node, ast.If) and node.test.lineno in executed_lines:
+            for branch in (node.body, node.orelse):
+                has_call = any(call in ast.walk(statement) for statement in branch)
+                if has_call and not any(statement.lineno in executed_lines for statement in branch):
+                    conditions.append(node.test.lineno)
+    if not conditions:
+        skipped = "The line with {call} never ran in the step that needed it ({file}, line {number})."
+        return tr(skipped, call=name, file=file_name, number=call.lineno)
+    skipped = "The line with {call} never ran in the step that needed it. Check its condition ({file}, line {number})."
+    return tr(skipped, call=name, file=file_name, number=max(conditions))
 
 
 def _missing_in_words(effect_class: type) -> str:

@@ -263,14 +263,29 @@ def proposes_the_highest_vote(trial: Trial) -> None:
     acceptor_count = pick(trial, (3, 1, 2, 4, 5, 7, 9, 10, 11))
     own_value = pick(trial, VALUES)
     node = _start_proposer(trial, acceptor_count, own_value)
+    values: dict[m.Ballot, object] = {}  # A ballot proposes only one value.
+    last_promises: dict[Address, m.Promise] = {}
     for _ in range(3):
         vote_count = pick(trial, (0, 1, 2, 3, 3))
         possible_reports: list[m.Accept | None] = [None]
-        for ballot in ballots(trial, vote_count):
-            possible_reports.append(m.Accept(ballot, pick(trial, VALUES)))
+        for ballot in ballots(trial, vote_count, proposers=("p2", "p3")):
+            value = values.setdefault(ballot, pick(trial, VALUES))
+            possible_reports.append(m.Accept(ballot, value))
         majority = shuffled(trial, _acceptors(node))[: acceptor_count // 2 + 1]
-        reports = {acceptor: pick(trial, possible_reports) for acceptor in majority}
+        reports = {}
+        for acceptor in majority:
+            drawn = pick(trial, possible_reports)
+            reports[acceptor] = _report_after(last_promises.get(acceptor), drawn)
         _check_proposal(node, reports, own_value)
+        for acceptor, vote in reports.items():
+            last_promises[acceptor] = m.Promise(node.process.ballot, vote)
+
+
+def _report_after(promise: m.Promise | None, drawn: m.Accept | None) -> m.Accept | None:
+    """An acceptor never forgets a vote, and casts no new one below its `promise`."""
+    if promise is None or (drawn and drawn.ballot > promise.ballot):
+        return drawn
+    return promise.accepted
 
 
 RISING = (m.Ballot(9, "p3"), m.Ballot(10, "p2"), m.Ballot(10, "p3"))
@@ -339,6 +354,14 @@ def _check_proposal(
         why = tr(
             "No vote is reported, so it must propose the value that its client wants."
         )
+        if node.process.value != own_value:
+            why = tr(
+                "No vote is reported, so it must propose its client's value, {own}. "
+                "But the rule has overwritten self.value with {found}. Return the "
+                "value without assigning it.",
+                own=Short(own_value),
+                found=Short(node.process.value),
+            )
     if any(isinstance(proposal.value, m.Accept) for proposal in proposed):
         why = tr("The rule has returned a whole vote. Return only the vote's value.")
     node.must(

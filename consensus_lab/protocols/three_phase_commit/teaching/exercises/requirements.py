@@ -343,7 +343,7 @@ def _require_termination(
     why = _why_no_abort(reports, has_precommit)
     node.must(m.Abort(tx) not in node.turn.decided, why, due.decides_no(m.Abort(tx)))
     why = tr(
-        "A node has PreCommit, so a node that is down may have committed. Every "
+        "A node has PreCommit, so the backup must work toward a commit. Every "
         "uncertain participant must be sent PreCommit."
     )
     tells_the_uncertain = node.turn.receivers(m.PreCommit(tx)) >= set(uncertain)
@@ -364,7 +364,15 @@ def _require_termination(
 
 
 def _why_no_abort(reports: dict[Address, m.State], has_precommit: bool) -> str:
-    """Name a node that has PreCommit: the backup itself, or else one of its peers."""
+    """Name a node that has PreCommit: the backup itself, or else one of its peers.
+
+    As long as a running participant is uncertain, no node can have committed.
+    """
+    if has_precommit and m.State.READY in reports.values():
+        return tr(
+            "The backup itself has PreCommit. The termination rule aborts only if "
+            "every participant that is up is uncertain."
+        )
     if has_precommit:
         return tr(
             "The backup itself has PreCommit, so a node that is down may have "
@@ -372,8 +380,8 @@ def _why_no_abort(reports: dict[Address, m.State], has_precommit: bool) -> str:
         )
     informed = [peer for peer, state in reports.items() if state is m.State.PRECOMMIT]
     return tr(
-        "{node} has PreCommit, so a node that is down may have committed. The backup "
-        "must not abort.",
+        "{node} has PreCommit. If the backup aborts and then crashes, the next backup "
+        "may commit. The backup must not abort.",
         node=informed[0],
     )
 

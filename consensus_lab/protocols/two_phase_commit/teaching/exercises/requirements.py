@@ -180,6 +180,11 @@ def commits_with_all_votes(trial: Trial) -> None:
     why = tr(
         "All participants have voted yes, so it must decide Commit and nothing else."
     )
+    if not early_voters:
+        why = tr(
+            "This test has only one participant. It has voted yes, so the coordinator "
+            "must decide Commit and nothing else."
+        )
     require_decided(node, commit, voters, why)
     why = tr("It has already decided, so it must not write the decision again.")
     node.must(

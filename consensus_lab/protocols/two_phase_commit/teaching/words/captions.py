@@ -144,6 +144,8 @@ def _describe_timeout(step: Arrival, messages: ModuleType) -> Iterator[Fact]:
     `messages` is the module with the classes of two-phase or of three-phase commit.
     """
     match step.message:
+        case messages.VotesOverdue() if _is_stale_timer(step):
+            yield step.fact("An old timer of {who} runs out, which changes nothing.")
         case messages.VotesOverdue() if _waits_for_majority(step.old):
             yield step.fact("{who} {who:times|time} out waiting for a majority.")
         case messages.VotesOverdue():
@@ -156,6 +158,11 @@ def _describe_timeout(step: Arrival, messages: ModuleType) -> Iterator[Fact]:
             yield step.fact("{who} {who:times|time} out waiting to be asked.")
         case messages.DecisionOverdue():
             yield from _describe_wait_for_decision(step, messages)
+
+
+def _is_stale_timer(step: Arrival) -> bool:
+    """Return whether the wait for votes was over before its timer ran out."""
+    return step.old.state.name != "WAIT" and not step.effects
 
 
 def _waits_for_majority(coordinator: AnyCoordinator) -> bool:
