@@ -6,6 +6,7 @@ star. The stepping screen counts the votes; `consensus-lab run` passes over a qu
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 from typing import NamedTuple
 
@@ -25,6 +26,12 @@ class Poll:
     question: str
     answers: tuple[str, ...]
     right: int  # the index of the right answer
+    # The messages in flight that it is about, and that its picture must show: sender, receiver and name of the class.
+    drawn: tuple[tuple[str, str, str], ...] = ()
+
+    def as_data(self) -> dict[str, object]:
+        """What a page needs in order to ask the question."""
+        return {"question": self.question, "answers": self.answers, "right": self.right}
 
 
 def read_poll(text: str) -> Poll:
@@ -53,6 +60,9 @@ which they happen, as they are after a viewer has left the script.
 
 NO_MESSAGE = "nothing"
 """The word with which a story says that a fold draws no message."""
+
+DRAWN = re.compile(r"(?P<kind>\w+)(?: from (?P<sender>\S+))?(?: to (?P<to>\S+))?")
+"""What follows ``draw``. Only after a question may it name a sender or a receiver."""
 
 FORMS = {
     "fold": "fold SENTENCE",
@@ -115,5 +125,5 @@ def is_well_formed(verb: str, rest: str) -> bool:
     if verb == "fold":
         return bool(rest)
     if verb == "draw":
-        return rest.isidentifier()
+        return DRAWN.fullmatch(rest) is not None
     return verb in FORMS and not rest

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from consensus_lab.kernel import Cast, Violation
 from consensus_lab.kernel.notation import Vocabulary
 from consensus_lab.kernel.python_errors import explained
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.scenarios.claims import Claim, read_claim, read_cost_limit
-from consensus_lab.scenarios.narration import DETAILS, NO_MESSAGE, Fold, Poll, read_poll, read_topics
+from consensus_lab.scenarios.narration import DETAILS, DRAWN, NO_MESSAGE, Fold, Poll, read_poll, read_topics
 from consensus_lab.scenarios.user_files import BadInput, suggest
 from consensus_lab.sim import Choice, RuleFailed, World, WorldStep, WorldTrace
 from consensus_lab.sim.coverage import watched
@@ -139,14 +139,34 @@ class Stage:
         self.folds[len(self.steps)] = Fold(sentence, current_detail)
 
     def draw(self, kind: str) -> None:
-        """Let the fold that begins here draw the messages of the class with this name, or `NO_MESSAGE`."""
+        """Let the fold that begins here draw the messages of the class with this name, or `NO_MESSAGE`.
+
+        Right after a question, ``CLASS [from NODE] [to NODE]`` names the messages in flight that it is about.
+        """
         fold = self.folds.get(len(self.steps), Fold())
+        if len(self.steps) in self.polls and not fold.sentence:
+            self._draw_with_question(kind)
+            return
         if not fold.sentence:
-            raise ValueError("draw must come right after a fold")
+            raise ValueError("draw must come right after a fold or a question")
         known = [NO_MESSAGE, *(message_class.__name__ for message_class in self.words.values())]
         if self.words and kind not in known:
             raise ValueError(f"draw knows no message {kind!r}; {suggest(kind, tuple(known))}")
         self.folds[len(self.steps)] = fold._replace(drawn=kind)
+
+    def _draw_with_question(self, text: str) -> None:
+        wanted = DRAWN.fullmatch(text)
+        if wanted is None:
+            raise ValueError("after a question, write 'draw MESSAGE [from NODE] [to NODE]'")
+        drawn = []
+        for envelope in self.world.network.flight:
+            is_on_link = wanted["sender"] in (None, envelope.sender) and wanted["to"] in (None, envelope.to)
+            if is_on_link and type(envelope.message).__name__ == wanted["kind"]:
+                drawn.append((envelope.sender, envelope.to, wanted["kind"]))
+        if not drawn:
+            raise ValueError(f"no {text} is in flight")
+        poll = self.polls[len(self.steps)]
+        self.polls[len(self.steps)] = replace(poll, drawn=(*poll.drawn, *drawn))
 
     def unfold(self, detail: str = DETAILS[0]) -> None:
         """From here on make more rounds than usual; see `narration.DETAILS`."""

@@ -146,7 +146,7 @@ def export(performance: Performance, write: Write = readable) -> dict[str, Any]:
         "sent": sent_at_start,
         "violations": violations_by_step.get(-1, []),  # The index -1 is the state before the first step.
         "frames": frames,
-        "questions": [{"after": after} | vars(poll) for after, poll in sorted(performance.polls.items())],
+        "questions": [{"after": after} | poll.as_data() for after, poll in sorted(performance.polls.items())],
         "closing": list(performance.captions.get(len(performance.trace), [])),
         "invariants": [{"name": claim.name, "sentence": claim.sentence} for claim in start.cast.invariants],
     }

@@ -37,6 +37,13 @@ def without_false_arrivals(scene: Scene) -> Scene:
     return replace(scene, arrows=tuple(arrows))
 
 
+def with_messages_of_question(scene: Scene, asked: Sequence[Arrow]) -> Scene:
+    """Draw the messages that a question is about brightly, in place of all others that are in flight."""
+    links = {(arrow.sender, arrow.to) for arrow in asked}
+    others = [arrow for arrow in scene.arrows if not arrow.is_earlier and (arrow.sender, arrow.to) not in links]
+    return replace(scene, arrows=(*others, *asked))
+
+
 def without_echoes(scene: Scene) -> Scene:
     """Leave out a faint arrow whose token a bright one brings to the same node, unless that node counts them."""
     counters = {card.name for card in scene.cards if card.standing.tally}

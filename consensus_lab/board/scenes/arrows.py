@@ -168,6 +168,17 @@ def still_to_arrive(after: World, drawn: Sequence[Arrow]) -> tuple[Arrow, ...]:
     return tuple(arrows)
 
 
+def asked_about(world: World, drawn: Sequence[tuple[Address, Address, str]]) -> tuple[Arrow, ...]:
+    """The arrows for the messages in flight that a question names: the oldest of that class on each link."""
+    arrows: dict[tuple[Address, Address], Arrow] = {}
+    for envelope in world.network.flight:
+        if (*envelope.link, type(envelope.message).__name__) in drawn and envelope.sender != envelope.to:
+            fate: Fate = "held" if world.network.is_cut(envelope.link) else "flying"
+            arrow = _arrow(envelope.sender, envelope.to, envelope.message, fate)
+            arrows.setdefault(envelope.link, arrow._replace(speech=""))
+    return tuple(arrows.values())
+
+
 def without_backlog(arrows: Sequence[Arrow], lingering: frozenset[str] = frozenset()) -> tuple[Arrow, ...]:
     """Leave out the earlier messages that would hide what a round is about.
 

@@ -92,7 +92,7 @@ def export_round(slide: Slide, cursor: int, sizes: Iterable[str] = SIZES) -> dic
         "cursor": cursor,
         "alarm": slide.scene.alarm,
         **_drawn(slide, sizes),
-        "question": slide.question and vars(slide.question),
+        "question": slide.question and slide.question.as_data(),
     }
     if slide.headline and slide.headline != slide.sentence:
         exported["headline"] = slide.headline
