@@ -208,13 +208,20 @@ def default_board(view: View) -> Board:
     The columns are the key fields of those servers, then their decisions, and then what their disks hold.
     """
     cast = view.cast
-    roles = {node: role_of(process) for node, process in cast.processes.items()}
+    roles = {node: _role_in_cast(process, cast) for node, process in cast.processes.items()}
     role_counts = Counter(roles[node] for node in cast.servers)
     main_role = max(reversed(role_counts), key=lambda role: role_counts[role])  # in a tie, the later role wins
     rows = tuple(node for node, role in roles.items() if role == main_role and node not in cast.clients)
     field_texts = {node: _key_field_texts(process) for node, process in view.processes.items()}
     badges = _default_badges(view, rows, field_texts)
     return Board(badges, _default_grid(view, rows, field_texts), standings=_default_standings(view))
+
+
+def _role_in_cast(process: Process, cast: Cast) -> str:
+    """A node that runs a subclass of its peers' class has their role, unless it declares one of its own."""
+    classes = {type(other) for other in cast.processes.values()} - {Process}
+    bases = (base for base in reversed(type(process).__mro__) if base in classes)
+    return process.role or next(bases, Process).__name__
 
 
 def _default_standings(view: View) -> dict[Address, Standing]:

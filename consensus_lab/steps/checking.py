@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import ast
 import shutil
 import tempfile
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from consensus_lab.grading.grade import grade
-from consensus_lab.grading.lessons import SOLUTIONS, Lesson
+from consensus_lab.grading.lessons import SOLUTIONS, STEPS, Lesson
 from consensus_lab.grading.reports import Report
 from consensus_lab.grading.workbook import start
 from consensus_lab.scenarios.time_limit import rule_limit
@@ -56,6 +57,11 @@ def _problems_of_story(step: Step) -> Iterator[str]:
 
 
 def _problems_of_exercise(lesson: Lesson, step: Step, folder: Path, grader: Callable[..., Report]) -> Iterator[str]:
+    try:
+        ast.parse(step.start)
+    except SyntaxError as error:
+        yield f"{STEPS}, line {error.lineno} of the key start: {error.msg}"
+        return
     book = start(lesson, folder)
     book.write(with_method(book.text, lesson, step.exercise, starting_method(lesson, step)))
     results = grader(book, only=step.exercise, briefly=True).results

@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass, replace
 from pathlib import Path
+from textwrap import dedent
 
 from consensus_lab.grading.lessons import STEPS, Exercise, Lesson, lessons
 from consensus_lab.scenarios.releases import read_release
@@ -78,7 +79,9 @@ def steps_of(lesson: Lesson) -> Steps:
         if mistake:
             raise BadInput(f"{file}, step {step.name!r}: {mistake}")
     release = read_release(steps.release)
-    located = tuple(_with_paths(step, lesson.folder, release) for step in steps.all)
+    # An author may have copied `start` from a class, with its indentation.
+    dedented = (replace(step, start=dedent(step.start)) for step in steps.all)
+    located = tuple(_with_paths(step, lesson.folder, release) for step in dedented)
     return replace(steps, step=located, release=release)
 
 

@@ -42,7 +42,11 @@ def problems_of(turn: Turn) -> Iterator[str]:
         yield str(error)
         return
     if not any(outcome.is_harmful for outcome in outcomes):
-        yield f"{turn.path}: no move does harm, so the turn has nothing to teach"
+        yield (
+            f"{turn.path}: no move does harm, so the turn has nothing to teach. Only {moment.node} makes the move, and "
+            "all other nodes follow the protocol. If the story's harm takes two faulty nodes, try a cast in which one "
+            "is enough, such as one with an odd number of servers"
+        )
 
 
 def _problem_of_move(moment: Moment, outcome: Outcome) -> str:

@@ -99,12 +99,10 @@ def _deck_of(moment: Moment, result: Result, run: Performance, index: int) -> De
     if end < len(run.trace) and run.trace[end].choice == Sync(moment.node):
         end += 1  # The write belongs to the move.
     is_folded_by_author = index in narration.folds
-    folds = narration.folds if is_folded_by_author else {index: Fold(), end: Fold(), **narration.folds}
-    node = called(moment.node)
-    if result == "protocol":
-        variant = ""
-    elif result == "no harm found":
-        variant = tr("changed: {node} makes your move", node=node)
-    else:
-        variant = tr("broken: {node} makes your move", node=node)
+    # A round usually hides a message that changes nothing, but here ignoring it is the move.
+    own_round = Fold() if run.trace[index].asked else Fold(detail="all")
+    folds = narration.folds if is_folded_by_author else {index: own_round, end: Fold(), **narration.folds}
+    variant = ""
+    if result != "protocol":  # An alarm repeats the words before the colon.
+        variant = tr("with your move: {node} departs from the protocol", node=called(moment.node))
     return Deck(run.start, run.trace, narration._replace(topics=topics, folds=folds, variant=variant))

@@ -5,6 +5,7 @@ import os
 import shutil
 import subprocess
 import sys
+import textwrap
 import zipfile
 from pathlib import Path
 
@@ -13,11 +14,14 @@ import pytest
 from consensus_lab.grading.authoring import kits
 from consensus_lab.grading.lessons import Lesson, find_lesson, lesson_in
 from consensus_lab.grading.workbook import start
+from consensus_lab.steps.checking import problems_of
 from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.handed_out import refresh_authors_copy
 from consensus_lab.steps.methods import starting_method, with_method
 from consensus_lab.steps.replay import replay
 from consensus_lab.turns.files import load_turn
 from consensus_lab.turns.preview import preview
+from consensus_lab.turns.slides import TurnSlide
 from tests.steps.own_lesson import TURN, edit, invoke
 
 RUNS = {f"second-request.{move}.txt" for move in ("switch", "refuse", "announce")}
@@ -90,6 +94,34 @@ for name, step_name in (("mine", "one-vote"), ("two-phase-commit", "in-doubt")):
     assert done.returncode == 0, done.stderr
 
 
+def test_an_authors_copy_follows_the_lesson_and_loses_nothing(lesson: Lesson):
+    book = start(lesson, Path("my_01_mine"))
+    book.write(book.text + "# my answer\n")
+    old_protocol = lesson.read("mine.py")
+    edit(lesson, "mine.py", "Voted", "Ballot")
+    refresh_authors_copy(book)
+    assert book.exercise.with_name("mine.py").read_text("utf-8") == lesson.read("mine.py")
+    assert (book.private / "backups" / "mine-1.py").read_text("utf-8") == old_protocol
+    assert book.text.endswith("# my answer\n")
+
+
+def test_the_starting_code_may_be_indented_and_its_syntax_error_is_named(lesson: Lesson):
+    (step,) = steps_of(lesson).all
+    edit(lesson, "steps.toml", step.start, textwrap.indent(step.start, "    "))
+    assert steps_of(lesson).all == (step,)
+    edit(lesson, "steps.toml", "ctx.reply(Vote())", "ctx.reply(Vote()")
+    edit(lesson, "steps.toml", "\nturn = ", "\n# turn = ")
+    (problem,) = problems_of(lesson, *steps_of(lesson).all)
+    assert problem.startswith("steps.toml, line 3 of the key start: ")
+
+
+def test_every_move_shows_its_message_and_leaves_the_node_in_its_row(lesson: Lesson):
+    for outcome in TurnSlide(load_turn(str(lesson.folder / TURN))).outcomes:
+        slide = outcome.deck.slide(outcome.first)
+        assert slide.scene.board.body.rows == ("s1", "s2", "s3")
+        assert "RequestVote" in slide.sentence
+
+
 def test_a_turn_of_the_course_may_be_named_by_its_file():
     by_name = load_turn("two-phase-commit/in-doubt")
     assert load_turn(str(by_name.path)) == by_name
@@ -126,6 +158,7 @@ def test_files_from_other_editors_read_like_clean_ones(lesson: Lesson, encoding:
         (TURN, "question =", 'harm = ["TWO LEADERS"]\nquestion =', "TWO LEADERS"),
         (TURN, "question =", 'cast = "servers"\nquestion =', "second-request.toml"),
         (TURN, "question =", 'cast = "servers=2"\nquestion =', "second-request.toml"),
+        (TURN, "question =", 'heard = { s9 = "no" }\nquestion =', "the key heard names 's9'"),
         (TURN, "question =", 'goal = "s9 rules"\nquestion =', "the goal 's9 rules' cannot be checked"),
         ("mine_variants.py", "ctx.reply(Leader(self.voted_for))", "1 / 0", "ZeroDivisionError"),
     ],
