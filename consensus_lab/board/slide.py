@@ -128,7 +128,7 @@ class Scene:
     def drawn_alarm(self) -> str:
         """The words of the alarm. All of them stand only among the details."""
         words = self.brief_alarm if self.alarm and self.brief_alarm and not self.details else self.alarm
-        return tr("(earlier) {speech}", speech=words) if words and self.has_old_alarm else words
+        return tr("As before: {alarm}", alarm=words) if words and self.has_old_alarm else words
 
     @property
     def drawn_resets(self) -> list[tuple[Address, Address]]:

@@ -8,7 +8,8 @@ import os
 import re
 import tomllib
 import unicodedata
-from dataclasses import dataclass, replace
+from collections.abc import Mapping
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TypeVar
 
@@ -61,6 +62,7 @@ class Turn:
     cast: str = ""  # changes to the story's cast, besides giving the node's role its usual class
     question: str = ""  # tells the learner what the node knows, and asks for its move
     event: str = ""  # the words beside the node, if "timer ran out" or "just restarted" would miss the point
+    heard: Mapping[str, str] = field(default_factory=dict, hash=False)  # what other nodes have said, by their names
     harm: tuple[str, ...] = ()  # the invariants that a client would notice; by default, all that the story checks
     goal: str = ""  # a claim such as "p1 decided"; a move stalls if only the protocol's move leads there
     synchronous: bool = False  # whether the protocol assumes that messages always arrive before timers run out

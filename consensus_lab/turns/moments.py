@@ -118,6 +118,9 @@ def moment_of(turn: Turn) -> Moment:
         index = _index_of_move(turn, story)
         choice = story.trace[index].choice
         node = str(choice.actor)
+        for other in turn.heard:
+            if other == node or other not in story.scenario.cast.processes:
+                raise BadInput(f"the key heard names {other!r}, which is none of the other nodes")
         role = role_of(story.scenario.cast, node)
         start = switched_on(_sound_cast(turn, story, role))
         past: list[WorldStep] = []

@@ -1,4 +1,4 @@
-"""Draws the board as one node knows it: its own state, the message that has just arrived, and nothing else."""
+"""Draws the board as one node knows it: its own state, what it has heard, and the message that has just arrived."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from consensus_lab.kernel import CLIENT, Address
 from consensus_lab.kernel.node import Node
 from consensus_lab.language.sentences import in_paragraphs, tr, translated
 from consensus_lab.presentation.facts import called
-from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Standing, restored
+from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Standing, restored, tone_of
 from consensus_lab.sim import Deliver, Fire, Recover, World
 from consensus_lab.sim.append_only import Growing
 from consensus_lab.turns.moments import Moment
@@ -43,6 +43,8 @@ def _scene_of(moment: Moment) -> Scene:
     style = style_of(world.cast)
     board_name = moment.story.scenario.board or next(iter(style.boards))
     board = _without_others(style.board(board_name, world), moment.node)
+    heard = {node: Chip(translated(text), tone_of(text)) for node, text in moment.turn.heard.items()}
+    board = board._replace(badges={**board.badges, **heard})
     scene = scenes.whole_scene(board, world, _incoming(moment))
     cards = tuple(_card_as_known(card, moment) for card in scene.cards)
     topics = Topics(moment.topics[0]) if moment.topics else Topics.of_free_board(board)
@@ -112,6 +114,8 @@ def _card_as_known(card: Card, moment: Moment) -> Card:
     if isinstance(moment.choice, Recover):
         return card._replace(event=tr("just restarted"))
     tally = card.standing.tally
-    if tally and tally.reached:  # It was full before the message came, but would seem to say that this one is enough.
+    # A tally that was full before the message came would seem to say that this one is enough. And beside the words of
+    # what the node has heard, its green dots would seem to stand for a value.
+    if tally and (tally.reached or moment.turn.heard):
         return card._replace(standing=card.standing._replace(tally=None))
     return card

@@ -261,7 +261,7 @@ def test_a_pause_is_loud_only_in_its_own_round():
 
 def test_an_old_alarm_stays_but_is_quiet():
     drawing = drawn(row_of("x"), alarm="Two leaders.", has_old_alarm=True)
-    assert "(earlier) Two leaders." in drawing.plain()
+    assert "As before: Two leaders." in drawing.plain()
     assert not filled_texts(drawing)
 
 

@@ -308,7 +308,7 @@ def of_steps(subject: str) -> Iterator[Sentence]:
 def of_turns(protocol: str) -> Iterator[Sentence]:
     for name in turns_of(protocol):
         turn = load_turn(name)
-        yield from _paragraphs([turn.question, turn.event], f"the turn {name}")
+        yield from _paragraphs([turn.question, turn.event, *turn.heard.values()], f"the turn {name}")
         for move in turn.moves:
             narration = _in_script(turn.run_file(move).read_text(encoding="utf-8"))
             yield from _paragraphs((move.text, *narration, move.why), f"the turn {name}, {move.name}")

@@ -1,8 +1,12 @@
 """Every step and turn of the course is true."""
 
+import re
+
 import pytest
 
 from consensus_lab.grading.lessons import lessons
+from consensus_lab.language.catalogue import speaking
+from consensus_lab.language.sentences import translated
 from consensus_lab.scenarios.descriptor import built_in
 from consensus_lab.scenarios.releases import current_release
 from consensus_lab.steps import checking
@@ -12,6 +16,12 @@ from consensus_lab.turns.files import FORMAT, load_turn, turns_of
 
 STEPS = {f"{lesson.short}/{step.name}": (lesson, step) for lesson in lessons() for step in steps_of(lesson).all}
 TURNS = [name for protocol in built_in() for name in turns_of(protocol)]
+TELLTALE_WORDS = {
+    "en": r"(?i)\b(since|because|so that|in case|safe|now|at once|right away|as soon as|immediately|meanwhile|"
+    r"although|even if|anyway)\b",
+    "zh": "因为|既然|以便|以免|以防|反正|保险|立即|马上|立刻|现在|即使|虽然|尽管",
+}
+"""A reason or a hurry makes a move sound wrong, and a concession makes it sound right."""
 
 
 @pytest.mark.long
@@ -39,6 +49,20 @@ def test_a_turn_fits_a_small_terminal_and_explains_each_move(name):
         assert 0 < len(move.why) <= 150
     stored = {file.name for file in turn.path.parent.glob(f"{turn.path.stem}.*.txt")}
     assert stored == {turn.run_file(move).name for move in turn.moves}
+
+
+@pytest.mark.parametrize("language", TELLTALE_WORDS)
+def test_the_wording_of_the_moves_does_not_give_the_answer_away(language):
+    with speaking(language):
+        turns = [{move: translated(move.text) for move in load_turn(name).moves} for name in TURNS]
+    assert [text for texts in turns for text in texts.values() if re.search(TELLTALE_WORDS[language], text)] == []
+    for extreme in (min, max):
+        score = 0.0
+        for texts in turns:
+            length = extreme(map(len, texts.values()))
+            guesses = [move for move, text in texts.items() if len(text) == length]
+            score += sum(move.is_protocols for move in guesses) / len(guesses)
+        assert score < len(turns) / 2, f"the move of {extreme.__name__} length is usually right"
 
 
 @pytest.mark.long

@@ -29,7 +29,8 @@ def test_the_picture_of_a_turn_says_nothing_about_other_nodes(name):
     scene = slide_of(moment).scene
     for card in scene.cards:
         if card.name != moment.node:
-            assert (card.badge, card.status, card.standing.facts, card.standing.tally) == (Chip(), "up", (), None)
+            assert card.badge.text == moment.turn.heard.get(card.name, "")
+            assert (card.status, card.standing.facts, card.standing.tally) == ("up", (), None)
     if isinstance(scene.board.body, Grid):
         assert {chip for (row, _), chip in scene.board.body.cells.items() if row != moment.node} <= {UNKNOWN}
     assert {arrow.to for arrow in scene.arrows} <= {moment.node}
@@ -48,3 +49,9 @@ def test_a_run_that_the_node_cannot_tell_from_the_story_has_the_same_picture(nam
 def test_the_votes_of_an_election_do_not_seem_to_count_the_reports_of_epochs():
     scene = slide_of(moment_of(load_turn("zab/epoch-reported"))).scene
     assert not any(card.standing.tally for card in scene.cards)
+
+
+def test_a_reported_vote_is_drawn_with_its_ballot_and_in_its_own_color():
+    cards = {card.name: card for card in slide_of(moment_of(load_turn("voting/two-values"))).scene.cards}
+    assert cards["a1"].badge == Chip("reported red from 1.p1", "red")
+    assert cards["p3"].standing.tally is None
