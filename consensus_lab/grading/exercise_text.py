@@ -31,6 +31,7 @@ HEADER = re.compile(r"^(?:class|def|async +def) +(?P<name>\w+)", re.MULTILINE)
 END_OF_HEADER = re.compile(r"\s*(?:class |def |async def |\)).*:\s*(?:#.*)?$")
 MAY_BEGIN_STATEMENT = re.compile(r"(?!(?:else|elif|except|finally)\b)[^\s)\]}]")
 MAY_OPEN_STRING = re.compile(r"\"{3}|'{3}|\\$")
+OPENS_VALUE = re.compile(r"\s+(?:[\w.]+ = |return |[\w.]+\()[rRfF]?(?:\"{3}|'{3})")
 DOCSTRING = re.compile(r"[ \t]+[rR]?(?P<quotes>\"{3}|'{3})")
 """Matches the beginning of an indented line that opens with triple quotes."""
 
@@ -171,9 +172,9 @@ def long_strings(lines: list[str]) -> Iterator[range]:
     row = 0
     while row < len(lines):
         last = row + _rows_of_open_string(lines[row:]) if MAY_OPEN_STRING.search(lines[row]) else row
-        # To the tokenizer, the quotes that open the next docstring close a string that was left open.
+        # To the tokenizer, the quotes that open the next docstring or value close a string that was left open.
         ends_at_docstring = DOCSTRING.match(lines[last]) and END_OF_HEADER.match(lines[last - 1])
-        if last > row and not ends_at_docstring:
+        if last > row and not ends_at_docstring and not OPENS_VALUE.match(lines[last]):
             yield range(row, last + 1)
             row = last
         row += 1

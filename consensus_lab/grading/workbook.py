@@ -11,6 +11,7 @@ import hashlib
 import os
 import re
 import shutil
+import time
 import tomllib
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager, suppress
@@ -38,6 +39,10 @@ from consensus_lab.scenarios.user_files import DECLARED_ENCODING, BadInput, pyth
 from consensus_lab.sim.trace_files import write_whole
 
 PRIVATE = ".consensus-lab"
+ORIGINAL = "original_exercise.py"
+"""The file in the private folder that has the blanks of a lesson which is not installed."""
+RETRY_PAUSES = (0.01, 0.03, 0.06)
+"""The seconds to wait before each repetition of a refused save. They are short, because the learner is typing."""
 BYTE_ORDER_MARK = "\N{BYTE ORDER MARK}"
 VERSION = 1
 """The version of the format of state.json, which records a student's progress."""
@@ -401,17 +406,28 @@ class Workbook:
             data = self.exercise.read_bytes()
         except OSError as error:
             raise BadInput(f"cannot read {self.exercise}: {error.strerror}") from None
-        text = data.decode(_codec_of(data), "surrogateescape")
-        return with_plain_line_ends(text.removeprefix(BYTE_ORDER_MARK))
+        return _decoded(data)
 
-    def write(self, text: str) -> None:
-        """Replace the student's file. If the new text has fewer comments, the old one is backed up. Raises BadInput."""
+    def write(self, text: str) -> str:
+        """Replace the student's file, and return its text as it will be read. Raises BadInput.
+
+        If the new text has fewer comments, the old one is backed up, because the student's notes must not get lost.
+        """
         if not self.started:
             raise BadInput(f"{self.exercise} is where the lesson itself lives; choose another folder")
-        if self.exercise.exists() and text.count("#") < self.text.count("#"):  # The student's notes must not get lost.
-            self.back_up(self.exercise)
+        loses_notes = self.exercise.exists() and text.count("#") < self.text.count("#")
+        backup = self.back_up(self.exercise) if loses_notes else None
         with writing(self.exercise):
-            write_whole(self.exercise, self._encoded(text))
+            data = self._encoded(text)
+            try:
+                self.exercise.parent.mkdir(parents=True, exist_ok=True)
+                _write_patiently(self.exercise, data)
+            except OSError as error:
+                if backup is not None:
+                    backup.unlink()  # Otherwise each further attempt would leave one.
+                error.filename = str(self.exercise)  # and not the temporary file
+                raise
+        return _decoded(data)
 
     def _encoded(self, text: str) -> bytes:
         """Encode a text as the student's file is, with the same byte order mark and line endings."""
@@ -426,15 +442,34 @@ class Workbook:
 
     def back_up(self, path: Path) -> Path:
         """Copy a file to the backups, under the first free name such as exercise-3.py, and return the copy's path."""
-        folder = self.private / "backups"
-        with writing(folder):
-            folder.mkdir(parents=True, exist_ok=True)
-            for number in count(1):
-                backup = folder / f"{path.stem}-{number}{path.suffix}"
-                if not os.path.lexists(backup):
-                    break
+        backup = self.unused_backup(path)
+        with writing(self.backups):
+            self.backups.mkdir(parents=True, exist_ok=True)
             shutil.copyfile(path, backup)
         return backup
+
+    @property
+    def backups(self) -> Path:
+        return self.private / "backups"
+
+    def unused_backup(self, path: Path) -> Path:
+        candidates = (self.backups / f"{path.stem}-{number}{path.suffix}" for number in count(1))
+        return next(backup for backup in candidates if not os.path.lexists(backup))
+
+
+def _write_patiently(file: Path, data: bytes) -> None:
+    """Windows refuses to replace a file while another program has it open, as a virus scanner briefly does."""
+    for pause in RETRY_PAUSES:
+        with suppress(PermissionError):
+            write_whole(file, data)
+            return
+        time.sleep(pause)
+    write_whole(file, data)
+
+
+def _decoded(data: bytes) -> str:
+    text = data.decode(_codec_of(data), "surrogateescape")
+    return with_plain_line_ends(text.removeprefix(BYTE_ORDER_MARK))
 
 
 def _codec_of(data: bytes) -> str:
@@ -507,6 +542,9 @@ def start(lesson: Lesson, folder: Path, *, force: bool = False) -> Workbook:
             book.back_up(path)
         for name in lesson.files:
             write_whole(folder / name, _for_students(lesson, name))
+        if lesson.own:
+            book.private.mkdir(exist_ok=True)
+            write_whole(book.private / ORIGINAL, lesson.read("exercise.py"))
     book.remember(**book.blank)  # This erases the results of an earlier start.
     return book
 

@@ -7,6 +7,7 @@ helper that the learner adds. A syntax error in the file does no harm.
 from __future__ import annotations
 
 import ast
+import math
 import re
 import tokenize
 from dataclasses import dataclass, replace
@@ -16,11 +17,13 @@ from consensus_lab.grading.exercise_text import (
     DOCSTRING,
     HEADER,
     Flaw,
+    Function,
     class_block,
     definitions_of,
     is_code,
     lines_of,
     long_strings,
+    parse,
     rows_in_strings,
     set_aside_broken,
     syntax_error_in,
@@ -28,7 +31,7 @@ from consensus_lab.grading.exercise_text import (
     with_exercise_of,
     with_plain_line_ends,
 )
-from consensus_lab.grading.lessons import Lesson
+from consensus_lab.grading.lessons import SOLUTIONS, Lesson
 from consensus_lab.language.sentences import tr
 from consensus_lab.steps.files import Step
 
@@ -188,6 +191,27 @@ def reindented(method: str, old: str, new: str) -> str:
     return "".join(lines)
 
 
+def pasted(text: str, before_cursor: str, indent: str) -> str:
+    """Fit pasted code to the cursor's place and to the file's indentation. The values of its strings stay."""
+    text = reindented(with_plain_line_ends(text), "\t", INDENT)  # A terminal sends \r for a line break.
+    lines = lines_of(text)
+    verbatim = _verbatim_rows(lines)
+    widths = {len(_indent_of(line)) for row, line in enumerate(lines) if is_code(line) and row not in verbatim}
+    margin = min(widths, default=0)
+    level = " " * min((width - margin for width in widths if width > margin), default=len(INDENT))
+    is_whole_method = text.lstrip().startswith(("def ", "async def "))
+    if "\n" not in text.strip() or before_cursor.strip() or not (before_cursor or is_whole_method):
+        return reindented(text, INDENT, indent) if indent == "\t" else text
+    # The lines keep their indentation among each other, and begin where the cursor is.
+    for row, line in enumerate(lines):
+        if row not in verbatim and line.strip():
+            own_indent = _indent_of(line)[margin:]
+            if indent == "\t":
+                own_indent = "\t" * math.ceil(len(own_indent) / len(level))
+            lines[row] = before_cursor + own_indent + line.lstrip(" ")
+    return "".join(lines).removeprefix(before_cursor)
+
+
 def indent_in(text: str, exercise: str) -> str:
     """One level of indentation, as this class of a file has it."""
     body = body_of(text, exercise)
@@ -216,12 +240,32 @@ def is_unwritten(text: str, lesson: Lesson, exercise: str) -> bool:
     blank = body_of(lesson.read("exercise.py"), exercise)
     if blank is None or "raise NotImplementedError" not in body.method:
         return False
+    # A student's copy of a teacher's lesson has no other blanks than those that we first saw, which may have had work.
+    if lesson.own and not (lesson.folder / SOLUTIONS).is_file() and not _only_asks(body.method):
+        return False
     # The blank of an earlier release may ask its question in other words.
     return QUESTION.sub("", body.method) == QUESTION.sub("", reindented(blank.method, blank.indent, body.indent))
 
 
+def _only_asks(method: str) -> bool:
+    """Whether an editor's text has only methods that do nothing but raise an error."""
+    try:
+        nodes = parse(method).body
+    except (SyntaxError, ValueError):
+        return False
+    for node in nodes:
+        if not isinstance(node, Function):
+            return False
+        statements = node.body[1:] if ast.get_docstring(node) else node.body
+        if [type(statement) for statement in statements] != [ast.Raise]:
+            return False
+    return True
+
+
 def is_as_given(text: str, lesson: Lesson, step: Step) -> bool:
     """Whether a file has nothing of the learner's for this step: only its blank, or its untouched faulty rule."""
+    if not step.start:
+        return is_unwritten(text, lesson, step.exercise)
     return editor_text(text, lesson, step) == starting_method(lesson, step, indent_in(text, step.exercise))
 
 

@@ -22,6 +22,12 @@ if TYPE_CHECKING:
     from consensus_lab.tui.live import Servers
     from consensus_lab.tui.session import LiveSession, Session
 
+# With the kitty keyboard protocol, Textual loses keys and garbles the text of input methods, and we need none of its
+# extra keys. Textual reads this setting when it is imported. On Windows it would still ask the terminal for the
+# protocol, but no longer understand it, so there `textual_fixes.plain_key` translates the keys.
+if sys.platform != "win32":
+    os.environ.setdefault("TEXTUAL_DISABLE_KITTY_KEY", "1")
+
 
 def run(name: str | None = None, *, step: int | None = None, view: str = "board") -> None:
     """Open a scenario (its name or file) or a trace file, by default the start page. Return when the user leaves.

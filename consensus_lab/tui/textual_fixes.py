@@ -45,9 +45,22 @@ CHINESE_SIGNS = {
     "》": "greater_than_sign",
 }
 """What a Chinese input method writes for these keys."""
+KEYPAD = {"add": "+", "subtract": "-", "multiply": "*", "divide": "/", "decimal": ".", "equal": "=", "separator": ","}
+"""The characters of the keys that the kitty keyboard protocol reports only by name."""
 
 TERMINAL_CHECK_EVERY = 2.0  # seconds
 STDIN = 0
+
+
+def plain_key(event: events.Key) -> events.Key:
+    """A key of the kitty keyboard protocol, as other terminals would send it."""
+    if event.key in ("shift+enter", "shift+backspace"):
+        return events.Key(event.key.removeprefix("shift+"), None)
+    if event.key == "shift+space":
+        return events.Key("space", " ")
+    if event.key in KEYPAD and not event.character:
+        return events.Key(event.key, KEYPAD[event.key])
+    return event
 
 
 def leave_with_the_terminal() -> None:
@@ -101,6 +114,8 @@ class KeysInOrder(App[None]):
         """Intercept each key and each pasted text when it first arrives, before Textual forwards it to a widget."""
         if isinstance(event, events.InputEvent) and not self.screen_stack:
             return  # The app is ending, and Textual would raise.
+        if isinstance(event, events.Key):
+            event = plain_key(event)
         if not isinstance(event, events.Key | events.Paste) or event.is_forwarded:
             await super().on_event(event)
         elif self.takes_text(event):

@@ -56,6 +56,7 @@ HALF_WRITTEN = {
     "open quote": sample(">    print('a", ">    return 1"),
     "open docstring": sample(f">    {QUOTES}Counts", ">    return 1"),
     "open string": sample(">    a = '''", ">    return 1"),
+    "open string above another": sample(">    a = '''", after="\ndef text():\n    return '''\nb\n'''\n" + NEXT),
     "wrong dedent": sample(">    a = 1", ">  return a"),
     "code at the margin": sample(">    a = 1", "print(a)", ">    return a"),
     "error after a string": sample(">    a = '''", "class Next:", "    pass", "'''", ">    return a +"),

@@ -23,6 +23,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import threading
 import traceback
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -135,6 +136,8 @@ class WarmProcess:
 
     def __init__(self, tests: Path) -> None:
         self._tests = tests
+        self._is_ended = False
+        self._replacing = threading.Lock()  # Another thread may call `end` during a run.
         self._begin()
 
     def _begin(self) -> None:
@@ -160,10 +163,17 @@ class WarmProcess:
                 yield self._process
             finally:
                 # Without fork, the process is used up after one run, so the next one is started.
-                self.end()
-                self._begin()
+                with self._replacing:
+                    if not self._is_ended:
+                        self._end_process()
+                        self._begin()
 
     def end(self) -> None:
+        with self._replacing:
+            self._is_ended = True
+            self._end_process()
+
+    def _end_process(self) -> None:
         end_warm_process(self._process)
         shutil.rmtree(self._folder, ignore_errors=True)
 

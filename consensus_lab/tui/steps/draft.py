@@ -2,24 +2,20 @@
 
 Each edit is saved at once. A save reads the file again and replaces only that one method, so whatever another program
 has changed elsewhere in the file stays. If both have changed the method itself, nothing is written to the file until
-the learner has chosen one version, and the other one is backed up.
+the learner has chosen one version. Whatever is replaced is kept as an earlier version.
 """
 
 from __future__ import annotations
 
 import os
-from contextlib import suppress
-from pathlib import Path
 
-from consensus_lab.grading.exercise_text import parse
 from consensus_lab.grading.lessons import Lesson
-from consensus_lab.grading.workbook import writing
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.sim.trace_files import write_whole
 from consensus_lab.steps.files import Step
-from consensus_lab.steps.methods import editor_text, method_in, starting_method, with_method
-from consensus_lab.tui.steps.folders import Folders, is_writable
+from consensus_lab.steps.methods import body_for_writing, editor_text, method_in, starting_method, tidy
+from consensus_lab.tui.steps.folders import Folders, LessonInPlace
+from consensus_lab.tui.steps.versions import Versions
 
 
 class Draft:
@@ -29,14 +25,17 @@ class Draft:
         self._lesson = lesson
         self._step = step
         self._folders = folders
+        self.notice = folders.other_copies_notice(lesson)  # for the learner, until the next key
         self.book = folders.open(lesson)
         self.file_text = self.book.text  # the whole file, as it was last read or written
+        # We look for the method again only if another program changes the file. So nothing that is typed can move it.
+        self._body = body_for_writing(self.file_text, lesson, step.exercise)
         self.text = editor_text(self.file_text, lesson, step)  # what the editor holds
         self.is_saved = True  # false while the editor has a change that the file lacks
         self.has_conflict = False
-        self.notice = ""  # for the learner, about the last save or the last change of the file
         self.changes = 0  # counts the changes of the text and of the file, so that a verdict can tell that it is old
-        self._given = starting_method(lesson, step)
+        self._refusal = ""  # why the last save has failed
+        self._versions = Versions(self.book, step.exercise)
         self._replaced = {method_in(lesson.read("exercise.py"), step.exercise)}  # the older versions of the method
         self._has_own_text = not self.is_as_given  # false once the text comes from another program
         self._resume_conflict()
@@ -47,29 +46,37 @@ class Draft:
         return method_in(self.file_text, self._step.exercise)
 
     @property
+    def indent(self) -> str:
+        """One level of the file's indentation."""
+        return self._body.indent
+
+    @property
     def first_line(self) -> int:
         """The number that the editor's first line has in the file, and thus in every message."""
-        marker = "\0"
-        before, _, _ = with_method(self.file_text, self._lesson, self._step.exercise, marker).partition(marker)
         leading_blanks = self.text.removesuffix(self.text.lstrip())
-        return before.count("\n") + 1 - leading_blanks.count("\n")  # Blank lines at the top are not saved.
+        return self._body.before.count("\n") + 1 - leading_blanks.count("\n")  # Blank lines at the top are not saved.
 
-    def syntax_error(self) -> SyntaxError | None:
-        """The first syntax error in the file. Looking for it runs none of the learner's code."""
-        return _syntax_error_in(self.file_text)
-
-    def parses_without_text(self) -> bool:
-        """Whether the rest of the file is free of syntax errors."""
-        return _syntax_error_in(with_method(self.file_text, self._lesson, self._step.exercise, "pass")) is None
+    @property
+    def _given(self) -> str:
+        return starting_method(self._lesson, self._step, self.indent)
 
     @property
     def is_as_given(self) -> bool:
         """Whether the editor still holds the text with which the step starts."""
         return self.text == self._given
 
+    @property
+    def warning(self) -> str:
+        """Says that the work is not in the file in which the learner expects it, for as long as that is so."""
+        if not self.is_saved and not self.has_conflict:
+            return tr("Your last change is not saved yet, but the editor keeps trying: {reason}", reason=self._refusal)
+        return self._folders.move_notice(self.book)
+
     # -- from the editor to the file -----------------------------------------------------------------------------------
 
     def edit(self, text: str) -> None:
+        if len(_removed_part(self.text, text).split()) > 1:  # More than a word goes at once, as with a selection.
+            self._keep_text()
         self.text = text
         self.changes += 1
         self._has_own_text = True
@@ -82,39 +89,50 @@ class Draft:
         try:
             if os.path.lexists(self.book.exercise):  # A file that was deleted is written anew.
                 self._take_file_text(self.book.text)
-            merged = self._merged()
-            is_same = self.in_file == method_in(merged, self._step.exercise)
-            if self.has_conflict or (self.in_file != known and not is_same):
+            if self.has_conflict or self.in_file not in (known, tidy(self.text)):
                 self._begin_conflict()
                 return
-            if not is_same or not self.book.exercise.exists():
-                self._write(merged)
+            self._write()
         except BadInput as error:
-            self.notice = tr("Your last change is not saved: {reason}", reason=error)
+            self._refusal = str(error)
+            self._versions.hold_unsaved(self.text)
             return
         self.is_saved = True
+        self._refusal = ""
+        self._versions.drop_unsaved()
 
-    def _merged(self) -> str:
-        return with_method(self.file_text, self._lesson, self._step.exercise, self.text)
-
-    def _write(self, file_text: str) -> None:
-        """Replace the file. If that is impossible, the work moves to another folder. Raises BadInput."""
-        try:
-            if not is_writable(self.book.exercise):
-                raise BadInput(tr("{file} is read-only", file=self.book.exercise))
-            self.book.write(file_text)
-        except BadInput as error:
-            self.book = self._folders.move(self.book)
-            self.book.write(file_text)
-            sentence = "Your work has moved to {file}, because {reason}."
-            self.notice = tr(sentence, file=self.book.exercise, reason=error)
+    def _write(self) -> None:
+        """Raises BadInput."""
+        if self._body.holding(self.text).file_text == self.file_text and self.book.exercise.exists():
+            return
+        book = self._folders.writable(self.book, was_refused=bool(self._refusal))
+        if book != self.book:
+            self.book = book
+            self._versions = Versions(book, self._step.exercise)
+        if self.in_file is None and book.add_absent():  # A new exercise comes with its handout and its tests.
+            self._take_file_text(book.text)
+        if isinstance(self._lesson, LessonInPlace) and len(self._replaced) == 1:
+            self._versions.keep(self._body.method)  # What we take for its blank may have the learner's comments.
+        body = self._body.holding(self.text)
+        written = book.write(body.file_text)
         self._replaced.add(self.in_file)
-        self.file_text = self.book.text
+        self._body = body
+        self.file_text = written
+
+    def close(self) -> None:
+        """Keep the text, since another editor may save an old copy of the file while no screen is watching."""
+        if not self.is_saved:
+            self.save()
+        if self.changes:
+            self._keep_text()
 
     # -- from the file to the editor -----------------------------------------------------------------------------------
 
     def refresh(self) -> bool:
-        """Take up what another program has changed in the file. Returns whether it has changed anything."""
+        """Repeat a refused save, or take up what another program has changed. Returns whether anything is new."""
+        if not self.is_saved and not self.has_conflict:
+            self.save()
+            return self.is_saved or self.has_conflict
         try:
             file_text = self.book.text
         except BadInput:
@@ -126,12 +144,9 @@ class Draft:
         if self.in_file == known or self.has_conflict:
             return True
         # An editor that has not noticed our saves puts an older method back when it saves any other part of the file.
-        is_step_back = self._has_own_text and (self.in_file is None or self.in_file in self._replaced)
-        if is_step_back or not self.is_saved:
+        if self._has_own_text and (self.in_file is None or self.in_file in self._replaced):
             self._begin_conflict()
             return True
-        if self._has_own_text:
-            self._back_up_text()
         self._take_method()
         self.notice = tr("Another program has changed this rule, so the editor now shows that version.")
         return True
@@ -139,77 +154,78 @@ class Draft:
     def _take_file_text(self, file_text: str) -> None:
         if file_text != self.file_text:
             self.file_text = file_text
+            self._body = body_for_writing(file_text, self._lesson, self._step.exercise)
             self.changes += 1
 
     def _take_method(self) -> None:
+        self._keep_text()
         self.text = editor_text(self.file_text, self._lesson, self._step)
         self.is_saved = True
         self._has_own_text = False
 
-    # -- conflicts -----------------------------------------------------------------------------------------------------
+    # -- earlier versions ----------------------------------------------------------------------------------------------
 
-    @property
-    def _kept_file(self) -> Path:
-        """Holds the editor's text while a conflict is open, so that a crash loses neither version."""
-        return self.book.private / f"unsaved_{self._step.exercise}.py"
+    def _keep_text(self) -> None:
+        if not self.is_as_given:
+            self._versions.keep(self.text)
+
+    def earlier_versions(self) -> list[str]:
+        """What the learner can bring back, with the newest version first."""
+        return [version for version in self._versions.newest_first() if version != tidy(self.text)]
+
+    def bring_back(self, version: str) -> None:
+        self._keep_text()
+        self.edit(version)
+        self._tell_of_other_version()
+
+    def start_over(self) -> None:
+        if not self.is_as_given:
+            self.bring_back(self._given)
+            self.notice = tr("You have started over. Ctrl-Z undoes that, and Esc v shows your earlier versions.")
+
+    def _tell_of_other_version(self) -> None:
+        self.notice = tr("The other version is kept. To see it, press Esc and then v.")
+
+    # -- conflicts -----------------------------------------------------------------------------------------------------
 
     def _begin_conflict(self) -> None:
         self.has_conflict = True
         self.is_saved = False
-        with suppress(BadInput):
-            self._keep_text()
+        self._versions.hold_unsaved(self.text)
 
     def _resume_conflict(self) -> None:
-        with suppress(OSError):
-            self.text = self._kept_file.read_bytes().decode("utf-8", "surrogateescape")
-            self.has_conflict = True
-            self.is_saved = False
-            self._has_own_text = True
-
-    def _keep_text(self) -> None:
-        with writing(self._kept_file):
-            self._kept_file.parent.mkdir(exist_ok=True)
-            write_whole(self._kept_file, self.text.encode("utf-8", "surrogateescape"))
-
-    def _back_up_text(self) -> Path | None:
-        """Put the editor's text among the backups. None if that is impossible."""
-        try:
-            self._keep_text()
-            backup = self.book.back_up(self._kept_file)
-        except BadInput:
-            return None
-        self._drop_kept_file()
-        return backup
-
-    def _drop_kept_file(self) -> None:
-        with suppress(OSError):
-            self._kept_file.unlink()
+        unsaved = self._versions.resume_unsaved()
+        if unsaved is None or tidy(unsaved) == self.in_file:
+            self._versions.drop_unsaved()
+            return
+        self.text = unsaved
+        self._has_own_text = True
+        self._begin_conflict()
 
     def keep_mine(self) -> None:
         """End a conflict by saving the editor's text."""
         self.has_conflict = False
-        with suppress(BadInput):  # Then the folder cannot be written to, and the file in it stays as it is.
-            self._tell_of(self.book.back_up(self.book.exercise))
+        self._versions.keep(self.in_file or "")
         self.save()
-        if self.is_saved:
-            self._drop_kept_file()
+        self._tell_of_other_version()
 
     def take_theirs(self) -> None:
         """End a conflict by showing the file's method."""
         self.has_conflict = False
-        self._tell_of(self._back_up_text())
         self._take_method()
+        self._versions.drop_unsaved()
         self.changes += 1
-
-    def _tell_of(self, backup: Path | None) -> None:
-        self.notice = tr("The other version is kept in {file}.", file=backup) if backup else ""
+        self._tell_of_other_version()
 
 
-def _syntax_error_in(file_text: str) -> SyntaxError | None:
-    try:
-        parse(file_text.encode(errors="replace").decode())
-    except SyntaxError as error:
-        return error
-    except (ValueError, RecursionError, MemoryError):
-        return None  # The tests will report it.
-    return None
+def _removed_part(old: str, new: str) -> str:
+    """What is left of `old` without the beginning and the end that it shares with `new`."""
+    start = _shared_length(old, new)
+    end = len(old) - _shared_length(old[start:][::-1], new[start:][::-1])
+    return old[start:end]
+
+
+def _shared_length(first: str, second: str) -> int:
+    """The number of characters with which both texts begin."""
+    shorter = min(len(first), len(second))
+    return next((index for index in range(shorter) if first[index] != second[index]), shorter)

@@ -4,17 +4,17 @@ from __future__ import annotations
 
 import keyword
 import re
-import textwrap
 
 from rich.text import Text
 from textual import events
 from textual.binding import Binding
 from textual.widgets import TextArea
 
+from consensus_lab.steps.methods import INDENT, pasted
 from consensus_lab.tui.board.sheet import tone_style
 from consensus_lab.tui.colours import colours_of
+from consensus_lab.tui.steps.keys import may_be_mac_keyboard
 
-INDENT = "    "
 TOKEN = re.compile(rf"""(?P<grey>#.*)|(?P<green>"[^"]*"|'[^']*')|\b(?P<violet>{"|".join(keyword.kwlist)})\b""")
 """Matches a comment, a string or a keyword. The name of the group is its tone."""
 ENDS_BLOCK = re.compile(r"\s*(return|raise|pass|break|continue)\b[^(\[{]*$")
@@ -30,16 +30,21 @@ class CodeEditor(TextArea):
     """
     BINDINGS = [
         Binding("home", "cursor_line_start"),
-        Binding("ctrl+a", "select_all"),
+        Binding("ctrl+a", "line_start_or_select_all"),
+        Binding("alt+left", "cursor_word_left"),
+        Binding("alt+right", "cursor_word_right"),
+        Binding("alt+shift+left", "cursor_word_left(True)"),
+        Binding("alt+shift+right", "cursor_word_right(True)"),
         Binding("enter", "new_line"),
         Binding("tab", "indent"),
         Binding("shift+tab", "dedent"),
         Binding("backspace", "erase"),
     ]
 
-    def __init__(self, text: str) -> None:
+    def __init__(self, text: str, indent: str = INDENT) -> None:
         super().__init__(text.removesuffix("\n"), show_line_numbers=True, max_checkpoints=1000)
         self.cursor_blink = False
+        self.indent = indent  # one level, as the file has it
 
     def on_mount(self) -> None:
         self.move_cursor(self.document.end)
@@ -78,23 +83,23 @@ class CodeEditor(TextArea):
         return self.document.get_line(row)[:column]
 
     def _paste(self, text: str) -> None:
-        text = re.sub(r"\r\n?", "\n", text).expandtabs(len(INDENT))  # A terminal sends \r for a line break.
-        before = self._before_cursor
-        is_whole_method = text.lstrip().startswith(("def ", "async def "))
-        if "\n" in text.strip() and not before.strip() and (before or is_whole_method):
-            # The lines keep their indentation among each other, and begin where the cursor is.
-            text = textwrap.indent(textwrap.dedent(text), before).removeprefix(before)
         self.history.checkpoint()
-        self._put(text)
+        self._put(pasted(text, self._before_cursor, self.indent))
         self.history.checkpoint()
+
+    def action_line_start_or_select_all(self) -> None:
+        if may_be_mac_keyboard():
+            self.action_cursor_line_start()
+        else:
+            self.action_select_all()
 
     def action_new_line(self) -> None:
         before = self._before_cursor
         indentation = before.removesuffix(before.lstrip())
         if before.partition("#")[0].rstrip().endswith((":", "(", "[", "{")):
-            indentation += INDENT
+            indentation += self.indent
         elif ENDS_BLOCK.match(before):
-            indentation = indentation.removesuffix(INDENT)
+            indentation = indentation.removesuffix(self.indent)
         self._put("\n" + indentation)
 
     def action_erase(self) -> None:
@@ -104,21 +109,21 @@ class CodeEditor(TextArea):
             self.action_delete_left()
             return
         row, column = self.cursor_location
-        previous_stop = (column - 1) // len(INDENT) * len(INDENT)
+        previous_stop = (column - 1) // len(self.indent) * len(self.indent)
         self.delete((row, previous_stop), (row, column), maintain_selection_offset=False)
 
     def action_indent(self) -> None:
         if self.selection.is_empty:
-            self._put(INDENT[len(self._before_cursor) % len(INDENT) :])
+            self._put(self.indent[len(self._before_cursor) % len(self.indent) :])
             return
         for row in self._selected_rows():
-            self.insert(INDENT, (row, 0))
+            self.insert(self.indent, (row, 0))
 
     def action_dedent(self) -> None:
         for row in self._selected_rows():
             line = self.document.get_line(row)
-            blanks = len(line) - len(line.lstrip(" "))
-            self.delete((row, 0), (row, min(blanks, len(INDENT))))
+            blanks = len(line) - len(line.lstrip(" \t"))
+            self.delete((row, 0), (row, min(blanks, len(self.indent))))
 
     def _selected_rows(self) -> range:
         (first, _), (last, last_column) = sorted(self.selection)

@@ -69,6 +69,11 @@ class Verdict:
             return Span(tr("✗ Your rule fails a test."), "red", bold=True)
         return Span(tr("? The tests could not judge your rule. Try again."), "amber", bold=True)
 
+    def store_in(self, book: Workbook) -> str:
+        """Remember this verdict as `grade` would. Returns a sentence if that fails."""
+        error = book.remember_report(self.report) if self.report else ""
+        return tr("Your progress was not saved: {not_stored}", not_stored=error) if error else ""
+
 
 class Examiner:
     """Keeps a process warm while the learner types, so that the tests start at once."""
@@ -118,7 +123,7 @@ def report_sheet(verdict: Verdict, book: Workbook, width: int) -> Sheet:
 
 
 def _failure_sheet(failure: Result, book: Workbook, width: int) -> Sheet:
-    """The steps of the failing run are left to the board, and the library's answer to "Show the rule"."""
+    """The steps of the failing run are left to the board, and the library's answer to its own panel."""
     reason, *details = without_folder(without_the_run(failure.message), book).splitlines() or [""]
     comparison = difference_in(without_folder(failure.message, book))
     sheet = Sheet()

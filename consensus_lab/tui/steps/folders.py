@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
+import errno
+import glob
 import os
+import shutil
 from collections.abc import Iterator
 from contextlib import suppress
 from itertools import count
 from pathlib import Path
+from uuid import uuid4
 
-from consensus_lab.grading.lessons import DEFINED, HOMES, SOLUTIONS, Lesson
-from consensus_lab.grading.workbook import PRIVATE, Workbook, start, workbook_of, writing
+from consensus_lab.grading.lessons import DEFINED, HOMES, SOLUTIONS, Lesson, named_in
+from consensus_lab.grading.workbook import ORIGINAL, PRIVATE, Workbook, start, workbook_of, writing
+from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import BadInput, read_text
 from consensus_lab.sim.trace_files import write_whole
 from consensus_lab.steps.methods import method_in
@@ -23,13 +28,13 @@ SPARE_HOME = "consensus-lab"
 class LessonInPlace(Lesson):
     """A lesson that is not installed, so that its only exercise.py is the one in which the learner writes.
 
-    We keep a copy of that file as we first saw it. The blanks are read from the copy, so they can be told from the
-    learner's rules, and a half-typed line cannot keep the lesson from opening.
+    `learn start` keeps a copy of that file. If the folder came in another way, we copy the file as we first see it. The
+    blanks are read from the copy, so a half-typed line cannot keep the lesson from opening.
     """
 
     @property
     def _original(self) -> Path:
-        return self.folder / PRIVATE / "original_exercise.py"
+        return self.folder / PRIVATE / ORIGINAL
 
     def read(self, file: str) -> str:
         text = super().read(file)
@@ -66,7 +71,10 @@ class Folders:
 
     def find(self, lesson: Lesson) -> Workbook | None:
         """The learner's copy of a lesson. None if there is none yet."""
-        files = [file for file in self._candidates(lesson) if os.path.isfile(file)]
+        files = [self._after_move(file) for file in self._candidates(lesson) if os.path.isfile(file)]
+        if not files:
+            copies = _copies_under_other_names(lesson)
+            files = copies if len(copies) == 1 else []
         writable = [file for file in files if is_writable(file)]
         return Workbook(lesson, (writable or files)[0]) if files else None
 
@@ -83,16 +91,46 @@ class Folders:
         self._remember(book)
         return book
 
-    def move(self, book: Workbook) -> Workbook:
-        """Copy work that can no longer be saved where it is to a new folder, and go on there. Raises BadInput."""
+    def other_copies_notice(self, lesson: Lesson) -> str:
+        """If the working folder has copies of a lesson besides the one in use, a sentence that names them."""
+        book = self.find(lesson)
+        in_use = book.exercise.resolve() if book else None
+        others = [file for file in _copies_under_other_names(lesson) if self._after_move(file).resolve() != in_use]
+        if not others or lesson.name in self._chosen:
+            return ""
+        sentence = "This lesson is also in {folders}. To work there, run: consensus-lab learn steps FOLDER"
+        return tr(sentence, folders=tr(", ").join(str(file.parent) for file in others[:3]))
+
+    def writable(self, book: Workbook, *, was_refused: bool) -> Workbook:
+        """This workbook, or a copy in a new folder if it is read-only. Raises BadInput.
+
+        A save that `was_refused` only makes us look closer, because the file may just have been in use.
+        """
+        if is_writable(book.exercise) and not (was_refused and _refuses_new_files(book.exercise.parent)):
+            return book
         moved = start(book.lesson, _spare_folder(book.lesson))
         with writing(moved.exercise):
             if book.exercise.is_file():
                 write_whole(moved.exercise, book.exercise.read_bytes())
+            for backup in book.backups.glob("*.py"):
+                moved.backups.mkdir(exist_ok=True)
+                shutil.copy2(backup, moved.backups)
         moved.remember(**book.progress)
+        move = {os.path.abspath(book.exercise): str(moved.exercise)}
+        self._preferences.remember("moved", self._remembered("moved") | move)
         self._chosen[book.lesson.name] = moved.exercise
         self._remember(moved)
         return moved
+
+    def _after_move(self, file: Path) -> Path:
+        """The file in which the work has gone on, if this one was once read-only."""
+        moved = self._remembered("moved").get(os.path.abspath(file))
+        return Path(moved) if isinstance(moved, str) and os.path.isfile(moved) else file
+
+    def move_notice(self, book: Workbook) -> str:
+        if str(book.exercise) not in self._remembered("moved").values():
+            return ""
+        return tr("Your file was read-only, so your work has moved. Hand in {file}.", file=book.exercise)
 
     def _candidates(self, lesson: Lesson) -> Iterator[Path]:
         if lesson.name in self._chosen:
@@ -102,7 +140,7 @@ class Folders:
         elif not lesson.own and workbook_of(lesson).started:
             yield workbook_of(lesson).exercise
         yield self._usual_folder(lesson) / FILE
-        remembered = self._remembered.get(lesson.name)
+        remembered = self._remembered("work").get(lesson.name)
         if isinstance(remembered, str):
             yield Path(remembered)
 
@@ -119,13 +157,14 @@ class Folders:
         is_in_another_lesson = os.path.isfile(FILE) and os.path.isfile("test_exercise.py")
         return here.parent / lesson.name if is_in_another_lesson else Path(lesson.name)
 
-    @property
-    def _remembered(self) -> dict[str, object]:
-        files = self._preferences.get("work")
+    def _remembered(self, setting: str) -> dict[str, object]:
+        files = self._preferences.get(setting)
         return files if isinstance(files, dict) else {}
 
     def _remember(self, book: Workbook) -> None:
-        self._preferences.remember("work", self._remembered | {book.lesson.name: os.path.abspath(book.exercise)})
+        self._preferences.remember(
+            "work", self._remembered("work") | {book.lesson.name: os.path.abspath(book.exercise)}
+        )
 
 
 def is_writable(file: Path) -> bool:
@@ -133,6 +172,31 @@ def is_writable(file: Path) -> bool:
     if not file.exists():
         return True  # Only the attempt can tell.
     return os.access(file, os.W_OK) and os.access(file.parent, os.W_OK)
+
+
+def _refuses_new_files(folder: Path) -> bool:
+    """On Windows, `os.access` calls every folder writable, so we have to try."""
+    probe = folder / f".{uuid4().hex}.new"
+    try:
+        probe.touch()
+    except OSError as error:
+        return isinstance(error, PermissionError) or error.errno == errno.EROFS
+    with suppress(OSError):
+        probe.unlink()
+    return False
+
+
+def _copies_under_other_names(lesson: Lesson) -> list[Path]:
+    """The learner's files of this lesson in subfolders of the working folder, such as week1/exercise.py."""
+    if lesson.own:
+        return []  # Beside an author's lesson, these would be the copies for the students.
+    copies = []
+    for file in map(Path, sorted(glob.glob(f"*/{FILE}"))):
+        with suppress(BadInput, OSError):
+            is_candidate = file.parent.name != lesson.name and file.is_file() and not file.with_name(SOLUTIONS).exists()
+            if is_candidate and named_in(file) == lesson.name:
+                copies.append(file)
+    return copies
 
 
 def _spare_folder(lesson: Lesson) -> Path:

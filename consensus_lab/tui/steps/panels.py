@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from consensus_lab.board.terminal import Span, draw_picture
 from consensus_lab.board.terminal.canvas import length_of
-from consensus_lab.grading.exercise_text import Solution, solution_in
+from consensus_lab.grading.exercise_text import Flaw, Solution, solution_in
 from consensus_lab.grading.lessons import SOLUTIONS, Exercise, Lesson
 from consensus_lab.grading.tasks import available_calls, task_of
 from consensus_lab.kernel.context import TimeLimit
@@ -63,21 +63,34 @@ def solution_sheet(solution: Solution, width: int) -> Sheet:
     return sheet.to(len(sheet.lines) + 1).add(prose(solution.reasons, width))
 
 
-def syntax_error_sheet(error: SyntaxError, is_in_editor: bool, width: int) -> Sheet:
-    sentence = tr("Line {line}: {error}", line=error.lineno, error=f"{type(error).__name__}: {error.msg}")
-    sheet = Sheet().say(explained(sentence, error), width, bold=True)
-    sheet.add(verbatim((error.text or "").strip(), width - 2).indented(2))
+def flaw_sheet(flaw: Flaw, is_in_editor: bool, advice: str, width: int) -> Sheet:
+    """Why Python cannot load the rule. Any `advice` takes the place of the usual explanation."""
+    sentence = tr("Line {line}: {error}", line=flaw.line, error=flaw.message)
+    if advice:
+        return Sheet().say(advice, width, bold=True).say(sentence, width, "grey")
+    is_syntax_error = isinstance(flaw.error, SyntaxError)
+    sheet = Sheet().say(explained(sentence, flaw.error) if is_syntax_error else sentence, width, bold=True)
+    sheet.add(verbatim(flaw.code, width - 2).indented(2))
     if not is_in_editor:
         sheet.say(tr("That line is in another part of the file. Correct it in its own step, or in your editor."), width)
+    elif not is_syntax_error and not flaw.code.startswith(("def ", "async def ", "@")):
+        sheet.say(tr("If this line belongs to your rule, indent it."), width)
     return sheet
 
 
+def versions_sheet(versions: list[str], index: int, width: int) -> Sheet:
+    if not versions:
+        return Sheet().say(tr("This rule has no earlier version yet."), width)
+    title = tr("Earlier version {number} of {count}, newest first", number=index + 1, count=len(versions))
+    return Sheet().say(title, width, bold=True).add(verbatim(versions[index].expandtabs(4), width))
+
+
 def conflict_sheet(draft: Draft, width: int) -> Sheet:
-    question = tr("Another program has changed this rule, too. Which version do you want? The other one is backed up.")
+    question = tr("The rule in the file is not the one that you typed. Which version do you want? Both are kept.")
     versions = {tr("The one that I typed here"): draft.text, tr("The one in the file"): draft.in_file or ""}
     sheet = choices_sheet(question, list(versions), width)
     for title, text in versions.items():
-        sheet = sheet.to(len(sheet.lines) + 1).say(title, width, bold=True).add(verbatim(text, width))
+        sheet = sheet.to(len(sheet.lines) + 1).say(title, width, bold=True).add(verbatim(text.expandtabs(4), width))
     return sheet
 
 

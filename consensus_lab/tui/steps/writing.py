@@ -1,7 +1,7 @@
 """The page on which a learner writes a rule, runs it, and reads the verdict of its tests.
 
 The page has two modes. In the editor, keys type text. Outside it, single letters show the hints and the other panels.
-Ctrl-R and Escape leave the editor, and Enter returns to it, or goes on once the rule has passed.
+Escape leaves the editor, and so does a run that passes. Enter returns to it, or goes on once the rule has passed.
 """
 
 from __future__ import annotations
@@ -21,8 +21,11 @@ from textual.geometry import Region
 from textual.message import Message
 
 from consensus_lab.board.terminal import Span, motion_seconds
+from consensus_lab.grading.exercise_text import Flaw
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.steps.methods import blocking_flaw, hand_in_notice, missing_def_advice
 from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.sheet import MARGIN, Canvas, Sheet, SheetScreen
 from consensus_lab.tui.screens.reports import help_dialog
@@ -36,11 +39,12 @@ from consensus_lab.tui.steps.panels import (
     Handout,
     Projector,
     conflict_sheet,
+    flaw_sheet,
     hints_sheet,
     scrolled_part,
     side_by_side,
     solution_sheet,
-    syntax_error_sheet,
+    versions_sheet,
 )
 from consensus_lab.tui.steps.prose import prose
 from consensus_lab.tui.steps.replayer import Film, Replayer
@@ -76,12 +80,9 @@ class Finished(Message):
     then: Callable[[], None]
 
 
-class WritingScreen(SheetScreen):
-    """Answers with the way on: "next", "back", "contents" or "start page". Raises BadInput if it cannot be opened."""
+class ExerciseScreen(SheetScreen):
+    """A page for a step's exercise. It answers with the way on: "next", "back", "contents" or "start page"."""
 
-    BINDINGS = bindings_of(writing_keys())
-    DEFAULT_CSS = "WritingScreen Canvas { height: 100%; }"  # The editor lies on top of it.
-    AUTO_FOCUS = ""
     app: SteppingApp
 
     def __init__(self, walk: Walk) -> None:
@@ -90,9 +91,63 @@ class WritingScreen(SheetScreen):
         assert exercise is not None
         self.walk = walk
         self.exercise = exercise
-        self.handout = Handout(walk.lesson, exercise)
+        self.is_testing = False
+        self._examiner: Examiner | None = None
+
+    def on_mount(self) -> None:
+        """Textual calls this after the method of the same name in a subclass."""
+        self._examiner = Examiner(self.walk.lesson)  # Its process warms up while the learner reads.
+
+    def on_unmount(self) -> None:
+        if self._examiner is not None:
+            self._examiner.close()
+
+    def _in_thread(self, work: Callable[[], Any], then: Callable[[Any], None]) -> None:
+        """Textual's own workers would keep the program from ending while a rule is stuck."""
+
+        def run() -> None:
+            result = work()
+            with suppress(RuntimeError):  # The program has ended meanwhile.
+                self.post_message(Finished(partial(then, result)))
+
+        threading.Thread(target=copy_context().run, args=(run,), daemon=True).start()
+
+    def on_finished(self, event: Finished) -> None:
+        event.then()
+        self.draw()
+
+    def action_leave(self, way: str) -> None:
+        self.dismiss(way)
+
+    def action_start_page(self) -> None:
+        self.action_leave("start page")
+
+    def on_mouse_scroll_down(self) -> None:
+        self.action_scroll(1)
+        self.draw()
+
+    def on_mouse_scroll_up(self) -> None:
+        self.action_scroll(-1)
+        self.draw()
+
+    def on_canvas_picked(self, event: Canvas.Picked) -> None:
+        if isinstance(event.what, Pressed):
+            self.app.call_next(self.app.run_action, event.what.action, self)
+
+
+class WritingScreen(ExerciseScreen):
+    """The editor with its panels. Raises BadInput if it cannot be opened."""
+
+    BINDINGS = bindings_of(writing_keys())
+    DEFAULT_CSS = "WritingScreen Canvas { height: 100%; }"  # The editor lies on top of it.
+    AUTO_FOCUS = ""
+
+    def __init__(self, walk: Walk, *, runs_at_once: bool = False) -> None:
+        super().__init__(walk)
+        self.handout = Handout(walk.lesson, self.exercise)
         self.draft = Draft(walk.lesson, walk.step, walk.progress.folders)
-        self.editor = CodeEditor(self.draft.text)
+        self.editor = CodeEditor(self.draft.text, self.draft.indent)
+        self._runs_at_once = runs_at_once
         self._was_written = walk.progress.statuses(walk.lesson, (walk.step,)) == ["written"]  # in an earlier visit
         self.is_editing = not (self.draft.has_conflict or self._was_written)
         self.panel = "task"
@@ -100,16 +155,19 @@ class WritingScreen(SheetScreen):
         self.hint_count = 0
         still = walk.current.still
         self.projector = Projector(still.title, Film((still,))) if still else None
-        self.syntax_error: SyntaxError | None = None  # of the last run, which then has no verdict
+        self.flaw: Flaw | None = None  # what has kept the last run from starting
         self.verdict: Verdict | None = None
-        self.is_testing = False
+        self._judged = self.draft.book  # or its copy without the other steps that are half-written
+        self._hand_in_notice = ""  # says so, in that case
+        self._flaw_advice = ""
+        self._versions: list[str] = []  # for their panel
+        self._version_index = 0
         self._run_version = -1  # `Draft.changes` when the rule was last run
         self._is_run_pending = False  # whether the learner has asked for another run while the tests were working
         self._is_error_in_editor = True
         self._reports: dict[int, Sheet] = {}  # the report on the verdict, by width
         self._panel_rows = 1
         self._editor_region = Region()
-        self._examiner: Examiner | None = None
         self._replayer: Replayer | None = None
 
     def compose(self) -> ComposeResult:
@@ -117,17 +175,17 @@ class WritingScreen(SheetScreen):
         yield self.editor
 
     def on_mount(self) -> None:
-        # Both processes warm up while the learner reads and types.
-        self._examiner = Examiner(self.walk.lesson)
         self._replayer = Replayer(self.walk.lesson, self.walk.step)
         self.set_interval(WATCH_SECONDS, self.watch_file)
         self.set_interval(SECONDS_PER_ROUND, self._play_on)
         self._set_editing(self.is_editing)
+        if self._runs_at_once:
+            self.call_next(self.app.run_action, "run", self)
 
     def on_unmount(self) -> None:
-        for helper in (self._examiner, self._replayer):
-            if helper is not None:
-                helper.close()
+        self.draft.close()
+        if self._replayer is not None:
+            self._replayer.close()
 
     # -- the editor and the file ---------------------------------------------------------------------------------------
 
@@ -156,6 +214,7 @@ class WritingScreen(SheetScreen):
             self.draw()
 
     def _follow_draft(self) -> None:
+        self.editor.indent = self.draft.indent
         if self.editor.text != self.draft.text.removesuffix("\n"):
             self.editor.replace_all(self.draft.text)
         if self.draft.has_conflict:
@@ -167,6 +226,8 @@ class WritingScreen(SheetScreen):
         self.editor.highlight_cursor_line = self.is_editing
         if self.is_editing:
             self.editor.display = True
+            if self.panel == "versions":
+                self.action_show("task")
         self.set_focus(self.editor if self.is_editing else None, scroll_visible=False)
 
     def on_click(self, event: events.Click) -> None:
@@ -197,6 +258,24 @@ class WritingScreen(SheetScreen):
         self._follow_draft()
         self.action_edit()
 
+    def action_start_over(self) -> None:
+        if not self.draft.has_conflict:
+            self.draft.start_over()
+            self._follow_draft()
+            self.action_show("task")
+            self.action_edit()
+
+    def action_versions(self) -> None:
+        self._versions = self.draft.earlier_versions()
+        self._version_index = 0
+        self.draft.notice = ""
+        self.panel = "versions"
+        self.panel_top = 0
+
+    @property
+    def _offers_version(self) -> bool:
+        return self.panel == "versions" and bool(self._versions) and not self.draft.has_conflict
+
     # -- running the rule ----------------------------------------------------------------------------------------------
 
     @property
@@ -213,62 +292,39 @@ class WritingScreen(SheetScreen):
         self._follow_draft()
         if not self.draft.is_saved:
             return
-        self._set_editing(False)
+        self.action_edit()  # Until the rule passes, the next letters are code, and not commands.
         if self.is_testing:
             self._is_run_pending = self._run_version != self.draft.changes
             return
         self._run_version = self.draft.changes
         self.verdict = None
-        self.syntax_error = self.draft.syntax_error()
-        if self.syntax_error is not None:
-            self._show_syntax_error()
+        self._hand_in_notice = ""
+        self.flaw = blocking_flaw(self.draft.file_text, self.walk.lesson, self.exercise.name)
+        if self.flaw is not None:
+            self._show_flaw(self.flaw)
             return
+        try:
+            self._judged = self.draft.book.runnable()
+        except BadInput as error:
+            self._take_verdict(Verdict(self.exercise.name, trouble=str(error)))
+            return
+        self._hand_in_notice = hand_in_notice(self.draft.file_text)
         assert self._examiner is not None
         assert self._replayer is not None
         self.is_testing = True
-        self._in_thread(partial(self._examiner.judge, self.draft.book, self.exercise.name), self._take_verdict)
+        self._in_thread(partial(self._examiner.judge, self._judged, self.exercise.name), self._take_verdict)
         if self.walk.step.replayed_story:
-            self._load_film(partial(self._replayer.replay, self.draft.book.exercise), tr("A run on your rule"))
+            self._load_film(partial(self._replayer.replay, self._judged.exercise), tr("A run on your rule"))
             assert self.projector is not None
             self.projector.is_replay = True
-            self.action_show("board")
 
-    @property
-    def _row_of_syntax_error(self) -> int | None:
-        """The editor's row that has the syntax error. None if it is elsewhere in the file."""
-        error = self.syntax_error
-        if error is None:
-            return None
-        last_row = self.editor.document.line_count - 1
-        row = (error.lineno or 0) - self.draft.first_line
-        if row > last_row and not self.draft.parses_without_text():
-            return None
-        # Python notices a missing block only at the next statement, which is below the editor's text.
-        return min(row, last_row) if row >= 0 else None
-
-    def _show_syntax_error(self) -> None:
-        row = self._row_of_syntax_error
-        self._is_error_in_editor = row is not None
-        if row is not None and self.syntax_error is not None:
-            if self.syntax_error.lineno != self.draft.first_line + row:
-                self.syntax_error.lineno = self.draft.first_line + row
-                self.syntax_error.text = self.editor.document.get_line(row)
+    def _show_flaw(self, flaw: Flaw) -> None:
+        row = flaw.line - self.draft.first_line
+        self._is_error_in_editor = 0 <= row < self.editor.document.line_count
+        if self._is_error_in_editor:
             self.editor.move_cursor((row, len(self.editor.document.get_line(row))))
+        self._flaw_advice = missing_def_advice(self.draft.file_text, self.walk.lesson, self.exercise.name)
         self.action_show("result")
-
-    def _in_thread(self, work: Callable[[], Any], then: Callable[[Any], None]) -> None:
-        """Textual's own workers would keep the program from ending while a rule is stuck."""
-
-        def run() -> None:
-            result = work()
-            with suppress(RuntimeError):  # The program has ended meanwhile.
-                self.post_message(Finished(partial(then, result)))
-
-        threading.Thread(target=copy_context().run, args=(run,), daemon=True).start()
-
-    def on_finished(self, event: Finished) -> None:
-        event.then()
-        self.draw()
 
     def _take_verdict(self, verdict: Verdict) -> None:
         self.is_testing = False
@@ -281,12 +337,12 @@ class WritingScreen(SheetScreen):
             return  # The file has changed under the tests, so nobody knows which text they have judged.
         self.verdict = verdict
         self._reports.clear()
-        storage_error = self.draft.book.remember_report(verdict.report) if verdict.report else ""
-        if storage_error:
-            self.draft.notice = tr("Your progress was not saved: {not_stored}", not_stored=storage_error)
-        keeps_playing = verdict.has_passed and not verdict.printed and self.panel == "board"
-        if not keeps_playing:
-            self.action_show("result")
+        self.draft.notice = verdict.store_in(self.draft.book)
+        self.action_show("result")
+        if verdict.has_passed:
+            self.action_leave_editor()
+            if self.walk.step.replayed_story and not verdict.printed:
+                self.action_show("board")
 
     def _load_film(self, make: Callable[[], Film], title: str) -> None:
         assert self._replayer is not None
@@ -294,7 +350,7 @@ class WritingScreen(SheetScreen):
         projector = self.projector = Projector(title, Film(ending="…"))
 
         def play(film: Film) -> None:
-            projector.film = film._replace(ending=without_folder(film.ending, self.draft.book))
+            projector.film = film._replace(ending=without_folder(film.ending, self._judged))
             projector.is_playing = True
             projector.go(film.first)
 
@@ -313,23 +369,24 @@ class WritingScreen(SheetScreen):
             self.draw()
 
     def action_round(self, by: int) -> None:
-        if self.projector is not None and self._shows_board:
+        if self._offers_version:
+            self._version_index = max(0, min(self._version_index + by, len(self._versions) - 1))
+            self.panel_top = 0
+        elif self.projector is not None and self._shows_board:
             self.projector.is_playing = False
             self.projector.go(by)
 
     # -- the other keys ------------------------------------------------------------------------------------------------
 
     def action_forward(self) -> None:
-        if self.has_passed:
+        if self._offers_version:
+            self.draft.bring_back(self._versions[self._version_index])
+            self._follow_draft()
+            self.action_edit()
+        elif self.has_passed:
             self.action_leave("next")
         else:
             self.action_edit()
-
-    def action_leave(self, way: str) -> None:
-        self.dismiss(way)
-
-    def action_start_page(self) -> None:
-        self.action_leave("start page")
 
     def action_show(self, panel: str) -> None:
         if panel not in self._tabs:
@@ -345,20 +402,8 @@ class WritingScreen(SheetScreen):
     def action_turn_page(self, direction: int) -> None:
         self.panel_top += direction * max(self._panel_rows - 2, 1)
 
-    def on_mouse_scroll_down(self) -> None:
-        self.action_scroll(1)
-        self.draw()
-
-    def on_mouse_scroll_up(self) -> None:
-        self.action_scroll(-1)
-        self.draw()
-
     def action_help(self) -> None:
         self.app.push_screen(help_dialog(writing_keys()))
-
-    def on_canvas_picked(self, event: Canvas.Picked) -> None:
-        if isinstance(event.what, Pressed):
-            self.app.call_next(self.app.run_action, event.what.action, self)
 
     # -- drawing -------------------------------------------------------------------------------------------------------
 
@@ -379,10 +424,10 @@ class WritingScreen(SheetScreen):
         if self.handout.hints:
             tabs["hints"] = ("h", tr("Hints"))
         if self.handout.solution is not None:
-            tabs["solution"] = ("s", tr("Show the rule"))
+            tabs["solution"] = ("s", tr("Solution"))
         if self.projector is not None and not self._is_wide:
             tabs["board"] = ("b", tr("Board"))
-        if self.verdict is not None or self.syntax_error is not None:
+        if self.verdict is not None or self.flaw is not None:
             tabs["result"] = ("r", tr("Result"))
         return tabs
 
@@ -397,7 +442,7 @@ class WritingScreen(SheetScreen):
         return min(motion_seconds(self.projector.film.slides[self.projector.at]), SECONDS_PER_ROUND / 2)
 
     def sheet(self, width: int, height: int) -> Sheet:
-        if self.panel not in self._tabs:
+        if self.panel not in (*self._tabs, "versions"):
             self.panel = "task"
         head = step_heading(self.walk, width)
         keys = key_row(*self._keys(), width)
@@ -456,14 +501,19 @@ class WritingScreen(SheetScreen):
         return Sheet().flow(parts, width, gap=1)
 
     def _file_row(self, width: int) -> Sheet:
+        """The line above the editor. It names the file, and the keys that replace the whole rule."""
+        offers = [] if self.is_editing else [(tr("x start over"), "start_over"), (tr("v versions"), "versions")]
+        room = width - sum(columns(words) + 2 for words, _ in offers)
         path = str(self.draft.book.exercise)
         label = tr("Your rule, in {file}", file=path)
-        while columns(label) > width - 8 and os.sep in path:
+        while columns(label) > room - 8 and os.sep in path:
             path = path.partition(os.sep)[2]
             label = tr("Your rule, in {file}", file=f"…{os.sep}{path}")
-        ruler = "─" * (width - columns(label) - 2 * MARGIN - 4)
+        ruler = "─" * (room - columns(label) - 2 * MARGIN - 4)
         tone = "blue" if self.is_editing else "grey"
-        return Sheet([[Span(" " * MARGIN), Span(f"── {label} {ruler}", tone, bold=self.is_editing)]])
+        title = Span(f"── {label} {ruler}", tone, bold=self.is_editing)
+        keys = [(Span(words, "grey"), Pressed(action)) for words, action in offers]
+        return Sheet().flow([(title, None), *keys], width, gap=2)
 
     def _panel(self, width: int, rows: int) -> Sheet:
         if self.draft.has_conflict:
@@ -474,12 +524,14 @@ class WritingScreen(SheetScreen):
             return hints_sheet(self.handout.hints, self.hint_count, width)
         if self.panel == "solution" and self.handout.solution is not None:
             return solution_sheet(self.handout.solution, width)
-        if self.panel == "result" and self.syntax_error is not None:
-            return syntax_error_sheet(self.syntax_error, self._is_error_in_editor, width)
+        if self.panel == "versions":
+            return versions_sheet(self._versions, self._version_index, width)
+        if self.panel == "result" and self.flaw is not None:
+            return flaw_sheet(self.flaw, self._is_error_in_editor, self._flaw_advice, width)
         if self.panel == "result" and self.verdict is not None:
             # Its picture is slow to lay out, and it stays in sight while the learner types.
             if width not in self._reports:
-                self._reports[width] = report_sheet(self.verdict, self.draft.book, width)
+                self._reports[width] = report_sheet(self.verdict, self._judged, width)
             return self._reports[width]
         return prose(self.handout.calls if self.panel == "calls" else self.handout.task, width)
 
@@ -497,7 +549,7 @@ class WritingScreen(SheetScreen):
         return self.projector.sheet(width, rows - len(warning.lines), self.motion.progress).add(warning)
 
     def _status(self, width: int) -> Sheet:
-        sheet = Sheet().say(self.draft.notice, width, "amber")
+        sheet = Sheet().say(self.draft.warning, width, "amber").say(self.draft.notice, width, "amber")
         if self.draft.has_conflict:
             return sheet
         if self.is_testing:
@@ -513,11 +565,15 @@ class WritingScreen(SheetScreen):
         if self.verdict is None:
             return sheet.say(tr("✗ Python cannot read your code, so no test has run."), width, "red", bold=True)
         headline = self.verdict.headline
-        return sheet.say(headline.text, width, headline.tone, bold=True)
+        return sheet.say(headline.text, width, headline.tone, bold=True).say(self._hand_in_notice, width, "amber")
 
     def _keys(self) -> tuple[Offer, list[Offer]]:
         """The key that comes next, and the others."""
         run = (tr("Ctrl-R: run your rule"), "run")
+        is_current = self._run_version == self.draft.changes
+        has_failing_run = is_current and self.verdict is not None and self.verdict.failing_run is not None
+        if self.is_editing and has_failing_run:
+            return run, [(tr("Esc: watch it fail, hints, and more"), "leave_editor"), (tr("Ctrl-Z undo"), "")]
         if self.is_editing:
             return run, [(tr("Esc: hints, skip, and more"), "leave_editor"), (tr("Ctrl-Z undo"), "")]
         leaving = [
@@ -527,11 +583,9 @@ class WritingScreen(SheetScreen):
         ]
         if self.draft.has_conflict:
             return (tr("1-2: choose a version"), ""), leaving
+        if self._offers_version:
+            return (tr("Enter: bring it back"), "forward"), [(tr("← → other versions"), ""), (tr("e edit"), "edit")]
         if self.has_passed:
             return (tr("Enter: go on"), "forward"), [(tr("e edit"), "edit"), *leaving]
-        is_current = self._run_version == self.draft.changes
-        if is_current and self.verdict is not None and self.verdict.failing_run is not None:
-            other = (tr("f watch it fail"), "failing_run")
-        else:
-            other = (tr("Ctrl-R run"), "run")
+        other = (tr("f watch it fail"), "failing_run") if has_failing_run else (tr("Ctrl-R run"), "run")
         return (tr("Enter: edit"), "edit"), [other, (tr("n skip"), "leave('next')"), *leaving]

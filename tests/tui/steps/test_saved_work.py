@@ -137,9 +137,10 @@ def test_work_in_a_read_only_folder_moves_and_is_found_again(home: Path, monkeyp
     monkeypatch.setattr(workbook.os, "access", lambda path, _: not Path(path).resolve().is_relative_to(Path.cwd()))
     draft.edit(MINE)
     moved = home / "consensus-lab" / FILE
-    assert str(moved) in draft.notice
+    assert str(moved) in draft.warning
     assert (saved(moved), FILE.read_bytes()) == (MINE, before)
     assert "earlier = 3" in moved.read_text("utf-8")
+    monkeypatch.setattr(workbook.os, "access", lambda *_: True)
     assert draft_of(preferences=preferences).text == MINE
 
 

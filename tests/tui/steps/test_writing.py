@@ -54,7 +54,7 @@ class Learner:
 
     async def write(self, method: str) -> None:
         self.screen.action_edit()
-        await self.press("ctrl+a")
+        await self.press("f7")
         self.app.post_message(events.Paste(method))
         await self.press()
 
@@ -96,7 +96,7 @@ def number_in_file(line: str) -> int:
 async def test_typing_indents_pastes_undoes_and_saves_each_key_and_other_changes_appear() -> None:
     async with in_editor() as learner:
         assert str(FILE) in learner.sees()
-        await learner.press("ctrl+a", *"def f():", "enter", *"if q:", "enter", *"Né", "enter", "backspace", "n")
+        await learner.press("f7", *"def f():", "enter", *"if q:", "enter", *"Né", "enter", "backspace", "n")
         typed_text = "def f():\n    if q:\n        Né\n    n\n"
         assert saved() == typed_text
         await learner.press("enter")
@@ -130,7 +130,7 @@ async def test_only_the_tests_give_a_verdict_and_it_holds_only_for_the_text_that
         assert not any(slide.scene.alarm for slide in learner.screen.projector.film.slides), "the story survives"
         assert "However this one run ends, your rule fails a test" in shown
         assert "What must happen" in shown
-        await learner.press("f")
+        await learner.press("escape", "f")
         assert "The run in which the test fails" in await learner.wait()
         assert learner.screen.projector.film.slides
 
@@ -206,7 +206,7 @@ async def test_a_teachers_lesson_with_its_own_protocol_runs_on_the_learners_rule
         await learner.press("ctrl+r")
         assert "Your rule fails a test" in await learner.wait()
         assert learner.screen.projector.film.slides[-1].scene.alarm, "the faulty rule does its harm again"
-        assert "mine with your rules" in await learner.press("n", "enter")
+        assert "mine with your rules" in await learner.press("escape", "n", "enter")
 
 
 @on_screen
