@@ -4,8 +4,8 @@ The limits count processor time: a rule that takes microseconds is not stopped b
 sleeps or waits for input uses no processor time, so it is stopped after IDLE seconds in which it used none.
 
 A timer interrupts the main thread several times a second, and we check what runs there. We call one such check a
-*look*, and the time between two looks a *pause*. Outside the main thread nothing is limited. A single call into C, such
-as ``10**10**10``, cannot be interrupted.
+*look*, and the time between two looks a *pause*. Outside the main thread, only `call_with_limit` has an effect. A
+single call into C, such as ``10**10**10``, cannot be interrupted.
 
 Nor can Python's garbage collector, which may take seconds in a large process and begin in any rule. So we count at most
 two pauses for the time between two looks, and code is stopped only if several looks have found it running.
@@ -32,11 +32,13 @@ from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import partial
 from types import FrameType
-from typing import NoReturn, Protocol
+from typing import Any, NoReturn, Protocol, TypeVar
 
 from consensus_lab.kernel import Process
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import is_users_file
+
+T = TypeVar("T")
 
 PATIENCE = 1.0
 """Seconds of processor time that one rule may take. It should take microseconds."""
@@ -44,6 +46,8 @@ LOOKS = 10
 """How often a timer interrupts the running code during that time, so that we can look at it."""
 IDLE = 5.0
 """Seconds that code may sleep or wait."""
+LONGEST_TRACED_CALL = 30.0
+"""The same outside the main thread, where we cannot tell waiting from a busy machine."""
 
 _INNERMOST: ContextVar[_Watch | None] = ContextVar("innermost", default=None)
 """Limits can be nested. This is the `_Watch` that keeps the time for the innermost one."""
@@ -223,6 +227,59 @@ class _Watch:
         self.idle = 0.0
         self.raised = TimeLimit(reason)  # kept, so that the next look can tell whether a user's code has caught it
         raise self.raised
+
+
+def call_with_limit(function: Callable[[], T]) -> T:
+    """Call a function on any thread, and raise TimeLimit in it after PATIENCE seconds of processor time.
+
+    No signal reaches a thread other than the main one, so there we trace the call. That suits only short calls.
+    """
+    if threading.current_thread() is threading.main_thread():
+        with time_limit(PATIENCE):
+            return function()
+    if sys.gettrace() is not None:  # An outer call already has a limit, or a debugger is at work.
+        return function()
+    watch = _TracingWatch()
+    sys.settrace(watch.enter)
+    try:
+        return function()
+    finally:
+        watch.stopped_frames.clear()
+        sys.settrace(None)
+
+
+class _TracingWatch:
+    """Keeps the time for one call, by a look before each instruction of a user's code."""
+
+    def __init__(self) -> None:
+        self.stopped_frames: list[FrameType] = []
+        self._readings = (time.thread_time(), time.monotonic())
+        self._used = 0.0  # seconds of processor time
+        self._waited = 0.0  # seconds on the wall clock
+
+    def enter(self, frame: FrameType, event: str, _: object) -> Any:
+        if not is_users_file(frame.f_code.co_filename):
+            return None
+        frame.f_trace_opcodes = True  # A loop within one line may never begin a new line.
+        return self._look
+
+    def _look(self, frame: FrameType, event: str, _: object) -> Any:
+        processor_before, wall_before = self._readings
+        processor, wall = self._readings = (time.thread_time(), time.monotonic())
+        # One long gap proves nothing. It may be a garbage collection, or the machine was asleep.
+        self._used += min(processor - processor_before, PATIENCE / LOOKS)
+        self._waited += min(wall - wall_before, IDLE)
+        if self._used >= PATIENCE:
+            self._stop(frame, too_long(PATIENCE))
+        if self._waited >= LONGEST_TRACED_CALL:
+            self._stop(frame, f"it waited for {LONGEST_TRACED_CALL:g} seconds; does it sleep, or wait for input?")
+        return self._look
+
+    def _stop(self, innermost: FrameType, reason: str) -> NoReturn:
+        for frame, _ in traceback.walk_stack(innermost):
+            if frame.f_trace == self._look:
+                self.stopped_frames.append(frame)
+        _unwind(self.stopped_frames, TimeLimit(reason))
 
 
 def _up_to_handler(frame: FrameType | None, error: TimeLimit) -> list[FrameType]:

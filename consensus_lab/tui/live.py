@@ -59,6 +59,10 @@ class Servers(Protocol):
     said: SimpleQueue[str]  # what they have printed, and the screen has not shown yet
     waiting: str  # a line that has no answer yet; empty if there is none
 
+    @property
+    def failure(self) -> str:
+        """Why one of them has stopped by itself. Empty if none has."""
+
     def enter(self, line: str) -> None:
         """Send them a request or a fault."""
 
@@ -381,12 +385,14 @@ class LiveBoard(BoardScreen):
     def _footer(self, width: int, height: int) -> Sheet:
         """All that stands below the picture: notices, the first and the last warning, the prompt, and the keys."""
         sheet = notices_of(self.model, width)
-        warnings = self.app.warnings
+        alarm = self.model.slide.scene.alarm  # The picture's banner need not be repeated.
+        warnings = [warning for warning in self.app.warnings if warning.removeprefix("✗ ") not in alarm]
         first_and_last = [*warnings[:1], *warnings[-1:]]
         for warning in dict.fromkeys(first_and_last):  # If they are the same, it is shown only once.
             sheet.say(warning, width, "red" if warning.startswith("✗") else "amber")
         real = self.real
         if real is not None:
+            sheet.say(escaped(real.failure), width, "red")
             self._add_console(sheet, real, width, height)
         key_rows = 2 if height >= TALL and real is None else 1
         return sheet.add(key_lines(self._footer_keys(), width, key_rows))

@@ -15,7 +15,7 @@ from tests.tui.test_live import live
 @pytest.mark.long
 @on_screen
 async def test_typing_closes_a_long_answer_and_the_menu_pauses_no_server_that_is_down() -> None:
-    session, real = live(), Mock(said=SimpleQueue(), waiting="")
+    session, real = live(), Mock(said=SimpleQueue(), waiting="", failure="")
     _, *others = session.start.cast.addresses
     real.roles.return_value, real.states.return_value = "", [(False, False), *[(True, False)] * len(others)]
     app = LiveApp(session, real=real, warnings=["Mind this."], view="board")
@@ -35,7 +35,7 @@ async def test_typing_closes_a_long_answer_and_the_menu_pauses_no_server_that_is
 
 @on_screen
 async def test_an_answer_that_is_longer_than_a_line_is_wrapped_above_the_prompt() -> None:
-    real = Mock(said=SimpleQueue(), waiting="")
+    real = Mock(said=SimpleQueue(), waiting="", failure="")
     real.roles.return_value = ""
     answer = "expire needs the id of a session or the path of an ephemeral node; `sessions` lists both"
     app = LiveApp(live(), real=real, view="board")

@@ -10,18 +10,21 @@ from __future__ import annotations
 import asyncio
 import io
 import re
+import textwrap
 import time
 from collections.abc import Callable
+from concurrent.futures import Future
 from functools import partial
 from queue import SimpleQueue
 from threading import Thread
 
-from consensus_lab.language.sentences import tr
+from consensus_lab.language.sentences import tr, translated
 from consensus_lab.net.platforms.event_loop import plain_loop, run_on
 from consensus_lab.net.ports import HOST
 from consensus_lab.zookeeper.client import ZookeeperError
 from consensus_lab.zookeeper.connect import NoServer
 from consensus_lab.zookeeper.serve.errors import ServeError
+from consensus_lab.zookeeper.serve.faults.words import NO_LEADER
 from consensus_lab.zookeeper.serve.local_ensemble import HELP_WIDTH, WORDS, LocalEnsemble
 from consensus_lab.zookeeper.shell.shell import Shell
 
@@ -33,6 +36,8 @@ LEADER = re.compile(r"server (\d+): leader(?!, cut off)")
 """Matches a leader in the ensemble's description of its servers."""
 SERVER_LETTER = re.compile(r"(?<!\S)[ns](?=[0-9]+(?!\S))")
 """Matches the letter in a word such as n2 or s2. The board has such names, but the ensemble knows only numbers."""
+FAILED = "down: "
+"""Begins the role of a server that has stopped by itself. The reason follows."""
 
 
 class Show:
@@ -95,6 +100,8 @@ class Show:
         server_numbers = SERVER_LETTER.sub("", argument.strip())
         if command == "help":
             self.said.put(self._help(argument.strip()))
+        elif command == "connect" and server_numbers == "leader":
+            self._connect_to_leader()
         elif command == "connect":
             address = self._address_of(server_numbers) or argument or self.ensemble.connect_string
             self._pending_connects.put(address)
@@ -105,6 +112,31 @@ class Show:
             self._ensemble_input.put(f"{command} {server_numbers}")
         else:
             self._queue_request(line)
+
+    def _connect_to_leader(self) -> None:
+        leader = self.ensemble.leader
+        if leader is None or not self.ensemble.servers[leader].runs:
+            self.said.put(NO_LEADER)
+        else:
+            self.enter(f"connect {leader}")
+
+    def inject(self, fault: str) -> Future[None]:
+        """Like `enter` for a fault such as `cut 2`. The future is done when the ensemble has carried it out."""
+        done: Future[None] = Future()
+        done.set_running_or_notify_cancel()  # A fault cannot be taken back.
+        self.enter(fault)
+        self._ensemble_input.put(partial(done.set_result, None))
+        return done
+
+    @property
+    def failure(self) -> str:
+        """A sentence on why a server has stopped by itself, as when a user's rule raises. Empty if none has."""
+        for sid, server in self.ensemble.servers.items():
+            role = server.role
+            if role.startswith(FAILED) and server.has_failed:
+                reason = translated(role.removeprefix(FAILED))
+                return tr("Server {number} has stopped: {reason}", number=sid, reason=reason)
+        return ""
 
     def _address_of(self, number: str) -> str | None:
         """Return the address of the server with this number, or None if the text is not such a number."""
@@ -138,6 +170,9 @@ class Show:
 
         # "server 1: leader" becomes "n1 leader".
         description = self.ensemble.describe().replace(", cut off", tr(", cut off"))
+        for server in self.ensemble.servers.values():
+            if server.role.startswith(FAILED):
+                description = description.replace(server.role, "down")  # `failure` gives the reason, and only once.
         return re.sub(r"server (\d+): (\w+)", as_on_board, description)
 
     def states(self) -> list[tuple[bool, bool]]:
@@ -155,7 +190,8 @@ class Show:
         request_help = Shell.help(command, HELP_WIDTH)
         if command and request_help:
             return request_help
-        connect_help = tr("`connect 2` begins a new session at server 2.")
+        connect_help = tr("`connect 2` begins a new session at server 2, and `connect leader` at the leader.")
+        connect_help = textwrap.fill(connect_help, HELP_WIDTH)
         return f"{self.ensemble.help()}\n{connect_help}\n\n{Shell.help(width=HELP_WIDTH)}"
 
     async def readline(self) -> bytes:

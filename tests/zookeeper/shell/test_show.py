@@ -184,14 +184,13 @@ class Hasty(Primary):
 def test_a_write_that_hasty_rules_lose_is_told_and_its_client_finds_a_way_out(tmp_path: Path) -> None:
     (file := tmp_path / "mine.py").write_text(HASTY)
     with show(tmp_path, first_of_free_ports(3), "--peer", f"{file}:Hasty") as lab:
-        sees(lab, "drawn using the library's rules", " leader")
         leads = re.compile(r"now:.*n(\d) leader").search
         leader = leads(lab.wait(leads))[1]
-        lab.keys(f"connect {leader}", "Enter", "create /a 1", "Enter")
+        lab.keys("connect leader", "Enter", "create /a 1", "Enter")
         sees(lab, "Created /a")
         lab.keys(f"partition {leader}", "Enter", "create /solo x", "Enter")
         sees(lab, "Created /solo")
-        sees(lab, f"A committed write is lost: n{leader} had committed 1.3")
+        sees(lab, f"A committed write is lost: n{leader} had committed 1.3", "solo LOST")
         sees(lab, f"n{leader} looking, cut off")
         lab.keys("heal", "Enter")
         lab.wait(re.compile(f"now:.*n{leader} follower").search)

@@ -36,6 +36,8 @@ from consensus_lab.zookeeper.teaching.recordings.bursts import SECOND
 
 READ_EVERY = 0.25
 """The seconds between two looks at the recordings, unless there is a backlog."""
+CLOSE_TIMEOUT = 5.0
+"""The seconds for which we wait for the feed's thread to end. A user's rule may have put it to sleep."""
 KEPT_SIZE = 800
 """The size of the steps that a new window begins with. An ordinary step has the size 1, and a write takes about 11."""
 FULL_SIZE = 2_000
@@ -105,6 +107,7 @@ class Feed:
 
     def __init__(self, followed: Followed) -> None:
         self.followed = followed
+        self.complete_until = 0.0  # the time up to which `latest` has all steps, in seconds since 1970
         self._lock = Lock()  # It guards the next three fields, which both threads use.
         self._stretches = deque([Stretch(0, followed.start, steps=(), captions={}, splits=())])
         self._count = 1
@@ -120,7 +123,7 @@ class Feed:
 
     def __exit__(self, *error: object) -> None:
         self._is_closed.set()
-        self._thread.join()
+        self._thread.join(CLOSE_TIMEOUT)
 
     def _run(self) -> None:
         try:
@@ -145,6 +148,7 @@ class Feed:
             self._goes_on = followed.goes_on()
             if stretch is not None:
                 self._append(stretch)
+        self.complete_until = followed.complete_until
 
     def _append(self, stretch: Stretch) -> None:
         self._stretches.append(stretch)

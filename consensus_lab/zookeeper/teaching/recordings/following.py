@@ -30,6 +30,7 @@ from consensus_lab.zookeeper.serve.event_files import Reader
 from consensus_lab.zookeeper.teaching.recordings import forgetting, recording
 from consensus_lab.zookeeper.teaching.recordings.bursts import SECOND, Folding
 from consensus_lab.zookeeper.teaching.recordings.merging import SOON, Merging
+from consensus_lab.zookeeper.teaching.recordings.own_rules import stand_in_with
 from consensus_lab.zookeeper.teaching.recordings.recording import ENDS, Entry, read_line, read_recordings
 from consensus_lab.zookeeper.teaching.recordings.znodes import (
     Changes,
@@ -70,10 +71,11 @@ class Burst:
 class Following:
     """Follows the servers of `zk ensemble` with this folder. Raises BadInput if there are none.
 
+    `classes` have the user's rules for the election and ZAB that the servers run. They are None if that is not known.
     `feed.Followed` explains the public fields.
     """
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, classes: Sequence[type] | None = None) -> None:
         paths = sorted(folder.glob(RECORDINGS))
         if not paths:
             raise BadInput(
@@ -85,16 +87,20 @@ class Following:
         self._read_until = dict.fromkeys(first_lines, 0)  # the time of the last event that was read
         self._running = set(first_lines)
         self._has_ended = False
-        self._merging = Merging(first_lines, forgetting.ForgetfulStandIn)
+        self.warnings: list[str] = []
+        self._merging = Merging(first_lines, stand_in_with(classes or (), self.warnings.append))
+        self._merging.has_users_rules = classes is not None
+        self._merging.warnings = self.warnings
         self._first_changes = self._merging.changes  # until some writes are forgotten
 
         self.start = self._merging.world
-        self.boards: Mapping[str, Callable[[View], Board]] = boards_of(self._first_changes, self._merging.trees)
+        self.boards: Mapping[str, Callable[[View], Board]] = boards_of(
+            self._first_changes, self._merging.trees, self._merging.losses
+        )
         self._folding = Folding(self.start, is_of_a_write, BUSY_RATE, summarize)
         self._merging.after_step = self._fold_early
         self.captions = self._folding.captions
         self.splits = self._folding.splits
-        self.warnings = self._merging.warnings
         self.has_violation = False
         self.complete_until = time.time()
         self.start_time = self._merging.began / SECOND
@@ -215,7 +221,7 @@ class Following:
         was_in_burst = folding.is_in_burst
         longest_allowed = LONGEST_BUSY_LOG if was_in_burst else LONGEST_CALM_LOG
         if forgetting.longest_log(world) > longest_allowed:
-            tree = committed_tree(self._first_changes, merging.trees, world)
+            tree = committed_tree(self._first_changes, merging.trees, world, merging.losses)
             shown_tree = committed_tree(self._first_changes, merging.trees, folding.last_shown)
             if shown_tree.is_crowded:  # Otherwise the board would draw a forgotten znode as a deleted one.
                 tree = tree.without_old_znodes()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -33,16 +34,24 @@ def attach(folder: Path | None, view: str) -> None:
     show_ensemble(folder or newest_ensemble(), tr("A running ensemble"), view)
 
 
-def show_ensemble(folder: Path, title: str, view: str = "board", real: Servers | None = None) -> None:
-    """Open the screen on the ensemble with this folder. With `real`, the viewer can also control its servers."""
-    followed = follow(folder)
+def recent_requests(folder: Path) -> RecordedRequests:
+    """The requests that the key f lists for the ensemble with this folder."""
+    return RecordedRequests(folder, most_events=MOST_REQUEST_EVENTS, least_age=LEAST_REQUEST_AGE)
+
+
+def show_ensemble(
+    folder: Path, title: str, view: str = "board", real: Servers | None = None, classes: Sequence[type] | None = None
+) -> None:
+    """Open the screen on the ensemble with this folder. With `real`, the viewer can also control its servers.
+
+    `classes` have the user's rules for the election and ZAB, if the caller has started the servers and so knows them.
+    """
+    followed = follow(folder, classes)
     feed = Feed(followed)
     for _ in range(FETCHES_BEFORE_OPENING):
         feed.fetch()
     has_requests = real is not None or any(folder.glob("server*/requests.jsonl"))
-    requests = None
-    if has_requests:
-        requests = RecordedRequests(folder, most_events=MOST_REQUEST_EVENTS, least_age=LEAST_REQUEST_AGE)
+    requests = recent_requests(folder) if has_requests else None
     sys.setswitchinterval(THREAD_TURN)
     with feed:
         tui.follow(Window(feed, title), requests, followed.warnings, view=view, real=real)

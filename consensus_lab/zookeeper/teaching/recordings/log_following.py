@@ -261,13 +261,13 @@ def links(sides: Sequence[Sequence[int]]) -> Iterator[Choice]:
         yield Partition(tuple(frozenset(map(address_of, side)) for side in sides))
 
 
-def follow(folder: Path) -> Following | FollowingLog:
+def follow(folder: Path, classes: Sequence[type] | None = None) -> Following | FollowingLog:
     """Follow the servers of `zk ensemble` with this folder, whichever kind they are. Raises BadInput."""
     paths = sorted(folder.glob(RECORDINGS))
     with suppress(OSError, IndexError), paths[0].open("rb") as file:
         if f'"{BEGINS}"'.encode() in file.readline():
             return FollowingLog(paths)
-    return Following(folder)
+    return Following(folder, classes)
 
 
 def phase(news: Any) -> str | None:

@@ -24,6 +24,16 @@ class _Progress(NamedTuple):
     zxid: Zxid
 
 
+class Loss(NamedTuple):
+    """The committed writes after the zxid `kept`, up to `last`, are lost."""
+
+    kept: Zxid
+    last: Zxid
+
+    def includes(self, zxid: Zxid) -> bool:
+        return self.kept < zxid <= self.last
+
+
 class LostWrites:
     """Compares what each leader has committed with the log with which the next one has begun."""
 
@@ -31,8 +41,8 @@ class LostWrites:
         self._committed: dict[int, _Progress] = {}  # the last commit of each epoch
         self._inherited: dict[int, _Progress] = {}  # the end of the log with which each epoch began
 
-    def after(self, node: Address, before: Account, now: Account) -> Iterator[str]:
-        """Note a change in a server's account, and yield a sentence for each loss that is known then."""
+    def after(self, node: Address, before: Account, now: Account) -> Iterator[tuple[Loss, str]]:
+        """Note a change in a server's account, and yield each loss that is known then, with its sentence."""
         keeps_leading = before.state == now.state == State.LEADING.value
         if not keeps_leading or before.zxid is None or now.zxid is None:
             return
@@ -45,7 +55,7 @@ class LostWrites:
             self._committed[epoch] = _Progress(node, now.zxid)
         yield from self._losses()
 
-    def _losses(self) -> Iterator[str]:
+    def _losses(self) -> Iterator[tuple[Loss, str]]:
         for old_epoch, committed in self._committed.items():
             later_epochs = [epoch for epoch in self._inherited if epoch > old_epoch]
             if not later_epochs:
@@ -53,7 +63,7 @@ class LostWrites:
             next_epoch = min(later_epochs)
             inherited = self._inherited[next_epoch]
             if inherited.zxid < committed.zxid:
-                yield tr(
+                sentence = tr(
                     "✗ A committed write is lost: {old} had committed {last}, but {new} is the leader of epoch "
                     "{epoch}, and its log ends at {end}.",
                     old=committed.leader,
@@ -62,3 +72,4 @@ class LostWrites:
                     epoch=next_epoch,
                     end=brief(inherited.zxid),
                 )
+                yield Loss(inherited.zxid, committed.zxid), sentence

@@ -15,14 +15,17 @@ import re
 from collections import OrderedDict, defaultdict, deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import cached_property
 from itertools import chain, takewhile, zip_longest
 from math import inf
 from typing import Any, NamedTuple
 
 from consensus_lab.board.scenes import split_caption
 from consensus_lab.kernel import Address, Cast, Disconnected, Send
+from consensus_lab.kernel.display import brief
 from consensus_lab.kernel.trace import LEFT_OUT
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.language.escaping import one_line
 from consensus_lab.language.sentences import tr
 from consensus_lab.net.right_of_way import give_way
 from consensus_lab.protocols.zab import cast
@@ -33,10 +36,10 @@ from consensus_lab.protocols.zab.messages import State, ZabState, Zxid
 from consensus_lab.sim import Choice, RuleFailed, World, WorldStep, WorldTrace
 from consensus_lab.sim.faults import Crash, Pause, Recover, Resume, Stop, Wipe
 from consensus_lab.sim.moves import Deliver, Fire, Heard, Recorded, Submit, Sync
-from consensus_lab.zookeeper.teaching.recordings.lost_writes import LostWrites
+from consensus_lab.zookeeper.teaching.recordings.lost_writes import Loss, LostWrites
 from consensus_lab.zookeeper.teaching.recordings.recording import ENDS, Entry, sid_of
 from consensus_lab.zookeeper.teaching.recordings.stand_in import Account, RealRole, RealState, StandIn
-from consensus_lab.zookeeper.teaching.recordings.znodes import Change, Found
+from consensus_lab.zookeeper.teaching.recordings.znodes import Change, Found, KnownTree, committed_tree
 
 MOST_STEPS = 50_000
 """The longest trace."""
@@ -186,6 +189,7 @@ class Merging:
         """Start the servers as recorded. Pass all later events to `add`. Raises BadInput."""
         self.world = World.of(cast_of(recordings, peer))
         self.keeps_worlds = True
+        self.has_users_rules = False  # whether `peer` has the same rules for the election and ZAB as the servers
         self.knows_all_writes = False  # whether every write of the recordings is added before the first `run`
         # The results. Positions are numbers of steps. A caller may empty all three of them together.
         self.steps: list[WorldStep] = []
@@ -200,6 +204,7 @@ class Merging:
         self.changes: dict[str, tuple[Change, ...]] = {}  # what each write changes in the tree, by its sentence
         self.trees: list[Found] = []  # the znodes that the first leader had, once there is one
         self.warnings: list[str] = []  # what a viewer must know in any round
+        self.losses: dict[Loss, int] = {}  # each with the simulator's time at which it became known
 
         self._queues = {node: deque[Entry]() for node in recordings}
         self.began = min(entries[0].at for entries in recordings.values())
@@ -207,6 +212,7 @@ class Merging:
         self._until = inf
         self._accounts = dict.fromkeys(recordings, Account(State.LOOKING.value))  # the last one of each server
         self._lost_writes = LostWrites()
+        self._with_other_tree: set[Address] = set()  # the servers whose trees were found to differ from the picture
         # A forwarded request is recorded twice: a learner is asked, and then the leader writes.
         self._writes: dict[RequestId, list[Entry]] = defaultdict(list)
         self._ask_times: dict[RequestId, list[int]] = defaultdict(list)  # of those that are not repeated yet
@@ -215,7 +221,10 @@ class Merging:
         self._unheard: OrderedDict[_PacketId, Any] = OrderedDict()
         self._proposed: OrderedDict[Zxid, m.Txn] = OrderedDict()
 
-        self._methods: dict[str, Callable[[Entry], bool]] = {
+    @cached_property
+    def _methods(self) -> dict[str, Callable[[Entry], bool]]:
+        """The method for each kind of event."""
+        return {
             "up": self.start,
             "down": self.stop,
             "killed": self.stop,
@@ -224,6 +233,7 @@ class Merging:
             "peer": self.warn_of_own_rules,
             "sides": self.split,
             "state": self.compare,
+            "znodes": self.compare_trees,
             "timer": self.fire,
             "vote": self.vote,
             "hear": self.hear,
@@ -454,7 +464,8 @@ class Merging:
         return True
 
     def warn_of_own_rules(self, entry: Entry) -> bool:
-        self.warn(tr("With --peer, the board is still drawn using the library's rules, not yours."))
+        if not self.has_users_rules:
+            self.warn(tr("With --peer, the board is still drawn using the library's rules, not yours."))
         return True
 
     def split(self, entry: Entry) -> bool:
@@ -486,8 +497,26 @@ class Merging:
         self._accounts[node] = account
         if state == State.LEADING.value and previous.state != state:
             self.say(f"{node} leads")
-        for loss in self._lost_writes.after(node, previous, account):
-            self.warn(loss)
+        for loss, sentence in self._lost_writes.after(node, previous, account):
+            self.losses.setdefault(loss, self.world.now)
+            self.warn(sentence)
+        return True
+
+    def compare_trees(self, entry: Entry) -> bool:
+        """Warn once if a server's real znodes are not those that the writes up to its last zxid should leave."""
+        node = entry.node
+        zxid = self._accounts[node].zxid
+        if not self.has_users_rules or zxid is None or node in self._with_other_tree:
+            return True
+        if any(loss.includes(zxid) for loss in self.losses):
+            return True  # It has yet to learn of the loss, which the picture already shows.
+        drawn = committed_tree(self.changes, self.trees, self.world, self.losses, up_to=zxid)
+        znodes, count = entry.facts
+        path = drawn.first_difference(KnownTree.of((znodes, count))) if drawn.zxid <= zxid else None
+        if path is not None:
+            self._with_other_tree.add(node)
+            sentence = "On your rules, {node}'s real tree differed from this picture at {path}, after {zxid}."
+            self.warn(tr(sentence, node=node, path=one_line(path), zxid=brief(zxid)))
         return True
 
     def _mark(self, node: Address, differing: Account | None) -> None:
@@ -498,6 +527,8 @@ class Merging:
         if differing and not old_mark:
             self.ever_lost.add(node)
             self.say(tr("The board has lost track of {node}.", node=node))
+            if self.has_users_rules:
+                self.say(tr("It repeats only your rules for the election and ZAB, so another rule may be the cause."))
         elif old_mark and not differing:
             self.say(tr("The board follows {node} again.", node=node))
 

@@ -3,7 +3,7 @@
 Each line is a list in JSON: the time in microseconds since 1970, the kind of event, and its facts. Pings and reads are
 left out. `merging` makes a trace of the recordings of all servers.
 
-    [1766249000000000, "up", "n1", ["n1", "n2", "n3"], [], 0, 0, "", 2]  name, voters, observers, epochs, log, format
+    [1766249000000000, "up", "n1", ["n1", "n2", "n3"], [], 0, 0, "", 3]  name, voters, observers, epochs, log, format
     [1766249000100000, "vote", "n3", "looking", [0, 0, 0, 3], 1]         sender, its state, its vote, its round
     [1766249000300000, "timer", "FinalizeWait"]
     [1766249000400000, "hear", "n3", "COMMIT", [1, 4]]                   sender, a packet of ZAB, its zxid
@@ -12,9 +12,11 @@ left out. `merging` makes a trace of the recordings of all servers.
         [["delete", "/a", "", 0]]]                                       and its changes or error (see `znodes`)
     [1766249000700000, "state", "following", "n3", 1, [1, 4]]            its own account: leader, epoch, last zxid
     [1766249000750000, "tree", [["/a", "'x'", 0, 0]], 1]                 a new leader's znodes (see `znodes`)
+    [1766249000760000, "znodes", [["/a", "'x'", 0, 0]], 1]               with --peer, its own after they have changed
     [1766249000800000, "down"]                                           also: killed, paused, resumed, peer (--peer)
 
-Format 1 has no number in its first line, no pauses, no trees, and of the account only the state.
+Format 1 has no number in its first line, no pauses, no trees, and of the account only the state. Format 2 lacks
+the event "znodes".
 """
 
 from __future__ import annotations
@@ -41,7 +43,7 @@ from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.serve.event_files import Reader, line_of
 from consensus_lab.zookeeper.teaching.recordings.znodes import found_in, outcome_of, recorded_action
 
-VERSION = 2
+VERSION = 3
 MOST_BYTES = 500_000_000
 """A server records no more once its file has this size. At 200 writes a second, that takes about two hours."""
 MOST_MERGED = 20_000_000
@@ -65,8 +67,9 @@ class Recorder:
         self._size = path.stat().st_size
         log = segments([process.history.before, *(txn.zxid for txn in process.history.log)])
         self._write(["up", me, voters, others, process.current_epoch, process.accepted_epoch, log, VERSION])
-        has_users_rules = type(process) is not QuorumPeer
-        if has_users_rules:
+        self._account_with_znodes: Fact = []  # its account when it last recorded its znodes
+        self._has_users_rules = type(process) is not QuorumPeer
+        if self._has_users_rules:
             self._write(["peer"])
 
     def __call__(self, event: Event) -> None:
@@ -79,6 +82,14 @@ class Recorder:
             heard = facts(event.sender, event.message, event.node)
             told = [fact for fact in heard if not self._acknowledges_batched_write(fact)]
             self._write(*told, *self._changes())
+            if self._has_users_rules and isinstance(event.message, m.PING):
+                self._record_znodes()
+
+    def _record_znodes(self) -> None:
+        """A user's rule may spoil the tree although the log is right. Once for each ping is often enough to tell."""
+        if self._account != self._account_with_znodes and self._process.zab_state is m.ZabState.BROADCAST:
+            self._account_with_znodes = self._account
+            self._write(["znodes", *found_in(self._process.history.application.database.tree)])
 
     def _note_batched_writes(self, batch: Prepared) -> None:
         for txn in batch.txns:
@@ -183,7 +194,7 @@ SHAPES: dict[str, tuple[Any, ...]] = {
     "hear": (SERVER, str, ZXID_OR_NULL),
     "ask": (int, int),
     "write": (int, int, str, [(str, str, str, int)]),
-    "tree": ([(str, str, int, int)], int),
+    **dict.fromkeys(("tree", "znodes"), ([(str, str, int, int)], int)),
 }
 """The shape of the facts of each kind of event; see `fits`. A packet without a zxid has null in its place."""
 LATER_FACTS: dict[str, tuple[Any, ...]] = {"up": (1,), "write": ((),), "state": (None, None, None)}

@@ -1,7 +1,7 @@
 """The process that stands for a real server in the simulator: the `Peer` of the lessons, which can be corrected.
 
 It gets the messages that the real server has recorded, and so nearly always does the same. Where it cannot, as when
-the real one runs a user's rules, `merging` tells it the real server's own account.
+the real one runs a user's rule that it lacks, `merging` tells it the real server's own account.
 """
 
 from __future__ import annotations

@@ -24,6 +24,7 @@ from consensus_lab.protocols.zab.teaching.positions import EpochStarts, Position
 from consensus_lab.protocols.zab.teaching.words.captions import RECENT
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.teaching.explained import action_of, error_name, without_secrets
+from consensus_lab.zookeeper.teaching.recordings.lost_writes import Loss
 from consensus_lab.zookeeper.teaching.recordings.rejections import with_rejected_boxes, with_rejecting_answers
 from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.opcodes import OpCode
@@ -41,10 +42,15 @@ Change = tuple[str, str, str, int]
 """What happens (create, ephemeral, set, delete, close), to which path, the data in short, and the version."""
 REJECTED = "rejected"
 """The kind of a rejected write's only `Change`. It has no path, and the name of the error in place of the data."""
+LOST = "lost"
+"""The kind that the board gives to each `Change` of a lost write. No recording has it."""
 Changes = Mapping[str, tuple[Change, ...]]
 """The changes of each write, by its sentence."""
 Found = tuple[Sequence[tuple[str, str, int, int]], int]
 """The newest znodes of a tree, each with its path, data, version and owner, and the number of all."""
+Losses = Mapping[Loss, int]
+"""The committed writes that are lost, each with the simulator's time from which the board shows that."""
+NO_LOSSES: Losses = {}
 
 
 class Znode(NamedTuple):
@@ -117,6 +123,8 @@ class KnownTree(NamedTuple):
 
     znodes: Mapping[str, Znode]
     total: int
+    lost: frozenset[str] = frozenset()  # the paths whose last committed write is lost
+    zxid: Zxid = ZERO  # of the last transaction that has gone into it
 
     @classmethod
     def of(cls, found: Found) -> KnownTree:
@@ -127,7 +135,12 @@ class KnownTree(NamedTuple):
         """Return the tree that these changes of these sessions leave."""
         znodes = dict(self.znodes)
         total = self.total
+        lost = set(self.lost)
         for session, (what, path, data, version) in writes:
+            if what == LOST:
+                lost.add(path)
+                continue
+            lost.discard(path)
             old = znodes.pop(path, None)
             if what in ("create", "ephemeral"):
                 znodes[path] = Znode(data, version, session if what == "ephemeral" else None)
@@ -142,7 +155,20 @@ class KnownTree(NamedTuple):
                 for owned_path in owned_paths:
                     del znodes[owned_path]
                 total -= len(owned_paths)
-        return KnownTree(znodes, total)
+        return KnownTree(znodes, total, frozenset(lost))
+
+    def first_difference(self, other: KnownTree) -> str | None:
+        """Return a path at which two trees are known to differ. ZooKeeper's own znodes change without transactions."""
+        are_whole = all(tree.total <= len(tree.znodes) for tree in (self, other))
+        paths = self.znodes.keys() | other.znodes.keys() if are_whole else self.znodes.keys() & other.znodes.keys()
+        for path in sorted(paths - BUILT_IN):
+            if not path.startswith("/zookeeper/") and self._content(path) != other._content(path):
+                return path
+        return None
+
+    def _content(self, path: str) -> tuple[str, int] | None:
+        znode = self.znodes.get(path)
+        return (znode.data, znode.version) if znode else None
 
     @property
     def is_crowded(self) -> bool:
@@ -153,7 +179,7 @@ class KnownTree(NamedTuple):
         """Return the tree with its newest znodes only. Ephemeral ones stay, so that we can count them when they go."""
         newest = set(islice(reversed(list(self.znodes)), MOST_FOUND))
         kept = {path: znode for path, znode in self.znodes.items() if path in newest or znode.session is not None}
-        return KnownTree(kept, self.total)
+        return self._replace(znodes=kept)
 
 
 @dataclass(frozen=True, eq=False)
@@ -202,8 +228,13 @@ def _earlier_writes_in(view: View) -> EarlierWrites | None:
     return first.value if first and isinstance(first.value, EarlierWrites) else None
 
 
-def committed_tree(changes: Changes, trees: Sequence[Found], view: View) -> KnownTree:
-    """Return the tree after the transactions that some server has applied. `boards_of` explains the arguments."""
+def committed_tree(
+    changes: Changes, trees: Sequence[Found], view: View, losses: Losses = NO_LOSSES, up_to: Zxid | None = None
+) -> KnownTree:
+    """Return the tree after the transactions that some server has applied, or after those `up_to` a zxid.
+
+    `boards_of` explains the other arguments.
+    """
     earlier = _earlier_writes_in(view)
     if earlier is None:
         first_tree = KnownTree.of(trees[0]) if trees else KnownTree({}, total=0)
@@ -212,17 +243,24 @@ def committed_tree(changes: Changes, trees: Sequence[Found], view: View) -> Know
         changes = earlier.later_changes
     applied = {}
     for _, txn in view.decisions:
-        if isinstance(txn, Txn) and txn.zxid > earlier.zxid:
+        if isinstance(txn, Txn) and earlier.zxid < txn.zxid <= (up_to or txn.zxid):
             applied[txn.zxid] = txn
+    now = getattr(view, "now", 0)  # Only a simulated world has a time.
+    known_losses = [loss for loss, since in dict(losses).items() if since <= now]  # Another thread may add one.
     writes = []
-    for _, txn in sorted(applied.items()):
-        writes += [(txn.session, change) for change in changes.get(txn.body.what, ())]
-    return earlier.tree.after(writes)
+    for zxid, txn in sorted(applied.items()):
+        outcome = changes.get(txn.body.what, ())
+        if any(loss.includes(zxid) for loss in known_losses):
+            outcome = tuple((LOST, path, "", 0) for _, path, _, _ in outcome if path)
+        writes += [(txn.session, change) for change in outcome]
+    return earlier.tree.after(writes)._replace(zxid=max(applied, default=earlier.zxid))
 
 
-def boards_of(changes: Changes, trees: Sequence[Found]) -> dict[str, Callable[[View], Board]]:
-    """`changes` are those of each write, by its sentence, and `trees` gets that of the first leader. Both grow."""
-    tree = partial(tree_board, changes, trees=trees)
+def boards_of(
+    changes: Changes, trees: Sequence[Found], losses: Losses = NO_LOSSES
+) -> dict[str, Callable[[View], Board]]:
+    """`changes` are those of each write, by its sentence, and `trees` gets that of the first leader. All grow."""
+    tree = partial(tree_board, changes, trees=trees, losses=losses)
     return {"tree": tree, "logs": partial(logs_board, changes), "votes": partial(_votes_board, changes)}
 
 
@@ -253,9 +291,9 @@ def logs_board(changes: Changes, view: View) -> Board:
     return board
 
 
-def tree_board(changes: Changes, view: View, trees: Sequence[Found] = ()) -> Board:
+def tree_board(changes: Changes, view: View, trees: Sequence[Found] = (), losses: Losses = NO_LOSSES) -> Board:
     """The logs, and beside them the tree."""
-    tree = committed_tree(changes, trees, view)
+    tree = committed_tree(changes, trees, view, losses)
     return _with_narrow_boxes(logs_board(changes, view))._replace(beside=_drawn(tree, may_forget=tree.is_crowded))
 
 
@@ -279,18 +317,29 @@ def _drawn(tree: KnownTree, may_forget: bool) -> Tree:
     """The known znodes and their parents. If the board `may_forget` znodes, one that vanishes is not struck out."""
     items: dict[Path, Item] = {}
     paths = [path for path in tree.znodes if path != "/"]
-    for path in paths:
+    lost_paths = sorted(tree.lost - {"/"})
+    for path in [*lost_paths, *paths]:
         names = path.split("/")[1:]
         for depth, name in enumerate(names, 1):
             znode = tree.znodes.get("/" + "/".join(names[:depth]))
-            is_written_last = path == paths[-1] and depth == len(names)
+            is_written_last = path in paths[-1:] and depth == len(names)
             items["/", *names[:depth]] = _item(name, znode, is_written_last)
+    for path in lost_paths:
+        place = ("/", *path.split("/")[1:])
+        items[place] = _with_loss(items[place], still_exists=path in tree.znodes)
     if may_forget:
         items = {path: item._replace(chip=item.chip._replace(fleeting=True)) for path, item in items.items()}
     is_whole = tree.total <= len(paths)
     heading = tr("committed") if is_whole else tr("part of {total}", total=counted(tree.total, "znode"))
     items["/",] = Item(Chip("/", "grey"), heading)
     return Tree(items)
+
+
+def _with_loss(item: Item, still_exists: bool) -> Item:
+    """Mark a znode whose last write is lost. If that write had created it, it is struck out."""
+    if still_exists:
+        return Item(Chip(item.chip.text, "red", "solid"), f"{item.detail} {tr('(a write is lost)')}".lstrip())
+    return Item(Chip(item.chip.text, "red", "gone"), tr("LOST"))
 
 
 def _item(name: str, znode: Znode | None, is_written_last: bool) -> Item:

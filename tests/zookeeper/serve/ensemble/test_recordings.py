@@ -421,8 +421,8 @@ def test_many_steps_come_in_small_parts_and_are_live_only_after_the_last(running
 
 
 def test_a_recording_of_a_newer_format_is_refused() -> None:
-    with pytest.raises(BadInput, match="this recording has format 3, which comes from a newer consensus-lab"):
-        read_line('[1,"up","n1",["n1"],[],0,0,"",3,"more"]', "a.jsonl, line 1")
+    with pytest.raises(BadInput, match="this recording has format 4, which comes from a newer consensus-lab"):
+        read_line('[1,"up","n1",["n1"],[],0,0,"",4,"more"]', "a.jsonl, line 1")
 
 
 @pytest.mark.long
