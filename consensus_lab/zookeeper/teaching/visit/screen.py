@@ -1,0 +1,355 @@
+"""The screens of `zk show --guided`. The picture of the server's parts and the visit lie on the usual live board."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from concurrent.futures import ThreadPoolExecutor
+from math import inf
+from pathlib import Path
+from typing import ClassVar
+
+from textual.binding import Binding, BindingType
+
+from consensus_lab import tui
+from consensus_lab.board.terminal import Span, motion_seconds
+from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.language.escaping import one_line
+from consensus_lab.language.sentences import tr
+from consensus_lab.tui.board.menus import Pressed
+from consensus_lab.tui.board.model import BoardModel
+from consensus_lab.tui.board.page import Listed
+from consensus_lab.tui.board.screen import MOVING_SHARE
+from consensus_lab.tui.board.sheet import STAGE, Canvas, Sheet, SheetScreen
+from consensus_lab.tui.live import HURRY, MOST_BEHIND, LiveApp, LiveBoard
+from consensus_lab.tui.preferences import Preferences
+from consensus_lab.tui.session import LiveSession
+from consensus_lab.tui.steps.layout import Offer, WordRoom, heading, key_row, picture_page
+from consensus_lab.tui.steps.prose import paragraph, verbatim
+from consensus_lab.zookeeper.teaching.own_server.parts import ServerPart
+from consensus_lab.zookeeper.teaching.recordings.bursts import SECOND
+from consensus_lab.zookeeper.teaching.recordings.feed import Window
+from consensus_lab.zookeeper.teaching.recordings.live_screen import recent_requests
+from consensus_lab.zookeeper.teaching.visit.parts_page import SEATED_PARTS, Calls, parts_page
+from consensus_lab.zookeeper.teaching.visit.script import Page, Visit
+from consensus_lab.zookeeper.teaching.visit.servers import Servers
+
+VISITED = "zookeeper_visited"
+"""The setting that says whether the learner has ever finished the visit."""
+BEAT = 0.1
+"""The seconds between two checks for the next round."""
+ROUND_SECONDS = 0.9
+HURRIED_ROUND_SECONDS = 0.3
+CALM_ROUNDS = 4
+"""So many rounds before a sentence are played slowly. They show one write."""
+WORD_ROOM = WordRoom(usual=4, for_question=5)
+
+
+class VisitApp(LiveApp):
+    """The live board of a learner's own servers. `executor` has one thread, and is shut down after the app."""
+
+    CSS_PATH = Path(tui.__file__).with_name("stepping.tcss")  # Textual would look for it beside this module.
+
+    def __init__(self, servers: Servers, executor: ThreadPoolExecutor, preferences: Preferences) -> None:
+        title = tr("Your ZooKeeper at {address}", address=servers.client_address(1))
+        window = Window(servers.feed, title)
+        requests = recent_requests(servers.ensemble.folder)
+        warnings = servers.feed.followed.warnings
+        super().__init__(window, requests, servers.show, warnings, view="board", preferences=preferences)
+        self.board_class = OwnBoard
+        self.servers = servers
+        self.executor = executor
+        self.chosen_lesson = ""  # the lesson for which the learner has left
+
+    def on_mount(self) -> None:
+        # Textual calls the base classes' `on_mount` after this one, and the board must be pushed first.
+        self.call_next(self.push_screen, PartsScreen(calls=None))
+
+    def look(self) -> None:
+        if not isinstance(self.screen, GuideScreen):
+            super().look()
+
+    def show_parts(self, has_finished: bool = False) -> None:
+        """Show the parts of the server, with the calls so far."""
+        calls = self.servers.ensemble.rule_calls()
+        screen = PartsScreen(calls, has_finished)
+        if isinstance(self.screen, GuideScreen):
+            self.switch_screen(screen)
+        else:
+            self.push_screen(screen)
+
+    def action_prompt(self) -> None:
+        """Leave the guide for the live board, at the present and with an empty prompt."""
+        if not (isinstance(self.screen, GuideScreen) and isinstance(self.board, OwnBoard)):
+            return
+        self.pop_screen()
+        said = self.servers.show.said
+        while not said.empty():  # These are the ensemble's replies to the faults of the visit.
+            said.get()
+        self.change_to(Window(self.servers.feed, self.live.title))
+        self.board.is_typing = True
+        self.board.plays = True
+
+
+class OwnBoard(LiveBoard):
+    """The live board, with a key that leads back to the parts of the server."""
+
+    BINDINGS: ClassVar[list[BindingType]] = [("y", "parts")]
+    app: VisitApp
+
+    def _footer_keys(self) -> list[Listed]:
+        keys = super()._footer_keys()
+        return keys if self.is_typing else [(0, tr("y your rules"), "parts"), *keys]
+
+    def action_parts(self) -> None:
+        self.app.show_parts()
+
+
+class GuideScreen(SheetScreen):
+    """A page whose button is at the bottom left, as in the steps of a lesson."""
+
+    BINDINGS: ClassVar[list[BindingType]] = [
+        Binding("enter,space", "forward"),
+        Binding("q,ctrl+c", "app.quit"),
+        Binding("up", "scroll(-1)"),
+        Binding("down", "scroll(1)"),
+    ]
+    stays = True
+    app: VisitApp
+
+    def largest_stage(self) -> tuple[int, int]:
+        return STAGE
+
+    def on_canvas_picked(self, event: Canvas.Picked) -> None:
+        if isinstance(event.what, Pressed):
+            self.app.call_next(self.app.run_action, event.what.action, self)
+
+
+class PartsScreen(GuideScreen):
+    """The picture of the server's parts. `has_finished` says that it ends a visit."""
+
+    BINDINGS: ClassVar[list[BindingType]] = [
+        *(Binding(str(number), f"choose({number})") for number in range(1, len(SEATED_PARTS) + 1)),
+        Binding("right,tab", "move(1)"),
+        Binding("left,shift+tab", "move(-1)"),
+        Binding("escape", "back"),
+        Binding("v", "visit"),
+    ]
+
+    def __init__(self, calls: Calls, has_finished: bool = False) -> None:
+        super().__init__()
+        self.calls = calls
+        self.has_finished = has_finished
+        self.chosen: ServerPart | None = None
+
+    def sheet(self, width: int, height: int) -> Sheet:
+        main = self._button()
+        others = [(tr("1-{last} parts", last=len(SEATED_PARTS)), "move(1)")]
+        if self.chosen is None:
+            others += [(tr("v guided visit"), "visit"), (tr("esc prompt"), "app.prompt")]
+        else:
+            others.append((tr("esc back"), "back"))
+        others.append((tr("q leave"), "app.quit"))
+        _, main_action = main
+        keys = key_row(main, [(words, action) for words, action in others if action != main_action], width)
+        return parts_page(self.app.servers.own, self.calls, self.chosen, width, height).above(keys, height)
+
+    def _button(self) -> Offer:
+        if self.chosen is not None:
+            lesson = self._lesson_of(self.chosen)
+            return tr("Enter: open “{title}”", title=find_lesson(lesson).title), f"lesson({lesson!r})"
+        if self.has_finished:
+            return tr("Enter: stop the servers, and go on"), "app.quit"
+        if self.calls is None and self.app.preferences.get(VISITED) is not True:
+            return tr("Enter: visit your servers"), "visit"
+        return tr("Enter: type your own commands"), "app.prompt"
+
+    def _lesson_of(self, part: ServerPart) -> str:
+        """A rule that has not passed its tests comes before one that is not written."""
+        own = self.app.servers.own
+        unfinished = [rule.lesson for rule in own.of(part) if rule.verdict != "passed"]
+        return unfinished[0] if unfinished else own.next_lesson(part)
+
+    async def action_forward(self) -> None:
+        _, action = self._button()
+        await self.app.run_action(action, self)
+
+    def action_choose(self, number: int) -> None:
+        self.chosen = SEATED_PARTS[number - 1]
+
+    def action_move(self, by: int) -> None:
+        index = 0 if self.chosen is None else SEATED_PARTS.index(self.chosen) + by
+        self.chosen = SEATED_PARTS[index % len(SEATED_PARTS)]
+
+    def action_back(self) -> None:
+        if self.chosen is None:
+            self.app.action_prompt()
+        self.chosen = None
+
+    def action_visit(self) -> None:
+        self.app.switch_screen(VisitScreen())
+
+    def action_lesson(self, name: str) -> None:
+        self.app.chosen_lesson = name
+        self.app.exit()
+
+
+class Playback:
+    """The rounds of some servers. It begins at the present, and plays on up to the time `until`."""
+
+    def __init__(self, servers: Servers) -> None:
+        self.servers = servers
+        self.until = inf  # in seconds since 1970
+        self._window: LiveSession = Window(servers.feed, "")
+        self.model = BoardModel(self._window)
+        self._read_until = 0.0
+
+    def read(self) -> None:
+        """Take over the servers' new steps, unless all up to `until` are here."""
+        if self._read_until >= self.until:
+            return
+        self._read_until = self.servers.feed.complete_until
+        self._window.grow(jumps=False)
+        successor = self._window.successor()
+        if successor is not None:
+            self._window = successor
+            self.model = BoardModel(successor)
+
+    @property
+    def rounds_due(self) -> int:
+        """The number of rounds after the one in sight that began before `until`."""
+        deck = self.model.deck
+        last_moment = (self.until - self.servers.feed.followed.start_time) * SECOND
+        return sum(deck.steps[later.numbers[0]].now <= last_moment for later in deck.rounds[self.model.at + 1 :])
+
+    @property
+    def has_arrived(self) -> bool:
+        """Whether the round in sight shows the servers as they were at `until`."""
+        has_all_steps = self._read_until >= self.until or not self._window.goes_on()
+        return has_all_steps and not self.rounds_due
+
+    def advance(self, rounds: int) -> None:
+        self.model.show(self.model.at + rounds)
+
+
+class VisitScreen(GuideScreen):
+    """The `Audience` of the visit: a picture of the servers, one sentence, and the button."""
+
+    BINDINGS: ClassVar[list[BindingType]] = [Binding("right", "forward"), Binding("escape", "app.prompt")]
+
+    def __init__(self) -> None:
+        super().__init__()
+        self.playback = Playback(self.app.servers)
+        self.page: Page | None = None  # None while the servers work, and until the picture has caught up with them
+        self._next_page: Page | None = None
+        self._experiment = ""
+        self._activity = ""
+        self._command = ""
+        self._drawn_remark = ""
+        self._is_read = asyncio.Event()
+        self._skips_rounds = False  # whether the learner has pressed Enter while the rounds were playing
+        self._seconds_left = 0.0  # for the round in sight
+
+    def on_mount(self) -> None:
+        self.set_interval(BEAT, self._play)
+        self.run_worker(self._visit)  # Textual cancels it when this screen goes.
+
+    async def _visit(self) -> None:
+        is_whole = await Visit(self.app.servers, self, self.app.executor).run()
+        if is_whole:
+            self.app.preferences.remember(VISITED, True)
+        if self.app.screen is self:  # The learner may just have left for the prompt.
+            self.app.show_parts(has_finished=True)
+
+    # -- what the script calls -----------------------------------------------------------------------------------------
+
+    def turn_to(self, servers: Servers, title: str) -> None:
+        self._experiment = title
+        if servers is not self.playback.servers:
+            self.playback = Playback(servers)
+
+    def announce(self, activity: str, command: str = "") -> None:
+        self._activity = activity
+        self._command = command
+        self.draw()
+
+    async def tell(self, page: Page) -> None:
+        self.playback.until = time.time()
+        self._next_page = page
+        self._is_read.clear()
+        await self._is_read.wait()
+        self.playback.until = inf
+
+    # -- playing and drawing -------------------------------------------------------------------------------------------
+
+    def action_forward(self) -> None:
+        """Go on after a sentence. Before it, only skip the rounds that lead up to it."""
+        self._skips_rounds = self.page is None
+        if self.page is not None:
+            self.page = None
+            self.announce("")
+            self._is_read.set()
+
+    def _play(self) -> None:
+        playback = self.playback
+        playback.read()
+        self._seconds_left -= BEAT
+        is_instant = self._skips_rounds or not self.app.has_motion
+        if self._seconds_left > 0 and not is_instant:
+            return
+        due = playback.rounds_due
+        if due:
+            playback.advance(due if is_instant or due > MOST_BEHIND else 1 + due // (2 * HURRY))
+            self._seconds_left = ROUND_SECONDS if due <= CALM_ROUNDS else HURRIED_ROUND_SECONDS
+            self.motion.follow(playback.model, playback.model.at, self._seconds_of_motion)
+            self.draw()
+        if self._next_page is not None and playback.has_arrived and self.motion.progress == 1:
+            self.page = self._next_page
+            self._next_page = None
+            self._skips_rounds = False
+            if self.page.code:
+                playback.until = inf
+            self.draw()
+        elif self._remark() != self._drawn_remark:
+            self.draw()
+
+    def _seconds_of_motion(self) -> float:
+        if self._skips_rounds or not self.app.has_motion or self._seconds_left < ROUND_SECONDS:
+            return 0
+        return min(motion_seconds(self.playback.model.slide), ROUND_SECONDS * MOVING_SHARE)
+
+    def sheet(self, width: int, height: int) -> Sheet:
+        if self.playback.servers is self.app.servers:
+            head = heading(self._experiment, tr("Your ZooKeeper, on real servers"), width)
+        else:
+            head = heading(self._experiment, tr("Spare servers, broken on purpose"), width, "amber")
+        others = [(tr("esc type your own commands"), "app.prompt"), (tr("q leave"), "app.quit")]
+        keys = key_row((self.page.button if self.page else "…", "forward"), others, width)
+        words = self._words(width)
+        self._drawn_remark = self._remark()
+        words.say(self._drawn_remark, width, "amber")
+        words = words.to(max(len(words.lines), WORD_ROOM.usual))
+        slide = self.playback.model.slide
+        return picture_page(head, slide, words, keys, width, height, progress=self.motion.progress, room=WORD_ROOM)
+
+    def _words(self, width: int) -> Sheet:
+        page = self.page
+        if page is not None and page.code:
+            return paragraph(page.sentence, width, bold=True).add(verbatim(page.code, width))
+        exchange = [Span(f"› {self._command}" if self._command else " ", "grey")]
+        if page is not None and page.answer:
+            exchange.append(Span(f"→  {one_line(page.answer)}", "teal", bold=True))
+        sheet = Sheet().flow([(span, None) for span in exchange], width, gap=2)
+        if page is None:
+            return sheet.say(self._activity, width, "grey")
+        if page.is_setback:
+            return sheet.say(one_line(page.sentence), width, page.tone, bold=True)
+        return sheet.add(paragraph(page.sentence, width, page.tone, bold=True))
+
+    def _remark(self) -> str:
+        """The latest doubt about the picture. The warnings with a cross are left to its banner and to the script."""
+        servers = self.playback.servers
+        if self.page is None or self.page.is_setback:
+            return ""
+        doubts = [warning for warning in servers.feed.followed.warnings if not warning.startswith("✗")]
+        return one_line(servers.show.failure) or "".join(doubts[-1:])

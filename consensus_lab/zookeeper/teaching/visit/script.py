@@ -1,0 +1,305 @@
+"""The experiments of the guided visit, and the sentence about each result.
+
+No sentence is chosen before the real servers have answered, since a learner's rule may be wrong in any way. Sentences
+are Markdown, and speak of the past: the servers run on while a learner reads, but the picture waits.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from concurrent.futures import ThreadPoolExecutor
+from itertools import count
+from typing import NamedTuple, Protocol
+
+from consensus_lab.language.bad_input import BadInput
+from consensus_lab.language.sentences import tr, translated
+from consensus_lab.presentation.picture import Tone
+from consensus_lab.protocols.zab.messages import address_of
+from consensus_lab.zookeeper.client import ConnectionLoss, NoNodeError, ZookeeperError
+from consensus_lab.zookeeper.connect import NoServer
+from consensus_lab.zookeeper.connect.client import Client
+from consensus_lab.zookeeper.serve.errors import ServeError
+from consensus_lab.zookeeper.serve.local_ensemble import LOOK_EVERY
+from consensus_lab.zookeeper.shell.text import refusal
+from consensus_lab.zookeeper.teaching.recordings.znodes import short
+from consensus_lab.zookeeper.teaching.visit.servers import POLL_EVERY, Servers, Setback, spare_servers
+
+RULE = "may_commit"
+"""The rule whose work the visit shows."""
+DATA = b"hot"
+
+
+class Page(NamedTuple):
+    """What the learner reads before the next Enter."""
+
+    sentence: str
+    button: str  # what that Enter does
+    answer: str = ""  # what the client has got for its request
+    tone: Tone = "ink"
+    code: str = ""  # lines to copy; the board stays live beside them, so that it shows their effect
+    is_setback: bool = False  # then the sentence is plain text, because it may quote a user's error
+
+
+class Audience(Protocol):
+    """The screen, as the script sees it."""
+
+    def turn_to(self, servers: Servers, title: str) -> None:
+        """Draw these servers from now on, below the title of an experiment."""
+
+    def announce(self, activity: str, command: str = "") -> None:
+        """Say what is under way, and what one would type at the prompt to do the same."""
+
+    async def tell(self, page: Page) -> None:
+        """Play the board up to this moment, show the page, and return when the learner presses Enter."""
+
+
+class Visit:
+    """One visit to a learner's servers. `executor` is for `spare_servers`."""
+
+    def __init__(self, servers: Servers, audience: Audience, executor: ThreadPoolExecutor) -> None:
+        self._servers = servers
+        self._audience = audience
+        self._executor = executor
+
+    async def run(self) -> bool:
+        """Lead through the experiments, and return whether they have reached their end."""
+        try:
+            await self._experiments()
+        except (Setback, ZookeeperError, NoServer, ServeError, BadInput, OSError) as error:
+            await self._tell_of_setback(error)
+            return False
+        finally:
+            await self._servers.close_client()
+        return True
+
+    async def _experiments(self) -> None:
+        servers = self._servers
+        leader = await self._elect()
+        path = await self._write(leader)
+        killed = await self._kill_and_read(path)
+
+        self._audience.turn_to(servers, tr("Cut off the leader"))
+        await self._restart(killed)
+        was_confirmed = await self._write_in_partition(servers)
+        if not was_confirmed:  # Otherwise the learner's own rule has just shown what the faulty one would.
+            await servers.repair()
+            await self._repeat_with_faulty_rule()
+        await self._invite_clients()
+
+    async def _tell_of_setback(self, error: Exception) -> None:
+        sentence = translated(str(error))
+        if isinstance(error, ZookeeperError):
+            # A client notices before we do that its server has stopped, and the server's reason is the better one.
+            await self._servers.states()
+            await asyncio.sleep(2 * LOOK_EVERY)
+            sentence = self._servers.show.failure or tr("The client's request failed: {error}", error=refusal(error))
+        await self._audience.tell(Page(sentence, tr("Enter: see what ran"), tone="red", is_setback=True))
+
+    # -- a write survives its leader -----------------------------------------------------------------------------------
+
+    async def _elect(self) -> int:
+        servers = self._servers
+        self._audience.turn_to(servers, tr("Write, and kill the leader"))
+        self._audience.announce(tr("The servers are electing a leader …"))
+        await servers.repair()
+        leader = await servers.leader_of(servers.numbers)
+        sentence = tr(
+            "These are three real servers, each with its own process, port and files, and they have elected {leader}.",
+            leader=address_of(leader),
+        )
+        await self._audience.tell(Page(sentence, tr("Enter: write to them")))
+        return leader
+
+    async def _write(self, leader: int) -> str:
+        servers = self._servers
+        activity = tr("A client opens a session, which is a write of its own, and sends its request …")
+        self._audience.announce(activity)
+        client = await servers.client_at([leader])
+        path = await _unused_path(servers, client, "pizza")
+        self._audience.announce(activity, f"create {path} {DATA.decode()}")
+        created = await servers.answer_to(client.create(path, DATA))
+        await servers.wait_until_applied(client.last_zxid)
+        sentence = tr(
+            "Every server has applied two writes: one opened the client's session, and the other added `{path}` to "
+            "ZooKeeper's tree of data.",
+            path=created,
+        )
+        await self._audience.tell(Page(sentence, tr("Enter: kill the leader"), f"Created {created}"))
+        return str(created)
+
+    async def _kill_and_read(self, path: str) -> int:
+        """Return the number of the killed server."""
+        servers = self._servers
+        old = await servers.leader_of(servers.numbers)
+        self._audience.announce(tr("The other two servers need a new leader …"), "kill leader")
+        await servers.inject(f"kill {old}")
+        new = await servers.leader_of(servers.other_than(old))
+        servers.redirect_client([new])
+        names = {"old": address_of(old), "new": address_of(new), "path": path}
+        sentence = tr("{old}'s process is gone, but two of three are a quorum, and they have elected {new}.", **names)
+        await self._audience.tell(Page(sentence, tr("Enter: read {path}", path=path)))
+
+        self._audience.announce(tr("The client asks the new leader …"), f"get {path}")
+        data = await servers.read(path, [new])
+        tone: Tone = "green" if data == DATA else "red"
+        if data == DATA:
+            sentence = tr("{new} still has `{path}`, so the write has survived the death of its leader.", **names)
+        else:
+            sentence = tr(
+                "{new} does not return what the client wrote to `{path}`, although it was confirmed.", **names
+            )
+        button = tr("Enter: start {node} again", node=address_of(old))
+        await self._audience.tell(Page(sentence, button, _as_answer(path, data), tone))
+        return old
+
+    # -- a leader without a quorum -------------------------------------------------------------------------------------
+
+    async def _restart(self, number: int) -> None:
+        servers = self._servers
+        node = address_of(number)
+        self._audience.announce(tr("{node} reads its disk, and looks for the leader …", node=node), f"start {number}")
+        await servers.repair()
+        leader = await servers.leader_of(servers.numbers)
+        sentence = tr(
+            "{node} is back, so let's try something harder: what if {leader} gets a write, but can't reach the others?",
+            node=node,
+            leader=address_of(leader),
+        )
+        await self._audience.tell(Page(sentence, tr("Enter: cut off the leader, and write")))
+
+    async def _write_in_partition(self, servers: Servers) -> bool:
+        """Send a write to a leader that is cut off, and tell what becomes of it. Return whether it was confirmed."""
+        activity = tr("The leader loses its links to the others, and then the client writes …")
+        self._audience.announce(activity)
+        leader = await servers.leader_of(servers.numbers)
+        client = await servers.client_at([leader])
+        path = await _unused_path(servers, client, "soup")
+        await servers.wait_until_applied(client.last_zxid)
+        command = f"create {path} {DATA.decode()}"
+        self._audience.announce(activity, command)
+        # One Enter does both, because a leader that is cut off steps down before a slow reader has finished.
+        await servers.inject(f"cut {leader}")
+        confirmation = asyncio.create_task(_is_confirmed(client, path))
+        try:
+            await servers.answer_to(_until_decided(servers, leader, path, confirmation))
+            servers.redirect_client(servers.other_than(leader))
+            await self._tell_of_answer(servers, leader, path, confirmation)
+            self._audience.announce(tr("The others give their silent leader ten seconds, and then hold an election …"))
+            was_confirmed = await servers.answer_to(confirmation)
+        finally:
+            confirmation.cancel()
+        await self._tell_of_outcome(servers, leader, path, was_confirmed)
+        return was_confirmed
+
+    async def _tell_of_answer(self, servers: Servers, leader: int, path: str, confirmation: asyncio.Task[bool]) -> None:
+        await servers.states()  # Once the leader has answered this, it has also recorded all that it did before.
+        names = {"leader": address_of(leader), "rule": self._whose_rule(servers), "path": path}
+        button = tr("Enter: see what the others do")
+        if not confirmation.done():
+            sentence = tr(
+                "{leader} has `{path}` on its own disk, but it withholds the confirmation, because {rule} wants more "
+                "than one ACK.",
+                **names,
+            )
+            page = Page(sentence, button, tr("no answer"))
+        elif confirmation.result():
+            sentence = tr("{leader} has told the client that `{path}` is safe, because {rule} said yes.", **names)
+            page = Page(sentence, button, f"Created {path}")
+        else:
+            sentence = tr("The client's connection to {leader} has ended without a confirmation.", **names)
+            page = Page(sentence, button, tr("no answer"))
+        await self._audience.tell(page)
+
+    def _whose_rule(self, servers: Servers) -> str:
+        if servers is not self._servers:
+            return tr("the faulty `{rule}`", rule=RULE)
+        if RULE in servers.own.written:
+            return tr("your `{rule}`", rule=RULE)
+        return tr("the library's `{rule}`", rule=RULE)
+
+    async def _tell_of_outcome(self, servers: Servers, old: int, path: str, was_confirmed: bool) -> None:
+        others = servers.other_than(old)
+        new = await servers.leader_of(others)
+        data = await servers.read(path, others)
+        self._audience.announce(tr("The client asks the other two servers …"), f"get {path}")
+        names = {"new": address_of(new), "rule": self._whose_rule(servers), "path": path}
+        tone: Tone = "red" if was_confirmed else "green"
+        if data is not None:
+            tone = "amber"
+            sentence = tr("{new} has taken over, and `{path}` exists, although the old leader was cut off.", **names)
+        elif was_confirmed:
+            sentence = tr("{new} has taken over without `{path}`, so {rule} has lost a confirmed write.", **names)
+        else:
+            sentence = tr(
+                "{new} has taken over without `{path}`, but thanks to {rule}, the client was never told that it was "
+                "safe.",
+                **names,
+            )
+        if servers is not self._servers:
+            button = tr("Enter: back to your servers")
+        elif was_confirmed:
+            button = tr("Enter: heal the network")
+        else:
+            button = tr("Enter: try that with a faulty rule")
+        await self._audience.tell(Page(sentence, button, _as_answer(path, data), tone))
+
+    async def _repeat_with_faulty_rule(self) -> None:
+        """Other servers run the faulty rule, so that it spoils neither the learner's data nor the counts of calls."""
+        self._audience.announce(tr("Three spare servers are starting …"))
+        async with spare_servers(self._servers.own.with_starting_rule(RULE), self._executor) as spare:
+            self._audience.turn_to(spare, tr("The same with a faulty rule"))
+            await spare.leader_of(spare.numbers)
+            sentence = tr(
+                "These three spare servers differ from yours in one rule: their faulty `{rule}` is content with a "
+                "single ACK.",
+                rule=RULE,
+            )
+            await self._audience.tell(Page(sentence, tr("Enter: cut off the leader, and write")))
+            await self._write_in_partition(spare)
+
+    # -- other clients -------------------------------------------------------------------------------------------------
+
+    async def _invite_clients(self) -> None:
+        servers = self._servers
+        self._audience.turn_to(servers, tr("Connect your own program"))
+        self._audience.announce(tr("The old leader rejoins the others …"), "heal")
+        await servers.repair()
+        leader = await servers.leader_of(servers.numbers)
+        address = servers.client_address(leader)
+        sentence = tr(
+            "Any ZooKeeper client can use your servers now: in another terminal, try `zkCli.sh -server {address}`, or "
+            "kazoo in Python.",
+            address=address,
+        )
+        code = (
+            "from kazoo.client import KazooClient\n"
+            f'zk = KazooClient("{address}")\n'
+            'zk.start(); zk.create("/tea", b"hot")'
+        )
+        await self._audience.tell(Page(sentence, tr("Enter: see what ran"), code=code))
+
+
+async def _unused_path(servers: Servers, client: Client, name: str) -> str:
+    """Return a path such as /pizza, or /pizza2 if an earlier visit has created that one."""
+    taken = await servers.answer_to(client.get_children("/"))
+    candidates = (name if number == 1 else f"{name}{number}" for number in count(1))
+    return next(f"/{candidate}" for candidate in candidates if candidate not in taken)
+
+
+async def _is_confirmed(client: Client, path: str) -> bool:
+    """Create a znode. Return False if the connection ends without an answer."""
+    try:
+        await client.create(path, DATA)
+    except ConnectionLoss:
+        return False
+    return True
+
+
+async def _until_decided(servers: Servers, leader: int, path: str, confirmation: asyncio.Task[bool]) -> None:
+    """Wait for an answer, or until the leader has refused to commit. Mere silence might be due to a slow disk."""
+    while not (confirmation.done() or servers.waits_with_own_ack(leader, path)):
+        await asyncio.wait([confirmation], timeout=POLL_EVERY)
+
+
+def _as_answer(path: str, data: bytes | None) -> str:
+    return refusal(NoNodeError(path)) if data is None else short(data) or "''"

@@ -1,0 +1,86 @@
+"""A learner at the screen of `zk show --guided`, without a terminal but with real servers."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncIterator, Callable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import asynccontextmanager
+from dataclasses import dataclass
+from pathlib import Path
+
+import psutil
+from textual.pilot import Pilot
+
+from consensus_lab.tui.preferences import Preferences
+from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, rules_in
+from consensus_lab.zookeeper.teaching.visit.screen import PartsScreen, VisitApp
+from consensus_lab.zookeeper.teaching.visit.servers import temporary_servers
+from tests.conftest import REPO
+from tests.patience import PATIENCE
+from tests.tui.screens import screen_text
+
+COMMIT_RULE = """from consensus_lab.protocols.zab.peer import Peer
+
+class Mine(Peer):
+    def may_commit(self, zxid):
+        {body}
+"""
+
+
+def solutions(folder: Path, *lessons: str) -> OwnRules:
+    for lesson in lessons:
+        (folder / lesson).mkdir()
+        (folder / lesson / "exercise.py").write_bytes((REPO / "lessons" / lesson / "solution.py").read_bytes())
+    return rules_in([folder])
+
+
+def commit_rule(folder: Path, body: str) -> OwnRules:
+    """The body is in line 5 of mine.py."""
+    file = folder / "mine.py"
+    file.write_text(COMMIT_RULE.format(body=body), encoding="utf-8")
+    return rules_in([file])
+
+
+@dataclass
+class Visitor:
+    app: VisitApp
+    pilot: Pilot[None]
+
+    @property
+    def text(self) -> str:
+        return " ".join(screen_text(self.app).split())
+
+    async def until(self, happened: Callable[[], object]) -> None:
+        try:
+            async with asyncio.timeout(PATIENCE):
+                while not happened():  # noqa: ASYNC110 - other processes give no event
+                    await asyncio.sleep(0.1)
+        except TimeoutError:
+            raise AssertionError(f"it never happened:\n{screen_text(self.app)}") from None
+        await self.pilot.pause()
+
+    async def sees(self, words: str) -> None:
+        await self.until(lambda: words in " ".join(self.app.screen.canvas.sheet.plain().split()))
+
+    async def enter(self, *expected: str) -> str:
+        """Press Enter, wait for the next page, and return its text, which must have these words."""
+        await self.pilot.press("enter")
+        await self.until(lambda: isinstance(self.app.screen, PartsScreen) or self.app.screen.page)
+        text = self.text
+        assert all(words in text for words in expected), screen_text(self.app)
+        assert not any(words in text for words in ("0x", "too small", "lost track")), screen_text(self.app)
+        return text
+
+
+@asynccontextmanager
+async def visiting(own: OwnRules, size: tuple[int, int] = (80, 24)) -> AsyncIterator[Visitor]:
+    """Leaving the block checks that no process is left."""
+    children_before = set(psutil.Process().children())
+    with temporary_servers(own) as servers, ThreadPoolExecutor(max_workers=1) as executor:
+        app = VisitApp(servers, executor, Preferences())
+        async with app.run_test(size=size) as pilot:
+            visitor = Visitor(app, pilot)
+            await visitor.until(lambda: isinstance(app.screen, PartsScreen))
+            yield visitor
+    assert set(psutil.Process().children()) <= children_before
