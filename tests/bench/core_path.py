@@ -16,6 +16,7 @@ from consensus_lab.board.tour import tour_stops
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.site.sources import SOURCES
 from consensus_lab.steps.files import Step, steps_of
+from consensus_lab.steps.path import has_steps, path_lessons
 from consensus_lab.tui.steps.panels import Handout
 from consensus_lab.tui.steps.walk import OpenStep
 
