@@ -488,11 +488,18 @@ ensemble_options = together(
 @command.subcommand(
     "Start three servers with a live board, for teaching.",
     "zk show",
+    "zk show --guided --peer 06_zab",
     "zk show --peer 06_zab",
     "zk show --log multi-paxos",
 )
 @ensemble_options
-def show(peers: tuple[str, ...], **options: Any) -> None:
+@click.option(
+    "--guided",
+    is_flag=True,
+    help="Show which rules are yours, and lead through a few experiments. Without --port, free ports are used.",
+)
+@click.option("--choice-file", type=PATH, hidden=True)  # The steps read from it which lesson to open afterwards.
+def show(peers: tuple[str, ...], guided: bool, choice_file: Path | None, **options: Any) -> None:
     """Start real servers and watch them on the board, all in this terminal.
 
     At the prompt, you can type `zk shell` requests such as `create /pizza hot`, and `zk ensemble` faults such as `kill
@@ -507,6 +514,9 @@ def show(peers: tuple[str, ...], **options: Any) -> None:
         fail("zk show needs a terminal; without one, use 'consensus-lab zk ensemble'", ExitCode.BAD_INPUT)
     if options["size"] + options["observers"] == 1:
         raise BadInput("a standalone server sends no messages for the board to show: use --size 2 or more")
+    if guided:
+        _show_guided(peers, choice_file, options)
+        return
     own = _own_rules(peers) if peers else None
     with _ensemble(own=own, **options) as local:
         local.follows_requests = True  # The servers record each request's steps, for the key f.
@@ -514,8 +524,25 @@ def show(peers: tuple[str, ...], **options: Any) -> None:
         click.echo(f"starting {len(local.servers)} servers at {local.connect_string}")
         title = tr("ZooKeeper at {address}", address=_abbreviated(local.connect_string))
         with exit_on(ServeError), Show(local) as real_servers:
-            show_ensemble(local.folder, title, real=real_servers)
+            show_ensemble(local.folder, title, real=real_servers, classes=own.peer_classes() if own else ())
             click.echo("shutting down all servers")
+
+
+def _show_guided(peers: tuple[str, ...], choice_file: Path | None, options: dict[str, Any]) -> None:
+    from consensus_lab.zookeeper.teaching.visit.opening import open_lesson, visit
+
+    if options["size"] != 3 or options["observers"] or options["log"] is not None:
+        raise BadInput("--guided needs three servers that run ZAB: leave out --size, --observers and --log")
+    if click.get_current_context().get_parameter_source("port") is click.core.ParameterSource.DEFAULT:
+        options["port"] = None  # any free ports
+    own = _own_rules(peers)
+    with _ensemble(own=own, **options) as local, exit_on(ServeError):
+        local.follows_requests = True
+        local.prepare()
+        click.echo(tr("Your three servers are starting …"))
+        lesson = visit(local, own)
+    if lesson:
+        open_lesson(lesson, choice_file)
 
 
 def _abbreviated(connect_string: str) -> str:
