@@ -36,6 +36,7 @@ extra_javascript: # in this order: plain scripts, because modules do not load fr
   - player/keys.js
   - player/lesson/storage.js
   - player/course.js
+  - player/progress.js
   - player/story.js
   - player/geometry.js
   - player/diagram.js
@@ -84,7 +85,7 @@ markdown_extensions:
   - def_list
 validation: {nav: {omitted_files: warn, not_found: warn}, links: {not_found: warn, anchors: warn, unrecognized_links: warn}}
 not_in_nav: zab-specification.md # old addresses, which only forward the reader
-nav: # "Next" follows this order. The build puts a lesson's page at each line LESSON, and all others at LESSONS.
+nav: # "Next" follows lessons/path.toml, and elsewhere this order. The build puts a lesson's page at each line LESSON, and all others at LESSONS.
   - Start:
       - Home: index.md
       - Getting started: getting-started.md

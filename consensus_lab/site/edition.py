@@ -23,7 +23,7 @@ from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.site import handouts
 from consensus_lab.site.cache.store import Made, Part, Product
 from consensus_lab.site.figures import FOLDER, STYLE, file_stem, legend_script, style_sheet
-from consensus_lab.site.home import pages_of_lessons_in_steps, path_neighbors, with_own_lessons
+from consensus_lab.site.home import course_outline, pages_of_lessons_in_steps, path_neighbors, with_own_lessons
 from consensus_lab.site.lectures import (
     page_of,
     published_lectures,
@@ -119,7 +119,7 @@ class Edition:
         with_front_matter = with_entry(described(source), "source", f"site/{path}")
         text = expand(framed(with_front_matter, path, self._titles), path, get, source)
         text += path_neighbors(self._source("index"), page, self._titles, self._skipped_by_paths)
-        text += self._moved_sections(page)
+        text += self._moved_sections(page) + self._outline
         if page != "glossary":
             text += f"\n\n{self._definitions}"
         return with_search_terms(text, page, self.language, self.contents.sources)
@@ -168,6 +168,10 @@ class Edition:
             text = re.sub(r"^# .*\n", lambda title: title[0] + note, text, count=1, flags=re.MULTILINE)
             text = with_entry(text, "source", f"site/pages/{file.name}")
         return text
+
+    @cached_property
+    def _outline(self) -> str:
+        return course_outline()
 
     @cached_property
     def _skipped_by_paths(self) -> set[str]:

@@ -15,7 +15,7 @@ from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.chapters import with_numbers
 from consensus_lab.site.figures import anchor
 from consensus_lab.site.lectures import published_lectures, with_lectures
-from consensus_lab.site.page_frame import OPENING
+from consensus_lab.site.page_frame import OPENING, minutes_of_exercises
 from consensus_lab.site.sources import SOURCES, BuildFailed, body_of, metadata_of, read_page, with_entry
 from consensus_lab.site.workbench.step_markers import STEP_MARKER, sections_with_steps, story_in_marker
 
@@ -31,8 +31,6 @@ NAMED_STORY = re.compile(r"(?<!\[)`(?:consensus-lab play )?([\w-]+/[\w-]+)`")
 PLAYED_STORY = re.compile(r"^consensus-lab play (\S+).*\n", re.MULTILINE)
 FENCED = re.compile(r"(^```.*?^```$)", re.MULTILINE | re.DOTALL)
 """Matches a block of code in Markdown."""
-MINUTES_PER_RULE = 15
-"""The time for writing one rule, including reading its part of the handout."""
 
 
 def own_lessons(folders: Iterable[Path]) -> tuple[Lesson, ...]:
@@ -236,13 +234,10 @@ def frame(lesson: Lesson, metadata: Mapping[str, Any]) -> dict[str, Any]:
         lead = tr("In this project your own code passes these stages")
     else:
         lead = tr("After this lesson you can answer these questions, each with a rule or a prediction of your own")
-    # We estimate the time from the number of rules to write. An exercise that names none, such as a stage of a project,
-    # counts as four rules.
-    rule_count = sum(len(exercise.rules) or 4 for exercise in lesson.exercises)
     return {
         "lead": lead,
         "goals": [exercise.question for exercise in lesson.exercises],
-        "minutes": metadata.get("minutes") or MINUTES_PER_RULE * rule_count,
+        "minutes": metadata.get("minutes") or minutes_of_exercises(lesson),
         "before": metadata.get("before", []),  # the pages to read first
         "instead": metadata.get("instead", []),  # pages that can replace those
         "summary": metadata.get("summary", []),

@@ -1,29 +1,39 @@
-"""The parts of the home page: the opening tour, the map of the course, and the short paths through it."""
+"""The parts of the home page: the opening tour, the path, the map of the course, and the short paths through it."""
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Collection, Mapping, Sequence
 from functools import cache
 from html import escape
+from pathlib import Path
 from typing import Any
 
 from consensus_lab.board.slide import Frame
 from consensus_lab.board.svg import NARROW, WIDE, svg
 from consensus_lab.board.svg.export import export_round
-from consensus_lab.board.tour import TOUR, Stop, tour_stops
+from consensus_lab.board.tour import TOUR, tour_stops
+from consensus_lab.board.tour import Stop as TourStop
 from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.language.sentences import tr
-from consensus_lab.site.chapters import Chapter, chapters, emblem, question_of
+from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.site.chapters import PATHS, Chapter, chapters, emblem, question_of, title_of_stop
 from consensus_lab.site.figures import FOLDER, poster_picture, rounds_script
 from consensus_lab.site.page_frame import lessons_in_steps, lessons_of
 from consensus_lab.site.sources import SOURCES, BuildFailed, cache_by_language, metadata_of, read_page, read_yaml
+from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.path import SideTrip, Stop, stops
 
 TOUR_FILE = f"{FOLDER}/{TOUR}"
 SHORT_PATH = re.compile(
     r'<div class="course-path[^>]* data-path="(?P<name>[\w-]+)"[^>]*>(?P<links>.*?)</div>', re.DOTALL
 )
 """A row of links on the home page. All rows with the same name together are one short path."""
+CORE = "core"
+"""The name of the course's path, as readers' browsers have stored it."""
+USERS = "use"
+"""The name of the short path through the menu's second tab, for readers who come without the protocols."""
 MENU = ""
 """The name of the path that goes through all pages in the order of the menu."""
 
@@ -32,7 +42,7 @@ MENU = ""
 
 
 @cache_by_language
-def _stops(name: str) -> list[Stop]:
+def _stops(name: str) -> list[TourStop]:
     """Play the tour once for each language. `name` is only the key of the cache.
 
     Until the visitor's first action no server has a log. Those rounds get a layout of their own, so they sit on a ring.
@@ -40,7 +50,7 @@ def _stops(name: str) -> list[Stop]:
     stops = tour_stops()
     opening_length = next(number for number, stop in enumerate(stops, 1) if stop.action)
     opening = Frame(tuple(stop.slide.scene for stop in stops[:opening_length]))
-    on_ring = [Stop(slide._replace(frame=opening), action) for slide, action in stops[:opening_length]]
+    on_ring = [TourStop(slide._replace(frame=opening), action) for slide, action in stops[:opening_length]]
     return [*on_ring, *stops[opening_length:]]
 
 
@@ -94,8 +104,9 @@ def path_neighbors(home: str, page: str, titles: Mapping[str, str], skipped: set
     uses that of the reader's path for the links at the foot of the page. A short path begins and ends at the home page.
     All paths leave out the `skipped` pages.
     """
-    added = _invitation_after(page, home)
-    for name, pages in short_paths(home).items():
+    added = _side_trips_after(page)
+    paths = {CORE: _route_through(page), USERS: _pages_in_tab(PATHS[-1]), **short_paths(home)}
+    for name, pages in paths.items():
         if page in pages:
             added += _neighbors_element(name, _neighbors(page, ["index", *pages, "index"], skipped), titles)
     menu = _menu()
@@ -131,6 +142,11 @@ def _menu() -> list[str]:
     return _pages_in_menu(read_yaml(SOURCES / "mkdocs.yml")["nav"])
 
 
+@cache
+def _pages_in_tab(title: str) -> list[str]:
+    return _pages_in_menu([tab for tab in read_yaml(SOURCES / "mkdocs.yml")["nav"] if title in tab])
+
+
 def _pages_in_menu(entry: str | list[Any] | dict[str, Any]) -> list[str]:
     """Return the pages below an entry of mkdocs.yml's menu, in which "LESSON name" stands for a lesson's page."""
     if isinstance(entry, str):
@@ -154,15 +170,83 @@ def _neighbors_element(path: str, neighbors: Mapping[str, str], titles: Mapping[
     return f"\n\n<div hidden {attributes}></div>\n"
 
 
-def _invitation_after(page: str, home: str) -> str:
-    """Return a box with the row of the home page whose attribute `data-after` names this page, or else ""."""
-    for row in SHORT_PATH.finditer(home):
-        if f'data-after="{page}"' in row[0]:
-            heading = tr("Where to go from here")
-            whole_course = tr("Or go back for [the chapters that this path has skipped](index.md#the-course).")
-            content = f"**{heading}**\n\n{row[0]}\n\n{whole_course}"
-            return f'\n\n<div class="path-invitation screen" data-search-exclude markdown>\n\n{content}\n\n</div>\n'
-    return ""
+def _side_trips_after(page: str) -> str:
+    """Return a box with the side trips of the stops on this page, or else "". The home page has the map instead."""
+    trips = [trip for stop in stops() if stop.page == page for trip in stop.side_trips]
+    if not trips or page == "index":
+        return ""
+    links = "\n".join(f"[{_title_of_trip(trip)}]({trip.page}.md)" for trip in trips)
+    words = tr("**Side trips.** These pages fit here, but nothing on the path depends on them.")
+    row = f'<div class="course-path map-projects" markdown>\n\n{links}\n\n</div>'
+    return f'\n\n<div class="path-invitation screen" data-search-exclude markdown>\n\n{words}\n\n{row}\n\n</div>\n'
+
+
+def _title_of_trip(trip: SideTrip) -> str:
+    titles = {chapter.page: tr(chapter.title) for chapter in chapters()}
+    return titles.get(trip.page) or find_lesson(trip.lesson).title
+
+
+def _route_through(page: str) -> list[str]:
+    """Return the pages of the course's path. If `page` is on a side trip, the route includes that trip."""
+    route = []
+    path = stops()
+    for stop in path:
+        route += _pages_of(stop)
+        for trip in stop.side_trips:
+            is_after_the_end = stop == path[-1]  # These trips follow each other, as they do in `learn`.
+            if page in _pages_of(trip) or is_after_the_end:
+                route += _pages_of(trip)
+    return [other for other in dict.fromkeys(route) if other != "index"]
+
+
+def _pages_of(place: Stop | SideTrip) -> list[str]:
+    return [place.page, _page_of_lesson(place.lesson)] if place.lesson else [place.page]
+
+
+def _page_of_lesson(name: str) -> str:
+    return f"lesson-{Lesson(Path(name)).short}"
+
+
+# -- the path ----------------------------------------------------------------------------------------------------------
+
+
+def path_row() -> str:
+    """Return the HTML of a row with a link to each stop of the course's path."""
+    links = ""
+    style = "path-build"
+    for stop in stops():
+        title = tr("{title} (optional)", title=title_of_stop(stop)) if stop.optional else title_of_stop(stop)
+        classes = "path-both path-summit" if stop.system else style
+        links += f'<a class="{classes}" href="{stop.address()}">{escape(title)}</a>'
+        if stop.system:
+            style = "path-use"
+    return f'<div class="course-path map-projects" data-path="{CORE}" data-search-exclude><p>{links}</p></div>'
+
+
+def course_outline() -> str:
+    """Return a hidden element that tells `player/progress.js` what there is to do at each stop and side trip."""
+    units = []
+    for stop in stops():
+        units.append(_unit(stop.address(), title_of_stop(stop), "optional" if stop.optional else "stop", stop.lesson))
+        for trip in stop.side_trips:
+            if trip.lesson:
+                units.append(_unit(f"{trip.page}.html", _title_of_trip(trip), "side trip", trip.lesson))
+    text = json.dumps(units, ensure_ascii=False, separators=(",", ":"))
+    return f'\n\n<div hidden data-outline="{escape(text)}"></div>\n'
+
+
+def _unit(address: str, title: str, kind: str, lesson_name: str) -> dict[str, object]:
+    unit: dict[str, object] = {"address": address, "title": title, "kind": kind, "lesson": lesson_name, "tasks": []}
+    if not lesson_name:
+        return unit
+    lesson = find_lesson(lesson_name)
+    try:
+        graded = [exercise.name for exercise in lesson.required]
+        steps = [{"step": step.name, "exercise": step.exercise} for step in steps_of(lesson).main]
+    except BadInput:  # The lesson's own pages report the mistake.
+        return unit | {"lesson": ""}
+    tasks = steps or [{"exercise": name} for name in graded]
+    return unit | {"lessonPage": f"{_page_of_lesson(lesson_name)}.html", "tasks": tasks, "graded": graded}
 
 
 # -- the map -----------------------------------------------------------------------------------------------------------
@@ -171,7 +255,7 @@ def _invitation_after(page: str, home: str) -> str:
 def path_map(*path: str) -> str:
     """Return the HTML that draws a path of the course, such as "Build consensus", as a log with one entry per chapter.
 
-    `player/course.js` fills in the entries that the reader has finished. The page's marker passes its arguments word by
+    `player/progress.js` fills in the entries that are done. The page's marker passes its arguments word by
     word, so `path` is like ("Build", "consensus").
     """
     path_name = " ".join(path)

@@ -2,8 +2,8 @@
 
 A page describes its frame in its front matter:
 
-    minutes: 45
-    before: [two-phase-commit]
+    minutes: 45                     # for reading; the time of a chapter's exercises is added to it
+    before: [two-phase-commit]      # only for a page that is off the course's path
     goals: [say why a participant that has voted yes must wait]
     summary: [A participant in doubt cannot decide alone.]
     lesson: two-phase-commit        # or a list of lessons
@@ -19,9 +19,10 @@ import re
 from collections.abc import Collection, Mapping
 from contextlib import suppress
 from html import escape
+from itertools import pairwise
 from typing import Any
 
-from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.language.sentences import tr
 from consensus_lab.problems.catalogue import kinds_by_chapter
 from consensus_lab.scenarios.free.boards import free_boards
@@ -29,6 +30,7 @@ from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.chapters import above_title, chapters
 from consensus_lab.site.lectures import slides_links
 from consensus_lab.site.sources import FRONT, BuildFailed, body_of, metadata_of
+from consensus_lab.steps.path import stops
 
 KEYS = {"minutes", "before", "goals", "summary", "lesson"}
 """A page gets a frame if its front matter has any of these keys."""
@@ -39,6 +41,8 @@ STEP = re.compile(r"^<!--\s*step:\s*(?P<lesson>\S+)", re.MULTILINE)
 EXERCISE = re.compile(r"^<!-- exercise (?P<lesson>\S+) (?P<name>\w+) -->$", re.MULTILINE)
 HAS_STEPS = "<div hidden data-has-steps></div>"
 """Tells `player/laboratory.js` that the page's figures need no editor and no verdicts of their own."""
+MINUTES_PER_RULE = 15
+"""The time for writing one rule, including reading its task."""
 
 
 def framed(text: str, page: str, titles: Mapping[str, str]) -> str:
@@ -100,17 +104,12 @@ def opening(metadata: Mapping[str, Any], titles: Mapping[str, str], page_name: s
         return f"[{titles[page]}]({page}.md)"
 
     reading_advice = ""
-    if earlier_pages := [link(page) for page in metadata.get("before", ())]:
+    if earlier_pages := [link(page) for page in pages_before(page_name, metadata)]:
         reading_advice += tr("**Read before**: {pages}.", pages=tr(" and ").join(earlier_pages)) + " "
     for page in metadata.get("instead", ()):  # Each of these pages can replace the pages under "before".
         reading_advice += tr("Or read only {page}, if you build that protocol.", page=link(page)) + " "
 
-    hours, extra_minutes = divmod(metadata["minutes"], 60)
-    if hours >= 3 and not extra_minutes:  # Shorter times are given in minutes, as in "120 minutes".
-        time = tr("**Time**: {count} hours.", count=hours)
-    else:
-        time = tr("**Time**: {count} minutes.", count=metadata["minutes"])
-
+    time = _study_time(metadata, page_name)
     lead = metadata.get("lead") or tr("After this page you can")
     goals = "".join(f"- {goal}\n" for goal in metadata["goals"])
     return (
@@ -118,6 +117,33 @@ def opening(metadata: Mapping[str, Any], titles: Mapping[str, str], page_name: s
         f"**{lead}**\n\n{goals}\n"
         f"{time} {reading_advice}{playground_link(page_name)}{slides_links(page_name)}\n\n</div>\n"
     )
+
+
+def pages_before(page_name: str, metadata: Mapping[str, Any]) -> list[str]:
+    """Return what to read before a page. On the course's path, that is the last stop that may not be skipped."""
+    path = [stop for stop in stops() if not stop.optional or stop.page == page_name]
+    for previous, stop in pairwise(path):
+        if stop.lesson and stop.page == page_name:
+            return [previous.page] if previous.lesson else []  # Otherwise it is an entrance, which assumes nothing.
+    return list(metadata.get("before", ()))
+
+
+def minutes_of_exercises(lesson: Lesson) -> int:
+    """Estimate a lesson's time. An exercise that names no rule, such as a stage of a project, counts as four rules."""
+    return MINUTES_PER_RULE * sum(len(exercise.rules) or 4 for exercise in lesson.exercises)
+
+
+def _study_time(metadata: Mapping[str, Any], page_name: str) -> str:
+    """Return the sentence on a page's time. That of a chapter includes the exercises of its first lesson."""
+    minutes = metadata["minutes"]
+    if lessons_of(metadata) and any(chapter.page == page_name for chapter in chapters()):
+        exercises = minutes_of_exercises(find_lesson(lessons_of(metadata)[0]))
+        sentence = "**Time**: {count} minutes, including {exercises} for the exercises."
+        return tr(sentence, count=minutes + exercises, exercises=exercises)
+    hours, extra_minutes = divmod(minutes, 60)
+    if hours >= 3 and not extra_minutes:  # Shorter times are given in minutes, as in "120 minutes".
+        return tr("**Time**: {count} hours.", count=hours)
+    return tr("**Time**: {count} minutes.", count=minutes)
 
 
 def playground_link(page_name: str) -> str:

@@ -17,7 +17,7 @@ from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.cache.store import Made, Part, Product
 from consensus_lab.site.excerpts import excerpt
 from consensus_lab.site.figures import FOLDER, figure, figure_files, file_stem, playground, scenario_list, story
-from consensus_lab.site.home import TOUR_FILE, path_map, tour_figure, tour_files
+from consensus_lab.site.home import TOUR_FILE, path_map, path_row, tour_figure, tour_files
 from consensus_lab.site.reference import cast_list, command_list, kernel_reference, public_names
 from consensus_lab.site.sources import BuildFailed, body_of
 from consensus_lab.site.statechart import statechart, transition_table
@@ -50,6 +50,7 @@ KINDS: Mapping[str, Callable[..., str]] = {
     "source": excerpt,  # PROTOCOL MODULE.NAME
     "playground": playground,  # the free BOARD with which it opens
     "map": path_map,  # a PATH of the course, as the menu names it
+    "path": path_row,
     "tour": tour_figure,
     "casts": cast_list,
     "commands": command_list,

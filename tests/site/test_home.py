@@ -10,9 +10,11 @@ from selenium.webdriver.support.ui import WebDriverWait
 
 from consensus_lab.board import tour
 from consensus_lab.board.svg import svg
+from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.protocols.zab.teaching.cluster_figure import DEPTH, cluster_figure
 from consensus_lab.site.page_frame import closing
+from consensus_lab.steps.files import steps_of
 from tests.board.svg.reading import Reading
 from tests.patience import PATIENCE
 from tests.site.conftest import look
@@ -121,7 +123,7 @@ def test_next_stays_on_the_chosen_path(newcomer, address):
         return next_page(newcomer)
 
     assert next_after_replicas(".course-path[data-path=raft] a") == "raft.html"
-    assert next_after_replicas(".map-log a") == "transactions.html"
+    assert next_after_replicas(".map-log a") == "election.html"
 
 
 @pytest.mark.parametrize("folder", ["", "zh/"], ids=["en", "zh"])
@@ -133,17 +135,40 @@ def test_keys_alone_lead_through_the_tour_to_the_core_path(newcomer, address, fo
     for _ in range(int(newcomer.find_element(By.ID, "tour").get_attribute("data-round")), len(tour.tour_stops())):
         keyboard.send_keys(Keys.ENTER).perform()
     until(lambda: newcomer.current_url.endswith(f"{folder}two-phase-commit.html"))
-    until(lambda: next_page(newcomer) == "paxos.html")
+    until(lambda: next_page(newcomer) == "three-phase-commit.html")
 
 
-def test_next_follows_the_core_path_unless_the_reader_has_come_through_the_menu(newcomer, address):
-    newcomer.get(address + "two-phase-commit.html")
-    assert next_page(newcomer) == "paxos.html"
-    newcomer.get(address + "transactions.html")
+def test_next_follows_the_path_unless_the_reader_has_come_to_use_zookeeper(newcomer, address):
+    newcomer.get(address + "lesson-watches.html")
+    assert next_page(newcomer) == "locks.html"
+    newcomer.get(address + "using-zookeeper.html")
     newcomer.execute_script("document.querySelector('.md-footer__link--next').click()")
-    until(lambda: newcomer.current_url.endswith("two-phase-commit.html"))
-    until(lambda: newcomer.execute_script("return document.readyState") == "complete")
-    assert next_page(newcomer) == "three-phase-commit.html", "its lesson's steps are in the chapter"
+    until(lambda: newcomer.current_url.endswith("what-zookeeper-is-for.html"))
+    newcomer.get(address + "lesson-watches.html")
+    assert next_page(newcomer) == "guarantees.html"
+
+
+def test_the_main_button_continues_after_the_rules_that_have_passed(newcomer, address):
+    def after_passing(name: str, count: int | None = None) -> tuple[str, str]:
+        lesson = find_lesson(name)
+        exercises = [step.exercise for step in steps_of(lesson).main] or [each.name for each in lesson.exercises]
+        marks = {exercise: {"passed": True, "earned": 1} for exercise in exercises[:count] if exercise}
+        record = {"version": 1, "files": {"exercise.py": ""}, "edition": "", "known": [], "marks": marks}
+        record |= {"hints": {}, "writes": {}, "points": 9, "earlier": []}
+        script = "ConsensusLab.storage.write(...arguments); dispatchEvent(new Event('storage'))"
+        newcomer.execute_script(script, lesson.name, record)
+        return button.text, button.get_dom_attribute("href")
+
+    opened(newcomer, address + "index.html")
+    button = newcomer.find_element(By.CSS_SELECTOR, ".home-continue")
+    assert not button.is_displayed()
+    third = steps_of(find_lesson("01")).main[2].name
+    assert after_passing("01", 2) == ("Continue: Two-phase commit, step 3", f"two-phase-commit.html#step-{third}")
+    assert after_passing("01") == ("Continue: Three-phase commit, step 1", "three-phase-commit.html")
+    assert newcomer.find_element(By.CSS_SELECTOR, ".path-progress").text == "2 of 11 done"
+    assert newcomer.find_elements(By.CSS_SELECTOR, ".map .course-ticked[href='two-phase-commit.html']")
+    assert after_passing("zab") == ("Continue: Your ZooKeeper", "zab.html#run-my-zookeeper")
+    assert after_passing("znodes", 2) == ("Continue: The tree, exercise 3", "lesson-znodes.html#do&exercise=3")
 
 
 def test_a_protocols_chapter_links_to_its_playground():
@@ -171,7 +196,7 @@ def test_the_page_is_light(browser, address):
 
 def test_a_ticked_page_stays_ticked_and_the_map_shows_what_is_done_and_where_to_go_on(browser, address):
     browser.get(address + "time-and-order.html")
-    browser.execute_script("ConsensusLab.course.tick([])")
+    browser.execute_script("localStorage.clear()")
     browser.execute_script("arguments[0].click()", browser.find_element(By.CSS_SELECTOR, "input[data-page]"))
     browser.refresh()
     assert browser.find_element(By.CSS_SELECTOR, "input[data-page]").is_selected()
@@ -182,12 +207,10 @@ def test_a_ticked_page_stays_ticked_and_the_map_shows_what_is_done_and_where_to_
     assert browser.find_elements(By.CSS_SELECTOR, ".md-nav--primary li > [href='lesson-commit.html']"), "a project"
     opened(browser, address + "index.html")
     done = [link.get_dom_attribute("href") for link in browser.find_elements(By.CSS_SELECTOR, ".map .course-ticked")]
-    lines = [line.text for line in browser.find_elements(By.CSS_SELECTOR, ".map-progress")]
-    onward = browser.find_element(By.CSS_SELECTOR, ".map-progress a").get_attribute("href")
+    onward = browser.find_element(By.CSS_SELECTOR, ".home-continue").get_attribute("href")
     browser.execute_script("ConsensusLab.course.tick([])")
     assert done == ["distribution.html", "lesson-ping.html", "paxos.html"]
-    assert lines == ["2 of 14 chapters done Continue with chapter 2", "0 of 13 chapters done Begin with chapter 15"]
-    assert onward == address + "finding-a-bug.html"
+    assert onward == address + "election.html"
 
 
 @pytest.mark.parametrize("folder", ["", "zh/"])

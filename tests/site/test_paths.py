@@ -1,4 +1,4 @@
-"""The ways through the course: the core path, the lessons that "Next" skips, and the links to exercises."""
+"""The ways through the course: the path, the lessons that "Next" skips, and the links to exercises."""
 
 import re
 
@@ -10,6 +10,7 @@ from consensus_lab.site.chapters import chapters
 from consensus_lab.site.handouts import needs_servers
 from consensus_lab.site.page_frame import EXERCISE, HAS_STEPS, framed, link_to_exercise
 from consensus_lab.site.sources import SOURCES, BuildFailed
+from consensus_lab.steps.path import stops
 
 FOLDERS = ("pages", "zh")
 STEP = "<!-- step: three-phase-commit first -->"
@@ -35,16 +36,30 @@ def neighbors(page: str, path: str) -> dict[str, str]:
 
 
 @pytest.mark.parametrize("folder", FOLDERS)
-def test_the_core_path_goes_from_two_phase_commit_to_paxos_and_offers_zookeeper(folder):
+def test_the_home_page_draws_the_path_and_a_chapter_offers_its_side_trips(folder):
     index = text_of("index", folder)
     assert home.short_paths(index) == home.short_paths(text_of("index"))
-    assert home.short_paths(index)["core"][:2] == ["two-phase-commit", "paxos"]
-    invitation = home.path_neighbors(index, "paxos", Titles(), skipped=set())
-    for link in ("zab.md", "lesson-ensemble.md", "lesson-own-zookeeper.md", "index.md#the-course"):
-        assert f"]({link})" in invitation
+    assert "<!-- path: -->" in index
+    assert re.findall(r'href="(.*?)"', home.path_row()) == [stop.address() for stop in stops()]
+    assert "](multi-paxos.md)" in home.path_neighbors(index, "paxos", Titles(), skipped=set())
 
     # An anchor would skip the introduction, which explains the transfer and the words commit and abort.
     assert "](two-phase-commit.md)" in index.partition('"tour-end"')[2].partition("</div>")[0]
+
+
+@pytest.mark.parametrize(
+    ("page", "following"),
+    [
+        ("paxos", "election"),
+        ("lesson-paxos", "election"),
+        ("raft", "election"),
+        ("zab", "tree"),
+        ("tree", "lesson-znodes"),
+        ("lesson-watches", "locks"),
+    ],
+)
+def test_next_follows_the_path_and_leads_back_to_it_from_a_side_trip(page, following):
+    assert neighbors(page, home.CORE)["next"] == following
 
 
 def test_next_skips_a_lesson_only_if_a_chapter_has_its_steps(monkeypatch):

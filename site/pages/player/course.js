@@ -1,5 +1,5 @@
-// The reader's own progress: pages that are ticked stay ticked in this browser, and have a mark in the navigation.
-// The course's map shows where to go on, and the points of the lessons that were done here.
+// Pages that are ticked stay ticked in this browser, and progress.js counts them as done.
+// The course's map shows the points of the lessons that were done here.
 (function (lab) {
   "use strict";
 
@@ -11,29 +11,6 @@
 
   function done() {
     try { return new Set(JSON.parse(stored()) || []); } catch { return new Set(); }
-  }
-
-  function mark() {
-    const pages = done();
-    for (const link of document.querySelectorAll(".md-nav__link[href], .md-typeset .course-path a")) {
-      const name = link.getAttribute("href").split("/").pop().replace(/\.html.*$/, "");
-      link.classList.toggle("course-ticked", pages.has(name));
-    }
-    document.querySelectorAll(".map-log").forEach(showProgress);
-  }
-
-  function showProgress(log) {
-    const chapters = [...log.querySelectorAll("li > a")], ahead = chapters.filter((link) => !link.matches(".course-ticked"));
-    const [next] = ahead, count = chapters.length - ahead.length;
-    for (const link of chapters) link.classList.toggle("course-next", link === next);
-    const line = lab.element("p", "map-progress", lab.tr("{count} of {total} chapters done", { count, total: chapters.length }));
-    if (next) {
-      const number = next.querySelector(".entry").textContent;
-      const words = count ? lab.tr("Continue with chapter {number}", { number }) : lab.tr("Begin with chapter {number}", { number });
-      line.append(" ", Object.assign(lab.element("a", "", words), { href: next.href }));
-    }
-    log.parentNode.querySelector(".map-progress")?.remove();
-    log.before(line);
   }
 
   // The titles of the menu are plain text. A chapter's number and a lesson's pencil become entries of a log.
@@ -78,11 +55,13 @@
 
   function tick(pages) {
     try { localStorage.setItem(KEY, JSON.stringify([...pages])); } catch { /* the box stays ticked until the page is left */ }
-    mark();
+    dispatchEvent(new Event("course-ticked"));
   }
 
-  for (const type of ["pageshow", "storage"]) addEventListener(type, mark);
-  lab.course = { done, tick };
+  // Ticks a stop of the path that is only a part of a page, by its anchor.
+  const reach = (anchor) => tick(done().add(anchor));
+
+  lab.course = { done, tick, reach };
   for (const type of ["pageshow", "storage", "hashchange"]) addEventListener(type, showPoints);
 
   document.addEventListener("change", ({ target }) => {
@@ -96,6 +75,5 @@
   document.addEventListener("DOMContentLoaded", () => {
     for (const box of document.querySelectorAll("input[data-page]")) box.checked = done().has(box.dataset.page);
     drawMenu();
-    mark();
   });
 })(window.ConsensusLab);

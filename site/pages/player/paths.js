@@ -1,5 +1,5 @@
-// Keeps "Next" and "Previous" on the short path that the reader has chosen on the home page. The build marks each page
-// of such a path with its neighbors (consensus_lab/site/home.py). Without a choice, they follow the core path.
+// Keeps "Next" and "Previous" on the course's path, or on a short path that the reader has chosen on the home page.
+// The build marks each page of a path with its neighbors (consensus_lab/site/home.py).
 (function (lab) {
   "use strict";
 
@@ -8,14 +8,14 @@
   const KEY = `consensus-lab:${new URL("../", script.src).pathname}:path`;
   const CORE = "core";
   const MENU = ""; // the path through all pages
-  const LINKS_THAT_CHOOSE = ".home a[data-path], .map a, .course-path[data-path] a";
+  const LINKS_THAT_CHOOSE = "a[data-path], [data-path] a";
 
   /** @param {MouseEvent} event */
   function rememberChoice(event) {
     const link = event.target instanceof Element ? event.target.closest("a") : null;
-    if (link?.matches(LINKS_THAT_CHOOSE)) choose(link.closest("[data-path]")?.getAttribute("data-path") ?? MENU);
-    // A reader who works through the menu must not be led off it where it crosses the core path.
-    else if (link?.matches(".md-footer__link--next") && chosenPath() === null && !neighborsOn(CORE)) choose(MENU);
+    if (link?.matches(LINKS_THAT_CHOOSE)) choose(link.closest("[data-path]")?.getAttribute("data-path") ?? CORE);
+    // A reader who follows a short path must not be led off it where it crosses the course's path.
+    else if (link?.matches(".md-footer__link--next") && onPath) choose(onPath.getAttribute("data-on-path") ?? CORE);
   }
 
   /** @param {string} path */
@@ -23,7 +23,7 @@
     try {
       localStorage.setItem(KEY, path);
     } catch {
-      // The storage is full or forbidden, so the links go on following the core path.
+      // The storage is full or forbidden, so the links go on following the course's path.
     }
   }
 
@@ -61,12 +61,11 @@
   document.addEventListener("click", rememberChoice);
   document.addEventListener("auxclick", rememberChoice); // the middle button, which opens a new tab
 
-  const path = chosenPath() ?? CORE;
-  const onShortPath = path === MENU ? null : neighborsOn(path);
+  const onPath = neighborsOn(chosenPath() || CORE) ?? neighborsOn(CORE) ?? document.querySelector('[data-on-path]:not([data-on-path=""])');
   const inMenu = neighborsOn(MENU);
-  if (onShortPath) {
-    redirect(onShortPath, "prev", lab.tr("Back on your path"));
-    redirect(onShortPath, "next", lab.tr("Next on your path"));
+  if (onPath) {
+    redirect(onPath, "prev", lab.tr("Back on your path"));
+    redirect(onPath, "next", lab.tr("Next on your path"));
   } else if (inMenu) {
     redirect(inMenu, "prev", lab.tr("Previous page"));
     redirect(inMenu, "next", lab.tr("Next page"));

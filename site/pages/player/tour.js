@@ -137,6 +137,7 @@
       this.nextButton.classList.toggle("tour-again", this.isOver);
       this.ending.hidden = !this.isOver;
       if (this.isOver) {
+        lab.course.reach(this.box.id);
         this.ending.querySelector("a")?.focus({ preventScroll: true }); // so that Enter leads on
         this.ending.scrollIntoView({ block: "nearest" });
       } else if (isOnward) this.box.scrollIntoView({ block: "nearest" });
