@@ -1,12 +1,15 @@
 """What the README, the handouts and the site say to type can be typed, and the page of commands lacks nothing."""
 
+import inspect
 import re
+import textwrap
 from contextlib import suppress
 
 import click
 import pytest
 
 from consensus_lab.cli import commands_by_heading, main
+from consensus_lab.protocols.paxos.acceptor import Acceptor
 from tests.conftest import REPO
 from tests.site.test_build import understand
 
@@ -45,3 +48,9 @@ def test_every_command_in_a_handout_is_one_that_the_command_line_has(folder, mon
 def test_the_page_of_commands_shows_every_verb_under_the_heading_that_it_has_in_the_help(heading):
     section = CATALOGUE.partition(f"\n## {heading}\n")[2].partition("\n## ")[0]
     assert set(commands_by_heading()[heading]) - {words[0] for words in in_tables(section)} == set()
+
+
+def test_the_rule_in_the_readme_is_the_librarys_without_its_docstring():
+    source = textwrap.dedent(inspect.getsource(Acceptor.promise))
+    without_docstring = re.sub(r' *""".*?"""\n', "", source, flags=re.DOTALL)
+    assert f"```python\n{without_docstring}```" in README

@@ -11,11 +11,11 @@ from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.site import handouts
 from consensus_lab.site.build import SOURCES
-from consensus_lab.site.chapters import PATHS, chapters, map_entries
+from consensus_lab.site.chapters import PATHS, chapters, map_entries, title_of_stop
 from consensus_lab.site.handouts import number_of, with_menu
-from consensus_lab.site.page_frame import lessons_of, opening
+from consensus_lab.site.page_frame import lessons_of, opening, pages_before
 from consensus_lab.site.sources import metadata_of
-from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.path import lesson_after, stops
 from tests.site.menu import pages_in
 
 AFTER_BOTH = "lesson-own-zookeeper"
@@ -26,19 +26,13 @@ PROTOCOLS = {"two-phase-commit", "three-phase-commit", "paxos", "multi-paxos", "
 def fronts() -> dict[str, dict]:
     texts = {page.name: page.read_text("utf-8") for page in (SOURCES / "pages").glob("*.md")}
     texts |= {name: handouts.page(lesson) for name, lesson in handouts.lessons_by_page().items()}
-    return {file.removesuffix(".md"): metadata_of(text) for file, text in texts.items()}
+    metadata = {file.removesuffix(".md"): metadata_of(text) for file, text in texts.items()}
+    return {page: keys | {"before": pages_before(page, keys)} for page, keys in metadata.items()}
 
 
-@cache
 def minutes_in_course(page: str) -> float:
-    """The time of a page for a student who also reads its chapter, and so does the exercises in steps there."""
-    minutes = fronts()[page]["minutes"]
-    lesson = handouts.lessons_by_page().get(page)
-    if lesson is None or lesson.is_project:
-        return minutes
-    in_steps = {step.exercise for step in steps_of(lesson).all}
-    remaining = [exercise for exercise in lesson.exercises if exercise.name not in in_steps]
-    return minutes * len(remaining) / len(lesson.exercises)
+    """A chapter's own minutes are those of reading, so a lesson's exercises count only once."""
+    return fronts()[page]["minutes"]
 
 
 @cache
@@ -109,3 +103,56 @@ def test_the_plan_of_twelve_weeks_reaches_every_chapter_lesson_and_project(folde
     assert len(rows) == 12
     read = set(re.findall(r"\]\((?!lecture-)([\w-]+)\.md\)", plan))
     assert planned | read == {*course(), "testing"} - {"using-zookeeper"}
+
+
+def test_every_chapter_and_lesson_is_a_stop_or_a_side_trip():
+    places = [place for stop in stops() for place in (stop, *stop.side_trips)]
+    assert {place.page for place in places} - {"index", *course()} == set()
+    assert {chapter.page for chapter in chapters()} <= {place.page for place in places}
+    named = sorted(place.lesson for place in places if place.lesson)
+    assert named == [lesson.name for lesson in lessons() if not lesson.is_project]
+
+
+def test_the_next_lesson_follows_the_path_and_ends_with_the_projects():
+    visited = [find_lesson("ping")]
+    while following := lesson_after(visited[-1]):
+        assert following not in visited
+        visited.append(following)
+    assert [number_of(lesson) for lesson in visited] == [0, 1, 2, 3, 5, 6, 7, 9, 8, *range(12, 17), *range(20, 25)]
+
+
+def test_a_kit_with_some_of_the_lessons_leads_through_those(monkeypatch):
+    kit = tuple(map(find_lesson, ["01", "03", "04", "13"]))
+    for name in ("lessons", "course"):
+        monkeypatch.setattr(f"consensus_lab.steps.path.{name}", lambda: kit)
+    assert [lesson_after(lesson) for lesson in kit] == [*kit[1:], None]
+    assert not any(stop.system for stop in stops())
+
+
+def test_nothing_on_the_path_asks_for_what_is_off_it_or_may_be_skipped():
+    certain: set[str] = set()
+    for stop in stops():
+        if stop.lesson:
+            pages = {stop.page, f"lesson-{find_lesson(stop.lesson).short}"}
+            for page in pages:
+                assert set(fronts()[page]["before"]) <= certain | pages, page
+            if not stop.optional:
+                certain |= pages
+    assert fronts()["paxos"]["before"] == ["two-phase-commit"]
+
+
+@pytest.mark.parametrize(
+    ("file", "language"), [("../README.md", "en"), ("pages/getting-started.md", "en"), ("zh/getting-started.md", "zh")]
+)
+def test_one_paragraph_of_an_introduction_names_the_stops_in_their_order(file, language):
+    with speaking(language):
+        # Prose may name a chapter such as "Locks and masters" by its first subject.
+        titles = [re.split(" and |与|、", title_of_stop(stop))[0] for stop in stops()[1:]]
+    in_order = re.compile(".*".join(map(re.escape, titles)), re.IGNORECASE | re.DOTALL)
+    assert any(map(in_order.search, (SOURCES / file).read_text("utf-8").split("\n\n"))), titles
+
+
+def test_a_chapters_time_includes_the_time_that_its_lesson_gives():
+    exercises = fronts()["lesson-zab"]["minutes"]
+    total = fronts()["zab"]["minutes"] + exercises
+    assert f"{total} minutes, including {exercises} for" in opening(fronts()["zab"], {"election": ""}, "zab")

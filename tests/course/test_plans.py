@@ -10,6 +10,7 @@ from consensus_lab.grading.lessons import lessons
 from consensus_lab.site.handouts import number_of
 from consensus_lab.site.lectures import page_of
 from consensus_lab.site.sources import SOURCES
+from consensus_lab.steps.path import stops
 from tests.cli.test_commands import invoke
 from tests.course.test_paths import course, fronts, minutes_in_course
 
@@ -91,3 +92,13 @@ def test_no_lesson_or_chapter_comes_before_its_prerequisites(folder):
 def test_the_plan_on_raft_gives_its_two_projects_weeks_of_their_own(folder):
     exercises = [[page for page in week.pages if page.startswith("lesson-")] for week in plans(folder)[5]]
     assert exercises[2:] == [["lesson-log"], ["lesson-log"], ["lesson-store"]]
+
+
+@both_languages
+def test_each_plan_keeps_the_order_of_the_path_and_skips_only_what_is_optional(folder):
+    for plan in plans(folder):
+        read = [page for week in plan for page in week.pages]
+        path = [stop.page for stop in stops() if stop.lesson and (stop.page in read or not stop.optional)]
+        planned = [page for page in read if page in path]
+        first = path.index(planned[0])
+        assert planned == path[first : first + len(planned)]
