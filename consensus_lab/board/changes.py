@@ -34,7 +34,7 @@ from consensus_lab.presentation.picture import (
     Tree,
     Watch,
 )
-from consensus_lab.sim import Crash, World, WorldStep
+from consensus_lab.sim import Crash, Fire, World, WorldStep
 
 
 def with_changes(old: Board, new: Board) -> Board:
@@ -148,11 +148,13 @@ def _boxes(grid: Grid, *looks: str) -> Counter[tuple[str, str]]:
     return Counter((row, chip.text.removeprefix(f"{PENCIL} ")) for (row, _), chip in cells if chip.look in looks)
 
 
-def with_phase_of_arrows(scene: Scene, old: Board) -> Scene:
-    """Keep the phase of the `old` board while the picture shows the arrival of the answers that have ended it."""
+def with_ending_phase(scene: Scene, old: Board, steps: Sequence[WorldStep]) -> Scene:
+    """Keep the phase of the `old` board while the picture shows the answers or the timer that have ended it."""
     if old.phases is None or scene.board.phases is None:
         return scene
     arrived = {arrow.technical_name for arrow in scene.arrows if arrow.fate == "arrived"}
+    if steps and isinstance(steps[-1].choice, Fire):
+        arrived.add(type(steps[-1].choice.timer).__name__)
     if arrived.isdisjoint(old.phases.answers):
         return scene
     return replace(scene, board=scene.board._replace(phases=old.phases))

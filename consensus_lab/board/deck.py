@@ -19,8 +19,8 @@ from consensus_lab.board.branch_rounds import LONGEST, BranchRound
 from consensus_lab.board.changes import (
     rows_with_saved_boxes,
     with_changes,
+    with_ending_phase,
     with_events,
-    with_phase_of_arrows,
     with_restarted_nodes,
     without_last_saves,
     without_opening_crashes,
@@ -498,7 +498,7 @@ class Deck:
             scene = with_events(scene, self.world(at - 1), self._noticed(at))
             scene = replace(scene, resets=self._resets(at), crashed_leaders=self._crashed_leaders(at))
             scene = with_events_in_groups(scene, self.world(at - 1), world, self._steps_of(self.rounds[at]))
-            scene = with_phase_of_arrows(scene, self._board(at - 1))
+            scene = with_ending_phase(scene, self._board(at - 1), self._steps_of(self.rounds[at]))
             steps = [(self._recorded_world(number), self.steps[number]) for number in self.rounds[at].numbers]
             scene = with_reaction(scene, steps, self.world(at - 1), world)
         if at == 1 and self.rounds[at].opener == "fold":

@@ -281,7 +281,7 @@ class Phases(NamedTuple):
     meaning: str = ""  # a few plain words for the current phase, such as "make the logs equal"
     elsewhere: Mapping[Address, int] = {}  # the nodes that are in another phase
     topic: str = ""
-    # The names of the messages that end the current phase. The round in which they arrive still belongs to it.
+    # The names of the messages and timers that end the current phase. The round that shows them still belongs to it.
     answers: frozenset[str] = frozenset()
 
 

@@ -91,5 +91,5 @@ def test_a_wide_tally_does_not_push_the_locked_accounts_out_of_sight():
 
 
 def test_the_follower_of_a_former_leader_does_not_seem_to_follow_the_present_one():
-    [card] = [card for card in deck("zab/trusts-the-election").scene(7).cards if card.name == "n2"]
+    [card] = [card for card in deck("zab/trusts-the-election").scene(4).cards if card.name == "n2"]
     assert "thinks n5 leads" in [fact.text for fact in card.standing.facts]

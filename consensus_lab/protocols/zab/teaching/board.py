@@ -479,12 +479,12 @@ def _window(view: View, leader: Peer, row: Row) -> Brace | None:
 
 def _badge(peer: Peer, peers: Peers) -> Chip:
     """The role of a server. A leader that has been replaced unawares is marked."""
+    if is_only_elected(peer):
+        return Chip(tr("would-be leader"), "amber")
     if peer.leads and peer.epoch_chosen:
         latest_epoch = max(other.current_epoch for other in peers.values())
         if latest_epoch > peer.epoch:
             return Chip(tr("old leader"), "red")
-    if is_only_elected(peer, peers):
-        return Chip(tr("would-be leader"), "amber")
     return election.badge(m.address_of(peer.sid), peer)
 
 

@@ -34,6 +34,11 @@ from consensus_lab.protocols.zab.variants import ReconfigPeer
 
 PHASES = tuple(ZabState)
 """The phases in the order in which a server goes through them."""
+LAST_MESSAGES: Mapping[ZabState, tuple[type, ...]] = {
+    ZabState.ELECTION: (m.FinalizeWait,),
+    ZabState.DISCOVERY: (m.LEADERINFO, m.ACKEPOCH),
+}
+"""The messages and timers that end a phase. Their picture still belongs to it."""
 RIVALS = "rivals"
 """The topic of a story in which two servers believe that they lead."""
 
@@ -59,7 +64,7 @@ def standing_of(view: View, me: Address, peer: Peer, with_epochs: bool) -> Stand
     elif rank == "contender" and not is_overtaken(peer, servers):
         tally = vote_tally(me, peer)
     facts = (*_vote_facts(me, peer), *_rivalry_facts(view, peer), *epochs, *remarks)
-    if is_only_elected(peer, servers):
+    if is_only_elected(peer):
         rank = "contender"
     return Standing(rank, tone, facts, tally)
 
@@ -77,16 +82,12 @@ def _has_outdated_win(peer: Peer, servers: Mapping[Address, Peer]) -> bool:
     return tally is not None and not peer.quorum.reached(set(tally.counted) - lost)
 
 
-def is_only_elected(peer: Peer, servers: Mapping[Address, Peer]) -> bool:
-    """Whether an elected server has no epoch yet, while its votes are outdated or its
-    predecessor still leads.
+def is_only_elected(peer: Peer) -> bool:
+    """Whether the winner of an election has yet to get a quorum for its new epoch.
+
+    Until then, its current epoch is an earlier one, which it does not lead.
     """
-    if not peer.leads or peer.epoch_chosen:
-        return False
-    return _has_outdated_win(peer, servers) or any(
-        other.epoch_chosen and other.epoch <= peer.current_epoch
-        for other in servers.values()
-    )
+    return peer.leads and peer.zab_state is ZabState.DISCOVERY
 
 
 def _vote_facts(me: Address, peer: Peer) -> tuple[Chip, ...]:
@@ -246,31 +247,28 @@ def phases_of(view: View) -> Phases | None:
     servers = running(view, Peer)
     if not servers:
         return None
-    if has_only_elected(servers):
+    is_anyone_looking = any(
+        server.zab_state is ZabState.ELECTION for server in servers.values()
+    )
+    if is_anyone_looking and has_only_elected(servers):
         return _strip(ZabState.ELECTION, elsewhere={})
-    phases = {name: _visible_phase(name, servers) for name in servers}
     current = _main_phase(view, servers)
     elsewhere = {
-        name: PHASES.index(phase)
-        for name, phase in phases.items()
-        if phase is not current
+        name: PHASES.index(server.zab_state)
+        for name, server in servers.items()
+        if server.zab_state is not current and not _awaits_discovery(server, servers)
     }
     return _strip(current, elsewhere)
 
 
-def _visible_phase(me: Address, servers: Mapping[Address, Peer]) -> ZabState:
-    """In a picture, synchronization begins when DIFF, TRUNC or SNAP arrives.
+def _awaits_discovery(server: Peer, servers: Mapping[Address, Peer]) -> bool:
+    """Whether a learner has promised, and its leader is still collecting promises.
 
-    A server changes its own state earlier, while the arrows are still discovery's.
+    Naming it under synchronization would suggest that its log is already changing.
     """
-    server = servers[me]
-    if server.zab_state is not ZabState.SYNCHRONIZATION:
-        return server.zab_state
-    learners = [peer for peer in servers.values() if peer.leader == me]
-    has_begun = any(
-        peer.sync_mode is not m.SyncMode.NONE for peer in [server, *learners]
-    )
-    return ZabState.SYNCHRONIZATION if has_begun else ZabState.DISCOVERY
+    leader = servers.get(str(server.leader))
+    has_promised = server.zab_state is ZabState.SYNCHRONIZATION
+    return has_promised and leader is not None and is_only_elected(leader)
 
 
 def has_only_elected(servers: Mapping[Address, Peer]) -> bool:
@@ -295,25 +293,25 @@ def _strip(current: ZabState, elsewhere: Mapping[Address, int]) -> Phases:
         tr("serve writes"),
     )
     index = PHASES.index(current)
-    strip = Phases(names, index, meanings[index], elsewhere, topic="phases")
-    if current is ZabState.DISCOVERY:
-        return strip._replace(answers=frozenset({m.ACKEPOCH.__name__}))
-    return strip
+    answers = frozenset(kind.__name__ for kind in LAST_MESSAGES.get(current, ()))
+    return Phases(
+        names, index, meanings[index], elsewhere, topic="phases", answers=answers
+    )
 
 
 def _main_phase(view: View, servers: Mapping[Address, Peer]) -> ZabState:
     """The phase of the newest leader, or of a latecomer that it brings up to date."""
     leaders = [name for name, server in servers.items() if server.leads]
     if not leaders:
-        return min((_visible_phase(me, servers) for me in servers), key=PHASES.index)
+        return min((peer.zab_state for peer in servers.values()), key=PHASES.index)
     name = max(leaders, key=lambda name: servers[name].epoch)
     leader = servers[name]
     if leader.zab_state is not ZabState.BROADCAST:
-        return _visible_phase(name, servers)
+        return leader.zab_state
     looking = [me for me, peer in servers.items() if peer.state is m.State.LOOKING]
     if leader.quorum.reached(looking):  # they are replacing this leader
         return ZabState.ELECTION
     if leader.outstanding:
         return ZabState.BROADCAST
-    phases = [_visible_phase(learner, servers) for learner in following(view, name)]
+    phases = [servers[learner].zab_state for learner in following(view, name)]
     return min(phases, key=PHASES.index, default=ZabState.BROADCAST)

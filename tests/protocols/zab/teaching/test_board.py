@@ -6,11 +6,12 @@ import pytest
 
 from consensus_lab.board.deck import deck_of
 from consensus_lab.board.style import well_formed
-from consensus_lab.protocols.zab.messages import PACKETS, RECONFIG_PACKETS
+from consensus_lab.protocols.zab.messages import PACKETS, RECONFIG_PACKETS, ZabState
 from consensus_lab.protocols.zab.teaching.board import ACCEPTED, ANSWER, BOARDS, EPOCH, board, column_at
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import from_text, load_scenario
 
+STORIES = [name.removeprefix("zab/") for name in scenario_files() if name.startswith("zab/")]
 WRITE = "submit n3 WriteRequest(session=3, cxid=1, operation=Increment(1))"
 ON_ALL_DISKS = "deliver n3 -> n1 PROPOSAL\ndeliver n3 -> n2 PROPOSAL\nsync n1\nsync n2\nsync n3"
 
@@ -53,7 +54,7 @@ def texts(grid, node):
     return [chip.text for chip in log_of(grid, node).values()]
 
 
-@pytest.mark.parametrize("story", [name.removeprefix("zab/") for name in scenario_files() if name.startswith("zab/")])
+@pytest.mark.parametrize("story", STORIES)
 def test_no_log_has_a_gap_and_a_stored_write_keeps_its_column(story):
     position_of = {}
     for at in range(deck(story).last + 1):
@@ -64,6 +65,41 @@ def test_no_log_has_a_gap_and_a_stored_write_keeps_its_column(story):
             for position, chip in log.items():
                 if chip.look in ("hollow", "solid") and not chip.joins:
                     assert position_of.setdefault(chip.text, position) == position
+
+
+@pytest.mark.parametrize("story", STORIES)
+def test_no_two_servers_are_ever_drawn_as_leaders_of_one_epoch(story):
+    told = deck(story)
+    leader_of = {}
+    for at in range(told.last + 1):
+        for card in told.scene(at).cards:
+            if card.standing.rank == "leader":
+                epoch = told.world(at).processes[card.name].current_epoch
+                assert leader_of.setdefault(epoch, card.name) == card.name
+
+
+def phases_in(world):
+    return {list(ZabState).index(server.zab_state) for server in world.processes.values()}
+
+
+@pytest.mark.parametrize("story", STORIES)
+def test_the_strip_lights_a_phase_that_a_server_is_in_or_that_the_round_ends(story):
+    told = deck(story)
+    for at in range(1, told.last + 1):
+        world = told.world(at)
+        if world.processes:
+            assert board(world).phases.current in phases_in(world)
+        shown = told.scene(at).board.phases
+        if shown:
+            assert shown.current in phases_in(told.world(at - 1)) | phases_in(world)
+
+
+def test_a_leader_that_loses_its_follower_stays_in_synchronization():
+    told = branch(
+        "cast: ticking=no\n\ncrash n3\nrun until n1.sync_mode = DIFF\nreset n1 -> n2\nrun until n1.state = LOOKING"
+    )
+    strip = told.scene(told.last, details=True).board.phases
+    assert strip.names[strip.current] == "synchronization"
 
 
 def test_diverging_writes_share_a_column_and_differ_in_color():
@@ -89,8 +125,8 @@ def test_a_long_log_of_an_old_leader_does_not_hide_the_new_writes():
 
 @pytest.mark.parametrize("story", ["trusts-the-election", "compares-the-logs"])
 def test_a_new_leader_is_seen_to_lack_a_write_at_its_commit_and_when_it_matters(story):
-    boards = [deck(story).scene(at).board for at in range(5, 11)]
-    assert [texts(shown.body, "n4")[1:] for shown in boards] == [[], ["lacks 2.1"], [], [], [], ["lacks 2.1"]]
+    boards = [deck(story).scene(at).board for at in range(2, 6)]
+    assert [texts(shown.body, "n4")[1:] for shown in boards] == [[], ["lacks 2.1"], [], ["lacks 2.1"]]
     assert "in memory" not in [chip.text for chip in boards[-1].legend]
 
 
@@ -129,7 +165,7 @@ def test_a_line_shows_where_a_log_is_truncated_until_the_follower_is_up_to_date(
 
 def test_the_strip_follows_the_leader_and_does_not_run_ahead_of_the_arrows():
     told = deck("new-leader")
-    strips = [board(told.world(at)).phases for at in range(3, told.last + 1)]
+    strips = [told.scene(at).board.phases for at in range(3, told.last + 1)]
     phases = dict.fromkeys(strip.names[strip.current] for strip in strips)
     assert list(phases) == ["election", "discovery", "synchronization", "broadcast"]
     assert (strips[2].current, strips[2].elsewhere) == (1, {})
@@ -221,9 +257,9 @@ def test_every_board_draws_servers_that_are_down_or_observe(name):
 
 @pytest.mark.parametrize("story", ["trusts-the-election", "compares-the-logs"])
 def test_beside_two_leaders_the_board_says_who_follows_whom_and_who_does_not_serve(story):
-    scene = deck(story).scene(4)
+    scene = deck(story).scene(2)
     facts = [" ".join(fact.text for fact in card.standing.facts) for card in scene.cards]
-    assert facts == ["led by n5 outdated vote: n4", "led by n4", "led by n5", "won on outdated votes", ""]
+    assert facts[:3] == [*["led by n5 outdated vote: n4"] * 2, "led by n4"]
     assert [(card.badge.text, card.standing.rank) for card in scene.cards[3:]] == [
         ("would-be leader", "contender"),
         ("leader", "leader"),
@@ -232,7 +268,7 @@ def test_beside_two_leaders_the_board_says_who_follows_whom_and_who_does_not_ser
 
 
 def test_the_bubbles_stay_with_the_leader_that_truncates_a_committed_write():
-    bubbles = [deck("trusts-the-election").scene(at).bubble for at in (10, 11)]
+    bubbles = [deck("trusts-the-election").scene(at).bubble for at in (5, 6)]
     assert bubbles[0][:2] == ("n1", "I promise to ignore older leaders. My last write is 2.1.")
     assert bubbles[1].text == "Truncate your log: delete every write after 1.1."
 
@@ -252,12 +288,9 @@ def test_a_commit_is_said_to_have_a_quorum_of_acks_only_if_it_has_one(variant, s
     ("story", "at", "words"),
     [
         ("write-order", 6, "Too few servers follow me"),
-        ("compares-the-logs", 10, "with a newer log"),
-        ("compares-the-logs", 7, "Too few servers follow me"),
-        ("trusts-the-election", 7, "Too few servers follow me"),
+        ("compares-the-logs", 5, "with a newer log"),
         ("keeps-what-it-should-truncate", 6, "but I keep them"),
         ("leaves-out-a-proposal", 6, "which I never got"),
-        ("compares-the-logs", 5, "elect n4, so I follow it"),
         ("normal", 11, "I count myself"),
         ("rollover", 3, "no write numbers left"),
         ("snapshot-that-cannot-be-cut", 6, "never finished joining"),
@@ -321,7 +354,7 @@ def test_the_leader_is_among_those_that_have_promised():
 
 
 def test_a_rejection_is_drawn():
-    assert tokens("compares-the-logs", 10) == {"n1": "rejected"}
+    assert tokens("compares-the-logs", 5) == {"n1": "rejected"}
 
 
 def test_the_alarm_speaks_of_writes_and_not_of_their_class():

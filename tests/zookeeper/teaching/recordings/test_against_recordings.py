@@ -52,7 +52,7 @@ EVIDENCE = {
     rf"{WHO} enters? {EPOCH}": "{who} hear {other} NEWLEADER {epoch}.0",
     rf"{OTHER} sends (?P<text>[A-Z]+) to {WHO}": "{who} hear {other} {text}",
     rf"{WHO} discards {ZXIDS}, which {OTHER} lacks: that write is lost": "{who} hear {other} (TRUNC|SNAP)",
-    rf"A quorum has the history, so {WHO} may commit it and serve clients": "{who} hear {other} UPTODATE",
+    rf"A quorum has the leader's log, so {WHO} may serve clients": "{who} hear {other} UPTODATE",
     r"(.*: )?Session (?P<session>0x\w+) (?P<text>.*)": r"{who} write {session} \d+ {text}",
     rf"The write starts at {WHO}": "{who} (ask|write)",
     rf"{WHO} passes the write on to {OTHER}": "{who} ask",

@@ -370,7 +370,7 @@ def _arrival(delivery: Delivery, after: View) -> Iterator[Fact]:
             yield from _own_ack(delivery.to, zxid, after)
         case m.UPTODATE():
             yield fact(
-                "A quorum has the history, so {who} may commit it and serve clients.",
+                "A quorum has the leader's log, so {who} may serve clients.",
                 **names,
             )
         case _:

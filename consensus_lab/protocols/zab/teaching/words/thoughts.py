@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.facts import Arrival, Names
+from consensus_lab.presentation.facts import Arrival
 from consensus_lab.presentation.picture import Thought
 from consensus_lab.protocols.election.messages import FinalizeWait
 from consensus_lab.protocols.election.teaching.standings import vote_tally
@@ -88,7 +88,6 @@ def thought_in(view: View) -> Thought | None:
     return (
         _why_it_rejects(view, peers)
         or _why_it_gives_up(view, peers)
-        or _why_it_joins_a_rival(peers)
         or _why_it_joins_late(view, peers)
         or _why_it_picks_its_epoch(peers)
         or _thought_of_a_winner(peers)
@@ -179,30 +178,9 @@ def _why_it_steps_down(me: Address, peers: Peers) -> Thought | None:
         )
     if peer.accepted_epoch > peer.current_epoch:
         return Thought(me, tr("I did not get enough promises. I give up as leader."))
-    # Another subclass may have further reasons to step down.
-    if type(peer) is Peer or type(peer).__name__ == "TrustsTheElection":
+    # A subclass may have further reasons to step down.
+    if type(peer) is Peer:
         return Thought(me, tr("Too few servers follow me, so I give up as leader."))
-    return None
-
-
-def _why_it_joins_a_rival(peers: Peers) -> Thought | None:
-    """Why a server picks one of two leaders, which was elected without its vote."""
-    leaders = {name: peer for name, peer in peers.items() if peer.leads}
-    if len(leaders) < 2:
-        return None
-    for name, leader in leaders.items():
-        for me, peer in peers.items():
-            is_latecomer = me not in leaders and me not in leader.recvset
-            if not is_latecomer or peer.leader != name or leader.epoch_chosen:
-                continue
-            tally = vote_tally(me, peer)
-            if tally and tally.reached:
-                text = tr(
-                    "The votes of {who} elect {node}, so I follow it.",
-                    who=Names(tally.counted),
-                    node=name,
-                )
-                return Thought(me, text)
     return None
 
 
