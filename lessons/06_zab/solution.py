@@ -46,7 +46,7 @@ class Forecast(Prediction):
 class NumberingLeader(Peer):
     """Choose an epoch that is later than every accepted epoch.
 
-    A server that has accepted epoch 5 will not obey a leader whose epoch is 5 or lower.
+    A server that has accepted epoch 5 is not counted for epoch 5 or any lower one.
     Since the servers can connect in any order, keep the highest epoch that you have
     found so far.
     """

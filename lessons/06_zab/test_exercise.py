@@ -91,7 +91,7 @@ class TestNumberingLeader:
 
     @points(2, rubric="safety")
     def test_it_is_later_than_what_a_follower_has_accepted(self, exercise):
-        """a server that has accepted epoch 5 obeys no leader of epoch 5 or below"""
+        """a server that has accepted epoch 5 counts only for a later epoch"""
         story = """
             crash n1
             run until n2.epoch_chosen = True

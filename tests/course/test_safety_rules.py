@@ -1,7 +1,8 @@
 """For every known mistake that breaks safety, the main text of a chapter has a sentence that forbids it.
 
 A student who reads only the main text, as the book prints it, must learn every rule that safety needs. Folded boxes,
-rules cards, listings and the questions at the end therefore don't count.
+rules cards, listings and the questions at the end therefore don't count. A rule that only an implementer needs should
+not interrupt the derivation. It belongs in a section "Getting the details right", which counts as main text.
 
 Each file in `safety_rules/` accounts for the wrong variants in the files that it lists under `sources`:
 

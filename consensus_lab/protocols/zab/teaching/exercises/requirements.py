@@ -273,8 +273,8 @@ def chooses_the_epoch_after(
     for follower, epoch in zip(node.others, reported[1:], strict=False):
         _register(node, follower, epoch)
     why = tr(
-        "It must be the first epoch after all accepted epochs. A server won't obey "
-        "the leader of an epoch that it already knows."
+        "It must be the first epoch after all accepted epochs. A server's promise "
+        "doesn't count for an epoch that it has already accepted."
     )
     node.has("epoch", max(reported) + 1, why)
 
