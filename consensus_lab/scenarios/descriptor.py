@@ -118,7 +118,7 @@ class OwnSystem:
     work_option: str = ""  # the option of that command that takes one of the learner's files
     choice_option: str = ""  # the option for a file into which it writes the name of a lesson that should open next
     name: str = ""  # as in "Run my NAME"
-    parts: str = ""  # a reference to its parts; each has a `name`, a `title`, a `job`, a `lesson` and `rules`
+    parts: str = ""  # a reference to a function that describes its parts for the site's picture
     story: str = ""  # the story that the site plays on the learner's rules, since a browser cannot start the system
 
 

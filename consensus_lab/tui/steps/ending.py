@@ -12,7 +12,7 @@ from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.time_limit import time_limit
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.steps.files import Step
-from consensus_lab.steps.methods import is_as_given, is_unwritten
+from consensus_lab.steps.methods import blocking_flaw, hand_in_notice, is_as_given, is_unwritten
 from consensus_lab.steps.own_rules import board_for, offer_of_name
 from consensus_lab.steps.path import has_steps, is_optional, lesson_after, side_lessons, system_for
 from consensus_lab.steps.story_board import written_step
@@ -21,7 +21,7 @@ from consensus_lab.tui.steps.walk import Walk
 
 LOADING_SECONDS = 5
 """The processor time that the learner's file may take to load."""
-RuleState = Literal["passed", "failed", "untested", "unchanged", "unwritten"]
+RuleState = Literal["passed", "failed", "untested", "broken", "unchanged", "unwritten"]
 
 
 class Choice(NamedTuple):
@@ -39,13 +39,14 @@ class Ending:
         self._lesson = walk.lesson
         self.book = walk.progress.folders.find(walk.lesson)
         self._passed = walk.progress.passed(walk.lesson)
-        self.trouble = ""  # why the rules cannot be listed or run
+        self.trouble = ""  # why the rules cannot be listed, run or handed in
         self._states: dict[Step, RuleState] = {}
         runs: list[Choice] = []
         try:
             with time_limit(LOADING_SECONDS):
                 self._states = {step: self._state_of(step) for step in walk.steps.all if has_rule(step, walk.lesson)}
                 runs = list(self._runs())
+            self.trouble = hand_in_notice(self.book.text) if self.book else ""
         except (BadInput, TimeLimit) as error:
             self.trouble = str(error)
         ways_on = list(self._ways_on())
@@ -64,6 +65,8 @@ class Ending:
             return "unwritten"
         if is_as_given(self.book.text, self._lesson, step):
             return "unchanged"
+        if blocking_flaw(self.book.text, self._lesson, step.exercise):
+            return "broken"
         return "failed" if self.book.verdicts.get(step.exercise) == "failed" else "untested"
 
     def steps_with(self, *states: RuleState) -> list[Step]:
@@ -81,6 +84,8 @@ class Ending:
             yield Span(tr("✗ Your rules that fail a test: {rules}", rules=rules), "red")
         if rules := self._names(self.steps_with("untested")):
             yield Span(tr("? Your rules that are untested: {rules}", rules=rules), "amber")
+        if rules := self._names(self.steps_with("broken")):
+            yield Span(tr("✗ Python cannot load these rules, so they won't run: {rules}", rules=rules), "red")
         if rules := self._names(self.steps_with("unchanged")):
             yield Span(tr("✗ Still the faulty version from its step: {rules}", rules=rules), "amber")
         if rules := self._names([step for step in self.steps_with("unwritten") if not step.further]):
@@ -120,7 +125,7 @@ class Ending:
             yield _opening(after_that, tr("Skip that lesson, and go on to “{title}”", title=after_that.title))
 
     def _tests(self) -> Iterator[Choice]:
-        faulty = self.steps_with("failed", "unchanged")
+        faulty = self.steps_with("failed", "broken", "unchanged")
         if self.steps_with("untested"):
             yield Choice(tr("Test my rules"), "test_rules")
         elif faulty:

@@ -179,4 +179,4 @@ def ending_page(walk: Walk, ending: Ending, notice: str, width: int, height: int
     words = _spaced(_spaced(Sheet()).add(prose(text, width)))
     if sum(len(part.lines) for part in (head, words, rules, foot)) > height:
         words = prose(text, width, is_tight=True)
-    return head.add(words).add(rules).above(foot, height)
+    return head.add(words).above(rules.add(foot), height)  # If room is short, only the text scrolls.

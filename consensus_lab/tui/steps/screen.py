@@ -66,9 +66,9 @@ class StepsScreen(SheetScreen):
             move()
             walk = self.walk
             if walk.part is Part.WRITING:
-                from consensus_lab.tui.steps.writing import WritingScreen  # Only the editor needs the grader.
+                from consensus_lab.tui.steps.predicting import exercise_screen  # Only the editor needs the grader.
 
-                self.app.ask(WritingScreen(walk), self._after_writing)
+                self.app.ask(exercise_screen(walk), self._after_writing)
             elif walk.part is Part.CONTENTS:
                 self._statuses = walk.progress.statuses(walk.lesson, tuple(each.step for each in walk.order))
             elif walk.part is Part.ENDING:
@@ -214,11 +214,16 @@ class StepsScreen(SheetScreen):
             return
         book = self._ending.book
         steps = self._ending.steps_with("untested", "failed")
+        try:
+            runnable = book.runnable()
+        except BadInput as error:
+            self.trouble = str(error)
+            return
         examiner = Examiner(book.lesson)
         self._examiner = examiner
 
         def judge() -> None:
-            verdicts = [examiner.judge(book, step.exercise) for step in steps]
+            verdicts = [examiner.judge(runnable, step.exercise) for step in steps]
             with suppress(RuntimeError):  # The program has ended meanwhile.
                 self.call_later(self._take_verdicts, examiner, book, verdicts)
 
@@ -227,7 +232,7 @@ class StepsScreen(SheetScreen):
     def _take_verdicts(self, examiner: Examiner, book: Workbook, verdicts: list[Verdict]) -> None:
         if examiner is not self._examiner:
             return
-        troubles = [book.remember_report(verdict.report) if verdict.report else verdict.trouble for verdict in verdicts]
+        troubles = [verdict.store_in(book) or verdict.trouble for verdict in verdicts]
         self._go(lambda: None)
         self.trouble = next(filter(None, troubles), "")
         self.draw()
@@ -246,14 +251,13 @@ class StepsScreen(SheetScreen):
         if system_for(walk.lesson) is None:  # Otherwise Enter goes on offering the real servers.
             walk.has_run_own_protocol = True
         try:
-            book = walk.progress.folders.open(walk.lesson)
+            book = walk.progress.folders.open(walk.lesson).runnable()
             step = written_step(book, walk.steps) if uses_story else None
             with time_limit(LOADING_SECONDS):
                 board = board_of_story(book, step) if step else own_board(book, may_be_unwritten=True)
                 session = free_session(board)
         except FAILURES as error:
             self.trouble = tr("Your protocol cannot run: {reason}", reason=error)
-            self.canvas.scrolled = self.size.height  # as far as it goes, because this line comes last
             return
         self.dismiss(None)
         self.app.leave_steps_for(session, walk)
