@@ -27,7 +27,12 @@ from consensus_lab.board.changes import (
 )
 from consensus_lab.board.focus import focused
 from consensus_lab.board.focus.bystanders import with_bystanders
-from consensus_lab.board.focus.event import without_echoes, without_false_arrivals, without_leftovers
+from consensus_lab.board.focus.event import (
+    with_messages_of_question,
+    without_echoes,
+    without_false_arrivals,
+    without_leftovers,
+)
 from consensus_lab.board.focus.highlights import with_few_highlights, with_quiet_absentees, without_pencils_on_nodes
 from consensus_lab.board.focus.network import with_calm_network
 from consensus_lab.board.focus.reactions import with_reaction
@@ -36,6 +41,7 @@ from consensus_lab.board.rounds import LATE, Sorter
 from consensus_lab.board.scenes.alarm import alarm_of
 from consensus_lab.board.scenes.arrows import (
     arrows_of,
+    asked_about,
     lost_with_connection,
     not_overtaken,
     still_in_flight,
@@ -388,7 +394,7 @@ class Deck:
         poll = self.telling.polls.get(self.cursor_of(at))
         if poll is None:
             return None
-        return Poll(translated(poll.question), tuple(map(translated, poll.answers)), poll.right)
+        return replace(poll, question=translated(poll.question), answers=tuple(map(translated, poll.answers)))
 
     def scene(self, at: int, details: bool = False) -> Scene:
         """The picture of a round. Without `details`, it lacks the topics that the story has not introduced."""
@@ -425,6 +431,8 @@ class Deck:
             scene = replace(scene, has_old_alarm=scene.alarm == self._whole_scene(at - 1).alarm)
         if self.rounds[at].opener == "fold":
             scene = with_few_highlights(scene if question else without_pencils_on_nodes(scene))
+        if question and question.drawn:
+            return with_messages_of_question(scene, asked_about(self.world(at), question.drawn))
         return scene if question else with_calm_network(without_leftovers(without_echoes(scene), self.narration(at)))
 
     def _stale_thought(self, at: int, details: bool) -> Thought | None:

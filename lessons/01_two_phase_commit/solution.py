@@ -75,9 +75,9 @@ class RecoveringCoordinator(Coordinator):
     Once the decision is on disk it is final, whether it is a commit or an abort. The
     list of participants that have received it was only in memory, but there is no harm
     in telling a participant twice, since it simply acknowledges again. `tell` keeps
-    resending the decision until all participants have acknowledged it. The first
-    attempt made three mistakes: it sent only commits, it sent them only once, and it
-    never announced the coordinator's own decision.
+    resending the decision until all participants have acknowledged it. The
+    coordinator must also announce the decision, since it may have crashed before it
+    could do so.
     """
 
     def resume(self, recovered: Recovered, ctx: Context) -> None:

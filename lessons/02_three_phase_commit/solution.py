@@ -109,11 +109,12 @@ class BackupParticipant(TerminatingParticipant):
     """Abort if all remaining participants are uncertain. Otherwise, first tell them
     that everyone voted yes, and then commit.
 
-    If none of you has received PreCommit, no node has committed. If one of you has
-    received it, a participant that has since crashed may have committed. Even so, you
-    must not commit right away, because if you crashed immediately afterward, the
-    participants that are still uncertain would abort. The second round, which `spread`
-    runs, makes sure that everyone knows first.
+    If none of you has received PreCommit, no node has committed. If another one has
+    received it, you must not abort: if you then crashed, that participant could become
+    the next backup and commit. If all of you have it, a node that is down may even have
+    committed already. But you must not commit right away either, because if you crashed
+    immediately afterward, the participants that are still uncertain would abort. The
+    second round, which `spread` runs, makes sure that everyone knows first.
     """
 
     def terminate(self, ctx: Context) -> None:
