@@ -67,6 +67,7 @@ test-ensemble: $(VENV)/.installed-test
 test-macos: $(VENV)/.installed-test
 	@ulimit -Sn 256 && export PYTHONPATH="$(CURDIR)/tests/compatibility/macos" && \
 	  $(PYTEST) -n auto -m "not long" $(ARGS)
+	$(if $(ARGS),,@$(MAKE) test-macos ARGS=tests/compatibility/live/course.py)
 
 test-windows: $(VENV)/.installed-test
 	@$(BIN)/python -m tests.compatibility.wine "$(CACHE)/consensus-lab/wine" $(ARGS)
