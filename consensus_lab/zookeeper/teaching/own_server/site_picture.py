@@ -1,0 +1,34 @@
+"""Arranges the parts of a server for the picture on the site. The page itself finds out whose each rule is."""
+
+from typing import Any
+
+from consensus_lab.language.sentences import translated
+from consensus_lab.zookeeper.teaching.own_server.parts import PARTS, REPEATED, ServerRule
+
+PLACES = {
+    "sessions": (1, 1, ""),
+    "request-path": (1, 2, "up left"),
+    "watches": (1, 3, "left"),
+    "election": (2, 1, ""),
+    "broadcast": (2, 2, "up left"),
+    "tree": (2, 3, "up left"),
+    "disk": (3, 2, "up"),
+}
+"""The row and the column of each part, and the neighbors to which a line joins it. The clients are above row 1."""
+
+
+def boxes() -> list[dict[str, Any]]:
+    """Return the parts in the format of `player/step/system.js`, in the current language."""
+    described = []
+    for part in PARTS:
+        row, column, lines = PLACES[part.name]
+        words = {"title": translated(part.title), "job": translated(part.job)}
+        rules = [{"name": rule.name, "sources": _sources_of(rule)} for rule in part.rules]
+        described.append({**words, "row": row, "column": column, "lines": lines, "rules": rules})
+    return described
+
+
+def _sources_of(rule: ServerRule) -> list[dict[str, str]]:
+    """Return the exercises that ask for a rule. A server runs the first one that the learner has written."""
+    askers = [rule, *(other for other in REPEATED if other.name == rule.name)]
+    return [{"lesson": asker.lesson, "exercise": asker.exercise} for asker in askers]
