@@ -413,12 +413,23 @@ def ticking_by_thread(look: Look, pause: float) -> Iterator[None]:
         while not block_has_ended.wait(pause):
             _thread.interrupt_main(signal.SIGTERM)
 
+    usual_sleep = time.sleep
+
+    def sleep_in_parts(seconds: float) -> None:
+        """A simulated signal does not wake a sleeping thread, so it must wake by itself to be looked at."""
+        while seconds > pause:
+            usual_sleep(pause)
+            seconds -= pause
+        usual_sleep(seconds)
+
     with _handling(signal.SIGTERM, look):
         timer_thread = threading.Thread(target=tick, daemon=True)
         timer_thread.start()
         try:
+            time.sleep = sleep_in_parts  # type: ignore[assignment]
             yield
         finally:
+            time.sleep = usual_sleep
             block_has_ended.set()
             timer_thread.join()
 
