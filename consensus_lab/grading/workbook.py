@@ -173,7 +173,9 @@ class Workbook:
         # A version is a checksum of the exercise's code.
         passing_versions = {name: version for name, version in report.versions.items() if name in report.passed}
         entries["versions"] = old.get("versions", {}) | passing_versions
-        failing_versions = {name: version for name, version in report.versions.items() if name in failed}
+        # An "error" means that the file did not load, which may be the fault of another exercise.
+        refuted = {result.exercise for result in report.results if result.status == "fail"}
+        failing_versions = {name: version for name, version in report.versions.items() if name in refuted}
         entries["failed"] = old_values("failed") | failing_versions
         passed = (self.passed - decided) | set(report.passed)
         entries["passed"] = [exercise.name for exercise in self.lesson.exercises if exercise.name in passed]

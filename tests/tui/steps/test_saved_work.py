@@ -195,3 +195,59 @@ def test_learn_takes_the_exercises_in_the_order_of_the_steps():
     of_steps = [step.exercise for step in steps_of(LESSON).all if step.exercise]
     assert of_steps != [exercise.name for exercise in LESSON.exercises][: len(of_steps)]
     assert taken == [*of_steps, "Forecast", "BlockingAdversary"]
+
+
+@pytest.mark.parametrize("work", [MINE, MINE + "    raise NotImplementedError('?')\n"])
+def test_work_from_before_the_steps_in_a_teachers_lesson_is_no_blank(work: str):
+    folder = own_lesson()
+    (folder / "solution.py").unlink()
+    (folder / "exercise.py").write_text(with_method(LESSON.read("exercise.py"), LESSON, STEP.exercise, work), "utf-8")
+    draft = draft_of(for_learner(Lesson(folder, own=True)))
+    draft.save()
+    assert draft.text == saved(folder / "exercise.py") == work
+
+
+def test_a_students_copy_of_a_teachers_lesson_opens_although_it_was_broken_before_the_steps():
+    book = start(Lesson(own_lesson(), own=True), Path("work").absolute())
+    book.write(book.text + "    if (\n")
+    lesson = for_learner(Lesson(book.exercise.parent, own=True))
+    assert STEP in steps_of(lesson).all
+    assert draft_of(lesson).text == STEP.start
+
+
+def test_work_in_a_folder_of_another_name_is_found_unless_there_are_several():
+    draft_of().edit(MINE)
+    FILE.parent.rename("week1")
+    assert draft_of().text == MINE
+    shutil.copytree("week1", "week2")
+    draft = draft_of()
+    assert draft.book.exercise == FILE
+    assert "week1, week2" in draft.notice
+
+
+def test_a_step_adds_a_new_exercise_with_its_handout():
+    book = start(LESSON, FILE.parent)
+    book.write(book.text.partition("\nclass ")[0])
+    for name in ("README.md", "test_exercise.py"):
+        FILE.with_name(name).write_text("# of an earlier release\n", "utf-8")
+    draft_of().edit(MINE)
+    assert saved() == MINE
+    assert "count_vote" in FILE.with_name("README.md").read_text("utf-8")
+
+
+def test_what_a_reset_has_replaced_can_be_brought_back():
+    book = start(LESSON, FILE.parent)
+    edit_elsewhere(THEIRS)
+    book.reset()
+    assert draft_of().earlier_versions() == [THEIRS]
+
+
+def test_two_windows_keep_each_others_progress():
+    file = Path("screen.json")
+    first, second, third = (Preferences(file) for _ in range(3))
+    first.remember("read", ["a"])
+    first.remember("work", {"a": "here"})
+    second.remember("read", ["b"])
+    third.remember("work", {"b": "there"})
+    first.remember("theme", "dark")
+    assert Preferences(file).values == {"read": ["b", "a"], "work": {"a": "here", "b": "there"}, "theme": "dark"}

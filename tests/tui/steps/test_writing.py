@@ -15,7 +15,9 @@ from textual.pilot import Pilot
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.runner import warm_process
 from consensus_lab.grading.workbook import open_workbook, start
+from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.catalogue import speaking
+from consensus_lab.scenarios.time_limit import ticking_by_thread
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.methods import method_in, with_method
 from consensus_lab.tui import refusing_input
@@ -217,3 +219,63 @@ async def test_the_editor_and_the_run_on_the_rule_speak_chinese() -> None:
             assert "你的规则没有通过测试" in shown
             assert "# 先提交" in saved()
             assert all(not slide.sentence.isascii() for slide in learner.screen.projector.film.slides)
+
+
+@on_screen
+async def test_a_step_is_judged_beside_a_half_written_one_and_can_be_started_over() -> None:
+    book = start(LESSON, FILE.parent)
+    book.write(with_method(book.text, LESSON, "PromisingParticipant", "def prepare(self):\n    if self.votes =="))
+    async with in_editor() as learner:
+        assert "The first line of the rule is missing" in await learner.run("self.votes = set()")
+        assert "Your rule fails a test" in await learner.run(HEADER + "    pass")
+        assert book.verdicts[STEP.exercise] == "failed"
+        await learner.press(*"#self")
+        assert "pass#self" in saved()
+        assert book.verdicts["PromisingParticipant"] == "untested"
+
+        shown = await learner.run(RIGHT)
+        assert PASSES in shown
+        assert "can't be handed in yet" in shown
+        assert learner.screen.projector.film.slides
+        await learner.press("x")
+        assert (saved(), book.verdicts[STEP.exercise]) == (STEP.start, "untested")
+        await learner.press("ctrl+z")
+        assert (saved(), book.verdicts[STEP.exercise]) == (RIGHT, "passed")
+        await learner.press("escape", "x", "escape", "v", "right", "enter")
+        assert "pass#self" in saved()
+        learner.screen._examiner.judge(book, STEP.exercise).store_in(book)  # the whole file, as `grade` takes it
+        assert book.verdicts[STEP.exercise] == "untested"
+
+
+@on_screen
+async def test_tabs_and_the_keys_of_a_mac_and_of_newer_terminals(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("TERM_PROGRAM", "vscode")
+    book = start(LESSON, FILE.parent)
+    book.write(book.text.replace("    ", "\t"))
+    async with in_editor() as learner:
+        assert learner.screen.draft.text == STEP.start.replace("    ", "\t")
+        await learner.write(HEADER + "    if a:")
+        await learner.press("shift+enter", "b", "add", "c", "d", "shift+backspace", "alt+left", "e", "ctrl+a", "tab")
+        assert saved() == HEADER + "\tif a:\n\t\t\tb+ec\n"
+
+
+def test_closing_a_step_during_its_tests_starts_no_spare_process(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(warm_process, "can_fork", lambda: False)
+    process = warm_process.WarmProcess(LESSON.folder / "test_exercise.py")
+    with process.running(["pytest", "--version"], Path("output").absolute()):
+        process.end()
+    has_spare = process.is_ready()
+    process.end()
+    assert not has_spare
+
+
+def test_a_sleeping_rule_is_looked_at_without_a_system_timer() -> None:
+    looks = []
+
+    def stop_once(frame: object) -> None:
+        looks.append(frame)
+        if len(looks) == 5:
+            raise TimeLimit("it waited")
+
+    with pytest.raises(TimeLimit), ticking_by_thread(stop_once, 0.01):
+        time.sleep(PATIENCE)  # A sleep that cannot be interrupted is looked at only once, at its end.
