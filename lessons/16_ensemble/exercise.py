@@ -3,6 +3,8 @@ three real servers.
 
 In exercises 2 to 4, each class is a complete component of a server with one or two
 rules missing. The README explains what each rule must do and what you can use.
+
+`consensus-lab learn fill .` fills in exercises 2 and 5 from your earlier lessons.
 """
 
 # Some of these imports are only for your answers.
@@ -78,7 +80,7 @@ class HonestTree(DataTree):
 
 
 class MyEnsemble(Ensemble):
-    """Warm-up 5: three real servers are killed in turn while clients work.
+    """Exercise 5: three real servers are killed in turn while clients work.
     Do your rules keep every promise?
     """
 

@@ -10,10 +10,10 @@ from consensus_lab.grading.tasks import task_of
 from consensus_lab.grading.workbook import Workbook, open_workbook, start
 
 
-def test_the_handouts_call_exactly_the_seven_warm_ups_so():
+def test_the_handouts_call_exactly_the_six_warm_ups_so():
     every = {f"{lesson.name[:2]}.{each.number}": (lesson, each) for lesson in lessons() for each in lesson.exercises}
     marked = [name for name, (_, each) in every.items() if each.warm_up]
-    assert marked == ["07.3", "09.2", "09.3", "10.5", "15.2", "16.2", "16.5"]
+    assert marked == ["07.3", "09.2", "09.3", "10.5", "15.2", "16.2"]
     for file, word in (("README.md", "warm-up"), ("README.zh.md", "热身")):
         assert [name for name, (lesson, each) in every.items() if word in task_of(each, lesson.read(file))] == marked
 

@@ -19,6 +19,7 @@ def on_real_servers(counts: Counter[str]) -> Iterator[str]:
     """Yield a sentence for each kind of test on real servers that has passed, using the tests' `counts`."""
     if counts["ensembles"]:
         yield tr(ON_REAL_SERVERS)
+        yield tr("That trial is aimed at succeeds, may_commit and truncate. Mistakes in other rules can pass it.")
     if counts["kept writes"]:
         faults = []
         if counts["killed servers"]:

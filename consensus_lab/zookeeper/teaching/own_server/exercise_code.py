@@ -19,13 +19,13 @@ class ExerciseCode:
         remainder = set_aside_broken(text)
         self.flaws = remainder.lost  # for each class that cannot be loaded, the mistake that is to blame
         self._text = remainder.text
-        self._module = parse(self._text)
+        self.module = parse(self._text)
         self._steps = steps_of(lesson).all
         self._shipped = lesson.parsed("exercise.py")
 
     def written_rules(self, exercise: str, names: list[str]) -> list[str]:
         """Those of an exercise's rules that are neither blank nor a step's faulty start."""
-        methods = methods_of(self._module, exercise)
+        methods = methods_of(self.module, exercise)
         given = list(methods_of(self._shipped, exercise).values())
         for step in self._steps:
             if step.exercise == exercise:
@@ -38,7 +38,7 @@ class ExerciseCode:
 
         Every line keeps its number. The other exercises import the grader, which would slow down each server's start.
         """
-        unused = list(self._module.body)
+        unused = list(self.module.body)
         used_names = {exercise}
         while needed := [node for node in unused if self._is_needed(node, used_names)]:
             for node in needed:

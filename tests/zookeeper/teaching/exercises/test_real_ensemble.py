@@ -82,6 +82,7 @@ def test_the_grader_finds_a_leader_and_its_logged_write_in_a_real_recording(monk
 
 
 MISTAKES = """
+from consensus_lab.protocols.zab.messages import SyncMode
 from consensus_lab.protocols.zab.peer import Peer
 
 class IgnoresTheLog(Peer):
@@ -91,11 +92,19 @@ class IgnoresTheLog(Peer):
 class NeedsNoQuorum(Peer):
     def may_commit(self, zxid):
         return next(iter(self.outstanding)) == zxid
+
+class KeepsItsLog(Peer):
+    def truncate(self, trunc, ctx):
+        self.sync_mode = SyncMode.TRUNC
 """
-TOLD = {"IgnoresTheLog": "won the election without these writes", "NeedsNoQuorum": "The write was on one disk only"}
+TOLD = {
+    "IgnoresTheLog": "won the election without these writes",
+    "NeedsNoQuorum": "The write was on one disk only",
+    "KeepsItsLog": "Does truncate remove the write",
+}
 
 
-@pytest.mark.soak(in_ci=["IgnoresTheLog"], covering="a mistake that the grader finds in the recordings")
+@pytest.mark.soak(in_ci=["KeepsItsLog"], covering="the last fault, which comes after all others")
 @pytest.mark.parametrize("name", TOLD)
 def test_the_faults_refute_the_mistake_that_they_are_aimed_at(name: str, tmp_path: Path):
     file = tmp_path / "exercise.py"

@@ -27,14 +27,15 @@ from kazoo.exceptions import KazooException
 from kazoo.handlers.threading import KazooTimeoutError
 
 from consensus_lab.grading.findings import ASKED, Refuted, not_written
-from consensus_lab.grading.judged import tally
+from consensus_lab.grading.judged import notes, tally
+from consensus_lab.grading.workbook import open_workbook
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.net.ports import HOST
-from consensus_lab.protocols.election.elector import Elector
 from consensus_lab.scenarios.user_modules import load_class
 from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble, ServerProcess
+from consensus_lab.zookeeper.serve.own_rules.sources import is_server_class
 from consensus_lab.zookeeper.teaching.exercises.servers.ensemble_clients import JOBS, PATIENCE, Work, session
 from consensus_lab.zookeeper.teaching.exercises.servers.trial_process import (
     ENSEMBLE_SIZE,
@@ -93,6 +94,13 @@ class Ensemble:
         Every lesson's file is called exercise.py, so `import` cannot tell them apart. Raises BadInput.
         """
         file = Path(inspect.getfile(type(self))).parent / folder / "exercise.py"
+        try:
+            return tuple(load_class(f"{os.path.normpath(file)}:{name}") for name in names)
+        except BadInput:
+            if not file.is_file():
+                raise
+        # Perhaps only another exercise of that lesson is half-written.
+        file = open_workbook(str(file)).runnable().exercise
         return tuple(load_class(f"{os.path.normpath(file)}:{name}") for name in names)
 
 
@@ -120,6 +128,16 @@ def carried(ensemble: Ensemble, needed: Sequence[type], *, beside_apache: bool =
     if outcome.wrong:
         raise _refuted(tr("{rule} fails on three real servers: {wrong}", rule=rule, wrong=outcome.wrong))
     tally.update(ensembles=1 if server_classes else 0)  # Without any classes, only the library's rules have run.
+    if server_classes and not beside_apache:
+        names = ", ".join(server_class.__name__ for server_class in server_classes)
+        notes.remarks.append(
+            tr("The servers ran {classes}, and the library's rules for everything else.", classes=names)
+        )
+        limits = (
+            "The faults were aimed at succeeds, may_commit and truncate. This trial doesn't judge log_proposal, "
+            "next_epoch, is_ahead, enter_epoch or any other rule: only the tests of their own exercises do."
+        )
+        notes.remarks.append(tr(limits))
 
 
 def _server_classes(ensemble: Ensemble, rule: str) -> list[type]:
@@ -135,9 +153,11 @@ def _server_classes(ensemble: Ensemble, rule: str) -> list[type]:
         raise _refuted(tr("{rule} raised {error}", rule=rule, error=f"{type(error).__name__}: {error}")) from None
     if isinstance(returned, Iterable):
         items = list(returned)
-        if all(isinstance(item, type) and issubclass(item, Elector) for item in items):
+        if all(isinstance(item, type) and is_server_class(item) for item in items):
             return items
-    raise _refuted(tr("{rule} must return a tuple of server classes, not a tree class or an instance.", rule=rule))
+    raise _refuted(
+        tr("{rule} must return a tuple of classes, each of which extends a server or one of its parts.", rule=rule)
+    )
 
 
 def _refuted(sentence: str) -> Refuted:
@@ -147,12 +167,16 @@ def _refuted(sentence: str) -> Refuted:
 
 def main(arguments: Sequence[str]) -> NoReturn:
     """Run the trial as a program, and print its outcome."""
+    from consensus_lab.zookeeper.teaching.own_server.written import rules_in  # Only this process needs it.
+
     beside_apache = BESIDE_APACHE in arguments
-    options = []
-    for argument in arguments:
-        if argument != BESIDE_APACHE:
-            options += ["--peer", argument]  # each other argument names a class with the student's rules
-    ensemble = LocalEnsemble(begin_trial(), ENSEMBLE_SIZE, options=options, is_temporary=True)
+    references = [argument for argument in arguments if argument != BESIDE_APACHE]
+    ensemble = LocalEnsemble(begin_trial(), ENSEMBLE_SIZE, is_temporary=True)
+    try:
+        ensemble.use_rules(rules_in(references).sources)
+    except BadInput as error:
+        refusal = TrialOutcome(wrong=translated(str(error)), is_unwritten=False, counts={})
+        judge_and_end(lambda: refusal, ensemble.kill, ensemble.folder)
     ensemble.prepare()
     if beside_apache:
         for sid, server in ensemble.servers.items():
@@ -190,7 +214,8 @@ def trial(ensemble: LocalEnsemble, beside_apache: bool) -> str:
         if complaints:
             return complaints[0]
         if not beside_apache:
-            faults.lonely_leader()  # tests that a leader acknowledges no write without a quorum
+            leader = faults.lonely_leader()  # tests that a leader acknowledges no write without a quorum
+            faults.returning_leader(leader)  # tests that the write which only that leader has logged is truncated
     except Failed as failed:
         return str(failed)
     return ""
@@ -244,11 +269,12 @@ class EnsembleFaults:
             self.await_leader(moment, meanwhile=partial(_must_not_lead, lagging, earlier_event_count))
             lagging = leader
 
-    def lonely_leader(self) -> None:
+    def lonely_leader(self) -> ServerProcess:
         """Pause the followers and send a write, which so reaches only the leader's disk. It must not be acknowledged.
 
         We wait until the leader has received its own ACK, because a wrong commit rule would answer at that moment. Then
-        we kill the followers, so that a correct leader gives up and ends the client's request with an error.
+        we kill the followers, so that a correct leader gives up and ends the client's request with an error. Returns
+        that leader.
         """
         leader = self.await_leader(tr("before the last fault"))
         followers = [server for server in self.servers if server.runs and server is not leader]
@@ -271,6 +297,25 @@ class EnsembleFaults:
                 "server {sid} acknowledged a write while all other servers were frozen or down. The write was on one "
                 "disk only, so the others could elect a leader without it. Does may_commit wait for a quorum?",
                 sid=leader.sid,
+            )
+            raise Failed(message)
+        return leader
+
+    def returning_leader(self, old_leader: ServerProcess) -> None:
+        """Let the others elect a leader that lacks the lonely write. The old leader must drop it when it comes back."""
+        old_leader.kill()
+        for server in self.servers:
+            if server is not old_leader:
+                server.start()
+        leader = self.await_leader(tr("after server {sid} was killed", sid=old_leader.sid))
+        # No client may connect yet. After any write in the new epoch, the leader would send a snapshot and no TRUNC.
+        old_leader.start()
+        self.await_leader(tr("after server {sid} was restarted", sid=old_leader.sid))
+        if _has_node(old_leader, LONELY) and not _has_node(leader, LONELY):
+            message = tr(
+                "server {sid} logged a write that was never committed, and still serves it after following a leader "
+                "that doesn't have it. Does truncate remove the write from the disk and from the history?",
+                sid=old_leader.sid,
             )
             raise Failed(message)
 
@@ -322,6 +367,11 @@ def _recorded(server: ServerProcess) -> list[list[Any]]:
         with suppress(ValueError):
             events.append(json.loads(line)[1:])
     return events
+
+
+def _has_node(server: ServerProcess, path: str) -> bool:
+    with session(f"{HOST}:{server.port}", in_order=False) as (client, _):
+        return client.exists(path) is not None
 
 
 def _have_equal_zxids(servers: Sequence[ServerProcess]) -> bool:

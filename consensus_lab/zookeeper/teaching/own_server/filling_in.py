@@ -1,0 +1,142 @@
+"""Fills in lesson 16 from lessons 05 and 06, so that a learner neither types a rule again nor lists classes by hand.
+
+The result must earn its points when it is handed in alone, even to the kit of an earlier release. So the two repeated
+rules are copied, and the other classes are loaded with `from_lesson` only where their lessons can be found.
+"""
+
+from __future__ import annotations
+
+import ast
+import json
+from collections.abc import Iterator, Mapping
+
+from consensus_lab.grading.exercise_text import first_line_of, parse
+from consensus_lab.grading.lessons import Lesson, find_lesson
+from consensus_lab.steps.earlier_work import EarlierFile, Filled
+from consensus_lab.steps.methods import indent_in, is_unwritten, method_in, reindented, with_method
+from consensus_lab.zookeeper.teaching.own_server.exercise_code import ExerciseCode, methods_of
+from consensus_lab.zookeeper.teaching.own_server.parts import REPEATED, RULES, ServerRule
+
+EARLIER_LESSONS = ("05_election", "06_zab")
+PEER = "MyPeer"
+ENSEMBLE = "MyEnsemble"
+
+ONLY_THIS_LESSON = """\
+def rules(self) -> Sequence[type]:
+    return MyPeer, AnyServer
+"""
+WITH_EARLIER_LESSONS = """\
+def rules(self) -> Sequence[type]:
+    lessons = {{
+{entries}    }}
+    earlier = []
+    for folder, names in lessons.items():
+        try:
+            earlier += self.from_lesson(folder, *names)
+        except ValueError:
+            continue  # If this file is handed in alone, the library's rules run.
+    return *earlier, MyPeer, AnyServer
+"""
+
+
+def fill_in(lesson: Lesson, text: str, earlier: Mapping[str, EarlierFile]) -> Filled:
+    """Fill in whichever of the two rules of `MyPeer` and the list of `MyEnsemble` are still blank."""
+    filled = []
+    listed: dict[str, list[str]] = {}  # the names of the classes in each folder
+    for name in EARLIER_LESSONS:
+        if name not in earlier:
+            continue
+        code = ExerciseCode(find_lesson(name), earlier[name].text)
+        for rule in RULES:
+            if rule.lesson != name or not code.written_rules(rule.exercise, [rule.name]):
+                continue
+            if all(rule.name != repeated.name for repeated in REPEATED):
+                listed.setdefault(earlier[name].folder, []).append(rule.exercise)
+            elif changed := _with_copy_of(rule, code.needed_by(rule.exercise), lesson, text):
+                text = changed
+                filled.append(f"{PEER}.{rule.name}")
+    if is_unwritten(text, lesson, ENSEMBLE):
+        method = reindented(_method_that_lists(listed), "    ", indent_in(text, ENSEMBLE))
+        text = with_method(text, lesson, ENSEMBLE, method)
+        filled.append(f"{ENSEMBLE}.rules")
+    return Filled(text, tuple(filled))
+
+
+def _method_that_lists(classes: Mapping[str, list[str]]) -> str:
+    entries = ""
+    for folder, names in classes.items():
+        entries += f"        {json.dumps(folder, ensure_ascii=False)}: [\n"
+        entries += "".join(f'            "{name}",\n' for name in names)
+        entries += "        ],\n"
+    return WITH_EARLIER_LESSONS.format(entries=entries) if classes else ONLY_THIS_LESSON
+
+
+def _with_copy_of(rule: ServerRule, source: str, lesson: Lesson, text: str) -> str | None:
+    """Copy a rule with its helpers and imports from `source` into `MyPeer`.
+
+    Returns None if the rule there is not blank, or if the copy would need a name that already has another meaning.
+    """
+    code = ExerciseCode(lesson, text)
+    present = methods_of(code.module, PEER)
+    if rule.name not in present or code.written_rules(PEER, [rule.name]):
+        return None
+    body = method_in(source, rule.exercise) or ""
+    definitions = _missing_definitions(body, source, code.module)
+    if definitions is None or present.keys() & methods_of(parse(source), rule.exercise).keys() != {rule.name}:
+        return None
+
+    body = reindented(body, indent_in(source, rule.exercise), indent_in(text, PEER))
+    old_body = method_in(text, PEER) or ""
+    blank = next(node for node in parse(old_body).body if getattr(node, "name", "") == rule.name)
+    body_lines = old_body.split("\n")
+    body_lines[first_line_of(blank) - 1 : blank.end_lineno] = body.rstrip("\n").split("\n")
+    lines = with_method(text, lesson, PEER, "\n".join(body_lines)).split("\n")
+    if definitions:
+        peer = [node for node in code.module.body if PEER in _names_bound_by(node)][-1]
+        lines.insert(first_line_of(peer) - 1, "\n\n".join(definitions) + "\n\n")
+    return "\n".join(lines)
+
+
+def _missing_definitions(code: str, source: str, target: ast.Module) -> list[str] | None:
+    """The imports, constants and helpers of `source` that this code needs and `target` lacks. None if one collides."""
+    statements = list(_statements_of(parse(source)))
+    used_names = _names_used_by(parse(code))
+    needed: list[ast.stmt] = []
+    while more := [node for node in statements if node not in needed and _names_bound_by(node) & used_names]:
+        needed += more
+        used_names.update(*map(_names_used_by, more))
+
+    existing = {name: node for node in _statements_of(target) for name in _names_bound_by(node)}
+    definitions = []
+    for node in sorted(needed, key=statements.index):
+        namesakes = [existing[name] for name in _names_bound_by(node) if name in existing]
+        if any(ast.dump(namesake) != ast.dump(node) for namesake in namesakes):
+            return None
+        if namesakes:
+            continue
+        if isinstance(node, ast.Import | ast.ImportFrom):
+            definitions.append(ast.unparse(node))
+        else:
+            definitions.append("\n".join(source.split("\n")[first_line_of(node) - 1 : node.end_lineno]))
+    return definitions
+
+
+def _statements_of(module: ast.Module) -> Iterator[ast.stmt]:
+    """The statements of a file, with a separate import for each imported name."""
+    for node in module.body:
+        if isinstance(node, ast.ImportFrom):
+            yield from (ast.ImportFrom(node.module, [alias], node.level) for alias in node.names)
+        else:
+            yield node
+
+
+def _names_bound_by(node: ast.stmt) -> set[str]:
+    if isinstance(node, ast.Import | ast.ImportFrom):
+        return {(alias.asname or alias.name).partition(".")[0] for alias in node.names}
+    if isinstance(node, ast.ClassDef | ast.FunctionDef):
+        return {node.name}
+    return {part.id for part in ast.walk(node) if isinstance(part, ast.Name) and isinstance(part.ctx, ast.Store)}
+
+
+def _names_used_by(node: ast.AST) -> set[str]:
+    return {part.id for part in ast.walk(node) if isinstance(part, ast.Name)}
