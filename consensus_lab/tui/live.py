@@ -247,6 +247,11 @@ class LiveApp(SteppingApp, inherit_bindings=False):
             self.exit()
 
 
+def _headline(violation: str) -> str:
+    """The words before the colon, such as "Not durable"."""
+    return violation.removeprefix("✗ ").replace("：", ":").partition(":")[0]
+
+
 def printed_rows(height: int) -> int:
     """The number of lines above the prompt in a window of this height."""
     return 4 if height >= TALL + 4 else 2  # TALL is a height in lines, from which on a window counts as tall.
@@ -386,7 +391,7 @@ class LiveBoard(BoardScreen):
         """All that stands below the picture: notices, the first and the last warning, the prompt, and the keys."""
         sheet = notices_of(self.model, width)
         alarm = self.model.slide.scene.alarm  # The picture's banner need not be repeated.
-        warnings = [warning for warning in self.app.warnings if warning.removeprefix("✗ ") not in alarm]
+        warnings = [warning for warning in self.app.warnings if _headline(warning) != _headline(alarm)]
         first_and_last = [*warnings[:1], *warnings[-1:]]
         for warning in dict.fromkeys(first_and_last):  # If they are the same, it is shown only once.
             sheet.say(warning, width, "red" if warning.startswith("✗") else "amber")

@@ -12,6 +12,7 @@ from functools import partial
 from itertools import islice
 from typing import Any, NamedTuple
 
+from consensus_lab.board.slide import is_at_stake
 from consensus_lab.kernel.display import brief
 from consensus_lab.kernel.invariant import View
 from consensus_lab.language.escaping import quoted_bytes
@@ -304,6 +305,9 @@ def _with_narrow_boxes(board: Board) -> Board:
     cells = {
         place: chip._replace(label="") if chip.label in explained else chip for place, chip in board.body.cells.items()
     }
+    for place, chip in cells.items():
+        if is_at_stake(chip):  # The words "lacks 2.1" would push the other writes out of sight.
+            cells[place] = chip._replace(text="✗")
     return board._replace(body=board.body._replace(cells=cells))
 
 

@@ -1,5 +1,5 @@
 """`zk show --guided`, or "Run my ZooKeeper": a guided visit to real servers that run a learner's rules.
 
-`script` runs the experiments on `servers` and says what has happened. `screen` shows each sentence below the live
-board, and opens and ends with the picture of `parts_page`.
+`script` runs the experiments on `servers` and says what has happened. `screen` shows each sentence below a picture
+from `playback`, and opens and ends with the picture of `parts_page`.
 """

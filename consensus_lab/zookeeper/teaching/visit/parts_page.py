@@ -50,7 +50,7 @@ WIDEST_BOX = 28
 BOX_HEIGHT = 4
 BOX_GAP = 3
 ROOMY_HEIGHT = 28
-"""From this height on, the page has blank rows between its pieces."""
+"""From this height on, a page has blank rows between its pieces."""
 
 
 def parts_page(own: OwnRules, calls: Calls, chosen: ServerPart | None, width: int, height: int) -> Sheet:
@@ -61,7 +61,7 @@ def parts_page(own: OwnRules, calls: Calls, chosen: ServerPart | None, width: in
     sheet.say(_summary(own, calls), width, bold=True)
     sheet = sheet.to(max(len(sheet.lines), 4))
     sheet.add(_picture(own, calls, chosen, width, spacing))
-    sheet = sheet.to(len(sheet.lines) + spacing)
+    sheet = sheet.to(len(sheet.lines) + 1)
     if chosen is not None:
         return sheet.add(_rules_of(chosen, own, calls, width))
     return sheet.add(_remarks(own, width))
@@ -73,11 +73,11 @@ def _summary(own: OwnRules, calls: Calls) -> str:
         sentence = "You have not written any of the server's {total} rules yet, so it runs on the library's."
         return tr(sentence, total=len(RULES))
     if calls is not None:
-        sentence = "You have written {written} of the {total} rules, and real servers have made {calls} to your code."
+        sentence = "You wrote {written} of the {total} rules, and real servers made {calls} to your code."
         return tr(sentence, written=written, total=len(RULES), calls=counted(sum(calls.values()), "call"))
     if written == len(RULES):
-        return tr("You have written all {total} rules of this server.", total=len(RULES))
-    sentence = "You have written {written} of this server's {total} rules, and the library supplies the rest."
+        return tr("You wrote all {total} rules of this server.", total=len(RULES))
+    sentence = "You wrote {written} of this server's {total} rules, and the library supplies the rest."
     return tr(sentence, written=written, total=len(RULES))
 
 

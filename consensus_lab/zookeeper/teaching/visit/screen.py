@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import time
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from math import inf
 from pathlib import Path
@@ -13,24 +14,24 @@ from textual.binding import Binding, BindingType
 
 from consensus_lab import tui
 from consensus_lab.board.terminal import Span, motion_seconds
+from consensus_lab.board.text import width_of
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.escaping import one_line
 from consensus_lab.language.sentences import tr
 from consensus_lab.tui.board.menus import Pressed
-from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.page import Listed
 from consensus_lab.tui.board.screen import MOVING_SHARE
-from consensus_lab.tui.board.sheet import STAGE, Canvas, Sheet, SheetScreen
+from consensus_lab.tui.board.sheet import MARGIN, STAGE, Canvas, Sheet, SheetScreen
 from consensus_lab.tui.live import HURRY, MOST_BEHIND, LiveApp, LiveBoard
 from consensus_lab.tui.preferences import Preferences
-from consensus_lab.tui.session import LiveSession
 from consensus_lab.tui.steps.layout import Offer, WordRoom, heading, key_row, picture_page
 from consensus_lab.tui.steps.prose import paragraph, verbatim
 from consensus_lab.zookeeper.teaching.own_server.parts import ServerPart
-from consensus_lab.zookeeper.teaching.recordings.bursts import SECOND
 from consensus_lab.zookeeper.teaching.recordings.feed import Window
+from consensus_lab.zookeeper.teaching.recordings.following import lost
 from consensus_lab.zookeeper.teaching.recordings.live_screen import recent_requests
-from consensus_lab.zookeeper.teaching.visit.parts_page import SEATED_PARTS, Calls, parts_page
+from consensus_lab.zookeeper.teaching.visit.parts_page import ROOMY_HEIGHT, SEATED_PARTS, Calls, parts_page
+from consensus_lab.zookeeper.teaching.visit.playback import Playback
 from consensus_lab.zookeeper.teaching.visit.script import Page, Visit
 from consensus_lab.zookeeper.teaching.visit.servers import Servers
 
@@ -194,44 +195,6 @@ class PartsScreen(GuideScreen):
         self.app.exit()
 
 
-class Playback:
-    """The rounds of some servers. It begins at the present, and plays on up to the time `until`."""
-
-    def __init__(self, servers: Servers) -> None:
-        self.servers = servers
-        self.until = inf  # in seconds since 1970
-        self._window: LiveSession = Window(servers.feed, "")
-        self.model = BoardModel(self._window)
-        self._read_until = 0.0
-
-    def read(self) -> None:
-        """Take over the servers' new steps, unless all up to `until` are here."""
-        if self._read_until >= self.until:
-            return
-        self._read_until = self.servers.feed.complete_until
-        self._window.grow(jumps=False)
-        successor = self._window.successor()
-        if successor is not None:
-            self._window = successor
-            self.model = BoardModel(successor)
-
-    @property
-    def rounds_due(self) -> int:
-        """The number of rounds after the one in sight that began before `until`."""
-        deck = self.model.deck
-        last_moment = (self.until - self.servers.feed.followed.start_time) * SECOND
-        return sum(deck.steps[later.numbers[0]].now <= last_moment for later in deck.rounds[self.model.at + 1 :])
-
-    @property
-    def has_arrived(self) -> bool:
-        """Whether the round in sight shows the servers as they were at `until`."""
-        has_all_steps = self._read_until >= self.until or not self._window.goes_on()
-        return has_all_steps and not self.rounds_due
-
-    def advance(self, rounds: int) -> None:
-        self.model.show(self.model.at + rounds)
-
-
 class VisitScreen(GuideScreen):
     """The `Audience` of the visit: a picture of the servers, one sentence, and the button."""
 
@@ -246,6 +209,10 @@ class VisitScreen(GuideScreen):
         self._activity = ""
         self._command = ""
         self._drawn_remark = ""
+        # The calls of the learner's rules up to the last page, and those since the page before. The election of the
+        # first page may be over before the visit begins, so we count from the servers' start.
+        self._calls: Counter[str] = Counter()
+        self._new_calls: Counter[str] = Counter()
         self._is_read = asyncio.Event()
         self._skips_rounds = False  # whether the learner has pressed Enter while the rounds were playing
         self._seconds_left = 0.0  # for the round in sight
@@ -276,9 +243,17 @@ class VisitScreen(GuideScreen):
     async def tell(self, page: Page) -> None:
         self.playback.until = time.time()
         self._next_page = page
+        self._count_calls()
         self._is_read.clear()
         await self._is_read.wait()
         self.playback.until = inf
+
+    def _count_calls(self) -> None:
+        self._new_calls = Counter()
+        if self.playback.servers is self.app.servers:
+            calls = self.app.servers.ensemble.rule_calls()
+            self._new_calls = calls - self._calls
+            self._calls = calls
 
     # -- playing and drawing -------------------------------------------------------------------------------------------
 
@@ -307,6 +282,7 @@ class VisitScreen(GuideScreen):
             self.page = self._next_page
             self._next_page = None
             self._skips_rounds = False
+            playback.rest(self.page.exchange)
             if self.page.code:
                 playback.until = inf
             self.draw()
@@ -323,13 +299,17 @@ class VisitScreen(GuideScreen):
             head = heading(self._experiment, tr("Your ZooKeeper, on real servers"), width)
         else:
             head = heading(self._experiment, tr("Spare servers, broken on purpose"), width, "amber")
+        if height >= ROOMY_HEIGHT:
+            head.lines.append([])
         others = [(tr("esc type your own commands"), "app.prompt"), (tr("q leave"), "app.quit")]
         keys = key_row((self.page.button if self.page else "…", "forward"), others, width)
+        if height >= ROOMY_HEIGHT:
+            keys = Sheet().to(1).add(keys)
         words = self._words(width)
         self._drawn_remark = self._remark()
         words.say(self._drawn_remark, width, "amber")
         words = words.to(max(len(words.lines), WORD_ROOM.usual))
-        slide = self.playback.model.slide
+        slide = self.playback.slide
         return picture_page(head, slide, words, keys, width, height, progress=self.motion.progress, room=WORD_ROOM)
 
     def _words(self, width: int) -> Sheet:
@@ -343,13 +323,28 @@ class VisitScreen(GuideScreen):
         if page is None:
             return sheet.say(self._activity, width, "grey")
         if page.is_setback:
-            return sheet.say(one_line(page.sentence), width, page.tone, bold=True)
-        return sheet.add(paragraph(page.sentence, width, page.tone, bold=True))
+            sheet.say(one_line(page.sentence), width, page.tone, bold=True)
+        else:
+            sheet.add(paragraph(page.sentence, width, page.tone, bold=True))
+        return sheet.say(_credits(self._new_calls, width - 2 * MARGIN), width, "grey")
 
     def _remark(self) -> str:
         """The latest doubt about the picture. The warnings with a cross are left to its banner and to the script."""
         servers = self.playback.servers
         if self.page is None or self.page.is_setback:
             return ""
+        if not servers.feed.latest().goes_on:
+            return lost()
         doubts = [warning for warning in servers.feed.followed.warnings if not warning.startswith("✗")]
         return one_line(servers.show.failure) or "".join(doubts[-1:])
+
+
+def _credits(calls: Counter[str], width: int) -> str:
+    """One line that names the learner's rules that have just run, or as many of them as fit."""
+    entries = [f"{rule} ×{count}" for rule, count in calls.most_common()]
+    for shown in range(len(entries), 0, -1):
+        listed = entries if shown == len(entries) else [*entries[:shown], "…"]
+        line = tr("Your rules ran: {rules}", rules=", ".join(listed))
+        if width_of(line) <= width:
+            return line
+    return ""

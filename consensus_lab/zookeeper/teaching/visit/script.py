@@ -11,9 +11,11 @@ from concurrent.futures import ThreadPoolExecutor
 from itertools import count
 from typing import NamedTuple, Protocol
 
+from consensus_lab.board.slide import Arrow
+from consensus_lab.kernel.cast import CLIENT
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.presentation.picture import Tone
+from consensus_lab.presentation.picture import Chip, Tone
 from consensus_lab.protocols.zab.messages import address_of
 from consensus_lab.zookeeper.client import ConnectionLoss, NoNodeError, ZookeeperError
 from consensus_lab.zookeeper.connect import NoServer
@@ -36,6 +38,7 @@ class Page(NamedTuple):
     button: str  # what that Enter does
     answer: str = ""  # what the client has got for its request
     tone: Tone = "ink"
+    exchange: Arrow | None = None  # that answer, or the unanswered request, for the picture
     code: str = ""  # lines to copy; the board stays live beside them, so that it shows their effect
     is_setback: bool = False  # then the sentence is plain text, because it may quote a user's error
 
@@ -92,7 +95,11 @@ class Visit:
             # A client notices before we do that its server has stopped, and the server's reason is the better one.
             await self._servers.states()
             await asyncio.sleep(2 * LOOK_EVERY)
-            sentence = self._servers.show.failure or tr("The client's request failed: {error}", error=refusal(error))
+            sentence = self._servers.show.failure or tr("The client's request failed: {error}.", error=refusal(error))
+        suspects = [rule.name for rule in self._servers.own.written.values() if rule.verdict != "passed"]
+        if suspects and not self._servers.show.failure:
+            advice = "{sentence} Look first at your rules that have not passed their tests: {rules}."
+            sentence = tr(advice, sentence=sentence, rules=", ".join(suspects))
         await self._audience.tell(Page(sentence, tr("Enter: see what ran"), tone="red", is_setback=True))
 
     # -- a write survives its leader -----------------------------------------------------------------------------------
@@ -120,11 +127,12 @@ class Visit:
         created = await servers.answer_to(client.create(path, DATA))
         await servers.wait_until_applied(client.last_zxid)
         sentence = tr(
-            "Every server has applied two writes: one opened the client's session, and the other added `{path}` to "
+            "Every server has applied two new writes: one opened the client's session, and the other added `{path}` to "
             "ZooKeeper's tree of data.",
             path=created,
         )
-        await self._audience.tell(Page(sentence, tr("Enter: kill the leader"), f"Created {created}"))
+        done = _reply(servers.contact, tr("done"), "green")
+        await self._audience.tell(Page(sentence, tr("Enter: kill the leader"), f"Created {created}", exchange=done))
         return str(created)
 
     async def _kill_and_read(self, path: str) -> int:
@@ -149,7 +157,7 @@ class Visit:
                 "{new} does not return what the client wrote to `{path}`, although it was confirmed.", **names
             )
         button = tr("Enter: start {node} again", node=address_of(old))
-        await self._audience.tell(Page(sentence, button, _as_answer(path, data), tone))
+        await self._audience.tell(_with_read(Page(sentence, button, tone=tone), servers.contact, path, data))
         return old
 
     # -- a leader without a quorum -------------------------------------------------------------------------------------
@@ -201,10 +209,11 @@ class Visit:
                 "than one ACK.",
                 **names,
             )
-            page = Page(sentence, button, tr("no answer"))
+            request = Arrow(CLIENT, address_of(leader), path, path, "arrived", token=Chip(path, "amber"))
+            page = Page(sentence, button, tr("no answer"), exchange=request)
         elif confirmation.result():
             sentence = tr("{leader} has told the client that `{path}` is safe, because {rule} said yes.", **names)
-            page = Page(sentence, button, f"Created {path}")
+            page = Page(sentence, button, f"Created {path}", exchange=_reply(address_of(leader), tr("done"), "green"))
         else:
             sentence = tr("The client's connection to {leader} has ended without a confirmation.", **names)
             page = Page(sentence, button, tr("no answer"))
@@ -241,7 +250,7 @@ class Visit:
             button = tr("Enter: heal the network")
         else:
             button = tr("Enter: try that with a faulty rule")
-        await self._audience.tell(Page(sentence, button, _as_answer(path, data), tone))
+        await self._audience.tell(_with_read(Page(sentence, button, tone=tone), servers.contact, path, data))
 
     async def _repeat_with_faulty_rule(self) -> None:
         """Other servers run the faulty rule, so that it spoils neither the learner's data nor the counts of calls."""
@@ -250,7 +259,7 @@ class Visit:
             self._audience.turn_to(spare, tr("The same with a faulty rule"))
             await spare.leader_of(spare.numbers)
             sentence = tr(
-                "These three spare servers differ from yours in one rule: their faulty `{rule}` is content with a "
+                "These three spare servers differ from yours in one rule: their faulty `{rule}` commits after a "
                 "single ACK.",
                 rule=RULE,
             )
@@ -301,5 +310,13 @@ async def _until_decided(servers: Servers, leader: int, path: str, confirmation:
         await asyncio.wait([confirmation], timeout=POLL_EVERY)
 
 
-def _as_answer(path: str, data: bytes | None) -> str:
-    return refusal(NoNodeError(path)) if data is None else short(data) or "''"
+def _reply(node: str, words: str, tone: Tone) -> Arrow | None:
+    return Arrow(node, CLIENT, words, words, "arrived", token=Chip(words, tone)) if node else None
+
+
+def _with_read(page: Page, node: str, path: str, data: bytes | None) -> Page:
+    """Add what a server has answered to a read."""
+    if data is None:
+        return page._replace(answer=refusal(NoNodeError(path)), exchange=_reply(node, tr("none"), page.tone))
+    words = short(data) or "''"
+    return page._replace(answer=words, exchange=_reply(node, words, page.tone))

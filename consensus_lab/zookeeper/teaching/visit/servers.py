@@ -62,6 +62,12 @@ class Servers:
     def client_address(self, number: int) -> str:
         return f"{HOST}:{self.ensemble.servers[number].port}"
 
+    @property
+    def contact(self) -> str:
+        """The board's name for the server to which the client is connected. Empty if there is none."""
+        address = str(self._client.connection.server) if self._client is not None else ""
+        return next((address_of(number) for number in self.numbers if self.client_address(number) == address), "")
+
     # -- waiting -------------------------------------------------------------------------------------------------------
 
     async def wait_for(self, event: Awaitable[T], otherwise: str) -> T:

@@ -1,0 +1,169 @@
+"""The guided visit of `zk show`, on real servers with right, wrong and unwritten rules.
+
+`pytest tests/zookeeper/teaching/visit -k right --record` takes the README's picture again. The servers may
+elect another leader in each run, so without --record only the words of that picture are compared.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import re
+from pathlib import Path
+
+import pytest
+
+from consensus_lab.zookeeper.teaching.own_server.parts import LESSONS
+from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, rules_in
+from consensus_lab.zookeeper.teaching.visit import servers
+from consensus_lab.zookeeper.teaching.visit.parts_page import SEATED_PARTS, parts_page
+from consensus_lab.zookeeper.teaching.visit.screen import VISITED
+from tests.conftest import REPO
+from tests.patience import PATIENCE
+from tests.tui.screens import on_screen
+from tests.tui.test_picture import self_contained
+from tests.zookeeper.teaching.visit.visitor import Visitor, commit_rule, solutions, visiting
+
+pytestmark = pytest.mark.long
+
+PICTURE = REPO / "site/pages/assets/visit.svg"
+PICTURE_SIZE = (110, 28)
+WITHHELD = "on its own disk, but it withholds the confirmation, because"
+
+
+@pytest.fixture(autouse=True)
+def patient_visit(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(servers, "PATIENCE", PATIENCE)
+    monkeypatch.delenv("NO_COLOR", raising=False)
+
+
+async def write_survives_its_leader(visitor: Visitor) -> None:
+    leader = re.search(r"have elected n(\d)", await visitor.enter())[1]
+    await visitor.enter("Created /pizza", "pizza 'hot'", f"★ n{leader}")
+    await visitor.enter(f"n{leader}'s process is gone", "✗ down")
+    assert not visitor.app.servers.ensemble.servers[int(leader)].runs
+    await visitor.enter("get /pizza → 'hot'", "the write has survived")
+    await visitor.enter(f"n{leader} is back")
+
+
+async def picture_waits_for_a_slow_reader(visitor: Visitor) -> None:
+    feed = visitor.app.servers.feed
+    text = visitor.text
+
+    def epochs() -> set[int]:
+        return {peer.current_epoch for peer in feed.latest().stretches[-1].end.processes.values()}
+
+    await visitor.until(lambda: len(epochs()) > 1)  # The others have a new leader.
+    assert visitor.text == text
+
+
+@pytest.mark.soak(in_ci=["right"], covering="the whole visit, on all 32 rules")
+@pytest.mark.parametrize("rules", ["right", "unwritten"])
+@on_screen
+async def test_a_sound_rule_prevents_the_loss_that_the_faulty_one_causes(rules: str, tmp_path: Path, request) -> None:
+    own = solutions(tmp_path, *LESSONS) if rules == "right" else OwnRules()
+    rule = "your may_commit" if own.written else "the library's may_commit"
+    takes_picture = request.config.getoption("--record") and rules == "right"
+    async with visiting(own, PICTURE_SIZE if takes_picture else (80, 24)) as visitor:
+        await write_survives_its_leader(visitor)
+        text = await visitor.enter(f"{WITHHELD} {rule}", "no answer", "NETWORK SPLIT")
+        assert ("Your rules ran" in text) == bool(own.written)
+        if takes_picture:
+            screenshot = visitor.app.export_screenshot(title="Run my ZooKeeper", simplify=True)
+            PICTURE.write_bytes(self_contained(screenshot).encode())
+        await picture_waits_for_a_slow_reader(visitor)
+        await visitor.enter(f"thanks to {rule}", "Node does not exist: /soup")
+
+        await visitor.enter("three spare servers")
+        text = await visitor.enter("Created /soup", "soup 'hot'", "the faulty may_commit said yes")
+        assert text.count("Not durable") == 1
+        await visitor.enter("soup LOST", "the faulty may_commit has lost a confirmed write")
+
+        await visitor.enter("zkCli.sh -server 127.0.0.1:", "pizza 'hot'")
+        await asyncio.to_thread(exec, f"{visitor.app.screen.page.code}; zk.stop(); zk.close()", {})
+        await visitor.sees("tea 'hot'")
+        await visitor.enter("What ran in your ZooKeeper")
+        await visitor.pilot.press("5")
+        assert ("truncate ×1" in visitor.text) == bool(own.written)  # The old leader has dropped /soup.
+        assert (visitor.app.warnings, visitor.app.preferences.get(VISITED)) == ([], True)
+        await visitor.pilot.press("3", "enter")
+    assert visitor.app.chosen_lesson == "08_watches"
+
+
+def test_the_picture_in_the_readme_has_the_words_of_the_visit() -> None:
+    assert WITHHELD.replace(" ", "") in PICTURE.read_text("utf-8")
+
+
+async def loses_a_write(visitor: Visitor) -> None:
+    await write_survives_its_leader(visitor)
+    await visitor.enter("Created /soup", "your may_commit said yes")
+    await visitor.enter("soup LOST", "your may_commit has lost a confirmed write", "Enter: heal the network")
+    await visitor.pilot.press("escape")
+    await visitor.sees("A committed write is lost")
+    assert visitor.text.count("Not durable") == 1
+
+
+async def stops_its_server(visitor: Visitor) -> None:
+    await visitor.enter("have elected")
+    text = await visitor.enter("has stopped: rule may_commit")
+    assert "mine.py,line5" in text.replace(" ", "")
+    await visitor.pilot.press("escape")
+    await visitor.sees("has stopped: rule may_commit")
+    await visitor.pilot.press("escape", "y")
+    await visitor.sees("What ran in your ZooKeeper")
+
+
+async def never_commits(visitor: Visitor) -> None:
+    await visitor.enter("have elected")
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(servers, "PATIENCE", 1)
+        await visitor.enter("The client gets no session", "have not passed their tests: may_commit")
+    await visitor.enter("What ran in your ZooKeeper")
+
+
+WRONG_RULES = {
+    "hasty": ("return True", loses_a_write),
+    "raising": ("return self.outstandng", stops_its_server),
+    "looping": ("while True: zxid = zxid", stops_its_server),
+    "refusing": ("return False", never_commits),
+}
+
+
+@pytest.mark.soak(in_ci=["hasty", "raising"], covering="a wrong answer, and a server that stops")
+@pytest.mark.parametrize("kind", WRONG_RULES)
+@on_screen
+async def test_the_visit_tells_what_a_wrong_rule_really_does(kind: str, tmp_path: Path) -> None:
+    body, check = WRONG_RULES[kind]
+    async with visiting(commit_rule(tmp_path, body)) as visitor:
+        await check(visitor)
+        assert not visitor.app.preferences.get(VISITED)
+
+
+FORGETFUL_TREE = """from consensus_lab.zookeeper.core.data_tree import DataTree
+
+class KeepsEphemerals(DataTree):
+    def close_session(self, *arguments):
+        pass
+"""
+
+
+@on_screen
+async def test_a_learner_leaves_the_script_and_is_told_of_a_tree_that_differs(tmp_path: Path) -> None:
+    (tmp_path / "mine.py").write_text(FORGETFUL_TREE, encoding="utf-8")
+    async with visiting(rules_in([tmp_path / "mine.py"])) as visitor:
+        await visitor.pilot.press("enter", "escape")
+        await visitor.until(lambda: visitor.app.servers.ensemble.leader)
+        for line in ("connect leader", "create -e /mine", "close"):
+            visitor.app.enter(line)
+        await visitor.sees("real tree differed from this picture at /mine")
+
+
+def test_the_parts_show_each_verdict_and_fit_a_small_window(tmp_path: Path) -> None:
+    own = solutions(tmp_path, "06_zab")
+    for name, verdict in {"log_proposal": "passed", "may_commit": "failed"}.items():
+        own.written[name] = own.written[name]._replace(verdict=verdict)
+    assert "✓✗????? yours" in parts_page(own, None, None, 80, 24).plain()
+    for part in SEATED_PARTS:
+        page = parts_page(own, {"may_commit": 3, "truncate": 1}, part, 80, 24)
+        assert "✓✗????? 4 calls" in page.plain()
+        assert all(rule.name in page.plain() for rule in part.rules)
+        assert len(page.lines) < 24
