@@ -31,6 +31,7 @@ from consensus_lab.scenarios.debugging import breakpoints
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim.trace_files import command as play_command
 from consensus_lab.sim.trace_files import write_whole
+from consensus_lab.steps.earlier_work import fill_in
 from consensus_lab.steps.own_rules import own_board, own_command
 from consensus_lab.steps.path import lesson_after, path_lessons
 
@@ -236,6 +237,15 @@ def add_command(lesson: str) -> None:
         print_lines(*added_lines(book, added))
     else:
         print_lines(tr("The lesson has no new exercise."))
+
+
+@command.subcommand("Fill in the exercises that repeat your earlier work.", "learn fill ensemble")
+@click.argument("lesson")
+def fill_command(lesson: str) -> None:
+    """Fill in the blanks of LESSON that repeat your work from earlier lessons. Your answers are not changed."""
+    book = open_workbook(lesson)
+    require_started(book)
+    print_lines(fill_in(book, LearnSession.of(book).all_work()))
 
 
 @command.subcommand("Show the next hint for an exercise.", "learn hint two-phase-commit", "learn hint . 3")

@@ -27,7 +27,7 @@ from consensus_lab.board.terminal import draw_picture
 from consensus_lab.cli import grade_report, in_rows, paragraphs, terminal_width, wrap_line
 from consensus_lab.cli.grade_report import INDENT, rows_of, short_failure
 from consensus_lab.grading.grade import GraderFailed, grade
-from consensus_lab.grading.lessons import Exercise, Lesson
+from consensus_lab.grading.lessons import Exercise, Lesson, lessons
 from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.reports import Report, Result, command_in
 from consensus_lab.grading.runner.child_process import Start, started
@@ -38,6 +38,7 @@ from consensus_lab.language.command_lines import shell_word, words_of
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.comparison import Comparison
 from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.steps.earlier_work import fill_in, filled_in, filler_of
 from consensus_lab.steps.own_rules import board_for, offer_of_name, own_boards
 from consensus_lab.steps.path import has_steps, is_optional, lesson_after, side_lessons, system_for
 from consensus_lab.tui.preferences import Preferences
@@ -184,6 +185,9 @@ class LearnSession:
             return self._reset(ask)
         if key == "a":
             return self._add_absent_exercises()
+        if key == "f" and filler_of(self.book.lesson):
+            self.news = [fill_in(self.book, self.all_work())]
+            return self.is_saved
         if key == "z":
             return self._run_own_system()
         if key in ("\n", "\r"):
@@ -254,6 +258,20 @@ class LearnSession:
         for book in (*workbooks_beside(self.book), self.book):
             folders.choose(book)
         return folders
+
+    def all_work(self) -> list[Workbook]:
+        """Return the student's copies of the built-in lessons."""
+        return [book for book in map(self._folders().find, lessons()) if book is not None]
+
+    def _can_be_filled_in(self) -> bool:
+        """Return whether the current exercise has a blank that repeats the student's earlier work."""
+        if filler_of(self.book.lesson) is None:
+            return False
+        try:
+            rules = filled_in(self.book, self.all_work()).rules
+        except BadInput:  # An editor may just be replacing the file.
+            return False
+        return any(rule.startswith(f"{self.exercise.name}.") for rule in rules)
 
     def _workbook_for(self, lesson: Lesson) -> Workbook:
         """Return the student's copy of a lesson. If there is none, start it beside this one. Raises BadInput."""
@@ -396,7 +414,9 @@ class LearnSession:
         if not lesson.is_project or self.report is None:
             # `asked` names what to write, as in "Acceptor.promise".
             yield from (f"{self.exercise.asked}: {self.exercise.question}", "")
-        if self.exercise.warm_up and not self.has_passed:
+        if self._can_be_filled_in():
+            yield from (tr("You don't have to type this. Press f to fill it in from your earlier work."), "")
+        elif self.exercise.warm_up and not self.has_passed:
             yield from (tr("This is a warm-up. Press n to skip it; you can come back for its points."), "")
         if self.is_absent:
             yield from with_blank_line(grade_report.offer_absent_exercises(self.book))

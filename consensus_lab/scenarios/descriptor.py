@@ -120,6 +120,8 @@ class OwnSystem:
     name: str = ""  # as in "Run my NAME"
     parts: str = ""  # a reference to a function that describes its parts for the site's picture
     story: str = ""  # the story that the site plays on the learner's rules, since a browser cannot start the system
+    # For each lesson that repeats earlier work, a reference to its `Filler`: see steps/earlier_work.py.
+    fill_in: Mapping[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)
