@@ -166,6 +166,9 @@ def _neighbors_element(path: str, neighbors: Mapping[str, str], titles: Mapping[
     attributes = f'data-on-path="{path}"'
     for direction, neighbor in neighbors.items():
         title = tr("Home") if neighbor == "index" else titles[neighbor]
+        if neighbor.startswith("lesson-"):  # Its number alone would confuse, since the path has another order.
+            lesson = find_lesson(neighbor.removeprefix("lesson-"))
+            title = lesson.title if lesson.is_project else tr("Lesson: {title}", title=lesson.title)
         attributes += f' data-{direction}="{neighbor}.html" data-{direction}-title="{escape(title)}"'
     return f"\n\n<div hidden {attributes}></div>\n"
 

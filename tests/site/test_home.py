@@ -42,7 +42,8 @@ def click(browser, selector: str) -> str:
 
 
 @pytest.mark.parametrize(("page", "width", "height"), [("", 1440, 900), ("", 390, 844), ("zh/", 390, 844)])
-def test_the_first_screen_of_a_short_page_has_the_tour_and_the_button_to_begin(browser, address, page, width, height):
+def test_the_first_screen_of_a_short_page_has_the_tour_and_the_button_to_begin(newcomer, address, page, width, height):
+    browser = newcomer
     opened(browser, f"{address}{page}index.html", width=width, height=height)
     for selector in (".tour", ".home .md-button"):
         box = browser.find_element(By.CSS_SELECTOR, selector).rect

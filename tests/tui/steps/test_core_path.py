@@ -1,7 +1,7 @@
-"""Walks the core path in a real terminal: from an empty profile, through the tour, to the learner's own last protocol.
+"""Walks the path in a real terminal: from an empty profile, through the tour, to the end of the visit to real servers.
 
-The lessons' steps drive the walk. It makes a wrong move at every turn, runs a wrong rule in every exercise, and kills
-the program halfway, in the middle of a line.
+The lessons' steps drive the walk, and it takes the default choice at every ending. A thorough learner reads every page,
+makes a wrong move at every turn, and runs a wrong rule in every exercise. Once, the program is killed in mid-line.
 """
 
 from __future__ import annotations
@@ -19,14 +19,18 @@ import pytest
 
 from consensus_lab.board.tour import tour_stops
 from consensus_lab.grading.lessons import Lesson
+from consensus_lab.grading.predictions import Story
+from consensus_lab.grading.stories.questions import stories_of
 from consensus_lab.grading.workbook import workbook_of
 from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.methods import method_in
 from consensus_lab.steps.own_rules import board_for
 from consensus_lab.steps.path import has_steps, path_lessons
+from consensus_lab.tui.steps.progress import has_rule
 from consensus_lab.tui.steps.turn import PlayedTurn
 from consensus_lab.tui.steps.walk import OpenStep
 from consensus_lab.turns.files import load_turn
+from consensus_lab.zookeeper.teaching.own_server.parts import RULES
 from tests.conftest import needs
 from tests.tui.terminal import Terminal
 
@@ -41,6 +45,7 @@ class Learner:
     def __init__(self, folder: Path) -> None:
         self._folder = folder
         self._starts = 0
+        self.was_killed = False
         self.start()
 
     def start(self) -> None:
@@ -53,6 +58,7 @@ class Learner:
 
     def kill(self) -> None:
         os.kill(int(self.terminal.run("display-message", "-p", "-t", "lab", "#{pane_pid}")), signal.SIGKILL)
+        self.was_killed = True
         self.close()
 
     def close(self) -> None:
@@ -106,11 +112,18 @@ def take_the_turn(learner: Learner, step: Step) -> None:
         learner.terminal.keys("Enter")
 
 
-def write_the_rule(learner: Learner, lesson: Lesson, step: Step, is_killed: bool) -> None:
+def predict(learner: Learner, stories: tuple[Story, ...]) -> None:
+    for number, story in enumerate(stories, 1):
+        learner.sees(f"Prediction {number} of {len(stories)}", "choose an answer")
+        learner.press(str(story.claims.index(story.outcome()) + 1), "✓ right")
+        learner.terminal.keys("Enter")
+
+
+def write_the_rule(learner: Learner, lesson: Lesson, step: Step, is_thorough: bool) -> None:
     learner.sees("Ctrl-R: run your rule", str(Path(lesson.name, "exercise.py")))
-    learner.press("C-r", "Your rule fails a test")
-    learner.press("Enter", "Ctrl-R: run your rule")
-    if is_killed:
+    if is_thorough:
+        learner.press("C-r", "Your rule fails a test")
+    if not learner.was_killed:
         learner.terminal.keys("Enter")
         learner.terminal.keys("-l", HALF_A_LINE)
         learner.sees(HALF_A_LINE)
@@ -118,50 +131,101 @@ def write_the_rule(learner: Learner, lesson: Lesson, step: Step, is_killed: bool
         learner.start()
         learner.sees(f"▸ 2 Continue with {lesson.title}: {step.title}")
         learner.press("Enter", HALF_A_LINE, "Ctrl-R: run your rule")
-    learner.terminal.keys("C-a")
+    learner.terminal.keys("F7")
     learner.paste(method_in(lesson.read("solution.py"), step.exercise))
     learner.press("C-r", "Your rule passes all of its tests", "Enter: go on")
     learner.terminal.keys("Enter")
 
 
-def take_the_step(learner: Learner, lesson: Lesson, step: Step, is_killed: bool) -> None:
+def take_the_step(learner: Learner, lesson: Lesson, step: Step, is_thorough: bool) -> None:
     steps = steps_of(lesson).main
     learner.sees(step.title, f"step {steps.index(step) + 1} of {len(steps)}")
     if step.situation:
         learner.terminal.keys("Enter")
     if step.story:
-        watch(learner, len(OpenStep(step).story_pages))
+        page_count = len(OpenStep(step).story_pages)
+        if is_thorough or page_count == 1:
+            watch(learner, page_count)
+        else:
+            learner.press("n", f" {page_count}/{page_count}")
         learner.terminal.keys("Enter")
-    if step.turn:
+    if step.turn and is_thorough:
         take_the_turn(learner, step)
+    elif step.turn:
+        learner.sees("choose a move")
+        learner.terminal.keys("n")
     if step.rule:
         learner.sees("The rule", step.rule.replace("*", "").replace("`", ""))
         learner.terminal.keys("Enter")
-    if step.exercise:
-        write_the_rule(learner, lesson, step, is_killed)
+    if has_rule(step, lesson):
+        write_the_rule(learner, lesson, step, is_thorough)
+    elif step.exercise:
+        predict(learner, stories_of(lesson, step.exercise_in(lesson)))
+
+
+def take_the_lesson(learner: Learner, lesson: Lesson, *, is_thorough: bool, is_whole: bool) -> list[Step]:
+    """Go to a lesson's ending, either through all of its steps or only as far as its first rule. Return those steps."""
+    steps = list(steps_of(lesson).main)
+    first_rule = next(index for index, step in enumerate(steps) if has_rule(step, lesson))
+    taken = steps if is_whole else steps[: first_rule + 1]
+    for step in taken:
+        take_the_step(learner, lesson, step, is_thorough)
+    if taken != steps:
+        learner.sees(f"step {len(taken) + 1} of {len(steps)}")
+        learner.press("Escape", "n to the end")
+        learner.terminal.keys("n")
+    learner.sees("What next?", "Your rules that pass their tests")
+    assert workbook_of(lesson).passed == {step.exercise for step in taken if step.exercise}, "`learn` sees the work"
+    return taken
 
 
 def run_my_protocol(learner: Learner, lesson: Lesson) -> None:
-    learner.sees(f"Enter: {board_for(lesson, None).offer}", "Your rules that pass their tests")
+    learner.sees(f"Enter: {board_for(lesson, None).offer}")
     learner.press("Enter", "with your rules", "esc: back to the steps")
-    learner.press("s", "Submit which request?")
-    menu = learner.terminal.glass().partition("Submit which request?")[2]
-    first_request = re.search(r"(\d) \w+ \w+ → ", menu)  # such as "2 Propose red → p1"
-    learner.press(first_request[1], " 1/1")
-    learner.press("Right", " 2/2")
+    if lesson == path_lessons()[0]:
+        learner.press("s", "Submit which request?")
+        learner.press("1", " 1/1")
+        learner.press("Right", " 2/2")
     learner.press("Escape", "Enter: Go on to")
 
 
-def test_a_beginner_gets_from_an_empty_profile_to_the_own_paxos(learner: Learner):
+def visit_my_zookeeper(learner: Learner) -> str:
+    """Press Enter whenever a new button asks for it. Return all that the learner has read, in one line."""
+    pages = [learner.terminal.glass()]
+    assert button_of(pages[0]) == "Run my ZooKeeper"
+    while "What ran in your ZooKeeper" not in pages[-1]:
+        learner.terminal.keys("Enter")
+        pages.append(learner.terminal.wait(lambda glass: button_of(glass) not in ("", button_of(pages[-1]))))
+    print(*pages, sep="\n")  # pytest shows them after a failure
+    return " ".join(" ".join(pages).split())
+
+
+def button_of(glass: str) -> str:
+    button = re.search(r"Enter: (.+?)  +\S", glass)  # Another key follows it, unless the row is only half drawn.
+    return button[1] if button else ""
+
+
+@pytest.mark.soak(in_ci=["brisk"], covering="every ending, all of the first lesson, and the rules of the last one")
+@pytest.mark.parametrize("pace", ["brisk", "thorough"])
+def test_a_beginner_gets_from_an_empty_profile_to_the_own_zookeeper(learner: Learner, pace: str):
     lessons = list(filter(has_steps, path_lessons()))
-    with_exercises = [step for lesson in lessons for step in steps_of(lesson).main if step.exercise]
-    halfway = with_exercises[len(with_exercises) // 2]
     take_the_tour(learner)
+    written = set()
     for lesson in lessons:
         learner.terminal.keys("Enter")
-        for step in steps_of(lesson).main:
-            take_the_step(learner, lesson, step, is_killed=step == halfway)
-        run_my_protocol(learner, lesson)
-        written = {step.exercise for step in steps_of(lesson).main if step.exercise}
-        assert workbook_of(lesson).passed == written, "`learn` sees the same work"
-    learner.sees("Run my Paxos", "ZAB", "Your own ensemble")
+        is_thorough = pace == "thorough" or lesson == lessons[0]
+        taken = take_the_lesson(learner, lesson, is_thorough=is_thorough, is_whole=is_thorough or lesson == lessons[-1])
+        written |= {(lesson.name, step.exercise) for step in taken}
+        if lesson != lessons[-1]:
+            run_my_protocol(learner, lesson)
+
+    learner.sees("Enter: Run my ZooKeeper", "q leave")
+    visit = visit_my_zookeeper(learner)
+    own_rules = [rule for rule in RULES if (rule.lesson, rule.exercise) in written]
+    assert f"You have written {len(own_rules)} of the {len(RULES)} rules" in visit
+    for result in ("has survived the death of its leader", "thanks to your may_commit", "has lost a confirmed write"):
+        assert result in visit
+
+    learner.press("Enter", "Enter: Go on to “Znodes")
+    learner.press("Enter", "z run my ZooKeeper")
+    learner.press("q", "▸ 2 Continue with Znodes")
