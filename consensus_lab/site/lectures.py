@@ -41,6 +41,7 @@ from consensus_lab.site.figures import (
     shared,
 )
 from consensus_lab.site.sources import described, with_entry
+from consensus_lab.site.workbench.escaping import quoted
 from consensus_lab.turns.slides import TurnSlide, turns_in
 
 Json = dict[str, Any]
@@ -71,11 +72,6 @@ def _can_be_played(file: Path) -> bool:
         print(f"This lecture is left out: {error}", file=sys.stderr)
         return False
     return True
-
-
-def quoted(text: str) -> str:
-    """Escape each character that Markdown or HTML could read as markup."""
-    return re.sub(r"[\\`*_{}\[\]<>&|#~]", lambda character: f"&#{ord(character[0])};", text)
 
 
 def with_lectures(config: str, names: Iterable[str]) -> str:

@@ -17,6 +17,7 @@ from consensus_lab.language.sentences import in_paragraphs, tr, translated
 from consensus_lab.presentation.facts import called
 from consensus_lab.site.figures import figure, performed, poster_picture
 from consensus_lab.site.workbench.data import as_html, asks_for_a_rule, withholds_solution
+from consensus_lab.site.workbench.escaping import without_html
 from consensus_lab.site.workbench.step_markers import has_figure, lesson_in_marker, step_in_marker
 from consensus_lab.site.workbench.step_runs import has_run_of_solution, round_of_harm, stem_of
 from consensus_lab.steps.files import Step, steps_of
@@ -47,7 +48,8 @@ def step_html(lesson_argument: str, name: str, *, on_page: Sequence[str] = ()) -
     card = _element("lesson-step", f"step-{step.name}", facts, "\n".join(parts))
     if not step.rule:
         return card
-    return f'{card}\n\n<blockquote class="step-rule" markdown>\n\n{in_paragraphs(step.rule)}\n\n</blockquote>'
+    rule = without_html(in_paragraphs(step.rule))
+    return f'{card}\n\n<blockquote class="step-rule" markdown>\n\n{rule}\n\n</blockquote>'
 
 
 def _element(tag: str, anchor: str, facts: Json, html: str) -> str:
@@ -68,7 +70,7 @@ def _story(lesson: Lesson, step: Step, on_page: Sequence[str]) -> tuple[str, Jso
     else:
         html = _figure_of_own_story(deck, title, stem_of(lesson, step))
     if lesson.own and step.harm:  # A chapter says this in its own words.
-        html += f'<div class="step-harm">{as_html(in_paragraphs(step.harm), "harm")}</div>'
+        html += f'<div class="step-harm">{_paragraphs(in_paragraphs(step.harm))}</div>'
     return html, {"title": title, "asks": asks, "harm": round_of_harm(deck)}
 
 
@@ -102,9 +104,14 @@ def _turn(step: Step) -> tuple[str, Json]:
     return html, {"title": tr("Be {node}", node=node), "moves": moves}
 
 
+def _paragraphs(markdown: str) -> str:
+    """Convert a text of a step or a turn, which may have Markdown but no HTML."""
+    return as_html(without_html(markdown), "step")
+
+
 def _inline(markdown: str) -> str:
     """Convert a short text to HTML that can stand inside a line."""
-    paragraphs = as_html(markdown, "step").removeprefix("<p>").removesuffix("</p>")
+    paragraphs = _paragraphs(markdown).removeprefix("<p>").removesuffix("</p>")
     return paragraphs.replace("</p>\n<p>", "<br>")
 
 
@@ -140,5 +147,5 @@ def ending_html(lesson_argument: str) -> str:
         if exercise and asks_for_a_rule(lesson, step):
             names = {"step": step.name, "name": exercise.name, "rule": exercise.rule}
             rules.append(names | {"further": step.further, "isOnBoard": exercise.name in on_board})
-    text = f'<div class="step-ending">{as_html(in_paragraphs(steps.ending), "ending")}</div>'
+    text = f'<div class="step-ending">{_paragraphs(in_paragraphs(steps.ending))}</div>'
     return _element("lesson-ending", f"run-my-{lesson.short}", {"lesson": lesson.name, "rules": rules}, text)

@@ -11,6 +11,7 @@ from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
 from consensus_lab.language.sentences import in_paragraphs, tr, translated
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.site.workbench.escaping import quoted, without_html
 from consensus_lab.steps.files import Step, steps_of
 
 STEP = "step"
@@ -69,8 +70,9 @@ def sections_with_steps(lesson: Lesson) -> str:
     argument = OWN + quote(str(lesson.folder.resolve()))
 
     def section(step: Step) -> str:
-        heading = f"## {translated(step.title)} {{#about-{step.name}}}"
-        return f"{heading}\n\n{in_paragraphs(step.situation)}\n\n<!-- {STEP}: {argument} {step.name} -->"
+        heading = f"## {quoted(translated(step.title))} {{#about-{step.name}}}"
+        situation = without_html(in_paragraphs(step.situation))
+        return f"{heading}\n\n{situation}\n\n<!-- {STEP}: {argument} {step.name} -->"
 
     sections = [section(step) for step in steps.main]
     if steps.ending or any(step.exercise for step in steps.main):
