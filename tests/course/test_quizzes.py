@@ -44,7 +44,7 @@ def test_a_chapter_asks_about_three_questions_and_the_same_ones_in_both_language
 
 @pytest.mark.parametrize("chapter", CHAPTERS)
 def test_no_quiz_asks_about_a_term_that_its_chapter_defines_only_afterward(chapter):
-    """A chapter defines a term where it first has it in bold. While a quiz is open, the text below it is veiled."""
+    """A chapter defines a term where it first has it in bold."""
     page = SITE / "pages" / f"{chapter}.md"
     text = page.read_text("utf-8")
     for story in quizzes_in(page):

@@ -62,7 +62,7 @@ def test_the_answer_is_hidden_until_the_reader_has_chosen(player):
     assert "Your answer is wrong." in player.text(".tp-question")
     assert player.text(".tp-right") == "red"
     player.until(lambda: not hidden(player))
-    player.root.find_element(By.XPATH, ".//button[text()='Show me']").click()
+    player.find(".tp-do-step:focus").click()
     assert (player.position, asked(player)) == (at + 1, False)
     player.press("Step back")
     assert not asked(player), "nobody is asked twice"
@@ -96,5 +96,5 @@ def test_on_the_board_nothing_in_sight_has_the_answer_until_the_reader_has_chose
     height, at = figure.size["height"], player.round
     player.root.find_elements(By.CSS_SELECTOR, "button.tp-answer")[poll.right].click()
     assert ("Right." in player.text(".tp-question"), figure.size["height"]) == (True, height)
-    player.find(".tp-go-on").click()
+    player.find(".tp-do-step").click()
     assert (player.round, asked(player)) == (at + 1, False)

@@ -23,16 +23,11 @@ def cover(name: str = STORY):
     return cover_of(deck_of(performed(name)))
 
 
-def test_the_answer_is_veiled_while_the_question_is_open_and_the_events_of_the_still_open_the_board(browser, address):
+def test_a_figure_rests_on_its_question_and_the_events_of_the_still_open_the_board(browser, address):
     open_figures(browser, address, "two-phase-commit/aborts-alone lock")
     player = Player(browser, "aborts-alone", "untouched")
-    answer = browser.find_element(By.CSS_SELECTOR, "figure ~ p")
     assert player.round == cover("two-phase-commit/aborts-alone").question_round
-    assert "blur" in answer.value_of_css_property("filter")
     player.press("Watch from the start")
-    assert "blur" in answer.value_of_css_property("filter"), "the question is still ahead"
-    player.run("player.figure.nextElementSibling.querySelector('button').click()")
-    assert answer.value_of_css_property("filter") == "none"
     player.find(".tp-unfold").click()
     player.find(".tp-whole").click()
     events = player.root.find_elements(By.CSS_SELECTOR, ".still [role=button]")

@@ -32,7 +32,7 @@ def round_of_harm(deck: Deck) -> int:
 
 
 def has_run_of_solution(lesson: Lesson, step: Step) -> bool:
-    """Return whether "Show the rule" has a run to play."""
+    """Return whether "Show the solution" has a run to play."""
     exercise = step.exercise_in(lesson)
     return exercise is not None and bool(step.replayed_story) and has_written_solution(lesson, exercise)
 

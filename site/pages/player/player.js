@@ -23,7 +23,7 @@
       this.ready.catch((error) => { this.figure.classList.add("story-still"); console.error(error); }); // the picture stays
     }
 
-    disconnectedCallback() { if (this.story) { this.stop(); this.question.veil(false); } }
+    disconnectedCallback() { if (this.story) this.stop(); }
 
     get figure() { return this.closest("figure"); }
 

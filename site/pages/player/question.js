@@ -1,6 +1,5 @@
 // A story's questions, each asked before the figure shows the answer. Until the reader has answered, or goes on, the steps
 // ahead are hidden. Nobody is asked twice.
-// The text below a figure discusses the answer to its first question, so it is veiled until the reader has answered or passed it.
 (function (lab) {
   "use strict";
 
@@ -53,33 +52,6 @@
       const ahead = this.all.some(({ after }) => after >= player.position && !this.done.has(after));
       player.steps.stage.classList.toggle("tp-asked", ahead);
       this.seen ||= player.cover; // the still shows the answer
-      const [first] = this.all;
-      const isUnanswered = Boolean(first) && !this.done.has(first.after) && player.position <= first.after;
-      this.veil(isUnanswered && !this.seen && !player.live);
-    }
-
-    // Blurs the page from the figure to the next figure, step or heading. The text keeps its room, and a screen reader
-    // still reads it. A button on the veil lifts it, and so does a click on the text, or a link in it that gets the focus.
-    veil(wanted) {
-      if (Boolean(this.veiled) === (wanted && !this.lifted)) return;
-      if (this.veiled) {
-        for (const part of this.veiled) part.classList.remove("tp-veiled");
-        this.lifter.remove();
-        this.veiled = null;
-        return;
-      }
-      const { figure } = this.player, lift = () => { this.lifted = true; this.veil(false); };
-      this.veiled = [];
-      for (let part = figure.nextElementSibling; part && !endsVeil(part); part = part.nextElementSibling) {
-        part.classList.add("tp-veiled");
-        for (const type of ["focusin", "click"]) part.addEventListener(type, () => { if (this.veiled) lift(); }, { once: true });
-        this.veiled.push(part);
-      }
-      this.lifter = lab.element("div", "tp-lifter");
-      this.lifter.append(lab.action("", lab.tr("Read on without answering"), lift));
-      if (this.veiled.length) figure.after(this.lifter);
-      // A link or a search has led the reader to these very words.
-      if (this.veiled.some((part) => part.matches(":target, :has(:target, mark[data-md-highlight])"))) lift();
     }
 
     ask({ question, answers }) {
@@ -109,17 +81,12 @@
       this.player.isResting = false; // the next round now shows the answer
       this.mark(chosen);
       const verdict = lab.element("span", "tp-verdict", chosen === right ? lab.tr("Right.") : lab.tr("Your answer is wrong."));
-      const on = lab.action("tp-go-on", lab.tr("Show me"), () => { this.player.act("step"); this.player.focusPicture(); });
       const outcome = lab.element("span", "tp-outcome");
-      outcome.append(verdict, on);
+      outcome.append(verdict);
       this.box.firstChild.append(outcome);
-      on.focus({ preventScroll: true });
       this.player.show();
+      this.player.buttons.step.focus({ preventScroll: true });
     }
-  }
-
-  function endsVeil(part) {
-    return part.matches("h2, h3, figure, details, .step, :has(figure)");
   }
 
   function head(question) {

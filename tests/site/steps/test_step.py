@@ -182,13 +182,13 @@ def test_a_game_is_played_by_clicks_inside_its_step(newcomer, address):
     look_at_other_pictures(newcomer, game.find(".work-clicks trace-player"))
 
 
-def test_the_text_that_answers_a_turn_is_veiled_until_the_reader_has_moved(newcomer, address):
+def test_a_rule_is_folded_unless_a_link_leads_to_its_section(newcomer, address):
     newcomer.get(f"{address}two-phase-commit.html")
     card = StepOnPage(newcomer, "in-doubt")
-    assert card.all("+ .step-rule + .tp-veiled")
-    card.open("turn")
-    card.click("[data-move]")
-    until(lambda: not card.all("+ .step-rule + .tp-veiled"))
+    assert not card.shows_its_rule
+    heading = newcomer.find_element("xpath", "//*[@id='step-in-doubt']/preceding-sibling::*[self::h2 or self::h3][1]")
+    newcomer.get(f"{address}two-phase-commit.html#{heading.get_attribute('id')}")
+    until(lambda: card.shows_its_rule)
 
 
 def test_next_stays_under_the_pointer_while_the_own_board_grows(newcomer, address):

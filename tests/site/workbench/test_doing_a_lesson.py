@@ -93,10 +93,10 @@ def run_and_the_verdict_are_in_sight_at_every_size(student):
     for width, height in ((1366, 625), (820, 1050), (1024, 690), (390, 750)):
         look(student.browser, width=width, height=height)
         student.browser.execute_script("scrollTo(0, 0)")
-        wanted = [".work-run", ".work-verdict h2", *["#panel-board .work-harm", ".cm-scroller"] * (width > 400)]
+        wanted = [".work-run", ".work-verdict h2", *["#panel-board .work-case", ".cm-scroller"] * (width > 400)]
         assert [each for each in wanted if not student.sees(each)] == [], (width, height)
     look(student.browser, width=1366, height=330)  # The picture is now taller than its panel.
-    assert student.sees("#panel-board .work-harm")
+    assert student.sees("#panel-board .work-case")
     look(student.browser)
 
 

@@ -56,14 +56,15 @@
     const picture = make("div.work-comparison");
     const holder = make("div");
 
-    /** @param {boolean} fromStart whether to play the run from its start, or to open it where it fails */
-    function showFailingRun(fromStart) {
+    const isWholeRun = test.picture.is_whole_run && test.run;
+
+    /** A whole run opens at its start, and a small case where it fails. */
+    function showFailingRun() {
       const title = lab.tr("Failed test: {name}", { name: test.run.title });
-      const request = lab.lesson.drawTrace(holder, bench.engine.grader, { ...test.run, title, step: fromStart ? 0 : test.run.step });
+      const request = lab.lesson.drawTrace(holder, bench.engine.grader, { ...test.run, title, step: isWholeRun ? 0 : test.run.step });
       return showAnswer(holder, lab.tr("Drawing the run …"), request, async (run) => {
-        const player = await showRun(holder, run);
+        await showRun(holder, run);
         holder.scrollIntoView({ block: "nearest" });
-        if (fromStart) playUnlessMotionIsReduced(player);
       });
     }
 
@@ -78,15 +79,10 @@
       });
     }
 
-    const isWholeRun = test.picture.is_whole_run && test.run;
     const offers = make("div.work-row.work-offers",
-      isWholeRun
-        ? button("work-harm.work-primary", lab.tr("Watch this whole run"), () => showFailingRun(true))
-        : button("work-harm.work-primary", lab.tr("Run it until it breaks"), showHarm),
-      test.run && button("work-case.work-plain", lab.tr("Step through this case"), () => showFailingRun(false)));
-    const remark = isWholeRun
-      && make("p.work-aside", lab.tr("This failure is already a whole run with your code, so you can watch it from its start."));
-    bench.showOnBoard(lab.tr("What went wrong"), picture, offers, remark, holder);
+      !isWholeRun && button("work-harm.work-primary", lab.tr("Run it until it breaks"), showHarm),
+      test.run && button(`work-case.${isWholeRun ? "work-primary" : "work-plain"}`, lab.tr("Step through this case"), showFailingRun));
+    bench.showOnBoard(lab.tr("What went wrong"), picture, offers, holder);
     const isWide = picture.clientWidth >= NARROWEST_FOR_THREE_PANELS;
     picture.innerHTML = shapesOf(isWide ? test.picture.wide : test.picture.narrow);
   }

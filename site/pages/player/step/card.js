@@ -1,4 +1,4 @@
-// The card of a step. It shows one of the step's parts at a time, and covers the rule below it until the turn is answered.
+// The card of a step. It shows one of the step's parts at a time, and keeps its rule folded until the turn is answered.
 //
 // A part (story.js, turn.js, writing.js) has a `name`, a `title`, a `subtitle`, `isDone`, its element `box`, and `open`.
 // If it has `update`, that is called whenever the stored work changes.
@@ -7,20 +7,12 @@
 
   const { make, button } = lab.lesson;
   const { StoryPart, TurnPart, WritingPart, ClickingPart, bringIntoView } = lab.step;
-  /** Text to which a link or a search has led the reader is never hidden. */
-  const SOUGHT = ":target, :has(:target, mark[data-md-highlight])";
 
-  /**
-   * The text below a step, which discusses its answer. As below a figure, it is blurred until the reader answers or clicks it.
-   * @param {Element} element
-   */
-  function discussionAfter(element) {
-    const texts = [];
-    for (let text = element.nextElementSibling; text; text = text.nextElementSibling) {
-      if (text.matches("h1, h2, h3, figure, details, .step, .figure-awaited, :has(figure)")) break;
-      texts.push(text);
-    }
-    return texts;
+  /** Whether a link or a search has led the reader to the section that has this element. @param {Element} element */
+  function isInLinkedSection(element) {
+    let above = element;
+    while (above.previousElementSibling && !above.matches("h2, h3, h4")) above = above.previousElementSibling;
+    return above.matches(":target");
   }
 
   class Card {
@@ -43,8 +35,7 @@
         part.box.classList.add("step-part");
         if (!part.box.isConnected) element.append(part.box); // Moving the story's player would stop it.
       }
-      this.discussion = discussionAfter(this.rule ?? this.frame);
-      if (this.isCovered) this.#cover();
+      this.rule?.append(button("step-uncover.step-link", lab.tr("Show the rule in words"), () => this.#unfoldRule()));
 
       this.current = this.parts.find((part) => part.name === this.progress.part) ?? this.parts[0];
       this.#show(this.#isLinkedToStory ? this.parts[0] : this.current, false);
@@ -99,9 +90,6 @@
         this.tabs[index].ariaCurrent = part === this.current ? "step" : null;
       });
       this.frame.toggleAttribute("data-uncovered", !this.isCovered);
-      if (!this.isCovered) this.lifter?.remove();
-      const isAsking = this.isCovered && Boolean(this.facts.turn || this.facts.story?.asks);
-      for (const text of this.discussion) text.classList.toggle("tp-veiled", isAsking && !text.matches(SOUGHT));
     }
 
     /**
@@ -143,23 +131,15 @@
 
     get isCovered() {
       const hasQuestion = Boolean(this.facts.turn || this.facts.story?.asks || this.facts.exercise?.isRule === false);
-      const isSought = this.rule?.matches(SOUGHT);
+      const isSought = isInLinkedSection(this.frame);
       return hasQuestion && !this.progress.uncovered && !isSought && !this.writing?.isDone;
     }
 
     uncover() { if (!this.progress.uncovered) this.note({ uncovered: true }); }
 
-    #cover() {
-      const skip = () => {
-        this.uncover();
-        Object.assign(/** @type {HTMLElement} */ (this.rule), { tabIndex: -1 }).focus({ preventScroll: true });
-      };
-      const words = make("span", lab.tr("The rule appears here when you have answered."));
-      this.lifter = make("div.step-cover", words, button("step-uncover.step-link", lab.tr("Show it now"), skip));
-      this.rule?.append(this.lifter);
-      for (const text of this.discussion) {
-        for (const type of ["click", "focusin"]) text.addEventListener(type, () => { if (text.matches(".tp-veiled")) this.uncover(); });
-      }
+    #unfoldRule() {
+      this.uncover();
+      Object.assign(/** @type {HTMLElement} */ (this.rule), { tabIndex: -1 }).focus({ preventScroll: true });
     }
   }
 

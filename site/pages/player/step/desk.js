@@ -13,7 +13,7 @@
    * @property {string} [part] the part that the reader has opened last
    * @property {string[]} [moves] the moves whose verdicts the reader has seen
    * @property {boolean} [uncovered] whether the turn, or the story's own question, was answered or skipped
-   * @property {boolean} [read] whether the reader has pressed "Show the rule"
+   * @property {boolean} [read] whether the reader has pressed "Show the solution"
    */
 
   class Desk {

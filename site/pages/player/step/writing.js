@@ -18,8 +18,8 @@
       unwritten: lab.tr("One method in Python"),
       open: lab.tr("Write it here anyway"),
       run: lab.tr("Run my rule"),
-      show: lab.tr("Show the rule"),
-      solution: lab.tr("The rule"),
+      show: lab.tr("Show the solution"),
+      solution: lab.tr("One solution"),
       read: lab.tr("You have read this rule. You can write it at any time."),
     };
     bar = new Bar();
@@ -332,7 +332,7 @@
       }
     }
 
-    // -- "Show the rule" -------------------------------------------------------------------------------------------------
+    // -- "Show the solution" -------------------------------------------------------------------------------------------------
 
     /** Needs no Python, and leaves the reader's own code alone. */
     async showRule() {
