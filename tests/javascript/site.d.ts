@@ -28,6 +28,8 @@ interface TextFieldHost {
   parent: HTMLElement;
   label: string;
   members(): Members;
+  /** One level of indentation, while the field has this text. */
+  indentFor(text: string): string;
   /** To be called with the new text after the reader has changed it. */
   changed(text: string): void;
   run(): void;

@@ -21,7 +21,6 @@ from consensus_lab.site.workbench.escaping import without_html
 from consensus_lab.site.workbench.step_markers import has_figure, lesson_in_marker, step_in_marker
 from consensus_lab.site.workbench.step_runs import has_run_of_solution, round_of_harm, stem_of
 from consensus_lab.steps.files import Step, steps_of
-from consensus_lab.steps.methods import starting_method
 from consensus_lab.steps.own_rules import own_boards
 from consensus_lab.steps.replay import story_of
 from consensus_lab.turns.files import load_turn
@@ -35,6 +34,7 @@ def step_html(lesson_argument: str, name: str, *, on_page: Sequence[str] = ()) -
     """Return a step, followed by its rule. `on_page` lists stories of the page, as for a figure. Raises BadInput."""
     lesson, step = step_in_marker(lesson_argument, name)
     facts: Json = {"lesson": lesson.name, "name": step.name, "files": stem_of(lesson, step)}
+    facts |= _place_of(lesson, step)
     parts = []
     if step.story:
         html, facts["story"] = _story(lesson, step, on_page)
@@ -50,6 +50,19 @@ def step_html(lesson_argument: str, name: str, *, on_page: Sequence[str] = ()) -
         return card
     rule = without_html(in_paragraphs(step.rule))
     return f'{card}\n\n<blockquote class="step-rule" markdown>\n\n{rule}\n\n</blockquote>'
+
+
+def _place_of(lesson: Lesson, step: Step) -> Json:
+    """Return the words that say which step this is, and for the last main step also the anchor of the ending."""
+    main = steps_of(lesson).main
+    if step.further:
+        return {"place": tr("Going further")}
+    place = tr("Step {number} of {count}", number=main.index(step) + 1, count=len(main))
+    return {"place": place, "ending": _anchor_of_ending(lesson) if step == main[-1] else None}
+
+
+def _anchor_of_ending(lesson: Lesson) -> str:
+    return f"run-my-{lesson.short}"
 
 
 def _element(tag: str, anchor: str, facts: Json, html: str) -> str:
@@ -71,7 +84,7 @@ def _story(lesson: Lesson, step: Step, on_page: Sequence[str]) -> tuple[str, Jso
         html = _figure_of_own_story(deck, title, stem_of(lesson, step))
     if lesson.own and step.harm:  # A chapter says this in its own words.
         html += f'<div class="step-harm">{_paragraphs(in_paragraphs(step.harm))}</div>'
-    return html, {"title": title, "asks": asks, "harm": round_of_harm(deck)}
+    return html, {"title": title, "asks": asks, "isHarmless": step.harmless, "harm": round_of_harm(deck)}
 
 
 def _figure_of_own_story(deck: Deck, title: str, stem: str) -> str:
@@ -91,7 +104,7 @@ def _turn(step: Step) -> tuple[str, Json]:
     moves = []
     for move in turn.moves:
         outcome = outcome_of(moment, move)
-        choices += f"<li>{_inline(translated(move.text))}</li>"
+        choices += f"<li>{escape(translated(move.text))}</li>"
         answers += f"<li><strong>{escape(outcome.verdict)}</strong> <span>{_inline(outcome.why)}</span></li>"
         moves.append({"name": move.name, "isProtocols": move.is_protocols, "isHarmful": outcome.is_harmful})
     who = escape(tr("Be {node}", node=node))
@@ -125,8 +138,7 @@ def _exercise(lesson: Lesson, step: Step, exercise: Exercise) -> tuple[str, Json
         "name": exercise.name,
         "rule": exercise.rule,
         "isRule": asks_for_a_rule(lesson, step),
-        "start": starting_method(lesson, step),
-        "startsFaulty": bool(step.start),
+        "start": step.start,
         "replays": bool(step.replayed_story),
         "isSameRun": not step.replay,
         "hasSolution": not withholds_solution(lesson, exercise),
@@ -148,4 +160,4 @@ def ending_html(lesson_argument: str) -> str:
             names = {"step": step.name, "name": exercise.name, "rule": exercise.rule}
             rules.append(names | {"further": step.further, "isOnBoard": exercise.name in on_board})
     text = f'<div class="step-ending">{_paragraphs(in_paragraphs(steps.ending))}</div>'
-    return _element("lesson-ending", f"run-my-{lesson.short}", {"lesson": lesson.name, "rules": rules}, text)
+    return _element("lesson-ending", _anchor_of_ending(lesson), {"lesson": lesson.name, "rules": rules}, text)

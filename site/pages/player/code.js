@@ -40,17 +40,8 @@
    */
   async function loadEditor() {
     const bundle = loadScript("../laboratory/editor.js").catch(() => {});
-    await Promise.all([bundle, ...["code/pasted.js", "code/rich.js", "code/plain.js"].map(loadScript)]);
+    await Promise.all([bundle, ...["code/source.js", "code/pasted.js", "code/rich.js", "code/plain.js"].map(loadScript)]);
     return window.CodeMirror ? lab.RichField : lab.PlainField;
-  }
-
-  /**
-   * Where a class begins and ends in a file, which need not be valid Python. Null if it is not there.
-   * @param {string} text @param {string} name
-   */
-  function classIn(text, name) {
-    const found = new RegExp(`^class ${name}\\b.*(?:\\n(?![A-Za-z_@]).*)*`, "m").exec(text);
-    return found && { from: found.index, to: found.index + found[0].trimEnd().length };
   }
 
   /**
@@ -77,6 +68,8 @@
     ready;
     /** @type {TextField | undefined} */
     field;
+    /** @type {(() => string) | undefined} One level of indentation, if the text alone cannot tell. */
+    indent;
     #text = "";
 
     connectedCallback() {
@@ -92,6 +85,7 @@
         parent: this,
         label: `${this.label}. ${lab.tr("Esc, then Tab leaves the editor")}`,
         members: () => this.members,
+        indentFor: (text) => this.indent?.() ?? lab.source.indentOf(text),
         run: () => { this.dispatchEvent(new Event("run")); },
         changed: (text) => {
           if (text === this.#text) return; // The page has set this text, so it is no edit of the reader's.
@@ -140,7 +134,7 @@
     /** Also scrolls to it. Its line with `raise` is selected, so that typing replaces it. @param {string} name */
     showClass(name) {
       this.markClass(name);
-      const place = classIn(this.#text, name);
+      const place = lab.classIn(this.#text, name);
       if (!place) return;
       const placeholder = PLACEHOLDER.exec(this.#text.slice(place.from, place.to));
       const from = placeholder ? place.from + placeholder.index : place.to;
@@ -150,5 +144,5 @@
   }
 
   customElements.define("code-editor", CodeEditor);
-  Object.assign(lab, { loadScript, loadEditor, classIn, changeBetween });
+  Object.assign(lab, { loadScript, loadEditor, changeBetween });
 })(window.ConsensusLab = window.ConsensusLab || {});

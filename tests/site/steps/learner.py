@@ -14,7 +14,7 @@ PASTE = """
   if (area) Object.assign(area, { value: arguments[1] }).dispatchEvent(new InputEvent("input"));
   else view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: arguments[1] } });
 """
-VERDICT = ".step-writing > .step-bar"
+VERDICT = ".step-code > .step-bar"
 
 
 class Place:

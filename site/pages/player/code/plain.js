@@ -5,7 +5,7 @@
 (function (lab) {
   "use strict";
 
-  const LEVEL = 4; // spaces of indentation
+  const TAB_WIDTH = 4;
   const MARGIN = 24; // pixels that stay in sight beside the cursor
   const MODIFIERS = ["Shift", "Control", "Alt", "Meta"];
   const STRING_OR_COMMENT = /"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|#.*/g;
@@ -23,12 +23,12 @@
 
   /**
    * Enter keeps the line's indentation, and adds a level after a colon or an opening bracket.
-   * @param {string} text @param {number} from @param {number} to @returns {TextChange}
+   * @param {string} text @param {number} from @param {number} to @param {string} level @returns {TextChange}
    */
-  function lineBreak(text, from, to) {
+  function lineBreak(text, from, to, level) {
     const lineSoFar = text.slice(startOfLine(text, from), from);
     const code = lineSoFar.replace(STRING_OR_COMMENT, (found) => (found.startsWith("#") ? "" : '""'));
-    const extra = /[:([{]\s*$/.test(code) ? " ".repeat(LEVEL) : "";
+    const extra = /[:([{]\s*$/.test(code) ? level : "";
     // Spaces after the cursor would add to the new line's indentation, unless they are the rest of the old one.
     const surplus = lineSoFar.trim() ? indentationOf(text.slice(to)).length : 0;
     return { from, to: to + surplus, insert: `\n${indentationOf(lineSoFar)}${extra}` };
@@ -36,19 +36,19 @@
 
   /**
    * Within a line's indentation, Backspace goes back to the previous level. Elsewhere this is null.
-   * @param {string} text @param {number} from @param {number} to @returns {TextChange | null}
+   * @param {string} text @param {number} from @param {number} to @param {string} level @returns {TextChange | null}
    */
-  function backspace(text, from, to) {
+  function backspace(text, from, to, level) {
     const lineSoFar = text.slice(startOfLine(text, from), from);
     if (from !== to || !/^ +$/.test(lineSoFar)) return null;
-    return { from: from - (lineSoFar.length % LEVEL || LEVEL), to, insert: "" };
+    return { from: from - (lineSoFar.length % level.length || level.length), to, insert: "" };
   }
 
   /**
    * Moves all lines of the selection by one level. Returns the new text, and where the selection is in it.
-   * @param {string} text @param {number} from @param {number} to @param {boolean} outward
+   * @param {string} text @param {number} from @param {number} to @param {string} level @param {boolean} outward
    */
-  function shifted(text, from, to, outward) {
+  function shifted(text, from, to, level, outward) {
     const first = lineNumberAt(text, from);
     const last = lineNumberAt(text, Math.max(from, to - 1)); // A selection that ends at the start of a line leaves that line out.
     const lines = text.split("\n");
@@ -56,8 +56,8 @@
     let start = startOfLine(text, from);
     for (let index = first - 1; index < last; index += 1) {
       const line = lines[index];
-      if (outward) lines[index] = line.replace(new RegExp(`^(?: {1,${LEVEL}}|\\t)`), "");
-      else if (line || first === last) lines[index] = " ".repeat(LEVEL) + line;
+      if (outward) lines[index] = line.replace(new RegExp(`^(?: {1,${level === "\t" ? TAB_WIDTH : level.length}}|\\t)`), "");
+      else if (line || first === last) lines[index] = level + line;
       const growth = lines[index].length - line.length;
       // A position moves with its line, but never into the line before it.
       if (from >= start) selection.from += Math.max(growth, start - from);
@@ -189,7 +189,7 @@
       } else if (event.key === "Tab" && !tabLeaves) {
         event.preventDefault();
         const { value, selectionStart, selectionEnd } = this.#area;
-        const result = shifted(value, selectionStart, selectionEnd, event.shiftKey);
+        const result = shifted(value, selectionStart, selectionEnd, this.#host.indentFor(value), event.shiftKey);
         if (result.text === value) return;
         this.#apply(lab.changeBetween(value, result.text));
         this.select(result.from, result.to);
@@ -202,8 +202,8 @@
       if (this.#isEditing || event.isComposing || !event.cancelable) return;
       const { value, selectionStart, selectionEnd } = this.#area;
       let change = null;
-      if (event.inputType === "insertLineBreak") change = lineBreak(value, selectionStart, selectionEnd);
-      if (event.inputType === "deleteContentBackward") change = backspace(value, selectionStart, selectionEnd);
+      if (event.inputType === "insertLineBreak") change = lineBreak(value, selectionStart, selectionEnd, this.#host.indentFor(value));
+      if (event.inputType === "deleteContentBackward") change = backspace(value, selectionStart, selectionEnd, this.#host.indentFor(value));
       if (!change) return;
       event.preventDefault();
       this.#apply(change);

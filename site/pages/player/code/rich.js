@@ -138,10 +138,11 @@
       // Also an Esc that closes a list or ends a selection frees the next Tab.
       const keydown = (/** @type {KeyboardEvent} */ { key }, /** @type {any} */ view) => { if (key === "Escape") view.setTabFocusMode(10000); };
       const complete = (/** @type {any} */ context) => completions(context, host.members());
+      const indentUnit = C.indentUnit.compute(["doc"], (/** @type {any} */ { doc }) => host.indentFor(doc.toString()));
       return C.EditorState.create({ doc: text, extensions: [
         C.keymap.of([...keys, ...C.defaultKeymap, ...C.historyKeymap, ...C.searchKeymap]), C.EditorView.domEventObservers({ keydown }),
         C.lineNumbers(), C.highlightActiveLineGutter(), C.highlightSpecialChars(), C.history(), C.bracketMatching(), C.indentOnInput(),
-        C.python(), C.indentUnit.of("    "), C.syntaxHighlighting(C.classHighlighter), C.EditorView.lineWrapping,
+        C.python(), indentUnit, C.syntaxHighlighting(C.classHighlighter), C.EditorView.lineWrapping,
         C.autocompletion({ override: [complete], icons: false, maxRenderedOptions: 12 }),
         this.#wrongLineMark(), this.#classMark(), pastedCharacters(), C.EditorState.phrases.of(phrases()),
         C.EditorView.contentAttributes.of({ "aria-label": host.label, tabindex: "0" }),

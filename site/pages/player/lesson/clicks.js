@@ -10,7 +10,16 @@
       Object.assign(this, { bench, exercise: bench.exercise, above: make("div"), board: make("div"), below: make("div"), said: make("p.work-said", { role: "status" }) });
       this.box = make("div.work-clicks", { tabindex: -1 }, this.above, this.board, this.said, this.below);
       this.said.append(lab.tr("The board appears when Python has started."));
+      this.box.addEventListener("page-key", ({ detail }) => this.press(detail));
+      this.box.addEventListener("keydown", ({ key, altKey, ctrlKey, metaKey }) => { if (!altKey && !ctrlKey && !metaKey) this.press(key); });
       this.ask({});
+    }
+
+    // A digit chooses an answer of a prediction.
+    press(key) {
+      const choice = this.below.querySelectorAll(".work-choice")[Number(key) - 1];
+      choice?.focus({ preventScroll: true });
+      choice?.click();
     }
 
     get text() { return this.bench.work.files["exercise.py"]; }
@@ -63,7 +72,9 @@
     }
 
     prediction({ place, marks, question, choices, chosen, advice }, onward) {
-      const choice = ([claim, words]) => button("work-choice.work-plain", words, () => this.ask({ place, claim }), { "aria-pressed": String(claim === chosen) });
+      const choice = ([claim, words], at) => button("work-choice.work-plain", words, () => this.ask({ place, claim }), { "aria-pressed": String(claim === chosen), "aria-keyshortcuts": at + 1 });
+      this.box.dataset.pageKeys = choices.map((_, at) => at + 1).join(" ");
+      delete this.board.querySelector("trace-player").dataset.pageKeys; // only one element in view gets the keys
       const judged = marks[place] ? [make("strong.work-good", lab.tr("✓ Right.")), " ", lab.tr("The board now shows how it ends.")] : [make("strong.work-bad", lab.tr("✗ No.")), " ", advice];
       fill(this.said, question && make("strong", question, make("br")), chosen !== null && judged);
       fill(this.below, make("div.work-row", choices.map(choice), onward));

@@ -19,7 +19,8 @@
    */
   function stamp(lesson, name, files) {
     const place = !lesson.project && lab.classIn(files[MAIN], name);
-    return checksum(place ? files[MAIN].slice(place.from, place.to) : Object.values(files).join("\0"));
+    // The comments below a class count, as they do in the stamps that people have stored.
+    return checksum(place ? files[MAIN].slice(place.from, place.next).trimEnd() : Object.values(files).join("\0"));
   }
 
   /**

@@ -1,31 +1,64 @@
-// The dialog "Earlier versions". Going back keeps the present text among them, so it can be undone in the same way.
+// The dialog "Earlier versions", for a whole file or for one step's method. Going back keeps the present text among them,
+// so it can be undone in the same way.
 (function (lab) {
   "use strict";
 
   const { make, button, dialog, listing } = lab.lesson;
 
+  /** @typedef {{why: string, time: number, exercise?: string, files: Record<string, string>, text: string}} Version */
+
+  /** @param {Version} version */
   function titleOf({ why, exercise, time }) {
+    /** @type {Record<string, string>} */
     const reasons = {
-      passed: lab.tr("{exercise} passed", { exercise }), conflict: lab.tr("Written in two tabs at once"), damaged: lab.tr("A damaged record"),
-      open: lab.tr("Before a file was opened"), import: lab.tr("Before an import"), reset: lab.tr("Before a reset"),
-      back: lab.tr("Before going back"), update: lab.tr("Before new exercises were added"),
+      passed: lab.tr("{exercise} passed", { exercise }),
+      conflict: lab.tr("Written in two tabs at once"),
+      damaged: lab.tr("A damaged record"),
+      open: lab.tr("Before a file was opened"),
+      import: lab.tr("Before an import"),
+      reset: lab.tr("Before a reset"),
+      back: lab.tr("Before going back"),
+      update: lab.tr("Before new exercises were added"),
+      erased: lab.tr("Before several lines were replaced"),
     };
-    return `${reasons[why] ?? why} · ${new Date(time).toLocaleString(document.documentElement.lang, { dateStyle: "medium", timeStyle: "short" })}`;
+    const date = new Date(time).toLocaleString(document.documentElement.lang, { dateStyle: "medium", timeStyle: "short" });
+    return `${reasons[why] ?? why} · ${date}`;
   }
 
-  // It opens at the last version with which this exercise passed, or else at the newest.
-  function versions({ work }, exercise = null) {
-    const { earlier } = work.record, title = lab.tr("Earlier versions");
-    if (!earlier.length) return dialog(title, make("p", lab.tr("There are none yet. A version is saved each time your code passes, and before your code is replaced.")));
-    const choice = make("select", { "aria-label": title }, earlier.map((one) => new Option(titleOf(one)))), text = listing("");
-    const show = () => { text.textContent = earlier[choice.selectedIndex].files["exercise.py"]; };
-    const back = () => { work.replace(earlier[choice.selectedIndex].files, "back"); shown.close(); };
-    choice.selectedIndex = Math.max(earlier.findIndex((one) => one.exercise === exercise), 0);
+  /**
+   * Shows the `text` of each version, and lets the reader go back to one.
+   * @param {Version[]} earlier @param {(version: Version) => void} restore
+   * @param {number} first the index of the version at which the dialog opens
+   */
+  function chooseVersion(earlier, restore, first = 0) {
+    const title = lab.tr("Earlier versions");
+    if (!earlier.length) {
+      dialog(title, make("p", lab.tr("There are none yet. A version is saved each time your code passes, and before your code is replaced.")));
+      return;
+    }
+    const choice = make("select", { "aria-label": title }, earlier.map((version) => new Option(titleOf(version))));
+    const text = listing("");
+    const show = () => { text.textContent = earlier[choice.selectedIndex].text; };
+    const back = button("work-restore.work-primary", lab.tr("Go back to this version"), () => {
+      restore(earlier[choice.selectedIndex]);
+      back.closest("dialog").close();
+    });
+    choice.selectedIndex = first;
     choice.addEventListener("change", show);
     show();
-    const shown = dialog(title, choice, text, make("div.work-row", button("work-restore.work-primary", lab.tr("Go back to this version"), back),
-      make("span.work-aside", lab.tr("Your current code is kept in this list."))));
+    dialog(title, choice, text, make("div.work-row", back, make("span.work-aside", lab.tr("Your current code is kept in this list."))));
   }
 
-  lab.lesson.versions = versions;
+  /**
+   * The versions of the whole file. It opens at the last one with which this exercise passed, or else at the newest.
+   * @param {any} bench @param {string | null} exercise
+   */
+  function versions({ work }, exercise = null) {
+    /** @type {Version[]} */
+    const earlier = work.record.earlier.map((/** @type {Version} */ version) => ({ ...version, text: version.files["exercise.py"] }));
+    const passed = earlier.findIndex((version) => version.exercise === exercise);
+    chooseVersion(earlier, ({ files }) => work.replace(files, "back"), Math.max(passed, 0));
+  }
+
+  Object.assign(lab.lesson, { versions, chooseVersion });
 })(window.ConsensusLab);

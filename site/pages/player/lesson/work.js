@@ -13,8 +13,11 @@
   function keep(record, version) {
     const replaced = (one) => (version.why === "passed" ? one.exercise === version.exercise : one.why !== "passed" && same(one.files, version.files));
     const all = [{ time: Date.now(), ...version }, ...record.earlier.filter((one) => !replaced(one))].sort((one, other) => other.time - one.time);
-    let others = 0;
-    record.earlier = all.filter((one) => one.why === "passed" || (others += 1) <= MOST_EARLIER);
+    // Erasing lines is everyday editing, so those copies must not push out the others.
+    const erased = all.filter(({ why }) => why === "erased");
+    const others = all.filter(({ why }) => why !== "erased" && why !== "passed");
+    const dropped = [...erased.slice(MOST_EARLIER), ...others.slice(MOST_EARLIER)];
+    record.earlier = all.filter((one) => !dropped.includes(one));
   }
 
   // Events: "changed"; "conflict" and "damaged", after a text was put among the earlier versions for that reason.

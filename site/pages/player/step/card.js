@@ -29,7 +29,8 @@
       /** @type {any[]} */
       this.parts = [facts.story && new StoryPart(this), facts.turn && new TurnPart(this), this.writing].filter(Boolean);
       this.tabs = this.parts.map((part) => this.#tabFor(part));
-      element.prepend(make("div.step-tabs", { role: "group", "aria-label": lab.tr("The parts of this step") }, this.tabs));
+      const tabs = make("div.step-tabs", { role: "group", "aria-label": lab.tr("The parts of this step") }, this.tabs);
+      element.prepend(make("div.step-head", make("span.step-place", facts.place), tabs));
       for (const part of this.parts) {
         Object.assign(part.box, { tabIndex: -1, role: "group", ariaLabel: part.title });
         part.box.classList.add("step-part");
@@ -61,7 +62,11 @@
     /** @param {any} part */
     #tabFor(part) {
       const label = [make("span.step-tick", { "aria-hidden": "true" }), make("strong", part.title), make("span.step-subtitle")];
-      return button("step-tab", label, () => this.go(part), { "data-part": part.name });
+      const open = () => {
+        this.go(part);
+        this.keepInView();
+      };
+      return button("step-tab", label, open, { "data-part": part.name });
     }
 
     /** @param {any} part @param {boolean} byReader */
@@ -94,13 +99,16 @@
 
     /**
      * The button that leads from a part to the next one, or from the last one to the text below the step.
+     * The last step leads straight to the ending.
      * @param {any} part @param {boolean} isMain whether the reader has nothing left to do in this part
      */
     onwardButton(part, isMain) {
       const next = this.parts[this.parts.indexOf(part) + 1];
       const look = `step-onward.${isMain ? "step-primary" : "step-plain"}`;
       const arrow = make("span", { "aria-hidden": "true" }, next ? " →" : " ↓");
-      if (!next) return button(look, [lab.tr("Continue"), arrow], () => this.#readOn());
+      const ending = this.facts.ending && document.getElementById(this.facts.ending);
+      if (!next && ending) return button(look, [lab.tr("Put the rules together"), arrow], () => this.#readOn(ending));
+      if (!next) return button(look, [lab.tr("Continue"), arrow], () => this.#readOn(this.frame.nextElementSibling));
       return button(look, [next.title, arrow], () => {
         this.go(next);
         next.box.focus({ preventScroll: true });
@@ -108,8 +116,8 @@
       });
     }
 
-    #readOn() {
-      const next = this.frame.nextElementSibling;
+    /** @param {Element | null} next */
+    #readOn(next) {
       if (!(next instanceof HTMLElement)) return;
       this.uncover();
       next.tabIndex = -1;

@@ -13,6 +13,7 @@
     /** @param {any} card */
     constructor(card) {
       super(card);
+      this.box.classList.add("step-clicking");
       const isGame = this.exercise.kind === "game";
       this.title = isGame ? lab.tr("Be the adversary") : lab.tr("Predict");
       this.labels = {

@@ -18,6 +18,8 @@
 
   class Desk {
     #hasBegun = false;
+    /** @type {any} The file as a step has last written it, cut around that step's method. */
+    #lastWritten = null;
     /** A sentence on something that has happened to the stored work. */
     notice = "";
     hasPython = false;
@@ -121,28 +123,61 @@
     async provide(exercise) {
       this.begin();
       await lab.lesson.files.update(this);
-      if (methods.methodIn(this.text, exercise) !== null) return;
+      if (this.methodOf(exercise) !== null) return;
       await lab.lesson.files.rewrite(this, "update", (/** @type {string} */ text) => this.engine.grader.reset(text, exercise));
     }
+
+    /**
+     * The file, cut around an exercise's method. While the reader types in one step, the cut stays where it is. Otherwise a
+     * quote that is still open could reach into another class, which the next key would then overwrite.
+     * @param {string} exercise
+     */
+    bodyOf(exercise) {
+      const last = this.#lastWritten;
+      return last?.exercise === exercise && last.file === this.text ? last : methods.bodyOf(this.text, exercise);
+    }
+
+    /** Null if the class is missing. @param {string} exercise @returns {string | null} */
+    methodOf(exercise) { return this.bodyOf(exercise)?.method ?? null; }
 
     /**
      * Puts a method into the newest stored file, so what another tab has written in other exercises stays.
      * @param {string} exercise @param {string} method
      * @param {string | null} seen the method that the file had when this editor last looked
+     * @param {string} [why] if given, the present file is kept among the earlier versions for this reason
      */
-    write(exercise, method, seen) {
+    write(exercise, method, seen, why) {
       this.change((record) => {
         const stored = record.files[MAIN];
-        if (methods.methodIn(stored, exercise) !== seen) {
+        if (this.methodOf(exercise) !== seen) {
           lab.lesson.keep(record, { files: record.files, why: "conflict" });
           this.tell(conflictNotice());
+        } else if (why && !methods.isUnwritten(stored, this.lesson.shipped, exercise)) {
+          lab.lesson.keep(record, { files: record.files, why });
         }
         // If another tab has just deleted the class, it comes back, so that nothing that is typed here gets lost.
-        const text = methods.withMethod(stored, exercise, method)
-          ?? methods.withMethod(`${stored.trimEnd()}\n\n\n${this.#shippedClass(exercise)}`, exercise, method);
+        const body = this.bodyOf(exercise) ?? methods.bodyOf(`${stored.trimEnd()}\n\n\n${this.#shippedClass(exercise)}`, exercise);
+        this.#lastWritten = body.holding(method);
+        const text = this.#lastWritten.file;
         if (text !== stored) record.files = { ...record.files, [MAIN]: text };
         record.at = exercise;
       });
+    }
+
+    /**
+     * The earlier versions in which this exercise was different, the newest first. Each has the method as its `text`.
+     * @param {string} exercise
+     */
+    earlierMethods(exercise) {
+      const seen = new Set([this.methodOf(exercise)]);
+      const versions = [];
+      for (const version of this.work.record.earlier) {
+        const text = methods.methodIn(version.files[MAIN], exercise);
+        if (seen.has(text) || methods.isUnwritten(version.files[MAIN], this.lesson.shipped, exercise)) continue;
+        seen.add(text);
+        versions.push({ ...version, text });
+      }
+      return versions;
     }
 
     /** @param {string} exercise */
@@ -159,7 +194,7 @@
   }
 
   function conflictNotice() {
-    return lab.tr("This rule was changed in two tabs at once. The lesson's page keeps the other version under Earlier versions.");
+    return lab.tr("This rule was changed in two tabs at once. The other version is under Earlier versions.");
   }
 
   /** @type {Map<string, Desk>} */

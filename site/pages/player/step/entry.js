@@ -4,7 +4,8 @@
   "use strict";
 
   const SCRIPTS = [
-    ...["parts", "work", "marks", "files", "drawing", "clicks", "own-runs"].map((name) => `lesson/${name}.js`),
+    "code/source.js",
+    ...["parts", "work", "marks", "files", "versions", "drawing", "clicks", "own-runs"].map((name) => `lesson/${name}.js`),
     ...["methods", "desk", "runs", "story", "turn", "report", "writing", "clicking", "card", "ending"].map((name) => `step/${name}.js`),
   ];
   lab.step = {};

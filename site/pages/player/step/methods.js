@@ -3,62 +3,139 @@
 (function (lab) {
   "use strict";
 
-  const INDENT = "    ";
-  /** The line that begins a class, its docstring, and the blank lines after them. */
-  const HEADING = /^class [^:]*:.*\n?(?:\s*?(?<=\n)(?<indent>[ \t]+)[rR]?(?<quotes>"""|''')[^]*?\k<quotes>.*\n?)?(?:[ \t]*\n)*/;
-  const TOP_LEVEL_LINE = /\n(?=[A-Za-z_@]|# )/;
+  const { INDENT, DOCSTRING, isStatement, indentationOf, indentOf } = lab.source;
+  /** @typedef {{from: number, text: string, code: string, isInString: boolean, continues: boolean}} Line */
+  /** @type {(text: string) => Line[]} */
+  const scan = lab.source.scan;
   /** The statement that stands in for a missing rule. */
   const QUESTION = /raise NotImplementedError\((?:\s*f?"[^"\n]*"|\s*f?'[^'\n]*')*,?\s*\)/g;
 
-  /**
-   * Where the methods of a class are in a file. Null if the class is missing.
-   * @param {string} text @param {string} exercise
-   */
-  function bodyOf(text, exercise) {
-    const classStart = text.search(new RegExp(`^class ${exercise}\\b`, "m"));
-    if (classStart < 0) return null;
-    const rest = text.slice(classStart);
-    const lastBreak = rest.search(TOP_LEVEL_LINE);
-    const block = lastBreak < 0 ? rest : rest.slice(0, lastBreak + 1);
-    const heading = HEADING.exec(block);
-    const headingLength = heading ? heading[0].length : block.length;
-    const body = block.slice(headingLength);
-    const start = classStart + headingLength;
-    const indent = heading?.groups?.indent ?? /^[ \t]+/.exec(body)?.[0] ?? INDENT;
-    return { start, end: start + body.trimEnd().length, indent };
-  }
-
   /** @param {string} text */
-  const withPlainLineBreaks = (text) => text.replaceAll("\r\n", "\n");
+  const withPlainLineBreaks = (text) => text.replace(/\r\n?/g, "\n");
 
   /** Removes blank lines at the beginning, and ends with a single line break. @param {string} method */
   const tidy = (method) => `${withPlainLineBreaks(method).replace(/^(?:[ \t]*\n)+/, "").trimEnd()}\n`;
 
   /**
-   * What the editor shows of a class, without its indentation. Null if the class is missing.
-   * @param {string} file @param {string} exercise
+   * Applies `change` to each line, except where the indentation is part of a string's value. A docstring moves with the code.
+   * @param {string} source @param {(line: string) => string} change
    */
+  function shiftedLines(source, change) {
+    let isDocstring = false;
+    return scan(source).map(({ text, isInString, continues }) => {
+      if (!isInString) isDocstring = !continues && DOCSTRING.test(` ${text}`);
+      return isInString && !isDocstring ? text : change(text);
+    });
+  }
+
+  /** Turns each level of indentation into another. @param {string} method @param {string} old @param {string} level */
+  function reindented(method, old, level) {
+    return shiftedLines(method, (line) => line.replace(/^[ \t]+/, (indent) => indent.replaceAll(old, level))).join("");
+  }
+
+  /** A file, cut around the methods of one class. */
+  class Body {
+    /** @param {{exercise: string, before: string, source: string, after: string, indent: string}} pieces */
+    constructor({ exercise, before, source, after, indent }) {
+      this.exercise = exercise;
+      this.before = before;
+      this.source = source;
+      this.after = after;
+      this.indent = indent;
+    }
+
+    get file() { return this.before + this.source + this.after; }
+
+    /** What the editor shows: the source without the class's indentation. */
+    get method() {
+      const unindented = (/** @type {string} */ line) => (line.startsWith(this.indent) ? line.slice(this.indent.length) : line);
+      return tidy(shiftedLines(this.source, unindented).join(""));
+    }
+
+    /** The same file with the editor's text in this place. @param {string} method @returns {Body} */
+    holding(method) {
+      if (tidy(method) === this.method) return this;
+      const typed = method.trim() ? tidy(method) : "";
+      // Even a line that the learner has not indented gets the class's indentation, and so stays inside the class.
+      const indent = (/** @type {string} */ line) => (line === "\n" ? line : this.indent + line);
+      // But a comment or a continued line that stood at the margin stays there, if it is then still read as part of the class.
+      const mayStay = (/** @type {Line} */ line) => !isStatement(line) && !line.text.startsWith(this.indent);
+      const atMargin = new Set(scan(this.source).filter(mayStay).map(({ text }) => text));
+      for (const { text } of scan(typed).filter(isStatement)) atMargin.delete(text);
+      const untouched = this.#withLines(shiftedLines(typed, (line) => (atMargin.has(line) ? line : indent(line))));
+      const readsBack = methodIn(untouched.file, this.exercise) === typed;
+      return readsBack ? untouched : this.#withLines(shiftedLines(typed, indent));
+    }
+
+    /** @param {string[]} lines */
+    #withLines(lines) {
+      let { before } = this;
+      if (lines.length && !this.source && !before.endsWith("\n\n")) before += "\n";
+      if (this.source && !lines.length) before = before.replace(/\n+$/, "\n");
+      return new Body({ ...this, before, source: lines.join("") });
+    }
+  }
+
+  /** The lines of the statement that begins at a row. @param {Line[]} lines @param {number} row */
+  function statementAt(lines, row) {
+    let end = row + 1;
+    while (lines[end]?.continues) end += 1;
+    return lines.slice(row, end);
+  }
+
+  /** @param {Line[]} lines */
+  const codeOf = (lines) => lines.map(({ code }) => code).join("");
+
+  /** Splits a class after the line with its colon. Code that follows the colon gets a line of its own. @param {string} source */
+  function splitHeader(source) {
+    const header = codeOf(statementAt(scan(source), 0));
+    let depth = 0;
+    for (const { 0: sign, index } of header.matchAll(/[()[\]{}:]/g)) {
+      if (sign !== ":") depth += "([{".includes(sign) ? 1 : -1;
+      else if (depth === 0 && header.slice(index + 1).trim()) return [`${source.slice(0, index)}:\n`, INDENT + source.slice(index + 1).trimStart()];
+    }
+    return [source.slice(0, header.length), source.slice(header.length)];
+  }
+
+  /** The offset of the first line in a class's body that is not blank and follows its docstring. @param {string} body */
+  function startOfMethods(body) {
+    const lines = scan(body);
+    const first = lines.findIndex(({ text }) => text.trim());
+    if (first < 0) return body.length;
+    const statement = statementAt(lines, first);
+    const quoteCount = statement.map(({ text }) => text).join("").match(/"""|'''/g)?.length ?? 0;
+    const isDocstring = DOCSTRING.test(lines[first].text) && quoteCount > 1 && /^\s*[rR]?"+\s*$/.test(codeOf(statement));
+    const rest = lines.slice(isDocstring ? first + statement.length : first);
+    return rest.find(({ text }) => text.trim())?.from ?? body.length;
+  }
+
+  /** Null if the class is missing. @param {string} file @param {string} exercise */
+  function bodyOf(file, exercise) {
+    const text = withPlainLineBreaks(file).replace(/\n?$/, "\n");
+    const place = lab.classIn(text, exercise);
+    if (!place) return null;
+    const end = text.indexOf("\n", place.to) + 1;
+    const [header, rest] = splitHeader(text.slice(place.from, end));
+    const start = startOfMethods(rest);
+    const before = text.slice(0, place.from) + header + rest.slice(0, start);
+    return new Body({ exercise, before, source: rest.slice(start), after: text.slice(end), indent: indentOf(rest) });
+  }
+
+  /** What the editor shows of a class. Null if the class is missing. @param {string} file @param {string} exercise */
   function methodIn(file, exercise) {
-    const text = withPlainLineBreaks(file);
-    const body = bodyOf(text, exercise);
-    if (!body) return null;
-    const lines = text.slice(body.start, body.end).split("\n");
-    return tidy(lines.map((line) => (line.startsWith(body.indent) ? line.slice(body.indent.length) : line)).join("\n"));
+    return bodyOf(file, exercise)?.method ?? null;
   }
 
   /**
-   * Puts the editor's text into a file, whose other lines stay as they are. Null if the class is missing.
-   * @param {string} file @param {string} exercise @param {string} method
+   * The method that an exercise was given with, indented like its class in `file`.
+   * @param {string} file @param {string} shipped @param {string} exercise
+   * @param {string} start a step's faulty rule; without one, this is the blank of the shipped file
    */
-  function withMethod(file, exercise, method) {
-    const text = withPlainLineBreaks(file);
-    const body = bodyOf(text, exercise);
-    if (!body) return null;
-    const lines = tidy(method).split("\n").map((line) => (line.trim() ? body.indent + line : ""));
-    let before = text.slice(0, body.start);
-    if (body.start === body.end) before = before.replace(/\n*$/, "\n\n"); // It ends with the blank lines below an empty class.
-    const after = text.slice(body.end).replace(/^\n+/, "");
-    return before + lines.join("\n") + (after && `\n\n${after}`);
+  function givenMethod(file, shipped, exercise, start = "") {
+    const indent = bodyOf(file, exercise)?.indent ?? INDENT;
+    if (start) return reindented(tidy(start), INDENT, indent);
+    const blank = bodyOf(shipped, exercise);
+    return blank ? reindented(blank.method, blank.indent, indent) : "";
   }
 
   /**
@@ -67,24 +144,35 @@
    */
   function isUnwritten(file, shipped, exercise) {
     const method = methodIn(file, exercise);
-    const blank = methodIn(shipped, exercise) ?? "";
-    if (method === null || method === blank) return true;
+    if (method === null) return true;
+    if (!method.includes("raise NotImplementedError")) return false;
     // The blank of an earlier release may ask its question in other words.
-    return method.replace(QUESTION, "") === blank.replace(QUESTION, "") && method.search(QUESTION) >= 0;
+    return method.replace(QUESTION, "") === givenMethod(file, shipped, exercise).replace(QUESTION, "");
   }
 
   /**
-   * The numbers of the first and the last line of a class's methods in a file, and of the `next` line that is not blank.
+   * The code of one rule among the methods of a class, without comments and layout. Empty if it is not there.
+   * @param {string} method @param {string} rule
+   */
+  function codeOfRule(method, rule) {
+    const lines = scan(method.replace(QUESTION, "raise NotImplementedError"));
+    const start = lines.findLastIndex(({ code }) => /^(?:async +)?def +(\w+)/.exec(code)?.[1] === rule);
+    if (start < 0) return "";
+    const end = lines.findIndex((line, row) => row > start && isStatement(line) && !indentationOf(line.code));
+    return codeOf(lines.slice(start, end < 0 ? undefined : end)).replace(/\s+/g, "");
+  }
+
+  /**
+   * The numbers of the first and the last line of a class's methods in a file, and of the `next` line that has code.
    * @param {string} file @param {string} exercise
    */
   function linesOf(file, exercise) {
-    const text = withPlainLineBreaks(file);
-    const body = bodyOf(text, exercise);
-    const lineAt = (/** @type {number} */ offset) => text.slice(0, offset).split("\n").length;
+    const body = bodyOf(file, exercise);
     if (!body) return { first: 0, last: -1, next: -1 };
-    const blankLength = text.length - body.end - text.slice(body.end).trimStart().length;
-    return { first: lineAt(body.start), last: lineAt(body.end), next: lineAt(body.end + blankLength) };
+    const first = body.before.split("\n").length;
+    const last = first + body.source.trimEnd().split("\n").length - 1;
+    return { first, last, next: last + 1 + scan(body.after).findIndex(isStatement) };
   }
 
-  lab.step.methods = { methodIn, withMethod, isUnwritten, linesOf };
+  lab.step.methods = { bodyOf, methodIn, givenMethod, isUnwritten, codeOfRule, linesOf };
 })(window.ConsensusLab);

@@ -68,10 +68,10 @@
   }
 
   /**
-   * All steps share one file, so a half-typed rule in another step keeps this one from running. Says where that is.
+   * A button that leads to a line in another step's editor, or else a link to the whole file.
    * @param {any} writing @param {string} file @param {number} line
    */
-  function errorElsewhere({ card, facts }, file, line) {
+  function wayToLine({ card, facts }, file, line) {
     /** The line in the editor of another step, or null. @param {any} other */
     function lineIn(other) {
       const lines = new Lines(file, other.facts.name, "");
@@ -79,13 +79,16 @@
     }
     const writings = [...document.querySelectorAll("lesson-step")].map((/** @type {any} */ step) => step.view?.writing);
     const other = writings.find((each) => each?.desk === card.desk && lineIn(each) !== null);
-    if (!other) {
-      const link = make("a", { href: card.desk.addressOf(facts.name) }, lab.tr("Open the whole file"));
-      return make("p", lab.tr("The error is outside this method."), " ", link);
-    }
-    const goThere = () => other.goToLine(lineIn(other));
-    const sentence = lab.tr("The error is in your rule {rule}, which is in the same file.", { rule: other.facts.rule });
-    return make("p", sentence, " ", button("step-elsewhere.step-link", lab.tr("Go there"), goThere));
+    if (!other?.facts.isRule) return make("a", { href: card.desk.addressOf(facts.name) }, lab.tr("Open the whole file"));
+    return button("step-elsewhere.step-link", lab.tr("Go to your rule {rule}", { rule: other.facts.rule }), () => other.goToLine(lineIn(other)));
+  }
+
+  /**
+   * The notice that another part of the file is half-written.
+   * @param {any} writing @param {string} file @param {{notice: string, line: number}} flaw
+   */
+  function unfinished(writing, file, { notice, line }) {
+    return make("p.step-unfinished", notice, " ", wayToLine(writing, file, line));
   }
 
   /**
@@ -97,12 +100,12 @@
   function failure(writing, report, test, file, lines) {
     const line = test.written ? lines.firstIn(`${test.sentence}\n${test.details}`) : null;
     const isElsewhere = test.status === "error" && test.file === "exercise.py" && line === null;
-    const details = test.written && test.details
+    const details = test.written && !report.advice && test.details
       && make("details.step-fold", { open: test.status === "error" && "" }, make("summary", lab.tr("Details")), listing(lines.renumbered(test.details)));
     const words = [
       make("p.step-heading", headingOf(test, writing.facts.isRule)),
-      make("p", lines.renumbered(test.sentence)),
-      isElsewhere && errorElsewhere(writing, file, test.line),
+      make("p", report.advice || lines.renumbered(test.sentence)),
+      isElsewhere && make("p", lab.tr("The error is outside this method."), " ", wayToLine(writing, file, test.line)),
       ...warnings(report),
       prints(test.printed || report.printed),
       details,
@@ -127,5 +130,5 @@
     return [make("p.step-heading", `✓ ${heading}`), tally, ...(report ? [...warnings(report), prints(report.printed)] : [])];
   }
 
-  lab.step.report = { Lines, failure, success };
+  lab.step.report = { Lines, failure, success, unfinished };
 })(window.ConsensusLab);

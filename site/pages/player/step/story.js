@@ -7,7 +7,6 @@
 
   class StoryPart {
     name = "story";
-    title = lab.tr("See it fail");
     bar = new Bar();
     #isWatched = false;
 
@@ -15,6 +14,7 @@
     constructor(card) {
       this.card = card;
       this.facts = card.facts.story;
+      this.title = this.facts.isHarmless ? lab.tr("See it work") : lab.tr("See it fail");
       this.box = card.element.querySelector(".step-story");
       this.box.append(this.bar.box);
       this.#start().catch(() => card.uncover()); // The picture stays, and it has no question to answer.
@@ -56,7 +56,10 @@
 
     /** Until the reader has watched the run, the player's own button is the main one. */
     #showBar() {
-      if (this.card.parts.length === 1) return;
+      if (this.card.parts.length === 1) {
+        if (this.card.facts.ending) this.bar.show("plain", [], [this.card.onwardButton(this, this.#isWatched)]);
+        return;
+      }
       const prompt = this.card.facts.turn ? lab.tr("What would you have done?") : lab.tr("Can you repair the rule?");
       this.bar.show("plain", [make("p", prompt)], [this.card.onwardButton(this, this.#isWatched)]);
     }

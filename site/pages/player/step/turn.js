@@ -77,8 +77,8 @@
       return this.#tried.length ? lab.tr("Try another move") : lab.tr("Choose a move");
     }
 
-    /** Shows the question, also if a move's run was on the stage. */
-    open() {
+    /** Shows the question, also if a move's run was on the stage. @param {boolean} byReader */
+    open(byReader) {
       this.#chosen = null;
       this.#player = null;
       fill(this.stage);
@@ -89,6 +89,7 @@
       lab.whenNear(this.stage, async () => {
         this.viewpoint ??= (await lab.fetchRounds(path, path).catch(() => null))?.rounds[0]; // The question also works without it.
         this.#drawViewpoint();
+        if (byReader && this.card.current === this && isInView(this.box)) this.card.keepInView();
       });
     }
 

@@ -9,7 +9,14 @@
   const { Bar, methods, report: wording, storedRun, showRun, play, bringIntoView, scrollDown, reasonOf } = lab.step;
   const MAIN = "exercise.py";
   const REPLAY = "consensus_lab.site.browser.grading.step_replay:replayed";
+  const ISOLATE = "consensus_lab.site.browser.grading.step_replay:isolated";
   const MARGIN = 10; // pixels between the edge of the window and what is scrolled into it
+
+  /** Whether one edit has removed several lines, as typing over a selection does. @param {string} before @param {string} after */
+  function erasesLines(before, after) {
+    const kept = new Set(after.split("\n").map((line) => line.trim()));
+    return before.split("\n").filter((line) => line.trim() && !kept.has(line.trim())).length > 1;
+  }
 
   class WritingPart {
     name = "exercise";
@@ -36,6 +43,8 @@
     #opening = null;
     /** @type {string | null} The method that the stored file had when the editor last agreed with it. */
     #seen = null;
+    /** @type {string | null} The method that "Start over" has just replaced. */
+    #discarded = null;
     #isRunning = false;
     #isSaving = false;
     #buttonsState = "";
@@ -50,8 +59,10 @@
       const calls = this.exercise.calls
         && make("details.step-fold.step-calls", make("summary", lab.tr("What you can use")), this.#fromHandout(this.exercise.calls));
       const task = make("div.step-task", this.#fromHandout(this.exercise.task), calls);
-      const panel = make("div.step-panel", task, this.desktop, make("div.step-toolbar", this.buttons, this.saved), this.notice, this.hints, this.solution);
-      this.box = make("div.step-writing", panel, this.bar.box, this.board);
+      // In a wide window, the code and its verdict stay in sight beside all that there is to read.
+      const panel = make("div.step-panel", this.desktop, make("div.step-toolbar", this.buttons, this.saved), this.notice);
+      this.code = make("div.step-code", panel, this.bar.box);
+      this.box = make("div.step-writing", task, this.code, make("div.step-help", this.hints, this.solution), this.board);
       this.box.addEventListener("keydown", (/** @type {KeyboardEvent} */ event) => {
         if (event.key !== "Enter" || !(event.ctrlKey || event.metaKey) || !this.isOpen) return;
         event.preventDefault(); // Otherwise the key also presses the button that has the focus.
@@ -104,18 +115,19 @@
     }
 
     async makeEditor() {
-      const { name, rule, startsFaulty } = this.facts;
+      const { name, rule, start } = this.facts;
       const { members } = this.desk.lesson;
       fill(this.desktop, make("p.step-note", lab.tr("One moment …")));
       await Promise.all([this.desk.provide(name), lab.loadEditor()]);
       const editor = /** @type {any} */ (document.createElement("code-editor"));
       Object.assign(editor, { label: lab.tr("Your rule {rule}", { rule }), members: { ...members, "": members[name] } });
+      editor.indent = () => this.desk.bodyOf(name)?.indent;
       editor.open(this.#textForEditor());
       editor.addEventListener("edited", () => this.#save());
       editor.addEventListener("run", () => this.run());
       editor.addEventListener("focusin", () => this.desk.warmUp(), { once: true });
-      this.#seen = methods.methodIn(this.desk.text, name);
-      this.caption = make("p.step-caption", startsFaulty && lab.tr("The editor starts with a faulty rule. Repair it."));
+      this.#seen = this.desk.methodOf(name);
+      this.caption = make("p.step-caption", start && lab.tr("The editor starts with a faulty rule. Repair it."));
       fill(this.desktop, this.caption, editor);
       await editor.ready;
       this.editor = editor;
@@ -124,16 +136,20 @@
 
     /** The file keeps its blank until the reader edits or runs the faulty rule. */
     #textForEditor() {
-      const method = this.state === "unwritten" ? this.facts.start : methods.methodIn(this.desk.text, this.facts.name);
+      const method = this.state === "unwritten" ? this.#given(this.facts.start) : this.desk.methodOf(this.facts.name);
       return method.trimEnd();
     }
+
+    /** The step's faulty rule, or else its blank, in the file's own indentation. @param {string} start */
+    #given(start) { return methods.givenMethod(this.desk.text, this.desk.lesson.shipped, this.facts.name, start); }
 
     #save() {
       if (!this.editor) return;
       this.#isSaving = true;
-      this.desk.write(this.facts.name, this.editor.value, this.#seen);
+      const why = erasesLines(this.#seen ?? "", this.editor.value) ? "erased" : undefined;
+      this.desk.write(this.facts.name, this.editor.value, this.#seen, why);
       this.#isSaving = false;
-      this.#seen = methods.methodIn(this.desk.text, this.facts.name);
+      this.#seen = this.desk.methodOf(this.facts.name);
     }
 
     /** @param {number} line */
@@ -144,10 +160,41 @@
       this.editor?.goToLine(line);
     }
 
+    // -- starting over, and going back -----------------------------------------------------------------------------------
+
+    /** The present method is kept, and the other exercises stay as they are. @param {string} method @param {string} why */
+    #replace(method, why) {
+      const { name } = this.facts;
+      this.bar.show("none");
+      fill(this.board);
+      this.desk.write(name, method, this.desk.methodOf(name), why);
+    }
+
+    #startOver() {
+      this.#discarded = this.desk.methodOf(this.facts.name);
+      this.#replace(this.#given(""), "reset");
+    }
+
+    #chooseVersion() {
+      lab.lesson.chooseVersion(this.desk.earlierMethods(this.facts.name), (/** @type {any} */ { text }) => this.#replace(text, "back"));
+    }
+
+    #buttonsToGoBack() {
+      const discarded = this.#discarded;
+      const isBegun = this.state !== "unwritten";
+      return [
+        isBegun && button("step-reset.step-link", lab.tr("Start over"), () => this.#startOver()),
+        !isBegun && discarded && button("step-reset.step-link", lab.tr("Undo starting over"), () => this.#replace(discarded, "back")),
+        this.#hasVersions && button("step-versions.step-link", lab.tr("Earlier versions"), () => this.#chooseVersion()),
+      ];
+    }
+
+    get #hasVersions() { return this.desk.work.record.earlier.length > 0; }
+
     // -- what follows from the stored work, which may also change in another tab -----------------------------------------
 
     update() {
-      const stored = methods.methodIn(this.desk.text, this.facts.name);
+      const stored = this.desk.methodOf(this.facts.name);
       if (this.editor && !this.#isSaving && stored !== this.#seen) {
         this.#seen = stored;
         this.editor.value = this.#textForEditor();
@@ -156,6 +203,7 @@
       this.#showHints();
       this.#showSaving();
       if (this.#isRunning) return;
+      if (this.desk.text !== this.gradedFile) this.bar.words.querySelector(".step-unfinished")?.remove();
       if (this.isDone && this.bar.tone !== "good") {
         this.#showSuccess();
       } else if (!this.isDone && this.bar.tone === "good") {
@@ -168,7 +216,7 @@
     #showButtons() {
       const { hints } = this.exercise;
       const hintCount = this.desk.work.record.hints[this.facts.name] ?? 0;
-      const state = `${this.isOpen} ${this.opensByItself} ${this.#isRunning} ${hintCount} ${this.isDone}`;
+      const state = `${this.isOpen} ${this.opensByItself} ${this.#isRunning} ${hintCount} ${this.state} ${this.#hasVersions}`;
       if (state === this.#buttonsState) return;
       this.#buttonsState = state;
 
@@ -183,9 +231,12 @@
       const run = this.#isRunning
         ? button("step-run.step-plain", lab.tr("Stop"), () => this.engine.grader.stop())
         : button(`step-run.${this.isDone ? "step-plain" : "step-primary"}`, this.labels.run, () => this.run(), { title: "Ctrl+Enter", "aria-keyshortcuts": "Control+Enter" });
-      const openHint = () => this.desk.change((/** @type {any} */ record) => { record.hints[this.facts.name] = hintCount + 1; });
+      const openHint = () => {
+        this.desk.change((/** @type {any} */ record) => { record.hints[this.facts.name] = hintCount + 1; });
+        bringIntoView(this.hints.lastElementChild);
+      };
       const hint = hintCount < hints.length && button("step-hint.step-link", hintCount ? lab.tr("Another hint") : lab.tr("Hint"), openHint);
-      fill(this.buttons, run, hint, showRule("step-link"));
+      fill(this.buttons, run, hint, showRule("step-link"), !this.#isRunning && this.#buttonsToGoBack());
     }
 
     #showHints() {
@@ -214,8 +265,9 @@
       this.#isRunning = true;
       this.#save();
       const { files, lesson } = this.desk;
-      const lines = new wording.Lines(files[MAIN], this.facts.name, this.editor?.value ?? "");
-      this.graded = methods.methodIn(files[MAIN], this.facts.name);
+      const typed = this.editor?.value ?? "";
+      this.gradedFile = files[MAIN];
+      this.graded = this.desk.methodOf(this.facts.name);
       this.solution.querySelector(".step-result")?.remove(); // It would stand between the editor and the verdict.
       this.editor?.markLine(null);
       this.board.style.minHeight = `${this.board.offsetHeight}px`; // so that the page does not jump between two runs
@@ -224,12 +276,17 @@
         if (!this.desk.hasPython) await this.#startPython();
         this.bar.show("busy", [make("p", lab.tr("The tests are running …"))]);
         bringIntoView(this.bar.box);
-        const replay = await this.#replay(files);
+        // Other steps may be half-written. What is judged is a copy without them, which has the same line numbers.
+        const { text, unfinished, advice } = await this.engine.grader.call(ISOLATE, { files, exercise: this.facts.name });
+        const judged = { ...files, [MAIN]: text };
+        const lines = new wording.Lines(text, this.facts.name, typed);
+        const replay = await this.#replay(judged);
         const editor = { ...lines.range, top: lines.top };
-        const report = await this.engine.grader.grade(files, { only: this.facts.name, briefly: true, editor });
+        const report = await this.engine.grader.grade(judged, { only: this.facts.name, briefly: true, editor });
         this.desk.change((/** @type {any} */ record) => marks.remember(lesson, record, report, files));
         if (report.exercises[this.facts.name]?.passed) this.#showSuccess(report);
-        else this.#showFailure(report, files, lines, replay);
+        else this.#showFailure({ ...report, advice }, judged, lines, replay);
+        if (unfinished) this.bar.words.append(wording.unfinished(this, files[MAIN], unfinished));
       } catch (error) {
         const isStopped = error instanceof DOMException && error.name === "AbortError";
         this.bar.show("plain", isStopped ? [make("p", lab.tr("Stopped."))] : [make("p.step-heading", lab.tr("Not graded")), make("p", reasonOf(error))]);
@@ -238,6 +295,7 @@
       this.board.style.minHeight = "";
       this.#isRunning = false;
       this.update();
+      this.#bringResultIntoView();
     }
 
     async #startPython() {
@@ -283,6 +341,10 @@
     #bringResultIntoView() {
       const { top } = this.bar.box.getBoundingClientRect();
       if (top < 0 || top > innerHeight) return; // The reader has gone on reading.
+      if (getComputedStyle(this.code).position === "sticky") {
+        bringIntoView(this.board.hasChildNodes() ? this.board : this.code);
+        return;
+      }
       const kept = this.desk.isPhone ? this.bar.box : this.editor ?? this.buttons;
       const needed = this.board.getBoundingClientRect().bottom - innerHeight + MARGIN;
       const possible = kept.getBoundingClientRect().top - this.card.headerHeight - MARGIN;
