@@ -22,7 +22,7 @@ def unfold_steps(text: Tag) -> None:
     listings = [_listing_of(step) for step in text.select("lesson-step")]
     for element in text.select(".step-exercise"):
         element.extract()
-    for wrapper in text.select(".step, lesson-step, .step-story, lesson-ending, .step-ending"):
+    for wrapper in text.select(".step, lesson-step, .step-story, lesson-ending, .step-ending, own-system, .system-real"):
         wrapper.unwrap()
     if not any(listings):
         return

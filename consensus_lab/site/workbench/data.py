@@ -24,6 +24,7 @@ from consensus_lab.site.browser.completions import members_of
 from consensus_lab.site.handouts import CHAPTERS, convert_markdown, whole_handout
 from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.own_rules import own_boards
+from consensus_lab.steps.path import stops, system_for
 
 FOLDER = "work"
 CLICKABLE_KINDS = {"Prediction": "prediction", "Adversary": "game"}
@@ -59,6 +60,7 @@ def described(lesson: Lesson) -> dict[str, Any]:
         "playable": "consensus-lab play exercise.py " in handout,
         # The buttons that end the lesson, such as "Run my Raft". A browser cannot run a project's own command.
         "own_boards": [] if lesson.command else [[board.offer, board.number] for board in own_boards(lesson)],
+        "system": _link_to_system(lesson),
         "main_rules": [step.exercise for step in steps_of(lesson).main if asks_for_a_rule(lesson, step)],
         "uses": lesson.uses,
         "shipped": shipped_code,
@@ -66,6 +68,15 @@ def described(lesson: Lesson) -> dict[str, Any]:
         "exercises": [_described_exercise(lesson, exercise, handout) for exercise in lesson.exercises],
         "members": {name: members_of(value) for name, value in namespace.items() if isinstance(value, type)},
     }
+
+
+def _link_to_system(lesson: Lesson) -> dict[str, str] | None:
+    """Return the link to the real system that runs on the learner's rules, if this lesson offers one."""
+    system = system_for(lesson)
+    if system is None:
+        return None
+    stop = next(stop for stop in stops() if stop.own_system == system)
+    return {"address": stop.address(), "label": tr("Run my {protocol}", protocol=system.name)}
 
 
 def _described_exercise(lesson: Lesson, exercise: Exercise, handout: str) -> dict[str, Any]:

@@ -15,6 +15,9 @@ from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.language.sentences import in_paragraphs, tr, translated
 from consensus_lab.presentation.facts import called
+from consensus_lab.scenarios.descriptor import descriptor
+from consensus_lab.scenarios.scenario import load_scenario
+from consensus_lab.site.chapters import title_of_stop
 from consensus_lab.site.figures import figure, performed, poster_picture
 from consensus_lab.site.workbench.data import as_html, asks_for_a_rule, withholds_solution
 from consensus_lab.site.workbench.escaping import without_html
@@ -22,6 +25,7 @@ from consensus_lab.site.workbench.step_markers import has_figure, lesson_in_mark
 from consensus_lab.site.workbench.step_runs import has_run_of_solution, round_of_harm, stem_of
 from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.own_rules import own_boards
+from consensus_lab.steps.path import Stop, stop_of, stops_after
 from consensus_lab.steps.replay import story_of
 from consensus_lab.turns.files import load_turn
 from consensus_lab.turns.moments import moment_of
@@ -160,4 +164,54 @@ def ending_html(lesson_argument: str) -> str:
             names = {"step": step.name, "name": exercise.name, "rule": exercise.rule}
             rules.append(names | {"further": step.further, "isOnBoard": exercise.name in on_board})
     text = f'<div class="step-ending">{_paragraphs(in_paragraphs(steps.ending))}</div>'
-    return _element("lesson-ending", _anchor_of_ending(lesson), {"lesson": lesson.name, "rules": rules}, text)
+    ahead = stops_after(lesson)
+    graded = [exercise.name for exercise in lesson.required]
+    facts = {"lesson": lesson.name, "rules": rules, "graded": graded, "onward": _links_onward(ahead)}
+    ending = _element("lesson-ending", _anchor_of_ending(lesson), facts, text)
+    leads_to_system = stop_of(lesson) and ahead and ahead[0].system
+    return f"{ending}\n\n{_system_html(lesson, ahead)}" if leads_to_system else ending
+
+
+def _links_onward(ahead: Sequence[Stop]) -> list[Json]:
+    """Return the link to the next stop of the path, and to the one after it if the next one may be skipped."""
+    if not ahead:
+        return []
+    links = [{"address": ahead[0].address(), "label": tr("Next: {title}", title=title_of_stop(ahead[0]))}]
+    if ahead[0].optional and len(ahead) > 1:
+        links.append({"address": ahead[1].address(), "label": tr("Skip to {title}", title=title_of_stop(ahead[1]))})
+    return links
+
+
+def _system_html(lesson: Lesson, ahead: Sequence[Stop]) -> str:
+    """Return the card of the real system that is the next stop after this lesson."""
+    stop, *later_stops = ahead
+    system = stop.own_system
+    assert system is not None
+    parts = descriptor(stop.system).function(system.parts)()
+    for part in parts:
+        for rule in part["rules"]:
+            rule["sources"] = [source | _where_to_write(**source) for source in rule["sources"]]
+    command = " ".join(["consensus-lab", *system.command, system.work_option])
+    title = translated(load_scenario(system.story).title)
+    facts = {"lesson": lesson.name, "parts": parts, "story": system.story, "title": title, "command": command}
+
+    heading = tr("Run my {protocol}", protocol=system.name)
+    why = tr("A browser cannot start real servers, so they need [the installed program](install.md#install).")
+    export = tr("In the editor of any lesson, press **More** and then **Export all progress**.")
+    start = tr("Run this command in the folder of the download. It starts the servers, and guides your first visit.")
+    html = (
+        f'<div class="system-real"><p><b>{escape(heading)}{tr(".")}</b> {_inline(why)}</p>'
+        f"<ol><li>{_inline(export)}</li>"
+        f"<li>{_inline(start)}<pre><code>{escape(command)} consensus-lab-progress.json</code></pre></li></ol></div>"
+    )
+    return _element("own-system", stop.anchor, facts | {"onward": _links_onward(later_stops)}, html)
+
+
+def _where_to_write(lesson: str, exercise: str) -> Json:
+    """Return the address at which an exercise is written, and the faulty rule with which its step begins."""
+    home = lesson_in_marker(lesson)
+    stop = stop_of(home)
+    for step in steps_of(home).all:
+        if step.exercise == exercise and stop is not None:
+            return {"address": f"{stop.page}.html#step-{step.name}", "start": step.start}
+    return {"address": f"lesson-{home.short}.html", "start": ""}

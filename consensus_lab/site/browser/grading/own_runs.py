@@ -16,6 +16,7 @@ from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.browser import questions
 from consensus_lab.site.browser.edited_rules import Edits
+from consensus_lab.site.browser.grading.step_replay import notice_of_missing_rules
 from consensus_lab.site.browser.lesson_boards import with_prints
 from consensus_lab.site.browser.live_story import LiveStory
 from consensus_lab.steps.harm import search_for_harm
@@ -54,14 +55,15 @@ class _OwnBoard(LiveStory):
 
 def first_picture(workbook: Workbook, number: int) -> Json:
     """Return the free board that runs the exercise with this number, before anything has happened, for the player."""
-    board = own_board(workbook, workbook.lesson.exercise(number))
-    return with_prints(board.perform()) | {"step": 0, "title": board.title}
+    board = own_board(workbook.runnable(), workbook.lesson.exercise(number), may_be_unwritten=True)
+    notice = notice_of_missing_rules(workbook.text)
+    return with_prints(board.perform()) | {"step": 0, "title": board.title, "notice": notice}
 
 
 def board_answer(workbook: Workbook, number: int, question: Json) -> Any:
     """Answer a request of the student's free board, as `questions.answer` does for the playground."""
     # This also writes the file of the joined classes, which each request starts without.
-    board = own_board(workbook, workbook.lesson.exercise(number))
+    board = own_board(workbook.runnable(), workbook.lesson.exercise(number), may_be_unwritten=True)
     figure = question["figure"]
     if question["ask"] != "open":
         if not questions.has_story(figure):  # A grading or a download has reset Python since.

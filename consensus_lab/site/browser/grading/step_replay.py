@@ -4,13 +4,16 @@ from __future__ import annotations
 
 from typing import Any
 
+from consensus_lab.board.deck import deck_of
 from consensus_lab.board.svg.export import Rendition
-from consensus_lab.grading.exercise_text import blocks_of, lines_of, set_aside_broken
+from consensus_lab.grading.exercise_text import blocks_of, lines_of, set_aside_broken, with_exercise_of
 from consensus_lab.grading.workbook import Workbook
+from consensus_lab.language.sentences import tr
 from consensus_lab.site.browser.lesson_boards import exported_run
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.methods import blocking_flaw, hand_in_notice, missing_def_advice
-from consensus_lab.steps.replay import replay
+from consensus_lab.steps.files import Step, steps_of
+from consensus_lab.steps.methods import blocking_flaw, hand_in_notice, is_as_given, is_unwritten, missing_def_advice
+from consensus_lab.steps.own_rules import FILE, class_in_role, own_board, parts_of
+from consensus_lab.steps.replay import replay, story_of
 
 
 def isolated(workbook: Workbook, exercise: str) -> dict[str, Any]:
@@ -36,3 +39,33 @@ def replayed(workbook: Workbook, step: str, rendition: Rendition | None = None) 
     if run is None:
         return None
     return exported_run(run.deck, run.first, rendition) | {"harm": run.harm, "error": run.error}
+
+
+def simulated(workbook: Workbook, story: str, rendition: Rendition | None = None) -> dict[str, Any]:
+    """Play a story on all the rules that the learner has written in this lesson, whose nodes must have a single role."""
+    lesson = workbook.lesson
+    text = workbook.text
+    for step in steps_of(lesson).all:
+        if step.start and is_as_given(text, lesson, step):  # An untouched faulty rule is not the learner's.
+            text = with_exercise_of(text, lesson.read("exercise.py"), step.exercise)
+    workbook.exercise.write_text(set_aside_broken(text).text, encoding="utf-8")
+    notice = notice_of_missing_rules(text)
+
+    parts = [part for part in parts_of(lesson) if not is_unwritten(workbook.text, lesson, part.exercise.name)]
+    if not parts:
+        whose = tr("This run uses only the library's rules.")
+        return exported_run(deck_of(story_of(story)), rendition=rendition) | {"whose": f"{whose} {notice}"}
+    joined = class_in_role(own_board(workbook).cast, parts[0].role)  # This writes FILE, which defines that class.
+    assert joined is not None
+    run = replay(lesson, Step("simulation", story=story, exercise=joined.__name__), workbook.traces / FILE)
+    assert run is not None
+    rules = tr(", ").join(part.exercise.rule for part in parts)
+    whose = tr("This run uses your {rules}, and the library's other rules.", rules=rules)
+    words = {"whose": f"{whose} {notice}", "trouble": run.harm or run.error}
+    return exported_run(run.deck, rendition=rendition) | words
+
+
+def notice_of_missing_rules(text: str) -> str:
+    """Return a sentence on the half-written code that a run leaves out, or "" if there is none."""
+    names = tr(", ").join(set_aside_broken(text).lost)
+    return tr("Your {names} is left out, because Python cannot run it yet.", names=names) if names else ""

@@ -60,9 +60,9 @@
       make("div.work-row", picker("work-primary", lab.tr("Choose a file"), {}, doing, take), picker("work-plain", lab.tr("Choose a folder"), { webkitdirectory: "" }, doing, take))]);
   }
 
-  function exportAll({ work }) {
+  function exportAll({ work }, name = `${FORMAT}.json`) {
     const all = { format: FORMAT, version: lab.storage.VERSION, lessons: { ...lab.storage.all(), [work.name]: work.record }, pages: [...lab.course.done()] };
-    save({ name: `${FORMAT}.json`, blob: JSON.stringify(all) });
+    save({ name, blob: JSON.stringify(all) });
   }
 
   async function readExport(file) {

@@ -72,6 +72,7 @@
         bench.runButton = button("work-run.work-primary", lab.tr("Run"), () => (bench.running ? bench.engine.grader.stop() : bench.run())),
         bench.allButton = button("work-all.work-quiet", lab.tr("Grade all"), () => bench.run(true)),
         lesson.playable && button("work-watch.work-quiet", lab.tr("Watch it"), () => bench.play("exercise.py")),
+        lesson.system && !bench.work.linked && make("a.work-system.work-quiet", { href: lesson.system.address }, lesson.system.label),
         bench.state = make("span.work-state.work-aside"), make("span.work-keys.work-aside", `${keys} · ${lab.tr("Esc, then Tab leaves the editor")}`)),
       bench.verdict.box));
   }

@@ -34,6 +34,18 @@
     return mark.stamp === stamp(lesson, name, files) ? "passed" : "changed";
   }
 
+  /**
+   * The verdict on the present code of an exercise.
+   * @param {any} lesson @param {any} record @param {string} name
+   * @returns {"untested" | "failed" | "passed"}
+   */
+  function verdictOf(lesson, record, name) {
+    const mark = record.marks[name];
+    const isCurrent = record.edition === lesson.edition && mark?.stamp === stamp(lesson, name, record.files);
+    if (!isCurrent) return "untested";
+    return mark.passed ? "passed" : "failed";
+  }
+
   /** @param {any} lesson @param {any} record @param {object} offered */
   function rememberPoints(lesson, record, offered) {
     record.worth = { ...record.worth, ...offered };
@@ -86,5 +98,5 @@
     return graders.get(lesson.name);
   }
 
-  Object.assign(lab.lesson, { marks: { stamp, markOf, rememberPoints, remember }, workOn, graderOf });
+  Object.assign(lab.lesson, { marks: { checksum, stamp, markOf, verdictOf, rememberPoints, remember }, workOn, graderOf });
 })(window.ConsensusLab);

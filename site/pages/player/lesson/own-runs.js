@@ -135,6 +135,7 @@
     const request = call(bench, files, "first_picture", { number });
     return showAnswer(holder, lab.tr("Drawing the run …"), request, async (start) => {
       const player = await showRun(holder, start);
+      if (start.notice) holder.prepend(make("p.work-bad", { role: "status" }, start.notice));
       const { figure } = player;
       figure.id = "own-board";
       figure.classList.add("playground");

@@ -105,13 +105,8 @@
      * @returns {"unwritten" | "untested" | "failed" | "passed"}
      */
     stateOf(exercise) {
-      const { lesson, files } = this;
-      const { record } = this.work;
-      if (methods.isUnwritten(this.text, lesson.shipped, exercise)) return "unwritten";
-      const mark = record.marks[exercise];
-      const isCurrent = record.edition === lesson.edition && mark?.stamp === marks.stamp(lesson, exercise, files);
-      if (!isCurrent) return "untested";
-      return mark.passed ? "passed" : "failed";
+      if (methods.isUnwritten(this.text, this.lesson.shipped, exercise)) return "unwritten";
+      return marks.verdictOf(this.lesson, this.work.record, exercise);
     }
 
     // -- the file --------------------------------------------------------------------------------------------------------

@@ -1,4 +1,5 @@
 // The end of a lesson's steps. It says whose each rule is, and opens a free board on which those rules run together.
+// It then leads to the next stop of the course's path.
 (function (lab) {
   "use strict";
 
@@ -26,20 +27,47 @@
     }).observe(board);
   }
 
+  /** @param {string} state */
+  function whoseRule(state) {
+    /** @type {Record<string, string>} */
+    const words = {
+      passed: lab.tr("Yours, and it passes its tests"),
+      failed: lab.tr("Yours, but it fails a test"),
+      untested: lab.tr("Yours, but not tested yet"),
+      unwritten: lab.tr("The library's"),
+    };
+    return words[state];
+  }
+
+  /**
+   * The bar that leads on along the path. Its first link is the usual way.
+   * @param {{address: string, label: string}[]} links @param {Element} [words]
+   */
+  function wayOnward([usual, ...others], words) {
+    const bar = new Bar();
+    const skips = others.map(({ address, label }) => make("a.step-link", { href: address }, label));
+    const next = usual && make("a.step-next.step-plain", { href: usual.address }, usual.label, make("span", { "aria-hidden": "true" }, " →"));
+    bar.show("plain", [words], [...skips, next]);
+    return bar.box;
+  }
+
   class Ending {
+    remaining = make("p.step-remaining");
     list = make("ul.step-rules");
     bar = new Bar();
     board = make("div.step-own");
     #shownState = "";
 
-    /** @param {HTMLElement} element @param {{rules: Rule[]}} facts @param {any} desk */
+    /** @param {HTMLElement} element @param {{rules: Rule[], graded: string[], onward: any[]}} facts @param {any} desk */
     constructor(element, facts, desk) {
       this.desk = desk;
       this.rules = facts.rules;
       const [offer, boardNumber] = desk.lesson.own_boards[0] ?? [];
       this.offer = offer; // such as "Run my Paxos"
       this.boardNumber = boardNumber;
-      if (this.rules.length) element.append(make("div.step-tally", this.list, this.bar.box, this.board));
+      this.graded = facts.graded;
+      const ownRules = this.rules.length > 0 && [this.list, this.bar.box, this.board];
+      element.append(make("div.step-tally", ownRules, wayOnward(facts.onward, this.remaining)));
       keepPressedButtonInPlace(this.board);
       desk.onChange(() => this.#update());
       this.#update();
@@ -50,11 +78,13 @@
 
     #update() {
       const states = this.#listed.map(({ name }) => this.desk.stateOf(name));
-      const state = JSON.stringify([states, this.#listed.map(({ step }) => this.desk.progressOf(step).read)]);
+      const open = this.graded.filter((name) => this.desk.stateOf(name) !== "passed");
+      const state = JSON.stringify([states, open, this.#listed.map(({ step }) => this.desk.progressOf(step).read)]);
       if (this.desk.text !== this.textOnBoard) fill(this.board); // It would show rules that the reader no longer has.
       if (state === this.#shownState) return;
       this.#shownState = state;
       fill(this.list, this.#listed.map((rule) => this.#row(rule)));
+      this.#showRemaining(open);
       if (!this.offer) return;
 
       const statesOnBoard = states.filter((_, index) => this.#listed[index].isOnBoard);
@@ -69,22 +99,23 @@
       this.bar.show(isComplete ? "good" : "plain", [make("p", sentence)], [isBegun && run]);
     }
 
+    /** @param {string[]} open the graded exercises that have not passed */
+    #showRemaining(open) {
+      const words = open.length === 1 ? lab.tr("One graded exercise remains.") : lab.tr("{count} graded exercises remain.", { count: open.length });
+      fill(this.remaining, open.length ? make("a", { href: this.desk.addressOf(open[0]) }, words) : lab.tr("No graded exercise remains."));
+    }
+
     /** @param {Rule} rule */
     #row({ step, name, rule, isOnBoard }) {
       const state = this.desk.stateOf(name);
-      /** @type {Record<string, string>} */
-      const words = {
-        passed: lab.tr("Yours, and it passes its tests"),
-        failed: lab.tr("Yours, but it fails a test"),
-        untested: lab.tr("Yours, but not tested yet"),
-        unwritten: this.desk.progressOf(step).read ? lab.tr("The library's, which you have read") : lab.tr("The library's"),
-      };
+      const isRead = state === "unwritten" && this.desk.progressOf(step).read;
+      const words = isRead ? lab.tr("The library's, which you have read") : whoseRule(state);
       const card = () => /** @type {any} */ (document.querySelector(`#step-${step} > lesson-step`))?.view;
       const link = make("a", { href: `#step-${step}` }, make("code", rule));
       link.addEventListener("click", () => card()?.go(card().writing));
       const sign = state === "passed" ? "✓" : state === "failed" ? "✗" : "";
       const remark = this.offer && !isOnBoard && make("span.step-aside", " ", lab.tr("(This board runs without it.)"));
-      return make("li", { "data-state": state }, make("span.step-tick", { "aria-hidden": "true" }, sign), link, make("span", words[state], remark));
+      return make("li", { "data-state": state }, make("span.step-tick", { "data-state": state, "aria-hidden": "true" }, sign), link, make("span", words, remark));
     }
 
     async #run() {
@@ -98,5 +129,5 @@
     }
   }
 
-  lab.step.Ending = Ending;
+  Object.assign(lab.step, { Ending, whoseRule, wayOnward });
 })(window.ConsensusLab);

@@ -1,4 +1,4 @@
-// Defines <lesson-step> and <lesson-ending>, whose HTML comes from consensus_lab/site/workbench/step_html.py.
+// Defines <lesson-step>, <lesson-ending> and <own-system>, whose HTML comes from consensus_lab/site/workbench/step_html.py.
 // Their scripts are loaded only by a page that has one. If that fails, the page keeps the HTML, which is complete.
 (function (lab) {
   "use strict";
@@ -6,11 +6,11 @@
   const SCRIPTS = [
     "code/source.js",
     ...["parts", "work", "marks", "files", "versions", "drawing", "clicks", "own-runs"].map((name) => `lesson/${name}.js`),
-    ...["methods", "desk", "runs", "story", "turn", "report", "writing", "clicking", "card", "ending"].map((name) => `step/${name}.js`),
+    ...["methods", "desk", "runs", "story", "turn", "report", "writing", "clicking", "card", "ending", "system"].map((name) => `step/${name}.js`),
   ];
   lab.step = {};
 
-  /** @param {"Card" | "Ending"} viewName */
+  /** @param {"Card" | "Ending" | "System"} viewName */
   function elementFor(viewName) {
     return class extends HTMLElement {
       /** @type {Promise<void> | undefined} */
@@ -37,4 +37,5 @@
 
   customElements.define("lesson-step", elementFor("Card"));
   customElements.define("lesson-ending", elementFor("Ending"));
+  customElements.define("own-system", elementFor("System"));
 })(window.ConsensusLab);

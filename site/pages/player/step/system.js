@@ -1,0 +1,154 @@
+// The card of a real system on the learner's rules, such as "Run my ZooKeeper". It shows whose rules each part runs, plays
+// one story as a simulation, and offers the download for the command that starts the real servers.
+// The learner carries that file to a terminal. A page never sends code to the server that it came from.
+(function (lab) {
+  "use strict";
+
+  const { make, button, fill, marks, shapesOf } = lab.lesson;
+  const { Bar, methods, showRun, play, bringIntoView, reasonOf } = lab.step;
+  const MAIN = "exercise.py";
+  const SIMULATE = "consensus_lab.site.browser.grading.step_replay:simulated";
+  /** @type {Record<string, string>} */
+  const SIGNS = { passed: "✓", failed: "✗", untested: "?", unwritten: "" };
+
+  /** @typedef {{lesson: string, exercise: string, address: string, start: string}} Source An exercise that asks for a rule. */
+  /** @typedef {{name: string, sources: Source[]}} Rule */
+  /** @typedef {{title: string, job: string, row: number, column: number, lines: string, rules: Rule[]}} Part */
+  /** @typedef {Map<string, {lesson: any, record: any}>} Works The stored work, by the name of its lesson. */
+
+  /** Neither a blank nor an untouched faulty rule is the learner's. @param {Rule} rule @param {Works} works @returns {string} */
+  function stateOf({ name, sources }, works) {
+    for (const source of sources) {
+      const { lesson, record } = works.get(source.lesson) ?? {};
+      if (!record) continue;
+      const codeIn = (/** @type {string} */ file) => methods.codeOfRule(methods.methodIn(file, source.exercise) ?? "", name);
+      const given = ["", codeIn(lesson.shipped), methods.codeOfRule(source.start, name)];
+      if (!given.includes(codeIn(record.files[MAIN]))) return marks.verdictOf(lesson, record, source.exercise);
+    }
+    return "unwritten";
+  }
+
+  /** @param {string} state @param {string} label */
+  function tick(state, label) {
+    return make("span.step-tick", { "data-state": state, role: "img", "aria-label": label, title: label }, SIGNS[state]);
+  }
+
+  /** A part links to the lesson of its first rule that is still the library's, or has not passed. @param {Part} part @param {string[]} states */
+  function boxOf({ title, job, row, column, lines, rules }, states) {
+    const count = states.filter((state) => state !== "unwritten").length;
+    const next = rules[states.indexOf("unwritten")] ?? rules.find((_, index) => states[index] !== "passed") ?? rules[0];
+    const whose = count ? lab.tr("{count} of {total} yours", { count, total: rules.length }) : lab.tr("The library's");
+    const ticks = rules.map(({ name }, index) => tick(states[index], `${name}: ${lab.step.whoseRule(states[index])}`));
+    const attributes = { href: next.sources[0].address, style: `grid-area: ${row} / ${column}`, "data-lines": lines, "data-own": count > 0 && "" };
+    return make("a.system-part", attributes, make("strong", title), make("span.step-aside", job), make("span.system-rules", ticks), make("span", whose));
+  }
+
+  class System {
+    picture = make("div.step-panel.system-picture");
+    simulation = new Bar();
+    board = make("div.step-result");
+    fileName = "";
+
+    /** @param {HTMLElement} element @param {{parts: Part[], story: string, title: string, command: string, onward: any[]}} facts @param {any} desk */
+    constructor(element, facts, desk) {
+      this.facts = facts;
+      this.desk = desk;
+      this.anchor = element.parentElement?.id;
+      const instructions = /** @type {HTMLElement} */ (element.querySelector(".system-real"));
+      this.command = /** @type {HTMLElement} */ (instructions.querySelector("pre code"));
+      instructions.querySelector("li")?.replaceChildren(button("system-download.step-primary", lab.tr("Export all progress"), () => this.#download()));
+      element.append(make("div.step-tally", this.picture, this.simulation.box, this.board, instructions, lab.step.wayOnward(facts.onward)));
+      desk.onChange(() => this.#update());
+      for (const type of ["storage", "pageshow"]) addEventListener(type, () => this.#update());
+      this.#update();
+    }
+
+    /** This page's own work counts even if the browser could not store it. @returns {Record<string, any>} */
+    get #records() { return { ...lab.storage.all(), [this.desk.lesson.name]: this.desk.work.record }; }
+
+    /** This is called after every key, so the work waits until the card is in sight. */
+    #update() {
+      if (this.desk.text !== this.simulatedText) {
+        this.simulatedText = this.desk.text;
+        fill(this.board);
+        this.#offerSimulation("plain", lab.tr("It runs here, on the rules that you have written in this chapter."));
+      }
+      lab.whenNear(this.picture.closest(".step"), () => {
+        this.#nameFile();
+        this.#draw().catch((error) => fill(this.picture, make("p.step-note", { role: "alert" }, reasonOf(error))));
+      });
+    }
+
+    // -- the picture -----------------------------------------------------------------------------------------------------
+
+    async #draw() {
+      const { parts } = this.facts;
+      const sources = parts.flatMap(({ rules }) => rules).flatMap((rule) => rule.sources);
+      const begun = Object.keys(this.#records).filter((name) => sources.some(({ lesson }) => lesson === name));
+      const lessons = await Promise.all(begun.map((name) => lab.fetchStory(name, `work/${name}.js`)));
+      const records = this.#records;
+      const works = new Map(lessons.map((lesson) => [lesson.name, { lesson, record: records[lesson.name] }]));
+
+      const states = parts.map(({ rules }) => rules.map((rule) => stateOf(rule, works)));
+      const all = states.flat();
+      const count = all.filter((state) => state !== "unwritten").length;
+      const legend = Object.keys(SIGNS).filter((state) => all.includes(state)).map((state) => {
+        const words = lab.step.whoseRule(state);
+        return make("span", tick(state, words), " ", words);
+      });
+      fill(this.picture,
+        make("p.step-asked", lab.tr("You have written {count} of the {total} rules in this server.", { count, total: all.length })),
+        make("p.system-clients", lab.tr("Clients")),
+        make("div.system-parts", parts.map((part, index) => boxOf(part, states[index]))),
+        make("p.system-legend.step-aside", legend, make("span", lab.tr("Choose a part to open its lesson."))));
+    }
+
+    // -- the simulation --------------------------------------------------------------------------------------------------
+
+    /** @param {string} tone @param {string[]} sentences */
+    #offerSimulation(tone, ...sentences) {
+      const heading = make("p.step-heading", lab.tr("Simulation: {title}", { title: this.facts.title }));
+      const start = button("system-simulate.step-plain", lab.tr("Play the simulation"), () => this.#simulate());
+      this.simulation.show(tone, [heading, ...sentences.filter(Boolean).map((sentence) => make("p", sentence))], [start]);
+    }
+
+    async #simulate() {
+      const { engine, files, text, hasPython } = this.desk;
+      const progress = make("p.step-loading", lab.tr("Drawing the run …"));
+      const stopShowing = hasPython ? null : lab.showLoading(progress);
+      this.simulation.show("busy", [progress], [button("system-simulate.step-plain", lab.tr("Stop"), () => engine.grader.stop())]);
+      try {
+        const run = await lab.lesson.drawCall(this.board, engine.grader, SIMULATE, { files, story: this.facts.story });
+        this.desk.warmUp();
+        if (text !== this.desk.text) return;
+        // The pictures come from a Python in which the reader's code has run.
+        run.deck.rounds = run.deck.rounds.map((/** @type {object} */ round) => lab.withPictures(round, shapesOf));
+        this.#offerSimulation(run.trouble ? "bad" : "plain", run.whose, run.trouble);
+        play(await showRun(this.board, run));
+        bringIntoView(this.simulation.box, "start");
+        lab.course.reach(this.anchor);
+      } catch (error) {
+        this.#offerSimulation("plain", reasonOf(error));
+      } finally {
+        stopShowing?.();
+      }
+    }
+
+    // -- the real servers ------------------------------------------------------------------------------------------------
+
+    /** A browser renames a second download, and the command would then run the first. So the name changes with the work. */
+    #nameFile() {
+      const work = Object.values(this.#records).map((record) => [record.files, record.marks]);
+      this.fileName = `progress-${marks.checksum(JSON.stringify(work)).toString(36)}.json`;
+      this.command.textContent = `${this.facts.command} ${this.fileName}`;
+    }
+
+    #download() {
+      lab.course.reach(this.anchor);
+      this.#nameFile();
+      lab.lesson.files.exportAll(this.desk, this.fileName);
+    }
+  }
+
+  lab.step.System = System;
+})(window.ConsensusLab);
