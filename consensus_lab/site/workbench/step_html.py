@@ -194,6 +194,7 @@ def _system_html(lesson: Lesson, ahead: Sequence[Stop]) -> str:
     command = " ".join(["consensus-lab", *system.command, system.work_option])
     title = translated(load_scenario(system.story).title)
     facts = {"lesson": lesson.name, "parts": parts, "story": system.story, "title": title, "command": command}
+    facts |= {"heading": title_of_stop(stop), "onward": _links_onward(later_stops)}
 
     heading = tr("Run my {protocol}", protocol=system.name)
     why = tr("A browser cannot start real servers, so they need [the installed program](install.md#install).")
@@ -204,7 +205,7 @@ def _system_html(lesson: Lesson, ahead: Sequence[Stop]) -> str:
         f"<ol><li>{_inline(export)}</li>"
         f"<li>{_inline(start)}<pre><code>{escape(command)} consensus-lab-progress.json</code></pre></li></ol></div>"
     )
-    return _element("own-system", stop.anchor, facts | {"onward": _links_onward(later_stops)}, html)
+    return _element("own-system", stop.anchor, facts, html)
 
 
 def _where_to_write(lesson: str, exercise: str) -> Json:

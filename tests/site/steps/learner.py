@@ -1,7 +1,6 @@
 """A learner at a page with steps."""
 
 from selenium.webdriver import ActionChains
-from selenium.webdriver.common.by import By
 
 from tests.site.waiting import until
 
@@ -15,6 +14,22 @@ PASTE = """
   else view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: arguments[1] } });
 """
 VERDICT = ".step-code > .step-bar"
+VISIBLE = """
+  const isVisible = (each) => each.checkVisibility({ visibilityProperty: true }) && each.getBoundingClientRect().height;
+  return [...document.querySelectorAll(arguments[0])].filter(isVisible);
+"""
+"""Selenium's `is_displayed` would send a large script for each element."""
+WITHOUT_PYTHON = "ConsensusLab.Grader.prototype.warmUp = () => new Promise(() => {});"
+"""Keeps a page from starting Python ahead of time, in a test that runs no code."""
+LAPTOP = {"width": 1366, "height": 650}
+OUT_OF_SIGHT = """
+  const outOfSight = (frame, selectors) => selectors.flatMap((selector) => {
+    const { top, bottom } = frame.querySelector(selector).getBoundingClientRect();
+    const header = document.querySelector(".md-header");
+    const fits = top < bottom && top + 1 >= header.offsetHeight && bottom - 1 <= innerHeight;
+    return fits ? [] : [`${selector} reaches from ${Math.round(top)} to ${Math.round(bottom)}`];
+  });
+"""
 
 
 class Place:
@@ -26,8 +41,7 @@ class Place:
 
     def all(self, selector: str) -> list:
         """The visible elements."""
-        found = self.browser.find_elements(By.CSS_SELECTOR, f"{self.selector} {selector}")
-        return [element for element in found if element.is_displayed()]
+        return self.browser.execute_script(VISIBLE, f"{self.selector} {selector}")
 
     def find(self, selector: str):
         return until(lambda: self.all(selector), PATIENCE)[0]
@@ -43,6 +57,10 @@ class Place:
             return True
 
         until(click_in_the_middle_of_the_window, PATIENCE)
+
+    def out_of_sight(self, *selectors: str) -> list[str]:
+        script = f"{OUT_OF_SIGHT} return outOfSight(document.querySelector(arguments[0]), arguments[1])"
+        return self.browser.execute_script(script, self.selector, selectors)
 
     def press(self, *keys: str) -> None:
         ActionChains(self.browser).send_keys(*keys).perform()

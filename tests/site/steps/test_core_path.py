@@ -1,13 +1,18 @@
-"""A newcomer walks the core path in a browser, with a wrong move at every turn and a wrong rule in every exercise."""
+"""A newcomer walks from the tour to their own Paxos, in a laptop's window.
+
+test_laptop.py plays every wrong move, and tests/steps/ runs every faulty rule, so this tries only one of each in a
+lesson. test_own_zookeeper.py has the end of the path.
+"""
 
 import pytest
 
-from consensus_lab.grading.lessons import Lesson
-from consensus_lab.steps.files import Step, core_path, steps_of
+from consensus_lab.grading.lessons import Lesson, find_lesson
+from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.methods import starting_method
 from consensus_lab.steps.own_rules import own_boards
 from consensus_lab.turns.files import load_turn
-from tests.site.steps.learner import Place, StepOnPage
+from tests.site.conftest import look
+from tests.site.steps.learner import LAPTOP, VERDICT, Place, StepOnPage
 from tests.site.waiting import until
 
 pytestmark = pytest.mark.long
@@ -29,51 +34,56 @@ def answer_the_story(card: StepOnPage) -> None:
         card.click("button.tp-answer")
 
 
-def take_the_turn(card: StepOnPage, step: Step) -> None:
+def take_the_turn(card: StepOnPage, step: Step, *, errs: bool) -> None:
     assert not card.shows_its_rule
     if step.story:
         card.click(".step-story .step-onward")
     card.find(".step-viewpoint svg")
     turn = load_turn(step.turn)
-    verdicts = (card.move(move.name) for move in turn.moves if not move.is_protocols)
-    assert any(verdict.startswith("✗ This move can") for verdict in verdicts)
-    assert card.find(".step-stage .tp-board svg")
+    if errs:
+        verdicts = (card.move(move.name) for move in turn.moves if not move.is_protocols)
+        assert any(verdict.startswith("✗ This move can") for verdict in verdicts)
     assert card.move(turn.protocols_move.name).startswith("✓ This is the protocol's move.")
 
 
-def write_the_rule(card: StepOnPage, lesson: Lesson, step: Step) -> None:
+def write_the_rule(card: StepOnPage, lesson: Lesson, step: Step, *, errs: bool) -> None:
     if step.story or step.turn:
         card.click(".step-onward")
     assert card.text == starting_method(lesson, step).rstrip()
-    assert card.run().startswith("✗ Your rule fails a test." if step.start else "Not written yet")
-    assert not card.all(".step-onward")
-    if step.start:
+    if errs:
+        assert card.run().startswith("✗ Your rule fails a test.")
+        assert not card.all(".step-onward")
         card.find(".step-failed svg")
+        assert not card.out_of_sight("code-editor", VERDICT, ".step-result-title")
 
     card.write(lesson.solution(step.exercise_in(lesson)).rule)
     assert card.run().startswith("✓ Your rule passes all")
+    assert not card.out_of_sight("code-editor", VERDICT)
     if step.replayed_story:
         card.find(".step-result .tp-board svg")
 
 
-def take_the_step(browser, lesson: Lesson, step: Step) -> None:
+def take_the_step(browser, lesson: Lesson, step: Step, *, errs: bool) -> None:
     card = StepOnPage(browser, step.name)
+    main = steps_of(lesson).main
+    assert card.read(".step-place") == f"Step {main.index(step) + 1} of {len(main)}"
     if step.story:
         answer_the_story(card)
     if step.turn:
-        take_the_turn(card, step)
+        take_the_turn(card, step, errs=errs)
     if step.exercise:
-        write_the_rule(card, lesson, step)
-    if step.turn or step.exercise:
+        write_the_rule(card, lesson, step, errs=errs)
+    if step.turn or step.exercise or step == main[-1]:
         card.click(".step-onward")
     assert card.shows_its_rule == bool(step.rule)
 
 
 def run_my_protocol(browser, lesson: Lesson) -> None:
     ending = Place(browser, f"#run-my-{lesson.short}")
+    assert browser.switch_to.active_element.get_attribute("id") == f"run-my-{lesson.short}"
     rule_count = sum(bool(step.exercise) for step in steps_of(lesson).main)
     assert ending.read(".step-words") == "All of these rules are yours, and they pass their tests."
-    assert len(ending.all("[data-state=passed]")) == rule_count
+    assert len(ending.all("li[data-state=passed]")) == rule_count
     assert ending.read(".step-run-mine") == own_boards(lesson)[0].offer
     ending.click(".step-run-mine")
     ending.find(".step-own .lab-side")
@@ -83,19 +93,27 @@ def run_my_protocol(browser, lesson: Lesson) -> None:
     assert player.get_attribute("data-branches") == "1", "letting a run go on does not branch it"
 
 
+def take_the_lesson(browser, lesson: Lesson) -> None:
+    until(lambda: f"{lesson.short}.html" in browser.current_url)
+    steps = steps_of(lesson).main
+    first_with_all_parts = next(step for step in steps if step.turn and step.start)
+    for step in steps:
+        take_the_step(browser, lesson, step, errs=step == first_with_all_parts)
+    run_my_protocol(browser, lesson)
+
+
 def test_a_newcomer_gets_from_the_tour_to_their_own_paxos(newcomer, address):
-    page = Place(newcomer, "body")
+    look(newcomer, **LAPTOP)
     newcomer.get(f"{address}index.html")
-    take_the_tour(page)
-    first, *_, last = core_path()
-    assert own_boards(last)[0].offer == "Run my Paxos"
-    for lesson in core_path():
-        until(lambda chapter=f"{lesson.short}.html": chapter in newcomer.current_url)
-        steps = steps_of(lesson).main
-        for number, step in enumerate(steps):
-            if lesson == first and number == len(steps) // 2:
-                newcomer.refresh()  # The ending shows whether the work so far has survived this.
-            take_the_step(newcomer, lesson, step)
-        run_my_protocol(newcomer, lesson)
-        if lesson != last:
-            page.click(".md-footer__link--next")
+    take_the_tour(Place(newcomer, "body"))
+    take_the_lesson(newcomer, find_lesson("two-phase-commit"))
+
+    newcomer.refresh()
+    ending = Place(newcomer, "lesson-ending")
+    ending.click(".step-words")
+    assert ending.read(".step-words").startswith("All of these rules are yours")
+    assert ending.read(".step-remaining") == "3 graded exercises remain."
+    assert "three-phase-commit.html" in ending.find(".step-next").get_attribute("href")
+    ending.click("a.step-link")  # This skips three-phase commit.
+    take_the_lesson(newcomer, find_lesson("paxos"))
+    assert "election.html" in ending.find(".step-next").get_attribute("href")

@@ -1,8 +1,10 @@
 """The page of a teacher's own lesson gets its steps, and never has a solution that the teacher has withheld."""
 
+import re
 from pathlib import Path
 
 import pytest
+from bs4 import BeautifulSoup
 
 from consensus_lab.site.cache.parts import is_cacheable, make
 from consensus_lab.site.cache.store import Product
@@ -11,6 +13,7 @@ from consensus_lab.site.pages import expand
 from consensus_lab.site.publishing.contents import Contents
 from consensus_lab.site.publishing.renderer import renderer_for
 from consensus_lab.site.sources import BuildFailed
+from consensus_lab.site.workbench.escaping import without_html
 from tests.site.steps.learner import Place, StepOnPage
 from tests.site.workbench.test_doing_a_lesson import command
 
@@ -64,6 +67,23 @@ def test_a_withheld_solution_is_neither_shown_nor_shipped(folder, tmp_path, site
     assert card.all(".step-hint")
     assert not card.all(".step-show")
     browser.execute_script("localStorage.clear()")
+
+
+def test_the_texts_of_steps_and_turns_stay_text(folder):
+    keys = {"title", "situation", "harm", "rule", "ending", "question", "text", "why"}
+    for file in folder.glob("*.toml"):
+        # A move's `rule` names a class.
+        beginning = rf'^({"|".join(keys)}) = ("""\n|"""|")(?!\S+\.py:)'
+        file.write_text(re.sub(beginning, r"\g<0>Set<\1> ", file.read_text("utf-8"), flags=re.MULTILINE), "utf-8")
+    contents = Contents(lessons=(folder,))
+    html = renderer_for(contents, "en").html_of(PAGE, Edition(contents).markdown(PAGE, make))
+    assert "Set<" not in html
+    assert set(re.findall(r"Set<(\w+)>", BeautifulSoup(html, "html.parser").article.text)) == keys
+
+
+@pytest.mark.parametrize("code", ["`a<b>`", "``a`<b>``", "```\na<b>\n```", "So:\n\n    a<b>", "<https://example.org>"])
+def test_code_and_links_are_not_escaped_twice(code):
+    assert without_html(f"{code}\n\n**a<b>**") == f"{code}\n\n**a&#60;b>**"
 
 
 @pytest.mark.parametrize(

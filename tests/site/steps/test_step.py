@@ -10,7 +10,7 @@ from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.steps.methods import is_unwritten, method_in, with_method
 from tests.site.conftest import drain, look
 from tests.site.player import wait_for_picture
-from tests.site.steps.learner import Place, StepOnPage
+from tests.site.steps.learner import WITHOUT_PYTHON, Place, StepOnPage
 from tests.site.waiting import until
 from tests.site.workbench.student import Student
 
@@ -74,13 +74,19 @@ def make_mistakes(newcomer, card: StepOnPage) -> None:
     assert card.read(".code-wrong").strip() == "if reason"
 
     other = editor_of(newcomer, "count-the-votes")
-    assert "The error is in your rule inquire" in other.run()
+    other.write(LESSON.solution(LESSON.exercise_named("CountingCoordinator")).rule)
+    verdict = other.run()
+    assert verdict.startswith("✓")
+    assert "can't be handed in yet" in verdict
     other.click(".step-elsewhere")
     until(lambda: card.all("code-editor:focus-within"))
 
     card.write(f"{INQUIRE}    while True:\n        pass")
     ActionChains(newcomer).key_down(Keys.CONTROL).send_keys(Keys.ENTER).key_up(Keys.CONTROL).perform()
     assert "a loop that never ends" in card.verdict
+
+    card.write("self.ask(DecisionRequest(self.tx), ctx)")
+    assert "The first line of the rule is missing" in card.run()
 
     # A rule that does nothing survives the story.
     card.write(f"{INQUIRE}    print('<b>still here')")
@@ -135,7 +141,7 @@ def test_mistakes_get_clear_messages_and_a_pass_counts_until_the_code_changes(ne
 
     student = Student(newcomer, address)
     student.visit("lesson-two-phase-commit")
-    assert [step.get_attribute("data-mark") for step in student.all(".work-step")][1:3] == ["open", "passed"]
+    assert [step.get_attribute("data-mark") for step in student.all(".work-step")][1:3] == ["passed", "passed"]
     assert method_in(student.text, "DoubtfulParticipant") == RIGHT + "\n"
 
 
@@ -171,8 +177,44 @@ def test_a_step_opens_older_work_and_never_overwrites_another_tab(newcomer, addr
     assert "two tabs" in card.read(".step-notice")
 
 
-def test_a_game_is_played_by_clicks_inside_its_step(newcomer, address):
-    newcomer.get(f"{address}paxos.html")
+def test_a_step_shows_all_that_runs_and_brings_back_what_was_replaced(newcomer, address):
+    mine = INQUIRE + "\tone = 1\n# print(one)\n\ttwo = 2"
+    text = with_method(SHIPPED.replace("    ", "\t"), LESSON, "DoubtfulParticipant", mine).replace(
+        "\t# print", "# print"
+    )
+    newcomer.get(f"{address}two-phase-commit.html")
+    StepOnPage(newcomer, "in-doubt").open("turn")
+    store(newcomer, stored(newcomer) | {"files": {"exercise.py": text}})
+    newcomer.execute_script(WITHOUT_PYTHON)
+    card = editor_of(newcomer, "in-doubt")
+    assert card.text == mine
+    card.find("[contenteditable], textarea").send_keys(Keys.CONTROL, Keys.END, Keys.NULL, "\nif two:\npass")
+    added = "\n\tif two:\n\t\tpass"
+    assert stored(newcomer)["files"]["exercise.py"] == with_method(text, LESSON, "DoubtfulParticipant", mine + added)
+
+    card.click(".step-reset")
+    assert "Abort" in card.text
+    assert "    " not in card.text
+    assert card.read(".step-reset") == "Undo starting over"
+    card.click(".step-reset")
+    assert card.text == mine + added
+
+    card.write(mine)
+    card.write("'''")
+    other = editor_of(newcomer, "count-the-votes")
+    other.write("a = '''")  # To Python, this string now reaches into the next class.
+    other.write("a = 1")
+    newcomer.refresh()
+    newcomer.execute_script(WITHOUT_PYTHON)
+    card = StepOnPage(newcomer, "in-doubt")
+    assert card.text == "'''"
+    card.click(".step-versions")
+    Place(newcomer, "dialog").click(".work-restore")
+    assert card.text == mine
+    assert method_in(stored(newcomer)["files"]["exercise.py"], "CountingCoordinator") == "a = 1\n"
+
+
+def play_a_game_by_clicks(newcomer) -> None:
     game = StepOnPage(newcomer, "be-the-adversary")
     assert not game.shows_its_rule
     game.click(".step-anyway")
@@ -191,9 +233,10 @@ def test_a_rule_is_folded_unless_a_link_leads_to_its_section(newcomer, address):
     until(lambda: card.shows_its_rule)
 
 
-def test_next_stays_under_the_pointer_while_the_own_board_grows(newcomer, address):
+def test_a_game_is_played_by_clicks_and_next_stays_under_the_pointer_while_the_own_board_grows(newcomer, address):
     lesson = find_lesson("paxos")
     newcomer.get(f"{address}paxos.html")
+    play_a_game_by_clicks(newcomer)
     editor_of(newcomer, "different-votes").write(lesson.solution(lesson.exercise_named("ListeningProposer")).rule)
     ending = Place(newcomer, "#run-my-paxos")
     ending.click(".step-run-mine")

@@ -1,4 +1,4 @@
-"""The requests of steps: the code that a step is judged by, and stories on the learner's rules, which are no verdicts."""
+"""The requests of steps: the code that a step is judged by, and stories on the learner's rules."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def replayed(workbook: Workbook, step: str, rendition: Rendition | None = None) 
 
 
 def simulated(workbook: Workbook, story: str, rendition: Rendition | None = None) -> dict[str, Any]:
-    """Play a story on all the rules that the learner has written in this lesson, whose nodes must have a single role."""
+    """Play a story on the rules that the learner has written in this lesson, whose nodes must have a single role."""
     lesson = workbook.lesson
     text = workbook.text
     for step in steps_of(lesson).all:

@@ -9,6 +9,7 @@
   const DEFINITION = /^(?:@|(?:class|def|async +def)\s)/;
   const END_OF_HEADER = /^\s*(?:class |def |async def |\)).*:\s*(?:#.*)?$/;
   const MAY_BEGIN_STATEMENT = /^(?!(?:else|elif|except|finally)\b)[^\s)\]}]/;
+  const OPENS_VALUE = /^\s+(?:[\w.]+ = |return |[\w.]+\()[rRfF]?(?:"""|''')/;
   const ONLY_IN_A_BLOCK = /^(?:return|yield|await|break|continue)\b/;
   const UNFINISHED = /[-+/=<>|&:([{]\s*$/;
   /** The beginning of an indented line that opens with triple quotes. */
@@ -30,10 +31,11 @@
   /** Whether a statement begins in this line. @param {Line} line */
   const isStatement = ({ code, continues }) => !continues && Boolean(code.trim());
 
-  /** To a scanner, the quotes that open the next docstring close a string that was left open. @param {string} string */
-  function endsAtDocstring(string) {
+  /** To a scanner, the quotes that open the next docstring or value close a string that was left open. @param {string} string */
+  function wasLeftOpen(string) {
     const [last, beforeLast] = string.split("\n").reverse();
-    return beforeLast !== undefined && DOCSTRING.test(last) && END_OF_HEADER.test(beforeLast);
+    if (beforeLast === undefined) return false;
+    return OPENS_VALUE.test(last) || (DOCSTRING.test(last) && END_OF_HEADER.test(beforeLast));
   }
 
   /** A text of the same length, in which comments and strings cannot be taken for code. @param {string} text */
@@ -42,7 +44,7 @@
     let code = "";
     for (let match = pattern.exec(text); match; match = pattern.exec(text)) {
       const [token] = match;
-      const length = endsAtDocstring(token) ? token.indexOf("\n") : token.length;
+      const length = wasLeftOpen(token) ? token.indexOf("\n") : token.length;
       code += text.slice(code.length, match.index) + (token.startsWith("#") ? " " : '"').repeat(length);
       pattern.lastIndex = code.length;
     }

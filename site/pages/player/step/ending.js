@@ -5,6 +5,8 @@
 
   const { make, button, fill } = lab.lesson;
   const { Bar } = lab.step;
+  /** @type {Record<string, string>} */
+  const SIGNS = { passed: "✓", failed: "✗", untested: "?", unwritten: "" };
 
   /** @typedef {{step: string, name: string, rule: string, further: boolean, isOnBoard: boolean}} Rule */
 
@@ -113,9 +115,8 @@
       const card = () => /** @type {any} */ (document.querySelector(`#step-${step} > lesson-step`))?.view;
       const link = make("a", { href: `#step-${step}` }, make("code", rule));
       link.addEventListener("click", () => card()?.go(card().writing));
-      const sign = state === "passed" ? "✓" : state === "failed" ? "✗" : "";
       const remark = this.offer && !isOnBoard && make("span.step-aside", " ", lab.tr("(This board runs without it.)"));
-      return make("li", { "data-state": state }, make("span.step-tick", { "data-state": state, "aria-hidden": "true" }, sign), link, make("span", words, remark));
+      return make("li", { "data-state": state }, make("span.step-tick", { "data-state": state, "aria-hidden": "true" }, SIGNS[state]), link, make("span", words, remark));
     }
 
     async #run() {
@@ -129,5 +130,5 @@
     }
   }
 
-  Object.assign(lab.step, { Ending, whoseRule, wayOnward });
+  Object.assign(lab.step, { Ending, SIGNS, whoseRule, wayOnward });
 })(window.ConsensusLab);

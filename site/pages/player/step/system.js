@@ -5,11 +5,9 @@
   "use strict";
 
   const { make, button, fill, marks, shapesOf } = lab.lesson;
-  const { Bar, methods, showRun, play, bringIntoView, reasonOf } = lab.step;
+  const { Bar, SIGNS, methods, showRun, play, bringIntoView, reasonOf } = lab.step;
   const MAIN = "exercise.py";
   const SIMULATE = "consensus_lab.site.browser.grading.step_replay:simulated";
-  /** @type {Record<string, string>} */
-  const SIGNS = { passed: "✓", failed: "✗", untested: "?", unwritten: "" };
 
   /** @typedef {{lesson: string, exercise: string, address: string, start: string}} Source An exercise that asks for a rule. */
   /** @typedef {{name: string, sources: Source[]}} Rule */
@@ -49,7 +47,7 @@
     board = make("div.step-result");
     fileName = "";
 
-    /** @param {HTMLElement} element @param {{parts: Part[], story: string, title: string, command: string, onward: any[]}} facts @param {any} desk */
+    /** @param {HTMLElement} element @param {{heading: string, parts: Part[], story: string, title: string, command: string, onward: any[]}} facts @param {any} desk */
     constructor(element, facts, desk) {
       this.facts = facts;
       this.desk = desk;
@@ -97,7 +95,8 @@
         return make("span", tick(state, words), " ", words);
       });
       fill(this.picture,
-        make("p.step-asked", lab.tr("You have written {count} of the {total} rules in this server.", { count, total: all.length })),
+        make("p.system-title", this.facts.heading),
+        make("p.system-count", lab.tr("You have written {count} of the {total} rules in this server.", { count, total: all.length })),
         make("p.system-clients", lab.tr("Clients")),
         make("div.system-parts", parts.map((part, index) => boxOf(part, states[index]))),
         make("p.system-legend.step-aside", legend, make("span", lab.tr("Choose a part to open its lesson."))));

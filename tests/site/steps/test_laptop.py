@@ -1,0 +1,61 @@
+"""Every step fits a small laptop's window. test_core_path.py checks the same for the verdicts, which need Python."""
+
+import pytest
+
+from consensus_lab.grading.lessons import lessons
+from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.path import has_steps
+from tests.site.conftest import look
+from tests.site.steps.learner import LAPTOP, OUT_OF_SIGHT, PATIENCE, WITHOUT_PYTHON
+
+pytestmark = pytest.mark.long
+
+# The page does the clicking itself, which costs a fraction of what the driver's commands would.
+VISIT = """
+  const frame = document.getElementById(`step-${arguments[0]}`);
+  const part = (selector) => frame.querySelector(selector);
+  const misfits = [];
+  async function appeared(selector) {
+    while (!part(selector)) await new Promise((resolve) => setTimeout(resolve, 20));
+  }
+  async function expectInSight(moment, ...selectors) {
+    for (const selector of selectors) await appeared(selector);
+    misfits.push(...outOfSight(frame, selectors).map((misfit) => `${frame.id}, ${moment}: ${misfit}`));
+  }
+
+  await part("lesson-step").ready;
+  frame.scrollIntoView({ behavior: "instant" });
+  const { story, turn, exercise } = part("lesson-step").view.facts;
+  if (story) {
+    await appeared(".tp-board svg");
+    part(".step-tab[data-part=story]").click();
+    await expectInSight("story", ".tp-board svg", ".tp-controls");
+  }
+  if (turn) {
+    part(".step-tab[data-part=turn]").click();
+    await expectInSight("question", ".step-viewpoint svg", ".step-asked", ".step-moves");
+    for (const move of frame.querySelectorAll(".step-move")) {
+      move.click();
+      await appeared(".step-playing .step-heading");
+      await expectInSight(move.dataset.move, ".step-stage .tp-board svg", ".step-moves", ".step-playing .step-bar");
+    }
+  }
+  if (exercise?.isRule) {
+    part(".step-tab[data-part=exercise]").click();
+    await expectInSight("editor", "code-editor", ".step-run");
+  }
+  return misfits;
+"""
+
+
+@pytest.mark.parametrize("lesson", [each for each in lessons() if has_steps(each)], ids=lambda lesson: lesson.short)
+def test_the_picture_is_in_sight_with_the_moves_and_the_code_with_its_button(newcomer, address, lesson):
+    look(newcomer, **LAPTOP)
+    newcomer.set_script_timeout(PATIENCE)
+    newcomer.get(f"{address}{lesson.short}.html")
+    newcomer.execute_script(WITHOUT_PYTHON)
+    misfits = []
+    for step in steps_of(lesson).all:
+        misfits += newcomer.execute_script(OUT_OF_SIGHT + VISIT, step.name)
+    assert not misfits, "\n".join(misfits)
+    assert newcomer.execute_script("return document.documentElement.scrollWidth") <= LAPTOP["width"]
