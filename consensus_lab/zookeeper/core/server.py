@@ -76,6 +76,9 @@ MAX_UNSENT_BYTES = 1024 * 1024
 ASSUMED_REPLY_SIZE = MAX_UNSENT_BYTES // 256
 """The size that is assumed for the reply to a read that must wait for a write."""
 
+READS = frozenset({*WAYS, OpCode.ping})
+"""The types of reads. A server that forwards its writes treats a sync as a write."""
+
 NO_HANDLERS: Mapping[int, Any] = {}
 """An empty table of handlers. With it, each request of a client is checked first."""
 
@@ -141,13 +144,16 @@ class Server:
         # The two "hot" objects handle the most frequent requests with less overhead.
         self._hot_reads = HotReads(database.tree, self._reads)
         self._hot_writes = HotWrites(*self._chain)
-        self._takes_short_cuts = True
-        # These tables choose the code for a request by its type.
-        self._read_handlers = self._make_read_handlers()
-        self._inline_reads = self._read_handlers  # until `take_no_short_cuts`
+        # These tables have only the frequent types of requests. They are kept small,
+        # because the simulator copies a whole server at each step.
+        self._fast_reads: dict[int, Read] = {
+            OpCode.get_data: self._hot_reads.get_data,
+            OpCode.exists: self._hot_reads.exists,
+            OpCode.get_children: self._hot_reads.get_children,
+            OpCode.ping: self._hot_reads.ping,
+        }
         # The fast paths for writes bypass the processor that writes the audit log.
         self._fast_paths = {} if audit else self._make_fast_paths()
-        self._handlers = self._make_write_handlers()
 
     def _make_tracker(self, now: Now) -> SessionTracker:
         return SessionTracker(
@@ -177,10 +183,8 @@ class Server:
 
     def take_no_short_cuts(self) -> None:
         """Turn the fast paths off, so that a replaced part sees every request."""
-        self._takes_short_cuts = False
         self.authority.unchecked_acl = None
-        self._read_handlers = self._make_read_handlers()
-        self._inline_reads = {}
+        self._fast_reads = {}
         self._fast_paths = {}
 
     def connect(self, address: str, now: Now, ids: Ids = ()) -> Connection:
@@ -319,11 +323,9 @@ class Server:
 
         Every request passes through this loop, so it is written for speed.
         """
-        # With empty tables, every request goes to `_take_with_checks`.
         may_send = self._identification.admits(connection) and not connection.throttled
-        reads = self._inline_reads if may_send else NO_HANDLERS
+        reads = self._fast_reads if may_send else NO_HANDLERS
         fast_paths = self._fast_paths if may_send else NO_HANDLERS
-        handlers = self._handlers if may_send else NO_HANDLERS
         longest, end = self.settings.longest_frame, len(data)
         count = xid = type = reply_bytes = 0
         while end - at >= HEAD_SIZE and reply_bytes < MAX_UNSENT_BYTES:
@@ -337,8 +339,9 @@ class Server:
                     at = batch_end
                     continue
             count += 1
-            if (read := reads.get(type)) is None:  # it is not a plain read
-                handle = handlers.get(type) or partial(self._take_with_checks, type)
+            read = (reads.get(type) or self._general_read(type)) if reads else None
+            if read is None:
+                handle = self._handler_for(type, may_send=may_send)
                 if handle(connection, xid, data, at + HEAD_SIZE, frame_end):
                     break  # the rest of the data must be ignored
             elif connection.written > connection.applied:
@@ -356,6 +359,11 @@ class Server:
         connection.full = reply_bytes >= MAX_UNSENT_BYTES
         self._update_statistics(connection, count, xid, type)
         return at
+
+    def _handler_for(self, type: int, *, may_send: bool) -> RequestHandler:
+        if may_send and type in self._write_types:
+            return partial(self._take_any_write, type)
+        return partial(self._take_with_checks, type)
 
     def _check_frame_length(self, connection: Connection, data: bytes, at: int) -> None:
         """Close the connection, without a reply, if the next length is invalid."""
@@ -398,7 +406,8 @@ class Server:
         """Count requests that arrived together."""
         self.received += count
         connection.received += count
-        if last_type in self._read_handlers and not connection.waiting:
+        is_read = last_type in READS and last_type not in self._write_types
+        if is_read and not connection.waiting:
             # All of them were answered at once, so their latency is 0.
             self.latency.add(0, count)
             connection.latency.add(0, count)
@@ -415,7 +424,7 @@ class Server:
         at: int,
         end: int,
     ) -> bool | None:
-        """Handle a request for which `_take_frames` has found no handler.
+        """Handle a request that is not a plain read or write of an admitted client.
 
         It may authenticate the client, have an unknown type, or come from a client that
         must be refused. Return True if the client's further requests are to be ignored.
@@ -432,10 +441,13 @@ class Server:
             self.throttled += 1
             self._refuse(connection, xid, Code.THROTTLEDOP)
             return False
-        if type in self._handlers:
-            return self._handlers[type](connection, xid, data, at, end)
-        if type in self._read_handlers:
-            connection.answer_in_turn(self._read_handlers[type], xid, data[at:end])
+        if type == OpCode.close_session:
+            return self._close_session(connection, xid, data, at, end)
+        if type in self._write_types:
+            return self._take_any_write(type, connection, xid, data, at, end)
+        read = self._general_read(type)
+        if read is not None:
+            connection.answer_in_turn(read, xid, data[at:end])
             return False
         connection.reply(xid, -1, Code.UNIMPLEMENTED)  # the zxid -1, as Apache sends it
         connection.close()
@@ -443,30 +455,13 @@ class Server:
 
     # -- reads and writes --------------------------------------------------------------
 
-    def _make_read_handlers(self) -> dict[int, Read]:
-        """Return the function that answers each type of read."""
-        handlers: dict[int, Read] = {}
-        for type in WAYS:  # all types of reads
-            # A server that forwards its writes treats a sync as one of them.
-            if type not in self._write_types:
-                handlers[type] = partial(self._reads.answer, type)
-        handlers[OpCode.ping] = self._hot_reads.ping
-        if self._takes_short_cuts:
-            # The most frequent reads have faster code of their own.
-            handlers[OpCode.get_data] = self._hot_reads.get_data
-            handlers[OpCode.exists] = self._hot_reads.exists
-            handlers[OpCode.get_children] = self._hot_reads.get_children
-        return handlers
-
-    def _make_write_handlers(self) -> dict[int, RequestHandler]:
-        """Return the function that handles each type of write on the general path."""
-        # The size of a write is checked only if there is a limit for large requests.
-        take = self._take_unless_too_large if self.large.limited else self.take_write
-        handlers: dict[int, RequestHandler] = {
-            type: partial(take, int(type)) for type in self._write_types
-        }
-        handlers[OpCode.close_session] = self._close_session
-        return handlers
+    def _general_read(self, type: int) -> Read | None:
+        """Return the function that answers this type of request, if it is a read."""
+        if type not in READS or type in self._write_types:
+            return None
+        if type in WAYS:
+            return partial(self._reads.answer, type)
+        return self._hot_reads.ping
 
     def _make_fast_paths(self) -> dict[int, TakeBatch]:
         """Return the function that handles a batch of each frequent type of write."""
@@ -507,7 +502,7 @@ class Server:
         )
         self._chain.prep.process(request)
 
-    def _take_unless_too_large(
+    def _take_any_write(
         self,
         type: int,
         connection: Connection,
@@ -516,13 +511,14 @@ class Server:
         at: int,
         end: int,
     ) -> bool:
-        """Handle a write, or disconnect if it exceeds the limit for large requests."""
-        next_zxid = self._chain.prep.zxid + 1
-        last_applied_zxid = self.database.tree.last_processed_zxid
-        # `large` limits the total size of the large writes that are not applied yet.
-        if not self.large.admit(end - at, next_zxid, last_applied_zxid):
-            connection.close()
-            return True
+        """Handle a write. Return True if the client's further requests are ignored."""
+        if self.large.limited:
+            # `large` limits the total size of the large writes that are not applied.
+            next_zxid = self._chain.prep.zxid + 1
+            last_applied_zxid = self.database.tree.last_processed_zxid
+            if not self.large.admit(end - at, next_zxid, last_applied_zxid):
+                connection.close()
+                return True
         self.take_write(type, connection, xid, data, at, end)
         return False
 
