@@ -33,6 +33,7 @@ PARTS = (
     "zookeeper",
     "zookeeper_scale",
     "ensemble",
+    "own_zookeeper",
     "lone_write",
     "on_log",
     "fixture",

@@ -1,4 +1,4 @@
-"""The time from asking for the verdict on one core rule until it is there, in this version and in release 0.6.0.
+"""The time from asking for the verdict on one core rule until it is there, in this version and in release 0.7.0.
 
 There are three ways to ask: the command `grade`, a warm process as the terminal uses it, and the browser. Each gets
 solutions and known wrong answers to the core rules. The warm process is the kind that macOS and Windows have, which
@@ -31,7 +31,7 @@ from tests.bench.browser import spent
 from tests.released.history import COMMITS, REPO, source_of
 from tests.site.grader.tab import Tab, bare_site, tab_on
 
-RELEASE = "0.6.0"
+RELEASE = "0.7.0"
 WRONG_ANSWERS = """
 import json, sys
 from consensus_lab.grading.authoring.lesson_check import with_answers

@@ -20,9 +20,11 @@ from tests.ports import free_ports
 from tests.released.history import COMMITS, source_of
 from tests.zookeeper.serve.apache import JARS, QUICK
 from tests.zookeeper.serve.wire import four_letters
+from tests.zookeeper.teaching.own_server.learner import ON_ALL_SOLUTIONS
 
 OURS, APACHE, RELEASED = "o", "a", "r"
-RELEASE = COMMITS["0.6.0"]
+SOLVED = "s"  # one of ours that runs the solutions of the lessons
+RELEASE = COMMITS["0.7.0"]
 LINES = LocalEnsemble.settings
 LOOK_EVERY = 0.2  # seconds
 LINES_TOLD = 40  # of a server's log, with a failure
@@ -75,6 +77,8 @@ class Ensemble:
         command = [sys.executable, "-m", "consensus_lab", "zk", "serve"]
         if self.kinds[sid - 1].lower() == RELEASED:
             command = released_command()
+        elif self.kinds[sid - 1].lower() == SOLVED:
+            command += ON_ALL_SOLUTIONS
         elif self.kinds[sid - 1].lower() == APACHE:
             classes = f"{os.environ['ZK_JARS']}/*" if "ZK_JARS" in os.environ else JARS
             quick = ("-Xmx400m", *QUICK, *self.java)

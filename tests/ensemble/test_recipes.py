@@ -22,8 +22,8 @@ def done_twice_more(work: Work, before: Counter[str]) -> bool:
     return all(work.has_done(job, before[job] + 2) for job in JOBS)
 
 
-@pytest.mark.soak(in_ci=["oao"], covering="clients that move between our servers and Apache's")
-@pytest.mark.parametrize("kinds", ["oao", "aoa"])
+@pytest.mark.soak(in_ci=["oas"], covering="clients that move between our server, Apache's and one on the solutions")
+@pytest.mark.parametrize("kinds", ["oas", "oao", "aoa", "sas", "asa"])
 def test_recipes_go_on_while_servers_are_killed(tmp_path: Path, kinds: str) -> None:
     needs("java")
     if not JAR.exists():

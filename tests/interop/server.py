@@ -22,6 +22,7 @@ class ServerProcess:
     folder: Path
     lines: tuple[str, ...]
     port: int
+    options: tuple[str, ...] = ()
 
     def __post_init__(self) -> None:
         self.log = self.folder / "server.log"
@@ -31,7 +32,7 @@ class ServerProcess:
     def start(self) -> None:
         """Bring it up, and wait until it serves."""
         with self.log.open("ab") as output:
-            command = [sys.executable, "-m", "consensus_lab", "zk", "serve", str(self.config)]
+            command = [sys.executable, "-m", "consensus_lab", "zk", "serve", str(self.config), *self.options]
             environment = {**os.environ, "JVMFLAGS": ""}
             self.process = subprocess.Popen(command, stdout=output, stderr=subprocess.STDOUT, env=environment)
         wait_until_it_serves(self)
@@ -53,10 +54,10 @@ class ServerProcess:
 
 
 @contextmanager
-def server_process(folder: Path, *lines: str) -> Iterator[ServerProcess]:
+def server_process(folder: Path, *lines: str, options: tuple[str, ...] = ()) -> Iterator[ServerProcess]:
     """A server, with these lines more in its zoo.cfg."""
     with reserved_port() as port:
-        server = ServerProcess(folder, lines, port)
+        server = ServerProcess(folder, lines, port, options)
         try:
             yield server
         finally:

@@ -29,6 +29,7 @@ from tests.interop.commands import dialogue
 from tests.interop.server import ServerProcess, server_process
 from tests.interop.watching import deleted_in_the_end
 from tests.patience import PATIENCE
+from tests.zookeeper.teaching.own_server.learner import ON_ALL_SOLUTIONS
 
 pytestmark = pytest.mark.long
 
@@ -67,9 +68,14 @@ class Events:
         return self._queue.empty()
 
 
+@pytest.fixture(scope="module", params=[(), ON_ALL_SOLUTIONS], ids=["library", "solutions"])
+def options(request: pytest.FixtureRequest) -> tuple[str, ...]:
+    return request.param
+
+
 @pytest.fixture(scope="module")
-def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServerProcess]:
-    with server_process(tmp_path_factory.mktemp("kazoo"), "extendedTypesEnabled=true") as running:
+def server(options: tuple[str, ...], tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServerProcess]:
+    with server_process(tmp_path_factory.mktemp("kazoo"), "extendedTypesEnabled=true", options=options) as running:
         yield running
 
 
@@ -209,9 +215,12 @@ def test_sync_and_the_words_of_four_letters_are_answered(client: KazooClient) ->
     assert "Mode: standalone" in client.command(b"srvr")
 
 
-def test_a_client_keeps_its_session_and_watches_when_the_server_restarts(tmp_path: Path) -> None:
+@pytest.mark.soak(in_ci=["library"], covering="the library's rules")
+def test_a_client_keeps_its_session_and_watches_when_the_server_restarts(
+    tmp_path: Path, options: tuple[str, ...]
+) -> None:
     """kazoo forgets its plain watches with the connection; its DataWatch sets them again."""
-    with server_process(tmp_path) as server, client_of(server) as client:
+    with server_process(tmp_path, options=options) as server, client_of(server) as client:
         states: queue.Queue[str] = queue.Queue()
         data: queue.Queue[bytes | None] = queue.Queue()
         client.add_listener(states.put)
@@ -238,9 +247,10 @@ def test_ephemeral_nodes_are_deleted_when_their_session_ends(server: ServerProce
     assert ended.next() == (EventType.DELETED, "/ended")
 
 
-def test_ephemeral_nodes_are_deleted_after_their_client_is_killed(tmp_path: Path) -> None:
+@pytest.mark.soak(in_ci=["library"], covering="the library's rules")
+def test_ephemeral_nodes_are_deleted_after_their_client_is_killed(tmp_path: Path, options: tuple[str, ...]) -> None:
     with (
-        server_process(tmp_path, "tickTime=200") as server,
+        server_process(tmp_path, "tickTime=200", options=options) as server,
         deleted_in_the_end(server.port, "/expired"),
         dialogue(sys.executable, "-c", HOLDING, f"127.0.0.1:{server.port}") as killed,
     ):

@@ -20,9 +20,10 @@ from consensus_lab.zookeeper.recipes.queues import Queue
 from consensus_lab.zookeeper.recipes.services import Instance, instances
 from tests.conftest import missing, needs
 from tests.interop.commands import dialogue
+from tests.interop.server import server_process
 from tests.patience import PATIENCE
 from tests.zookeeper.serve.apache import JARS, QUICK
-from tests.zookeeper.serve.serving import serving
+from tests.zookeeper.teaching.own_server.learner import ON_ALL_SOLUTIONS
 
 pytestmark = pytest.mark.long
 
@@ -32,8 +33,8 @@ Ask = Callable[[str], Awaitable[str]]
 Play = Callable[[Callable[[ZooKeeper, Ask], Awaitable[None]]], None]
 
 
-@pytest.fixture(scope="module")
-def play(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Play]:
+@pytest.fixture(scope="module", params=[(), ON_ALL_SOLUTIONS], ids=["library", "solutions"])
+def play(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Play]:
     """Runs a story with a client of ours, and a function that gives a line to Curator. All stories share one JVM."""
     if not all(jar.exists() for jar in CURATOR):
         missing("needs Curator: apt install libcurator-recipes-java libcurator-discovery-java")
@@ -41,7 +42,7 @@ def play(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Play]:
     java = (needs("java"), "-Xmx128m", *QUICK)
     jars = ":".join(map(str, (*CURATOR, JARS)))
     with (
-        serving(tmp_path_factory.mktemp("curator")) as server,
+        server_process(tmp_path_factory.mktemp("curator"), options=request.param) as server,
         dialogue(*java, "-cp", jars, str(PROGRAM), f"127.0.0.1:{server.port}") as curator,
     ):
 
