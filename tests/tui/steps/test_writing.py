@@ -187,7 +187,7 @@ async def test_a_rule_that_waits_for_input_fails_on_the_own_board_which_leads_ba
     async with running(open_session(), (80, 24), view="board") as (app, pilot):
         app.show_steps(Walk(Place(LESSON, ENDING), app.progress))
         await typed(app, pilot)
-        assert "have not passed yet: count_vote" in screen_text(app)
+        assert "are untested: count_vote" in screen_text(app)
         assert "the library's version will run: inquire, resume, prepare" in screen_text(app)
         with refusing_input():
             await typed(app, pilot, "enter", "s", "1", "end")
