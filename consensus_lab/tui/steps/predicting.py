@@ -26,7 +26,7 @@ MOST_ANSWERS = 9
 """Each answer needs a digit."""
 
 
-def exercise_screen(walk: Walk, *, runs_at_once: bool = False) -> ExerciseScreen:
+def exercise_screen(walk: Walk) -> ExerciseScreen:
     """The page for a step's exercise. A prediction that has the learner's own code gets the editor. Raises BadInput."""
     exercise = walk.step.exercise_in(walk.lesson)
     assert exercise is not None
@@ -39,7 +39,7 @@ def exercise_screen(walk: Walk, *, runs_at_once: bool = False) -> ExerciseScreen
             except (AssertionError, ValueError) as error:  # A teacher's story has a mistake.
                 raise BadInput(str(error)) from None
             return PredictionScreen(walk, book, questions)
-    return WritingScreen(walk, runs_at_once=runs_at_once)
+    return WritingScreen(walk)
 
 
 def _text_with_class(book: Workbook, exercise: str) -> str:

@@ -142,12 +142,11 @@ class WritingScreen(ExerciseScreen):
     DEFAULT_CSS = "WritingScreen Canvas { height: 100%; }"  # The editor lies on top of it.
     AUTO_FOCUS = ""
 
-    def __init__(self, walk: Walk, *, runs_at_once: bool = False) -> None:
+    def __init__(self, walk: Walk) -> None:
         super().__init__(walk)
         self.handout = Handout(walk.lesson, self.exercise)
         self.draft = Draft(walk.lesson, walk.step, walk.progress.folders)
         self.editor = CodeEditor(self.draft.text, self.draft.indent)
-        self._runs_at_once = runs_at_once
         self._was_written = walk.progress.statuses(walk.lesson, (walk.step,)) == ["written"]  # in an earlier visit
         self.is_editing = not (self.draft.has_conflict or self._was_written)
         self.panel = "task"
@@ -179,8 +178,6 @@ class WritingScreen(ExerciseScreen):
         self.set_interval(WATCH_SECONDS, self.watch_file)
         self.set_interval(SECONDS_PER_ROUND, self._play_on)
         self._set_editing(self.is_editing)
-        if self._runs_at_once:
-            self.call_next(self.app.run_action, "run", self)
 
     def on_unmount(self) -> None:
         self.draft.close()
