@@ -127,6 +127,18 @@ class Folders:
         moved = self._remembered("moved").get(os.path.abspath(file))
         return Path(moved) if isinstance(moved, str) and os.path.isfile(moved) else file
 
+    def newer_copy(self, book: Workbook) -> Path | None:
+        """The file in which the steps last saved this lesson, if it is newer than this workbook's and differs."""
+        remembered = self._remembered("work").get(book.lesson.name)
+        if not isinstance(remembered, str):
+            return None
+        other = Path(remembered)
+        with suppress(OSError):
+            is_newer = other.stat().st_mtime_ns >= book.exercise.stat().st_mtime_ns
+            if is_newer and other.read_bytes() != book.exercise.read_bytes():
+                return other
+        return None
+
     def move_notice(self, book: Workbook) -> str:
         if str(book.exercise) not in self._remembered("moved").values():
             return ""

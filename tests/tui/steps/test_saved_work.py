@@ -142,6 +142,8 @@ def test_work_in_a_read_only_folder_moves_and_is_found_again(home: Path, monkeyp
     assert "earlier = 3" in moved.read_text("utf-8")
     monkeypatch.setattr(workbook.os, "access", lambda *_: True)
     assert draft_of(preferences=preferences).text == MINE
+    assert Folders(preferences).newer_copy(workbook.Workbook(LESSON, FILE)) == moved
+    assert Folders(preferences).newer_copy(draft.book) is None
 
 
 def test_if_no_folder_can_be_created_here_one_in_the_home_is(home: Path):
