@@ -22,6 +22,7 @@ from typing import Any, Literal, NamedTuple
 from consensus_lab.kernel import Address, CancelTimer, Note, Process, Send, SetTimer
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import leads
+from consensus_lab.kernel.freezing import have_same_fields, looks_same
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.narrator.events import content_of, is_heartbeat, sends
 from consensus_lab.narrator.rounds import Opener, Round
@@ -302,7 +303,9 @@ def _changes_its_node(before: World, step: WorldStep) -> bool:
     old = before.processes[step.choice.actor]
     new = step.world.processes[step.choice.actor]
     shown_fields = (*new.key_fields, *getattr(new, "board_fields", ()))  # `board_fields` is optional
-    return vars(old) != vars(new) and _shown_values(old, shown_fields) != _shown_values(new, shown_fields)
+    if have_same_fields(old, new):
+        return False
+    return not all(map(looks_same, _shown_values(old, shown_fields), _shown_values(new, shown_fields)))
 
 
 def _shown_values(process: Process, shown_fields: tuple[str, ...]) -> list[object]:

@@ -29,13 +29,14 @@ from typing import Any, NamedTuple
 
 from consensus_lab.check.engine.aspects import is_shipped
 from consensus_lab.check.engine.bounds import FAULTS
-from consensus_lab.check.engine.freeze import freeze
 from consensus_lab.check.engine.local_states import LocalState
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.check.forbidden_values import Changes, ClaimAnswer, ClaimResult, Inquiry, Read
 from consensus_lab.kernel import Address, Cast, Decision, Invariant, Process
+from consensus_lab.kernel.freezing import freeze, freeze_state
 from consensus_lab.kernel.invariant import CHECK_FAILED, Unseen
-from consensus_lab.kernel.process import constants
+from consensus_lab.kernel.process import constants, fixed_fields
+from consensus_lab.kernel.state import is_users_class
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim.names_used import REVEALING, names_used
 
@@ -222,6 +223,11 @@ class FinishedSearch:
         for local in self.all_locals:  # each state that any node has had
             if local.process:
                 names |= vars(local.process).keys() - constants(type(local.process))
+        # A field without a default is usually a setting, so it counts only if a rule has in fact changed it.
+        for node, process in self.space.cast.processes.items():
+            for name in constants(type(process)) - fixed_fields(type(process)):
+                if self._field_has_changed(name, node):
+                    names.add(name)
         return names
 
     def _can_change(self, read: Read) -> bool:
@@ -252,7 +258,8 @@ class FinishedSearch:
     def _field_has_changed(self, name: str, node: Address) -> bool:
         """Return whether this field of the node has had two different values in the search."""
         processes = [local.process for local in self.locals_by_node[node] if local.process]
-        values = (freeze(vars(process).get(name)) for process in processes)
+        form_of = freeze_state if is_users_class(type(self.space.cast.processes[node])) else freeze
+        values = (form_of(vars(process).get(name)) for process in processes)
         first_value = next(values, None)
         return any(value != first_value for value in values)
 

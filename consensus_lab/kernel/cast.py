@@ -24,6 +24,8 @@ from consensus_lab.kernel.message import Address
 from consensus_lab.kernel.process import Process
 from consensus_lab.kernel.recurrence import Recurrence
 from consensus_lab.kernel.service import Service
+from consensus_lab.kernel.sharing import note_shared_objects
+from consensus_lab.kernel.state import PACKAGE_PREFIX as PACKAGE_PREFIX
 
 CLIENT: Address = "client"
 """The sender of requests. It is not a node, so a message sent to it is a reply that leaves the system."""
@@ -33,9 +35,6 @@ MOST = 100
 
 ADDRESS = re.compile(r"[^\W_][\w.-]*")
 """The name of a node, in any script. It begins with a letter or a digit."""
-
-PACKAGE_PREFIX = f"{__package__.partition('.')[0]}."
-"""The prefix of the names of this package's own modules, which tells its classes from those of users."""
 
 
 class Links(Enum):
@@ -112,6 +111,7 @@ class Cast:
         self._check_groups()
         _check_invariants("invariants", self.invariants)
         _check_invariants("eventually", self.eventually)
+        note_shared_objects(self.processes)
 
     def _check_nodes(self) -> None:
         refuse_unless(bool(self.processes), "a cast needs at least one node")

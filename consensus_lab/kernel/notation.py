@@ -10,14 +10,17 @@ import ast
 import keyword
 import math
 import re
+from collections import deque
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
+from contextvars import ContextVar
 from dataclasses import fields, is_dataclass
 from enum import Enum
 from functools import cache, lru_cache
 from types import ModuleType
 from typing import Any, NamedTuple
 
-from consensus_lab.kernel.message import Disconnected, Recovered, Start, defaults_of, is_hashable
+from consensus_lab.kernel.message import Disconnected, Recovered, Start, defaults_of
+from consensus_lab.kernel.state import attributes_of, is_helper, is_immutable
 from consensus_lab.language.bad_input import cited
 from consensus_lab.language.typed_text import QUOTED
 
@@ -38,6 +41,10 @@ _text_cache: dict[int, tuple[Any, str]] = {}
 
 The value itself cannot be the key: ``Ballot(1)`` and ``Ballot(True)`` are equal, but their texts differ.
 """
+_enclosing: ContextVar[tuple[int, ...]] = ContextVar("the ids of the values that are being rendered", default=())
+DEEPEST = 12
+"""Mutable values are written down to this depth of nesting."""
+MEMORY_ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+(?=>)")
 
 
 def render(value: Any) -> str:
@@ -45,12 +52,39 @@ def render(value: Any) -> str:
     cached = _text_cache.get(id(value))
     if cached is not None:
         return cached[1]
+    if not is_immutable(value):
+        return _render_mutable(value)
     text = _render(value)
-    if is_hashable(value):
-        if len(_text_cache) >= MOST_TEXTS:
-            _text_cache.clear()
-        _text_cache[id(value)] = (value, text)  # this keeps the value alive, so that no other object gets its id
+    if len(_text_cache) >= MOST_TEXTS:
+        _text_cache.clear()
+    _text_cache[id(value)] = (value, text)  # this keeps the value alive, so that no other object gets its id
     return text
+
+
+def _render_mutable(value: Any) -> str:
+    """Write a value that can change, and so may contain itself. A user's object is written with all its attributes."""
+    enclosing = _enclosing.get()
+    if id(value) in enclosing or len(enclosing) >= DEEPEST:
+        return "..."
+    token = _enclosing.set((*enclosing, id(value)))
+    try:
+        if not _needs_attributes(value):
+            return _render(value)
+        arguments = [f"{name}={render(part)}" for name, part in sorted(attributes_of(value).items())]
+        return f"{type(value).__name__}({', '.join(arguments)})"
+    finally:
+        _enclosing.reset(token)
+
+
+def _needs_attributes(value: Any) -> bool:
+    """Whether this is a user's object without a text of its own, or with other attributes than its declared fields."""
+    if not is_helper(value):
+        return False
+    cls: Any = type(value)
+    names = field_names(cls)
+    if names is None:
+        return cls.__repr__ is object.__repr__ and not isinstance(value, Mapping)
+    return not cls.__dataclass_params__.frozen and attributes_of(value).keys() != set(names)
 
 
 def forget_texts() -> None:
@@ -97,9 +131,9 @@ def _render_collection(value: Any) -> str:
     if isinstance(value, tuple):
         items = ", ".join(map(render, value))
         return f"({items},)" if len(value) == 1 else f"({items})"
-    if isinstance(value, list):
+    if isinstance(value, list | deque):
         return "[" + ", ".join(map(render, value)) + "]"
-    return repr(value)
+    return MEMORY_ADDRESS.sub("", repr(value))  # an address would differ from run to run
 
 
 # -- the fields of a message -------------------------------------------------------------------------------------------

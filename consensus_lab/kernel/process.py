@@ -1,25 +1,25 @@
-"""A process is an algorithm, written as rules. Its fields are its whole state.
+"""A process is an algorithm, written as rules. Its attributes are its whole state.
 
 A rule is a method with the decorator ``@upon(Kind, when=State)``. A subclass overrides a rule by the method's name and
 does not repeat the decorator; exercises replace one rule of a protocol in this way. A class with several bases plays
 all their roles and has the rules of all of them. Paxos is usually run like that, with proposer, acceptor and learner in
-one process. A field without a default is configuration and comes from the cast; a field with a default is state. The
-same process runs in the simulator, in the checker and on a real machine.
+one process. A field without a default gets its first value from the cast. Rules may change any attribute, and
+`kernel.state` says what that includes. The same process runs in the simulator, in the checker and on a real machine.
 """
 
 from __future__ import annotations
 
-import copy
-from collections.abc import Callable, Hashable, Iterable, Mapping
-from dataclasses import MISSING, dataclass, fields, is_dataclass
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import MISSING, dataclass, fields
 from functools import cache
 from typing import TYPE_CHECKING, Any, ClassVar, TypeVar
 
 from consensus_lab.kernel.context import Context, Rule
+from consensus_lab.kernel.copying import copy_object
 from consensus_lab.kernel.display import Awaited, Listing, Outline
+from consensus_lab.kernel.state import UnsupportedState, found_in, is_helper, is_users_class, slots_of
 
 Handler = TypeVar("Handler", bound=Callable[..., None])
-T = TypeVar("T")
 
 
 def upon(kind: type | tuple[type, ...], *, when: Any = ()) -> Callable[[Handler], Handler]:
@@ -41,6 +41,19 @@ def upon(kind: type | tuple[type, ...], *, when: Any = ()) -> Callable[[Handler]
 no_state: Any = None  # the `state` of a process whose class declares no such field
 
 
+class _HiddenSlot:
+    """Takes the place of a slot of a process, so that Python stores the attribute in the `__dict__` instead.
+
+    Every process has a `__dict__` anyway. This way, ``vars(process)`` lists all of its attributes.
+    """
+
+    def __init__(self, name: str) -> None:
+        self.name = name
+
+    def __get__(self, process: object, cls: type) -> Any:
+        raise AttributeError(f"{cls.__name__!r} object has no attribute {self.name!r}", name=self.name, obj=process)
+
+
 @dataclass
 class Process:
     """The base class of every role."""
@@ -55,6 +68,9 @@ class Process:
     def __init_subclass__(cls, **keywords: Any) -> None:
         """Collect the rules of a new class: first the methods that it marks with `@upon`, then those of its bases."""
         super().__init_subclass__(**keywords)
+        for name in slots_of(cls):
+            setattr(cls, name, _HiddenSlot(name))
+
         new_rules = []
         for name, handler in vars(cls).items():
             for message_type, states in getattr(handler, "upon", ()):
@@ -99,7 +115,7 @@ class Process:
         return bool(rules_upon(cls, kind))
 
     def facts(self) -> dict[str, Any]:
-        """The state of the process: every field that has a default, by name, in the order of declaration."""
+        """What pictures and reports show: every field that has a default, by name, in the order of declaration."""
         configuration = constants(type(self))
         return {field.name: getattr(self, field.name) for field in fields(self) if field.name not in configuration}
 
@@ -119,9 +135,10 @@ class Process:
     def clone(self) -> Process:
         """A copy that shares nothing mutable with this process. Raises TypeError for a field that cannot be copied."""
         try:
-            return _copy_attributes(self)
-        except Uncopyable as error:
-            raise TypeError(f"{type(self).__name__}{error}") from None
+            duplicate: Process = copy_object(self, {})
+        except UnsupportedState as error:
+            raise found_in(type(self).__name__, error) from None
+        return duplicate
 
 
 def rules_upon(process: type[Process], kind: type) -> tuple[Rule, ...]:
@@ -133,7 +150,7 @@ def rules_upon(process: type[Process], kind: type) -> tuple[Rule, ...]:
 
 
 def constants(kind: type[Process]) -> frozenset[str]:
-    """The fields of a class of processes that have no default: the cast sets them, and no rule changes them."""
+    """The fields of a class of processes that have no default: the cast sets them, and pictures leave them out."""
     return frozenset(
         field.name for field in fields(kind) if field.default is MISSING and field.default_factory is MISSING
     )
@@ -144,126 +161,23 @@ if not TYPE_CHECKING:  # with `@cache`, mypy would reject every call, because it
     constants = cache(constants)
 
 
+def fixed_fields(kind: type[Process]) -> frozenset[str]:
+    """The fields that no rule changes. We know that only of the library's own classes."""
+    return frozenset() if is_users_class(kind) else constants(kind)
+
+
+def variable_fields(process: Process) -> dict[str, Any]:
+    """All attributes that a rule may have changed, by name, including those that no field declares."""
+    fixed = fixed_fields(type(process))
+    return {name: value for name, value in vars(process).items() if name not in fixed}
+
+
+def runs_users_code(process: Process) -> bool:
+    """Whether a user has written the class of this process, or of an object in one of its fields."""
+    return is_users_class(type(process)) or any(map(is_helper, vars(process).values()))
+
+
 def can_lead(process: Process) -> bool:
     """Whether `leads` can ever be true: the class defines it, or its state can be called LEADING."""
     overrides_leads = type(process).leads is not Process.leads
     return overrides_leads or hasattr(type(process.state), "LEADING")
-
-
-# -- copying a process -------------------------------------------------------------------------------------------------
-# Each simulated step runs on a copy of its process, so this part is written for speed. Unlike `copy.deepcopy`, it
-# copies only what can change. Immutable values, such as messages and records, are shared by the copy and the original.
-
-UNCHANGING = frozenset({str, int, float, bool, bytes, frozenset, type(None)})
-"""The built-in types whose values never need a copy."""
-MUTABLE_CONTAINERS = frozenset({list, set, dict})
-
-_known_immutable: dict[int, Any] = {}
-"""The values that have passed `is_hashed_by_value`, by their id.
-
-Most states of a process hold the same messages and records, and looking up an id is much faster than hashing again.
-"""
-MOST_KNOWN_IMMUTABLE = 1 << 16
-
-
-class Uncopyable(TypeError):
-    """A part of a value cannot be copied. The text continues a sentence that begins with the value's name."""
-
-
-# These functions copy one container each. They share its immutable items, and call `own` for a deep copy of the others.
-def _copy_list(items: list[Any]) -> list[Any]:
-    if not items:
-        return []
-    return [item if id(item) in _known_immutable else own(item) for item in items]
-
-
-def _copy_dict(mapping: dict[Any, Any]) -> dict[Any, Any]:
-    if not mapping:
-        return {}
-    return {key: item if id(item) in _known_immutable else own(item) for key, item in mapping.items()}
-
-
-def _copy_tuple(items: tuple[Any, ...]) -> tuple[Any, ...]:
-    if is_hashed_by_value(items):
-        return items
-    return tuple(map(own, items))
-
-
-COPIERS: dict[type, Callable[[Any], Any]] = {list: _copy_list, set: set, dict: _copy_dict, tuple: _copy_tuple}
-"""The function that copies a value of each type. `own` adds the mutable dataclasses that it meets."""
-
-
-def own(value: Any) -> Any:
-    """Return a copy of `value` that shares no mutable part with it.
-
-    Raises Uncopyable for a value that cannot be copied, such as a lock or an open file.
-    """
-    value_type = type(value)
-    copier = COPIERS.get(value_type)
-    if copier is not None:
-        return copier(value)
-    if value_type in UNCHANGING or is_hashed_by_value(value):
-        return value
-    if is_dataclass(value_type) and _keeps_all_in_dict(value_type):
-        if not issubclass(value_type, Hashable):
-            # No object of this class can be shared, so the next one may skip the tests above.
-            COPIERS[value_type] = _copy_attributes
-        return _copy_attributes(value)
-    try:
-        return copy.deepcopy(value)
-    except Exception as error:
-        raise Uncopyable(f" holds a {value_type.__name__}, which cannot be copied: {error}") from None
-
-
-def _copy_attributes(original: T) -> T:
-    """Return a new object of the same class, with copies of all mutable attributes."""
-    duplicate = object.__new__(type(original))
-    attributes = original.__dict__.copy()
-    for name, value in attributes.items():
-        value_type = type(value)
-        if value_type in UNCHANGING:
-            continue
-        if value_type in MUTABLE_CONTAINERS and not value:
-            attributes[name] = value_type()  # a new empty list, set or dict
-        elif id(value) not in _known_immutable:
-            try:
-                copier = COPIERS.get(value_type, own)  # `own` can copy any type, but is slower
-                attributes[name] = copier(value)
-            except Uncopyable as error:
-                # Each level adds its part to the path in the message, as in "Server.log.lock holds a ...".
-                raise Uncopyable(f".{name}{error}") from None
-    duplicate.__dict__ = attributes
-    return duplicate
-
-
-@cache
-def _keeps_all_in_dict(cls: Any) -> bool:
-    """Whether `__dict__` holds all data of this class's objects: it has no slots, and no base such as `list`."""
-    if cls.__new__ is not object.__new__:
-        return False
-    return not any(vars(base).get("__slots__") for base in cls.__mro__)
-
-
-def forget_known_values() -> None:
-    """Empty the cache of immutable values, which keeps them alive. This is for a run that leaves its past behind."""
-    _known_immutable.clear()
-
-
-def is_hashed_by_value(value: Any) -> bool:
-    """Whether a value's hash depends on its content, as a message's does, and not on the object's identity.
-
-    By Python's convention such a value is immutable.
-    """
-    if id(value) in _known_immutable:
-        return True
-    hash_method: Any = type(value).__hash__
-    if hash_method is None or hash_method is object.__hash__:
-        return False
-    try:
-        hash(value)
-    except TypeError:  # for example, a tuple that contains a list
-        return False
-    if len(_known_immutable) >= MOST_KNOWN_IMMUTABLE:
-        _known_immutable.clear()
-    _known_immutable[id(value)] = value  # this keeps the value alive, so that no other object gets its id
-    return True

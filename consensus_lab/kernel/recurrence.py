@@ -11,6 +11,10 @@ from collections.abc import Callable
 from dataclasses import dataclass, fields, is_dataclass, replace
 from typing import Any
 
+from consensus_lab.kernel.copying import Copies, rebuild
+from consensus_lab.kernel.sharing import shared_objects
+from consensus_lab.kernel.state import ATOMS, is_immutable, layout_of
+
 
 @dataclass(frozen=True)
 class Recurrence:
@@ -54,21 +58,24 @@ class Recurrence:
 def rewritten(value: Any, kinds: tuple[type, ...], rewrite: Callable[[Any], Any]) -> Any:
     """Return the same value with `rewrite` applied to every part, at any depth, that is of one of these classes."""
 
-    def rewrite_part(part: Any) -> Any:
-        return rewritten(part, kinds, rewrite)
+    def rewrite_part(part: Any, copies: Copies) -> Any:
+        if isinstance(part, kinds):
+            return rewrite(part)
+        part_type = type(part)
+        layout = layout_of(part_type)
+        if part_type in ATOMS or id(part) in shared_objects or (callable(part) and is_immutable(part)):
+            return part
+        if id(part) in copies:
+            return copies[id(part)]
+        if part_type is tuple or part_type is frozenset:
+            return part_type([rewrite_part(item, copies) for item in part])
+        if layout.is_ours and is_dataclass(part_type) and layout.fixed_parts:
+            # Our records may have attributes that are derived from their fields, so these must be computed again.
+            names = [field.name for field in fields(part) if field.init]
+            return replace(part, **{name: rewrite_part(getattr(part, name), copies) for name in names})
+        return rebuild(part, copies, rewrite_part)
 
-    if isinstance(value, kinds):
-        return rewrite(value)
-    if isinstance(value, dict):
-        return {rewrite_part(key): rewrite_part(item) for key, item in value.items()}
-    if isinstance(value, tuple) and hasattr(value, "_fields"):  # a NamedTuple takes its parts as separate arguments
-        return type(value)(*map(rewrite_part, value))
-    if isinstance(value, list | tuple | set | frozenset):
-        return type(value)(map(rewrite_part, value))
-    if is_dataclass(value) and not isinstance(value, type):
-        new_fields = {field.name: rewrite_part(getattr(value, field.name)) for field in fields(value) if field.init}
-        return replace(value, **new_fields)
-    return value
+    return rewrite_part(value, {})
 
 
 def parts_in(value: Any, kinds: tuple[type, ...]) -> list[Any]:

@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 from consensus_lab.kernel import CLIENT, Address, Append, Decide, Decision, Effect, Force, Links, Process, Send
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import leads
+from consensus_lab.kernel.freezing import have_same_fields, looks_same
 from consensus_lab.kernel.notation import render
 from consensus_lab.language import line_breaks
 from consensus_lab.language.line_breaks import columns
@@ -357,7 +358,7 @@ class RunNarration:
             return Weight.MUST
         if _decisions_of(step) or (new and new.key_fields and self._changed_fields(step_index)):
             return Weight.KEY
-        if old and new and vars(old) != vars(new):
+        if old and new and not have_same_fields(old, new):
             return Weight.CHANGE
         return Weight.PASSES_ON
 
@@ -512,7 +513,7 @@ class RunNarration:
             return []
         before = facts_of(old, every=every)
         after = facts_of(new, every=every)
-        names = [name for name, value in after.items() if before.get(name) != value]
+        names = [name for name, value in after.items() if not looks_same(before.get(name), value)]
         if "state" in names and self._is_elected(step_index):
             names.remove("state")  # the line says "becomes the leader" instead
         if isinstance(choice, Recover):  # the fields that should have survived the crash come first
@@ -533,7 +534,7 @@ class RunNarration:
                 old_process, new_process = self._processes(step_index)
                 old = vars(old_process) if old_process else {}
                 new = vars(new_process) if new_process else {}
-                times.update(name for name in new if old.get(name) != new[name])
+                times.update(name for name in new if not looks_same(old.get(name), new[name]))
         return times
 
 
@@ -546,7 +547,7 @@ def _changed_value(old: object, new: object, write: Write) -> str:
     """Write the new value of a field. Of a large dict, write only the last changed items: ``{…, x: 3}``."""
     if not (isinstance(old, dict) and isinstance(new, dict) and len(new) > MOST_KEYS):
         return write(new)
-    changed_keys = [key for key in new if key not in old or old[key] != new[key]]
+    changed_keys = [key for key in new if key not in old or not looks_same(old[key], new[key])]
     items = [f"{write(key)}: {write(new[key])}" for key in changed_keys[-MOST_ITEMS:]]
     return "{" + ", ".join(["…", *items]) + "}"
 

@@ -18,6 +18,7 @@ from consensus_lab.kernel import (
     SetTimer,
 )
 from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.kernel.copying import as_received
 from consensus_lab.kernel.failure import unknown_receiver_error
 from consensus_lab.kernel.message import maker
 from consensus_lab.kernel.trace import MICROSECOND
@@ -84,9 +85,10 @@ class Draft:
         old_node = machine.node
         assert old_node is not None, f"{me} is down"
         node = old_node.copy(lazy_copy(old_node.process))  # the earlier world keeps the old node unchanged
+        received = as_received(message, old_node.process)
         try:
             # `asked` are all effects of the rule, and `allowed_now` are those that need not wait for the disk.
-            asked, allowed_now = node.handle(sender, message, self.now / MICROSECOND)
+            asked, allowed_now = node.handle(sender, received, self.now / MICROSECOND)
             for effect in asked:
                 if type(effect) is Send and effect.to not in self.machines and effect.to != CLIENT:
                     raise unknown_receiver_error(effect.to, self.machines, node.process, node.rule)

@@ -19,7 +19,9 @@ from typing import Any, TypeVar
 
 from consensus_lab.kernel import Address, Cast, Decision, Invariant, Process, Violation
 from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.kernel.freezing import is_same_state
 from consensus_lab.kernel.invariant import Commute, Unseen
+from consensus_lab.kernel.process import runs_users_code
 from consensus_lab.sim.append_only import Growing
 from consensus_lab.sim.world import World, lacks
 
@@ -83,6 +85,8 @@ class _RecordingView:
 
     def __init__(self, cast: Cast) -> None:
         self.cast = cast
+        has_users_state = any(map(runs_users_code, cast.processes.values()))
+        self._same = _same_state if has_users_state else _same
         self._world = World.__new__(World)  # an empty placeholder until `look_at` is called
         self._known_now: dict[WorldPart | CachedCall, Any] = {}  # the values that are known for the present world
         self._cache: dict[CachedCall, tuple[Reads, Any]] = {}  # what each call last read, and its result then
@@ -135,7 +139,7 @@ class _RecordingView:
                 result = function(self, *arguments)
             finally:
                 self._reads = outer_reads
-            if old_reads is not None and _same(old_result, result):
+            if old_reads is not None and self._same(old_result, result):
                 result = old_result  # keep the old object, so that later comparisons with it succeed by identity
             self._cache[call] = (reads, result)
         self._known_now[call] = result
@@ -146,7 +150,7 @@ class _RecordingView:
         for key, before in reads.items():
             # The key is either a part of the world, which begins with a name, or a call, which begins with a function.
             now = self._present_value(key) if isinstance(key[0], str) else self._result_of(key)
-            if now is not before and not _same(before, now):
+            if now is not before and not self._same(before, now):
                 return False
         return True
 
@@ -199,6 +203,11 @@ class _Processes(Mapping[Address, Process]):
 
     def __len__(self) -> int:
         return sum(1 for _ in self)
+
+
+def _same_state(before: Any, now: Any) -> bool:
+    """Like `_same`, for values that may contain a user's objects, whose `==` may overlook a difference."""
+    return _same(before, now) and is_same_state(before, now)
 
 
 def _same(before: Any, now: Any) -> bool:

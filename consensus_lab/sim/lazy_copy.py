@@ -5,7 +5,8 @@ server has forty, and answers a ping after reading five. So during a rule the co
 original, and its missing fields are looked up there by descriptors. `completed` makes an ordinary process of it.
 Containers that were never read are then shared by both, which is safe because neither changes any more.
 
-A process is copied whole if one of its user's methods may notice the subclass: see `names_used`.
+A user's process is always copied whole. Two of its fields may refer to one object, so that a rule can change a field
+without reading it.
 """
 
 from __future__ import annotations
@@ -13,9 +14,12 @@ from __future__ import annotations
 from dataclasses import MISSING, fields
 from functools import cache
 from inspect import getattr_static
+from types import FunctionType
 from typing import Any
 
-from consensus_lab.kernel.process import COPIERS, UNCHANGING, Process, Uncopyable, _known_immutable, own
+from consensus_lab.kernel.copying import own
+from consensus_lab.kernel.process import Process
+from consensus_lab.kernel.state import ATOMS, UnsupportedState, found_in, is_immutable, is_users_class, known_immutable
 from consensus_lab.sim.names_used import REVEALING, names_used_by
 
 ORIGINAL = "__original__"
@@ -39,10 +43,12 @@ def lazy_copy(process: Process, few: int = FEW) -> Process:
     original = process.__dict__
     attributes = {ORIGINAL: original}
     if [*original] != lazy_names:  # a quick test whether the attributes are exactly the expected fields
-        # The process may have attributes for which the subclass has no descriptor. These are copied at once.
+        # The process may have attributes for which the subclass has no descriptor. These may refer to other fields.
         for name, value in original.items():
             if name not in lazy_names:
-                attributes[name] = _copy_attribute(cls, name, value)
+                if not is_immutable(value):
+                    return process.clone()
+                attributes[name] = value
     copy = object.__new__(_lazy_subclass(cls))
     copy.__dict__ = attributes
     return copy
@@ -71,11 +77,12 @@ def peek(owner: object, name: str, default: Any) -> Any:
 
 def _copy_attribute(cls: type, name: str, value: Any) -> Any:
     """Copy the value of one attribute. If that is impossible, raise the same TypeError as `Process.clone`."""
+    if type(value) is FunctionType:  # our classes keep functions only as settings
+        return value
     try:
-        # COPIERS has a fast function for each common type, such as list. `own` can copy any other value.
-        return COPIERS.get(type(value), own)(value)
-    except Uncopyable as error:  # its text continues a sentence that begins with the attribute's name
-        raise TypeError(f"{cls.__name__}.{name}{error}") from None
+        return own(value)
+    except (UnsupportedState, RecursionError) as error:
+        raise found_in(f"{cls.__name__}.{name}", error) from None
 
 
 class _LazyField:
@@ -98,7 +105,7 @@ class _LazyField:
             text = f"{cls.__name__!r} object has no attribute {self.name!r}"
             raise AttributeError(text, name=self.name, obj=copy) from None
         # A value needs no copy if its type is immutable, or if this very object was found to be immutable before.
-        if type(value) not in UNCHANGING and id(value) not in _known_immutable:
+        if type(value) not in ATOMS and id(value) not in known_immutable:
             value = _copy_attribute(cls, self.name, value)
         attributes[self.name] = value
         return value
@@ -149,7 +156,7 @@ def _examine(cls: Any) -> tuple[int, list[str]]:
             if field.default_factory is not MISSING:  # as in field(default_factory=list)
                 container_count += 1
     may_notice_subclass = bool(REVEALING & names_used_by(cls))
-    if may_notice_subclass:
+    if may_notice_subclass or is_users_class(cls):
         container_count = 0
     return container_count, lazy_names
 

@@ -9,6 +9,7 @@ from typing import Any
 
 from consensus_lab.kernel import Address, Node, Process, message
 from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.kernel.copying import as_received
 from consensus_lab.kernel.message import value
 from consensus_lab.kernel.notation import alike
 from consensus_lab.kernel.trace import MICROSECOND
@@ -93,7 +94,7 @@ def booted(me: Address, process: Process, records: Growing[Any]) -> Node:
     node = Node(me, process)
     for record in records:  # one at a time, so that an error can name its record
         try:
-            node.recover((record,))
+            node.recover((as_received(record, process),))
         except (Exception, SystemExit, TimeLimit) as error:
             raise RuleFailed(me, process, "restore", readable(record), error) from error
     return node

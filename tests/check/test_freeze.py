@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass
 from enum import Enum
+from threading import Lock
 from typing import Any, NamedTuple
 
 import pytest
@@ -11,7 +12,7 @@ from hypothesis import strategies as st
 from consensus_lab.check import Unfreezable, explore
 from consensus_lab.check.engine.freeze import freeze, freeze_message, freeze_process
 from consensus_lab.kernel import message
-from consensus_lab.kernel.process import own
+from consensus_lab.kernel.copying import own
 from tests.check.toys import Counter, Keeps, PlainContainers, counters, fine
 
 
@@ -71,10 +72,9 @@ def test_the_order_of_a_dict_makes_no_difference() -> None:
 @pytest.mark.parametrize(
     ("value", "says"),
     [
-        (object(), "a object, which cannot be compared by value; use numbers, text, containers, a @message"),
-        ([object()], "a object, which cannot be compared by value"),
-        (Draft(object()), "a object, which cannot be compared by value"),
-        (lambda: 0, "a function, which cannot be compared"),
+        (Lock(), "kept holds a lock, which cannot be copied or compared. Instead, leave out the lock"),
+        ([{}.keys()], "kept holds a dict_keys, which cannot be copied or compared. Instead, keep its items in a list"),
+        (Draft(letter for letter in "ab"), "kept.n holds a generator, which cannot be copied or compared"),
     ],
 )
 def test_an_incomparable_value_is_refused_with_its_field_and_a_remedy(value: Any, says: str) -> None:
@@ -85,11 +85,11 @@ def test_an_incomparable_value_is_refused_with_its_field_and_a_remedy(value: Any
 
     with pytest.raises(Unfreezable) as refused:
         explore(counters(Holder)).always(fine)
-    assert str(refused.value).startswith(f"Holder.kept holds {says}")
+    assert str(refused.value).startswith(f"Holder.{says}")
 
 
 def test_the_contents_of_a_message_must_be_comparable_too() -> None:
-    with pytest.raises(Unfreezable, match="Vote carries a object, which cannot be compared by value"):
+    with pytest.raises(Unfreezable, match="Vote holds a object, which its sender and its receiver would share"):
         freeze_message(Vote(object()))
 
 
@@ -98,7 +98,7 @@ def test_plain_lists_sets_and_dicts_may_be_changed_in_place() -> None:
     assert verdict.progress.distinct > 100
 
 
-def test_a_field_that_the_cast_gave_may_be_anything_as_long_as_no_rule_changes_it() -> None:
+def test_a_field_that_the_cast_gave_may_be_a_bare_object() -> None:
     anything = object()
     given_one = Counter((anything,))  # type: ignore[arg-type]
     assert freeze_process(given_one) == freeze_process(given_one.clone())

@@ -14,6 +14,12 @@ from consensus_lab.sim import RuleFailed, Submit, World
 from consensus_lab.sim.lazy_copy import completed, lazy_copy
 
 
+@pytest.fixture(autouse=True)
+def as_classes_of_the_library(monkeypatch):
+    """A user's process is never copied lazily."""
+    monkeypatch.setattr("consensus_lab.sim.lazy_copy.is_users_class", lambda _: False)
+
+
 @message
 class Work:
     """Makes a clerk work."""

@@ -81,7 +81,7 @@ def test_no_container_of_a_process_is_shared_between_two_worlds() -> None:
 def test_a_field_that_cannot_be_copied_is_refused_by_name() -> None:
     keeper = Keeper()
     keeper.drawer.lock = threading.Lock()  # type: ignore[attr-defined]
-    with pytest.raises(TypeError, match=r"Keeper\.drawer holds a Drawer, which cannot be copied"):
+    with pytest.raises(TypeError, match=r"Keeper\.drawer\.lock holds a lock, which cannot be copied"):
         keeper.clone()
 
 

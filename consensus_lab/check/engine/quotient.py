@@ -20,6 +20,7 @@ from consensus_lab.check.engine.freeze import freeze_process
 from consensus_lab.check.engine.local_states import LocalState, freeze_machine, freeze_open_work, rewritten_machine
 from consensus_lab.check.engine.state_space import Space
 from consensus_lab.kernel import Address, Cast, Process, Recurrence
+from consensus_lab.kernel.process import variable_fields
 from consensus_lab.sim.machine import Machine, booted
 
 
@@ -87,12 +88,12 @@ class Quotient:
         The journal's records are not among them. They matter only through the process that a restart would give.
         """
         machine = local.machine
-        replayed_fields = _replayed(self.space.cast, local.me, machine).facts()
+        replayed_fields = variable_fields(_replayed(self.space.cast, local.me, machine))
         timers = [armed.timer for armed in machine.timers]
         if machine.node is None:
             return replayed_fields, machine.unwritten, timers
         held_effects = [effect for _, effect in machine.node.held]
-        return machine.node.process.facts(), held_effects, replayed_fields, machine.unwritten, timers
+        return variable_fields(machine.node.process), held_effects, replayed_fields, machine.unwritten, timers
 
     def _lowering_delta(self, node: int, masked_state: int, amount: int) -> int:
         """Return what to add to a state's integer to lower the ballots, or other counted numbers, of one node.

@@ -12,9 +12,11 @@ from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 
-from consensus_lab.check.engine.freeze import freeze, freeze_message
+from consensus_lab.check.engine.freeze import freeze_message
 from consensus_lab.check.engine.local_states import LocalState, LocalStates
 from consensus_lab.kernel import Address
+from consensus_lab.kernel.freezing import freeze_state
+from consensus_lab.kernel.process import variable_fields
 
 MOST_SUSPECTS = 3
 """How many fields a verdict names. The first one is the most likely reason."""
@@ -119,6 +121,6 @@ def levels_by_steps(states_of_node: Sequence[LocalState]) -> list[list[LocalStat
 def frozen_fields(local: LocalState) -> Iterator[tuple[str, Hashable]]:
     """Yield the name and the frozen value of every field of the process, and of its journal."""
     if local.process is not None:
-        for name, value in local.process.facts().items():
-            yield name, freeze(value)
+        for name, value in variable_fields(local.process).items():
+            yield name, freeze_state(value, keeps_key_order=False)
     yield JOURNAL, tuple(map(freeze_message, local.machine.disk.records))

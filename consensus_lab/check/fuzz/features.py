@@ -10,15 +10,16 @@ so the search prefers the states that have one.
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Hashable, Iterable, Iterator, Sequence, Set
 from dataclasses import dataclass
 from enum import IntEnum
 from typing import Any
 
-from consensus_lab.check.fuzz.scene import SearchState, bytes_in
+from consensus_lab.check.fuzz.scene import SearchState, bytes_in, parts_of_object
 from consensus_lab.check.fuzz.search import Chance
 from consensus_lab.kernel import Address
-from consensus_lab.kernel.notation import parts_of
+from consensus_lab.kernel.freezing import looks_same
 
 
 class Family(IntEnum):
@@ -145,10 +146,11 @@ def _numbers_of_server(state: SearchState, server: Address) -> list[int]:
     return [server in state.leaders, *_numbers_in(state.durable_values(server), server)]
 
 
-def _numbers_in(values: Iterable[Any], me: Address = "", depth: int = 2) -> Iterator[int]:
+def _numbers_in(values: Iterable[Any], me: Address = "", depth: int = 2, nesting: int = 4) -> Iterator[int]:
     """Yield the numbers in some fields: each int, and for a container its length and the first int of its last item.
 
     A field of the server `me` that may be a vote counts as 0 for nobody, 1 for another server, and 2 for itself.
+    `depth` limits the levels of objects, and `nesting` those of containers, because they may form a cycle.
     """
     for value in values:
         if type(value) is int:
@@ -157,16 +159,16 @@ def _numbers_in(values: Iterable[Any], me: Address = "", depth: int = 2) -> Iter
             yield 0
         elif me and type(value) is str:
             yield 2 if value == me else 1
-        elif isinstance(value, list | tuple | dict):
+        elif isinstance(value, list | tuple | dict | deque):
             items = list(value.values()) if isinstance(value, dict) else value
             yield len(items)
             # A tuple of numbers, such as a ballot, is read as a whole. In a log, the last entry has the latest term.
             is_flat = not items or type(items[0]) is int
             last = items if is_flat else items[-1]
-            parts = last if isinstance(last, tuple | list) else parts_of(last)
-            yield next(_numbers_in(parts), 0)
+            parts = last if isinstance(last, tuple | list) else parts_of_object(last)
+            yield next(_numbers_in(parts, nesting=nesting - 1), 0) if nesting else 0
         elif depth:
-            yield from _numbers_in(parts_of(value), me, depth - 1)
+            yield from _numbers_in(parts_of_object(value), me, depth - 1, nesting)
 
 
 def has_gone_back(before: Sequence[Any], after: Sequence[Any]) -> bool:
@@ -174,10 +176,10 @@ def has_gone_back(before: Sequence[Any], after: Sequence[Any]) -> bool:
 
     A new term would explain a withdrawn vote, but then one of the numbers has risen.
     """
-    if before == after:
+    if all(map(looks_same, before, after)):
         return False
     for old, new in zip(before, after, strict=False):
-        if old != new:
+        if not looks_same(old, new):
             was_vote = type(old) is str
             has_fallen = type(old) is int and type(new) is int and new < old
             if not was_vote and not has_fallen:

@@ -44,6 +44,7 @@ from consensus_lab.kernel import (
     SetTimer,
 )
 from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.kernel.copying import as_received
 from consensus_lab.kernel.failure import unknown_receiver_error
 from consensus_lab.kernel.notation import render
 from consensus_lab.sim import Choice, Crash, Deliver, Fire, Recover, RuleFailed, Submit, Sync, World
@@ -327,9 +328,9 @@ class NodeEngine:
             released_effects = node.durable(len(records))  # the messages and decisions that waited for them
             return self._make_step(before, node, before.timers, released_effects, durable_records=records)
         if isinstance(event, Timeout):
-            effects = self._run_rule(node, event.node, event.timer, event)
+            effects = self._run_rule(node, event.node, as_received(event.timer, process_copy), event)
             return self._make_step(before, node, before.timers - {event}, effects)
-        effects = self._run_rule(node, event.sender, event.message, event)
+        effects = self._run_rule(node, event.sender, as_received(event.message, process_copy), event)
         return self._make_step(before, node, before.timers, effects)
 
     def _run_rule(self, node: Node, sender: Address, message: Any, event: Event) -> tuple[Effect, ...]:
@@ -588,9 +589,9 @@ class NodesInPlace(NodeEngine):
     the rule. That pays off while most steps repeat. In a replicated log they do not, so a campaign switches to this
     engine after its first runs.
 
-    A seed gives the same run on both engines, with one exception. If two fields of a process hold the same list, a copy
-    turns it into two lists, whereas here it stays one. A `World` copies, so a seed that fails here is always repeated
-    on `CachedNodes`.
+    A seed gives the same run on both engines, with one exception. If a message has a mutable part, its receiver gets
+    a copy of it, whereas here it shares that part with the sender. A `World` copies, so a seed that fails here is
+    always repeated on `CachedNodes`.
     """
 
     @property

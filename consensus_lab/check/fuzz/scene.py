@@ -14,15 +14,18 @@ protocol's own objects, so their type is `Any`.
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Iterable, Sequence
 from functools import cache
 from itertools import product
 from operator import attrgetter, itemgetter
 from typing import Any, NamedTuple
 
-from consensus_lab.kernel import CLIENT, Address, Cast, Decision, Disconnected, Effect, Node, Recovered
+from consensus_lab.kernel import CLIENT, Address, Cast, Decision, Disconnected, Effect, Node, Process, Recovered
 from consensus_lab.kernel.context import CancelTimer, Decide, Send, SetTimer
+from consensus_lab.kernel.freezing import have_same_fields, looks_same
 from consensus_lab.kernel.notation import field_names, parts_of
+from consensus_lab.kernel.state import attributes_of, is_helper, layout_of
 from consensus_lab.sim import Crash, Deliver, Fire, Pick, Recover, Reset, Submit, Sync, World
 from consensus_lab.sim.machine import microseconds
 from consensus_lab.sim.network import Link
@@ -51,13 +54,20 @@ def bytes_in(values: Iterable[Any]) -> list[bytes]:
     """
     found = []
     queue = list(values)
+    seen_ids = set()  # objects may refer to each other in a cycle
     for value in queue:  # a breadth-first search: the loop also visits what it appends to the queue
         value_class: Any = type(value)
         if value_class is bytes:
             found.append(value)
-        elif value_class is not int and value:
+        elif value_class is not int and id(value) not in seen_ids:
+            seen_ids.add(id(value))
             queue += _parts_getter(value_class)(value)
     return found
+
+
+def parts_of_object(value: Any) -> list[Any]:
+    """Return the values of a message's fields, or of all attributes of a user's object."""
+    return list(attributes_of(value).values()) if is_helper(value) else parts_of(value)
 
 
 @cache
@@ -65,12 +75,29 @@ def _parts_getter(value_class: Any) -> Callable[[Any], Iterable[Any]]:
     """Return the fastest function that lists the parts of a value of this class."""
     if issubclass(value_class, dict):
         return dict.values
-    if issubclass(value_class, tuple | list | frozenset):
+    if issubclass(value_class, tuple | list | frozenset | deque):
         return iter
+    if layout_of(value_class).fixed_parts is None:
+        return parts_of_object
     names = field_names(value_class) or ()
     if len(names) > 1:  # with a single name, `attrgetter` would return the bare value and not a tuple
         return attrgetter(*names)
     return parts_of
+
+
+def opened_fields(owner: object, depth: int = 3) -> dict[str, Any]:
+    """Return the fields of a process, with each helper object replaced by its own fields, such as ``log.entries``.
+
+    So a search is guided by the same terms, votes and logs, whichever objects hold them.
+    """
+    opened = {}
+    for name, value in attributes_of(owner).items():
+        if depth and is_helper(value) and not isinstance(value, Process):
+            for inner_name, inner_value in opened_fields(value, depth - 1).items():
+                opened[f"{name}.{inner_name}"] = inner_value
+        else:
+            opened[name] = value
+    return opened
 
 
 class Counts(NamedTuple):
@@ -96,6 +123,8 @@ class SearchState:
         self.random_below = random_below
         self.watch = watch
         self.now = 0
+        has_helpers = any(opened_fields(process).keys() != vars(process).keys() for process in world.processes.values())
+        self._fields_of: Callable[[Process], dict[str, Any]] = opened_fields if has_helpers else vars
 
         self.nodes = {address: machine.node for address, machine in world.machines.items() if machine.node}
         self.journals: dict[Address, tuple[Any, ...]] = dict.fromkeys(self.nodes, ())
@@ -185,7 +214,7 @@ class SearchState:
 
     def durable_values(self, address: Address) -> list[Any]:
         """Return the current values of a node's `durable_fields`."""
-        fields = vars(self.nodes[address].process)
+        fields = self._fields_of(self.nodes[address].process)
         return [*map(fields.get, self.durable_fields)]
 
     def first_on(self, link: Link | None) -> type | None:
@@ -294,7 +323,7 @@ class SearchState:
 
         Return whether one of its durable fields has a different value afterward.
         """
-        fields_before = vars(self.nodes[address].process)
+        fields_before = self._fields_of(self.nodes[address].process)
         self._trail = (self._trail, self.now, Crash, (address, kept, False))
         self._trail = (self._trail, self.now, Recover, (address,))
 
@@ -313,12 +342,12 @@ class SearchState:
         node.recover(self.journals[address])
 
         # A field that differs from its initial value at this point must have come from the journal.
-        initial_fields = vars(self.cast.processes[address])
-        for name, value in vars(node.process).items():
-            if value != initial_fields.get(name):
+        initial_fields = self._fields_of(self.cast.processes[address])
+        for name, value in self._fields_of(node.process).items():
+            if name not in self.durable_fields and not looks_same(value, initial_fields.get(name)):
                 self.durable_fields[name] = None
         values_before = [fields_before.get(name) for name in self.durable_fields]
-        has_changed = values_before != self.durable_values(address)
+        has_changed = not all(map(looks_same, values_before, self.durable_values(address)))
         if node.process.hears(Recovered):
             self._run_rule(node, address, Recovered())
         return has_changed
@@ -360,7 +389,7 @@ class SearchState:
         led_before = address in self.leaders
         durable_values_before = self.durable_values(address) if self.watch else []
         # Cloning is slow, so do it only in the suspicious case in which a leader receives a very old message.
-        fields_before = vars(node.process.clone()) if self.watch and led_before and age > 1 else None
+        old_leader = node.process.clone() if self.watch and led_before and age > 1 else None
 
         all_effects, immediate_effects = node.handle(sender, message)
         new_records = node.written - written_before
@@ -381,7 +410,7 @@ class SearchState:
         if address in self.servers:
             # A correct protocol mostly ignores a message from before the last election, so any effect is interesting.
             became_leader = leads_now and not led_before
-            has_changed_leader = leads_now and fields_before is not None and fields_before != vars(node.process)
+            has_changed_leader = leads_now and old_leader is not None and not have_same_fields(old_leader, node.process)
             heeds_old_message = age > 0 and (became_leader or new_records > 0 or has_changed_leader)
             situation = (previous_message_class, type(message), min(age, 2), led_before, self.last_effects)
             self.watch(self, address, situation, heeds_old_message, durable_values_before)

@@ -20,6 +20,7 @@ from consensus_lab.check.delta_debugging import halving, try_without_each
 from consensus_lab.check.engine.local_states import ADVICE
 from consensus_lab.check.story import Disagreement
 from consensus_lab.kernel import Address, Append, Cast, Decide, Force, Invariant, Links, Violation
+from consensus_lab.kernel.freezing import have_same_fields
 from consensus_lab.kernel.service import ANSWERED, Asked, Waiting, stall
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.sim import (
@@ -257,7 +258,7 @@ def changes_process(before: World, step: WorldStep) -> bool:
     new_node = step.world.machines[actor].node
     if old_node is None or new_node is None:
         return old_node is not new_node
-    return vars(old_node.process) != vars(new_node.process)
+    return not have_same_fields(old_node.process, new_node.process)
 
 
 # -- removing steps ----------------------------------------------------------------------------------------------------

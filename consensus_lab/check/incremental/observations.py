@@ -8,7 +8,8 @@ from itertools import count
 from typing import Any, NamedTuple, Protocol
 
 from consensus_lab.kernel import Address, Cast, Decision, Process
-from consensus_lab.kernel.process import is_hashed_by_value, own
+from consensus_lab.kernel.copying import own
+from consensus_lab.kernel.state import is_immutable
 
 # -- journals and decisions --------------------------------------------------------------------------------------------
 
@@ -171,11 +172,27 @@ class ObservedRun(Protocol):
 # *successors*), and these are tried first.
 #
 # The comparison is Python's `==` plus a comparison of types. It tells 1 from True in a field, but not in a container.
+# That is enough for the library's own fields. A field that a user has designed arrives here as a `FrozenField`.
 
 MOST_SUCCESSORS = 8
 """How many successors one value remembers."""
 UNSET = "<not set in the process>"
 """The value of an attribute that no rule has set yet. None would not do, because a rule may assign None."""
+
+
+class FrozenField:
+    """Stands for the value of a field whose own `==` cannot be trusted. It is compared by the value's frozen form."""
+
+    __slots__ = ("form",)
+
+    def __init__(self, form: Hashable) -> None:
+        self.form = form
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, FrozenField) and self.form == other.form
+
+    def __hash__(self) -> int:
+        return hash(self.form)
 
 
 @dataclass(slots=True, eq=False)
@@ -281,7 +298,7 @@ class Snapshot:
             self.numbers[watched.position] = known.number
             # Keep the value itself if it is immutable, so that `is` suffices next time. Otherwise keep the copy.
             # `known.is_immutable` alone is not enough: the mutable `(set(),)` equals the immutable `(frozenset(),)`.
-            if known.is_immutable and (value is known.copy or type(value) is int or is_hashed_by_value(value)):
+            if known.is_immutable and (value is known.copy or type(value) is int or is_immutable(value)):
                 watched.last_value = value
             else:
                 watched.last_value = known.copy

@@ -6,13 +6,13 @@ state; a goal, which must hold at the end of a run; or a summary, which is a hel
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Mapping
+from collections.abc import Callable, Hashable, Iterable, Mapping
 from typing import Any, Literal, NamedTuple
 
 from consensus_lab.check.engine.freeze import freeze
 from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.invariant import Unseen
-from consensus_lab.kernel.process import is_hashed_by_value
+from consensus_lab.kernel.state import is_immutable
 from consensus_lab.sim.names_used import REVEALING, names_used
 
 Aspect = Literal["decisions", "at_rest", "faults", "undisturbed", "timeouts"]
@@ -63,21 +63,18 @@ class Question:
     the term of s1.
     """
 
-    def __init__(
-        self, evaluate: Callable[[View], Any], constants: Mapping[Address, frozenset[str]], code: object = None
-    ) -> None:
-        """`code` is the user's function behind `evaluate`. `constants` names each node's fields that never change."""
+    def __init__(self, evaluate: Callable[[View], Any], nodes: Iterable[Address], code: object = None) -> None:
+        """`code` is the user's function behind `evaluate`."""
         self.evaluate = evaluate
         # Code that uses `type` or `vars` could notice the subclass that records which fields it reads.
         self.needs_real_class = bool(REVEALING & names_used(code))
-        self.constants = constants
         # What it has read so far:
         self.fields: dict[Address, set[str]] = {}
         self.journals: set[Address] = set()
         self.aspects: set[Aspect] = set()  # facts about the whole run, such as "faults"
         self.summaries: dict[Hashable, Question] = {}  # the shared helpers that it calls, by function and arguments
         # For each node, the attributes for which `note_attribute` need not be called any more.
-        self.noted = {node: set(names) for node, names in constants.items()}
+        self.noted: dict[Address, set[str]] = {node: set() for node in nodes}
         self.reset()
 
     def reset(self) -> None:
@@ -126,7 +123,7 @@ class Question:
     def note_attribute(self, node: Address, name: str, attributes: Mapping[str, Any], process_class: type) -> None:
         """Record that the invariant reads the attribute `name` of a process that has these `attributes` now.
 
-        Methods and constants never change, so they are not recorded. An attribute that the process lacks, or takes from
+        Methods never change, so they are not recorded. An attribute that the process lacks, or takes from
         its class, is recorded, because a rule may set it later.
         """
         is_method = name.startswith("__") or hasattr(getattr(process_class, name, None), "__get__")
@@ -136,7 +133,6 @@ class Question:
             names_read = set()
         else:
             names_read = {name}
-        names_read -= self.constants[node]
 
         known_names = self.fields.setdefault(node, set())
         if not names_read <= known_names:
@@ -169,7 +165,7 @@ class SummaryQuestion(Question):
         """
         try:
             value = self.evaluate(view)
-            is_comparable = value is None or is_hashed_by_value(value)
+            is_comparable = is_immutable(value)
         except (Exception, Unseen) as error:
             value = Raised(error)
             is_comparable = False

@@ -10,15 +10,17 @@ integer, too, in which bit n stands for the question at position n.
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from functools import cache
 from itertools import repeat
 from operator import itemgetter
 from typing import Any, NamedTuple
 
 from consensus_lab.check.engine.freeze import freeze
-from consensus_lab.check.incremental.observations import UNSET, Observation, ObservedNode, Values
+from consensus_lab.check.incremental.observations import UNSET, FrozenField, Observation, ObservedNode, Values
 from consensus_lab.check.incremental.reads import ALL_FIELDS, ASPECTS, NodeRead, Question, SummaryQuestion
 from consensus_lab.kernel import Address, Cast, Invariant, Process
-from consensus_lab.kernel.process import constants
+from consensus_lab.kernel.freezing import StateFreezer, freeze_state
+from consensus_lab.kernel.state import ATOMS, PACKAGE_PREFIX, UnsupportedState, found_in, is_helper, is_users_class
 
 FIELD_BITS = 24
 """The width of each field of the key. The fuzzer empties its caches before any number outgrows it."""
@@ -64,11 +66,12 @@ class InvariantIndex:
         # A lasting invariant stays violated once it is violated, so one check at the end of a run is enough.
         lasting_names = cast.service.lasting if cast.service else ()
         self._is_lasting = [invariant.name in lasting_names for invariant in always]
-        self.constants = {node: constants(type(process)) for node, process in cast.processes.items()}
+        modules = [str(getattr(claim.check, "__module__", "")) for claim in (*always, *at_the_end)]
+        self._has_users_claims = not all(module.startswith(PACKAGE_PREFIX) for module in modules)
         # The question that is being evaluated, for which reads are recorded. Between evaluations it is this dummy.
-        self.current_question = Question(lambda _: None, self.constants)
-        self._invariants = [Question(invariant.refute, self.constants, invariant.check) for invariant in always]
-        self._goals = [Question(goal.refute, self.constants, goal.check) for goal in at_the_end]
+        self.current_question = Question(lambda _: None, self.cast.addresses)
+        self._invariants = [Question(invariant.refute, self.cast.addresses, invariant.check) for invariant in always]
+        self._goals = [Question(goal.refute, self.cast.addresses, goal.check) for goal in at_the_end]
         self._summaries: dict[Hashable, SummaryQuestion] = {}
         self._recording_classes: dict[Address, type] = {}
         self._observations: dict[Hashable, Observation] = {}
@@ -82,7 +85,7 @@ class InvariantIndex:
         """
         question = self._summaries.get((summary, about))
         if question is None:
-            question = SummaryQuestion(lambda view: summary(view, *about), self.constants, summary)
+            question = SummaryQuestion(lambda view: summary(view, *about), self.cast.addresses, summary)
             self._summaries[summary, about] = question
         return question
 
@@ -138,11 +141,13 @@ class InvariantIndex:
         self._nodes_whose_journal_is_read = {read.node for read in all_reads if read.journal}
         self._node_reads: dict[Address, list[NodeRead]] = {}
         self._field_names: dict[Address, list[str]] = {}  # all fields that any question reads of the node
+        self._users_fields: dict[Address, Sequence[str]] = {}  # those of them that a user has designed
         self._compiled_reads: dict[Address, list[CompiledRead]] = {}
         for node in self.cast.addresses:
             reads = [read for read in all_reads if read.node == node]
             self._node_reads[node] = reads
             self._field_names[node] = _field_names_in(reads)
+            self._users_fields[node] = self._designed_by_user(self.cast.processes[node], self._field_names[node])
             self._compiled_reads[node] = [self._compile(read) for read in reads]
 
     def _compile(self, read: NodeRead) -> CompiledRead:
@@ -195,7 +200,10 @@ class InvariantIndex:
         # Steps change this process in place, so compare it with the snapshot, which has copies of the fields read.
         if snapshot.names is not names:  # the snapshot is new, or the index was rebuilt
             snapshot.begin(node, names, self._known_values)
-        has_changed = snapshot.may_differ and snapshot.has_changed(_attributes(process, names), self._known_values)
+        has_changed = False
+        if snapshot.may_differ:
+            attributes = _attributes(process, names, self._users_fields[node])
+            has_changed = snapshot.has_changed(attributes, self._known_values)
         if has_changed or snapshot.observation is None or journal_number != snapshot.journal:
             snapshot.observation = self._shared_observation(node, tuple(snapshot.numbers), journal_number)
             snapshot.journal = journal_number
@@ -203,9 +211,21 @@ class InvariantIndex:
 
     def values(self, process: Process, names: Sequence[str]) -> tuple[Hashable, ...]:
         """Return the present values of these fields, each as the number that stands for it."""
-        attributes = _attributes(process, names)
+        attributes = _attributes(process, names, self._designed_by_user(process, names))
         field_values = map(attributes.get, names, repeat(UNSET))  # `attributes.get(name, UNSET)` for each name
         return tuple(map(self._number_of, field_values))
+
+    def _designed_by_user(self, process: Process, names: Sequence[str]) -> Sequence[str]:
+        """Return those of these fields in which an invariant may see something that `==` overlooks.
+
+        That leaves out only the plain data in the library's fields, where either the rules or the invariants are ours.
+        """
+        process_class: Any = type(process)
+        if self._has_users_claims and is_users_class(process_class):
+            return names
+        declared = _fields_of_library(process_class)
+        attributes = vars(process)
+        return [name for name in names if name not in declared or is_helper(attributes.get(name))]
 
     def _number_of(self, value: Any) -> int:
         """Return a number that is the same for equal values. A frozen value is slow to hash, and a number is not."""
@@ -305,15 +325,50 @@ class InvariantIndex:
         return self._recording_classes[node]
 
 
-def _attributes(process: Process, names_read: Sequence[str]) -> Mapping[str, Any]:
+def _attributes(process: Process, names_read: Sequence[str], users_fields: Sequence[str]) -> Mapping[str, Any]:
     """Return the attributes of a process, by name. `names_read` are those that invariants read.
 
     An invariant that calls `vars(process)` also notices when a rule adds a field. If there is such an invariant, the
-    tuple of all field names is returned as one more attribute.
+    tuple of all field names is returned as one more attribute. The `users_fields` are returned in frozen form.
     """
+    attributes = process.__dict__
     if ALL_FIELDS in names_read:
-        return vars(process) | {ALL_FIELDS: tuple(vars(process))}
-    return process.__dict__
+        attributes = attributes | {ALL_FIELDS: tuple(attributes)}
+    for name in users_fields:
+        if type(attributes.get(name)) not in ATOMS:
+            return attributes | _frozen_fields(process, users_fields)
+    return attributes
+
+
+@cache
+def _fields_of_library(process_class: Any) -> set[str]:
+    names: set[str] = set()
+    for base in process_class.__mro__:
+        if not is_users_class(base):
+            names.update(getattr(base, "__dataclass_fields__", ()))
+    return names
+
+
+def _frozen_fields(process: Process, names: Sequence[str]) -> dict[str, FrozenField]:
+    """Freeze those of these fields that are not atoms, such as numbers."""
+    attributes = vars(process)
+    frozen = {}
+    object_ids: list[int] = []
+    for name in names:
+        value = attributes.get(name)
+        if type(value) in ATOMS:
+            continue
+        freezer = StateFreezer()
+        try:
+            frozen[name] = FrozenField(freezer.finish(freezer.form(value)))
+        except (UnsupportedState, RecursionError) as error:
+            raise found_in(f"{type(process).__name__}.{name}", error) from None
+        object_ids += freezer.seen
+    if len(set(object_ids)) == len(object_ids):
+        return frozen
+    # Some fields have an object in common, which an invariant can notice with `is`. Only a joint form shows that.
+    joint_form = freeze_state({name: attributes[name] for name in frozen})
+    return dict.fromkeys(frozen, FrozenField(joint_form))
 
 
 def _bit_set_with_summaries(questions: Iterable[Question]) -> int:

@@ -21,8 +21,11 @@ from consensus_lab.check.engine.freeze import Unfreezable, freeze_process
 from consensus_lab.check.lint.source import Finding
 from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.failure import where_raised
+from consensus_lab.kernel.freezing import is_same_state
 from consensus_lab.kernel.notation import render
-from consensus_lab.kernel.process import constants
+from consensus_lab.kernel.process import variable_fields
+from consensus_lab.kernel.state import UnsupportedState, is_immutable
+from consensus_lab.language.sentences import tr
 from consensus_lab.sim import Choice, Impossible, RuleFailed, World, WorldStep
 from consensus_lab.sim.conditions import STORMY
 from consensus_lab.sim.pickers import Seeded
@@ -36,7 +39,6 @@ CONTENT_FIELDS = ("message", "record", "timer", "value")
 STATE = "A rule may depend only on its own fields and its message, so keep what it needs in a field."
 ORDER = "A set of strings has a different order in every run. Iterate over sorted(...), or use min and max."
 FILLED = "Equal dicts and sets can have different orders. Iterate over sorted(...), or keep a list."
-FIELDS = "Keep numbers, text, tuples, sets, dicts, lists, Enums or a @message in a field."
 ALIKE = (
     "In Python, True == 1 and 1 == 1.0. Always use the same type for the same thing, and prefer an Enum to a bool or "
     "a number."
@@ -97,6 +99,10 @@ def _play(cast: Cast, seed: int, steps: int, checker: StepChecker) -> None:
             if pick is None:
                 return
             world = checker.step(world, pick.choice, pick.at)
+    except UnsupportedState as error:
+        processes = list(cast.processes.values())
+        owners = [process for process in processes if type(process).__name__ in error.path]
+        checker.report_unsupported((owners or processes)[0], error)
     except Impossible:
         return
     except RuleFailed as error:
@@ -194,7 +200,8 @@ class StepChecker:
             equal_process = self.first_in_state.setdefault(freeze_process(process, keeps_key_order=False), process)
         except Unfreezable:  # The state has no hashable form. `_describe` reports that.
             return None
-        if repr(equal_process) == repr(process):  # Equal texts mean that the order is the same, too.
+        # The frozen form has the order of each dict, and the text also has that of each set.
+        if repr(equal_process) == repr(process) and is_same_state(equal_process, process):
             return None
         node = machine.node.copy()
         node.process = equal_process.clone()
@@ -210,14 +217,16 @@ class StepChecker:
             return str(step)
         try:
             freeze_process(process)
-        except Unfreezable as error:
-            # The error's first word is "Class.field", and the text before its first comma says what is wrong.
-            field_name = str(error).partition(" ")[0].rpartition(".")[2]
-            problem = str(error).partition(",")[0]
-            place_of_field = field_of(process, field_name)
-            self.trial.findings.append(place_of_field.found(problem, remedy=FIELDS))
-            return str(step)  # The text of such a state has memory addresses, which differ each time.
+        except UnsupportedState as error:
+            self.report_unsupported(process, error)
+            return str(step)
         return f"{step}  {render(state_of(process))}"
+
+    def report_unsupported(self, process: Process, error: UnsupportedState) -> None:
+        """Add a finding at the field of this process that holds something which cannot be copied or compared."""
+        field_name = error.path[1] if len(error.path) > 1 else ""
+        remedy = tr("Instead, {remedy}.", remedy=error.remedy)
+        self.trial.findings.append(field_of(process, field_name).found(error.finding, remedy))
 
     def _remember_messages(self, step: WorldStep, place: TrialStep) -> None:
         """Keep a copy of each message, record, timer and decision in this step's effects, to notice later changes."""
@@ -233,7 +242,9 @@ class StepChecker:
     def _report_changed_messages(self, place: TrialStep) -> None:
         """Report each message that the rule at this place has changed after it was sent."""
         for message_id, (message, as_sent, sent_by) in self.sent.items():
-            if message != as_sent:
+            # The frozen form of an immutable message is cached, so it would not show a change by force.
+            is_as_sent = message == as_sent if is_immutable(message) else is_same_state(message, as_sent)
+            if as_sent is not message and not is_as_sent:
                 whose = "" if sent_by.rule == place.rule else f", which {sent_by.rule} had sent"
                 what = f"{place.rule} changed {type(message).__name__}{whose}"
                 self.trial.findings.append(place.found(what, remedy=NEW_MESSAGE))
@@ -257,12 +268,8 @@ def copied(message: Any) -> Any:
 
 
 def state_of(process: Process) -> dict[str, Any]:
-    """Return the attributes of a process that can change, by name, including those that no field declares.
-
-    The fields that the constructor requires are left out, because they are fixed configuration.
-    """
-    configuration = constants(type(process))
-    return {name: value for name, value in sorted(vars(process).items()) if name not in configuration}
+    """Return the attributes of a process that can change, by name, including those that no field declares."""
+    return dict(sorted(variable_fields(process).items()))
 
 
 def _difference(one: str, other: str) -> str:

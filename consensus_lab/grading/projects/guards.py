@@ -7,12 +7,13 @@ variable that all servers share (`Guards`, with the help of `check.shared_state`
 A broken guard fails the stage, with a sentence that names the rule and its line. The guard raises an error at the end
 of the rule, so that the run ends there. The sentence is also kept in `Guards.broken`, because the student's code may
 catch the error, and the fuzzer may misread a rule that cannot be repeated.
+
+State that the servers share, or that cannot be copied, makes the runs meaningless. Such a stage is not judged.
 """
 
 from __future__ import annotations
 
 import ast
-import copy
 import io
 import math
 import os
@@ -33,17 +34,18 @@ from consensus_lab.check.lint.processes import CLOCK, RANDOMNESS, changed_by, li
 from consensus_lab.check.lint.source import Finding, Source, assignments
 from consensus_lab.check.shared_state import Variable, as_at_first, put_back, variables_of
 from consensus_lab.grading.exercise_text import Function
-from consensus_lab.grading.findings import Refuted
+from consensus_lab.grading.findings import NotJudged, Refuted
 from consensus_lab.grading.judged import notes
 from consensus_lab.grading.runner import probes
 from consensus_lab.kernel import Append, Context, Decide, Effect, Force, Process, Send, SetTimer
 from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.kernel.freezing import TooLarge
 from consensus_lab.kernel.notation import field_names
+from consensus_lab.kernel.state import UnsupportedState, attributes_of, is_helper
 from consensus_lab.language.sentences import tr
 from consensus_lab.net.framing import LONGEST
 from consensus_lab.scenarios.time_limit import too_long
 from consensus_lab.scenarios.user_files import read_text
-from consensus_lab.sim.lazy_copy import ORIGINAL
 
 # The sentences with which a student's test (a "stage" of the project) fails.
 SHARES = (
@@ -88,6 +90,7 @@ class Guards:
     def __init__(self, *, on: bool, seconds: float = math.inf) -> None:
         self.on = on
         self.broken = ""  # the message for the first violation, or "" if there was none
+        self.is_about_state = False  # whether that violation is state which cannot be simulated, and so has no verdict
         self._test_time_limit = seconds
         self._files: list[StudentFile] = []
         self._modules: list[ModuleType] = []
@@ -144,7 +147,7 @@ class Guards:
         try:
             # If a shared variable has changed, the step will be repeated on a copy to see whether the change mattered.
             changed = self._changed_variables()
-            process_before = copy.copy(process).clone() if changed else None
+            process_before = self._copy_of(process) if changed else None
             result = run(process, message, ctx)
 
             method = "receive" if ctx.me else "restore"  # `restore` gets a dummy context without an address
@@ -167,10 +170,19 @@ class Guards:
             raise GuardBroken(self.broken)
         return result
 
-    def _record_violation(self, sentence: str) -> None:
+    def _copy_of(self, process: Process) -> Process | None:
+        """Copy a process, or record why that is impossible, so that the error is not taken for one of the rule."""
+        try:
+            return process.clone()
+        except UnsupportedState as error:
+            self._record_violation(str(error), is_about_state=not isinstance(error, TooLarge))
+            return None
+
+    def _record_violation(self, sentence: str, *, is_about_state: bool = False) -> None:
         """Note that a guard is broken. Only the first sentence of a test is kept."""
         if not self.broken:
             self.broken = sentence
+            self.is_about_state = is_about_state
         self._step_broke_guard = True
 
     def explain(self, error: TimeLimit | MemoryError) -> str:
@@ -231,7 +243,7 @@ class Guards:
         names: list[str] = []
         for variable in culprits + changed:
             names += changed_names[variable]
-        self._record_violation(self._describe_sharing(rule, names[0] if names else "?"))
+        self._record_violation(self._describe_sharing(rule, names[0] if names else "?"), is_about_state=True)
 
     def _check_coroutines(self, changed: list[Variable]) -> None:
         """Record a violation if the source of a coroutine reads a shared variable that has changed.
@@ -249,7 +261,7 @@ class Guards:
         for file in self._files:
             for function in file.functions:
                 if isinstance(function, ast.AsyncFunctionDef) and file.depends_on(function, name):
-                    self._record_violation(self._describe_sharing(function.name, dotted_name))
+                    self._record_violation(self._describe_sharing(function.name, dotted_name), is_about_state=True)
 
     def _describe_sharing(self, rule: str, dotted_name: str) -> str:
         """Say that a rule depends on a shared variable, such as ``Server.votes``, and name a line that uses it."""
@@ -274,7 +286,7 @@ def _outcome_of_step(run: StepFunction, process_before: Process, message: Any, o
 def _frozen_state(process: Process) -> object:
     """Return the state of a process as a value that can be compared, or None if it has no such form."""
     try:
-        return freeze_process(copy.copy(process))
+        return freeze_process(process)
     except Unfreezable:
         return None
 
@@ -303,12 +315,27 @@ def guarding(submission: ModuleType | None, seconds: float = math.inf) -> Iterat
         cause = _cause_of(error, guards)
         if guards.broken or isinstance(error, TimeLimit | MemoryError):
             notes.is_cut_short = True
+        if guards.is_about_state:
+            raise _not_judged(guards.broken) from None
+        if isinstance(error, UnsupportedState) and not cause:
+            raise refusal_of(error) from None
         # A failure that already begins with the cause is kept, because it also shows the run.
         if not cause or str(error).startswith(cause):
             raise
         raise Refuted(cause) from None
+    if guards.is_about_state:
+        raise _not_judged(guards.broken)
     if guards.broken:
         raise Refuted(guards.broken)
+
+
+def refusal_of(error: UnsupportedState) -> Refuted:
+    """Return the error that ends a test whose state cannot be simulated. A field that grows without end is a fault."""
+    return Refuted(str(error)) if isinstance(error, TooLarge) else _not_judged(str(error))
+
+
+def _not_judged(reason: str) -> NotJudged:
+    return NotJudged(tr("{reason} This stage cannot be judged until you change that.", reason=reason))
 
 
 def _cause_of(error: BaseException, guards: Guards) -> str:
@@ -542,7 +569,7 @@ class Floods:
         # MOST_KEPT is the limit in bytes for one field.
         if longest_field * BYTES_PER_ITEM > MOST_KEPT or self._step_count % steps_between_checks == 0:
             for field, value in vars(process).items():
-                if type(value) in NUMBERS or field == ORIGINAL:  # the simulator itself adds the field ORIGINAL
+                if type(value) in NUMBERS:
                     continue
                 if is_larger(value, limit=MOST_KEPT, bytes_per_item=BYTES_PER_ITEM):
                     return self._describe_huge_field(class_name, rule, field)
@@ -636,7 +663,10 @@ def _estimate_size(value: Any, bytes_per_item: int, depth: int) -> int:
                 size += _estimate_size(field_value, bytes_per_item, depth - 1)
         return size
 
-    if not isinstance(value, CONTAINERS) or not value:
+    if not isinstance(value, CONTAINERS):
+        parts = attributes_of(value).values() if names is None and is_helper(value) else ()
+        return sum(_estimate_size(part, bytes_per_item, depth - 1) for part in parts) if parts else 0
+    if not value:
         return 0
     items: Any = value.values() if isinstance(value, dict) else value
     # The sample is the last item. A set has no order, so any of its items will do.
@@ -648,6 +678,7 @@ def _count_size(value: object, bytes_per_item: int, limit: int) -> int:
     """Count the bytes of any value, one level of nesting after another. Stop as soon as they exceed the limit."""
     size = 0
     level: list[Any] = [value]
+    seen_ids: set[int] = set()
     for _ in range(DEPTH):
         next_level: list[Any] = []
         for part in level:
@@ -658,6 +689,10 @@ def _count_size(value: object, bytes_per_item: int, limit: int) -> int:
                 size += bytes_per_item * len(items)
                 if size <= limit:  # do not copy a container that is already too large
                     next_level += items
+            elif is_helper(part):
+                if id(part) not in seen_ids:  # many objects may refer to one helper
+                    seen_ids.add(id(part))
+                    next_level += attributes_of(part).values()
             else:
                 names = field_names(part.__class__) or ()
                 next_level += [getattr(part, name, None) for name in names]

@@ -40,11 +40,12 @@ from consensus_lab.check.story import Disagreement
 from consensus_lab.grading.exercise_checks import begin, perform, script
 from consensus_lab.grading.findings import NeverEnds, NotWritten, Refuted, asks, printed_lines
 from consensus_lab.grading.judged import notes, tally
-from consensus_lab.grading.projects.guards import GUARDS
+from consensus_lab.grading.projects.guards import GUARDS, refusal_of
 from consensus_lab.grading.promises.common_errors import what_raised
 from consensus_lab.grading.reports import LOOK
 from consensus_lab.kernel import Address, Cast, Links
 from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.kernel.state import UnsupportedState
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import in_clauses, tr, translated
 from consensus_lab.scenarios.script import ScriptError
@@ -385,6 +386,8 @@ def judging() -> Iterator[None]:
         # A broken guard, such as reading a clock, explains the failure better than the error does.
         sentence = GUARDS.get().broken or what_raised(failure, in_clauses(str(failure)))
         raise Refuted(sentence) from None
+    except UnsupportedState as error:
+        raise refusal_of(error) from None
     except (NotDeterministic, Disagreement, Unfreezable) as error:
         sentence = GUARDS.get().broken or translated(str(error))
         raise Refuted(sentence) from None

@@ -31,6 +31,10 @@ STATES_AFTER_A_LIMIT = 20_000
 they could exceed the stage's time limit, which would fail a correct protocol."""
 COPIES = 8
 """So many equal messages may be in flight. With fewer, a server could not resend a message that is only delayed."""
+CUT_DOWN = (
+    "The model checker could not finish its usual search of your protocol, so it ran a smaller one, without duplicated "
+    "messages and with at most one crash and one timeout. It found no fault there. This costs no points."
+)
 
 
 def survives_every_schedule(casts: Sequence[Cast], *, crashes: int = 0, timeouts: int, states: int = STATES) -> None:
@@ -42,19 +46,22 @@ def survives_every_schedule(casts: Sequence[Cast], *, crashes: int = 0, timeouts
     one crash and one timeout.
 
     If that needs more than `states` states too, or if the checker cannot judge the protocol, no fault has been found,
-    so the test does not fail. But the cast is not counted among the things that the protocol has survived, and the
-    test's remark says what was left out.
+    so the test does not fail. A cast counts among the things that the protocol has survived only if its first search
+    was complete. Otherwise the test's remark says what was left out.
     """
     __tracebackhide__ = True
     # The first search is usually far smaller than this, and it is slow if it never ends.
     first_budget = max(states // 3, 1)
     unfinished = _search_each(casts, first_budget, network="set", crashes=crashes, timeouts=timeouts)
+    tally.update(searches=len(casts) - len(unfinished))
     remaining_casts = [cast for cast, _ in unfinished]
-    unfinished = _search_each(
-        remaining_casts, states, copies=COPIES, crashes=min(crashes, 1), timeouts=min(timeouts, 1)
-    )
-    for _, verdict in unfinished:
-        remark = _what_was_left_out(verdict)
+    fewer_crashes = min(crashes, 1)
+    fewer_timeouts = min(timeouts, 1)
+    unfinished = _search_each(remaining_casts, states, copies=COPIES, crashes=fewer_crashes, timeouts=fewer_timeouts)
+    remarks = [_what_was_left_out(verdict) for _, verdict in unfinished]
+    if len(unfinished) < len(remaining_casts):
+        remarks.append(tr(CUT_DOWN))
+    for remark in remarks:
         if remark not in notes.remarks:
             notes.remarks.append(remark)
 
@@ -73,9 +80,7 @@ def _search_each(casts: Sequence[Cast], states: int, **bound: Any) -> list[tuple
         # On a set network, the limit on copies only keeps a node from queuing the same message twice behind one write.
         # One copy can arrive any number of times there, so the second would add nothing.
         lacks_copies = verdict.progress.met_copies and verdict.bound.network != "set"
-        if verdict.proved and not lacks_copies:
-            tally.update(searches=1)
-        else:
+        if lacks_copies or not verdict.proved:
             unfinished.append((cast, verdict))
         if verdict.stopped:
             states = min(states, STATES_AFTER_A_LIMIT)

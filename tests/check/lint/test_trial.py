@@ -16,27 +16,6 @@ class Ask:
     number: int | bool
 
 
-class Loose:
-    """A value that is equal by what it holds, and can change all the same."""
-
-    def __init__(self) -> None:
-        self.seen = 0
-
-    def __hash__(self) -> int:
-        return 1
-
-    def __eq__(self, other: object) -> bool:
-        return isinstance(other, Loose) and other.seen == self.seen
-
-    def __repr__(self) -> str:
-        return f"Loose({self.seen})"
-
-
-@message
-class Box:
-    content: Loose
-
-
 class Pair(NamedTuple):
     number: int
 
@@ -82,12 +61,12 @@ def test_a_step_that_differs_when_it_is_taken_again() -> None:
 
 
 def test_a_field_that_cannot_be_compared_is_named_with_its_line() -> None:
-    def keep_function(server: Server, ctx: Context) -> None:
-        server.kept = object()
+    def keep_view(server: Server, ctx: Context) -> None:
+        server.kept = {}.keys()
 
-    cast = Cast("toy", {"s1": Server(keep_function)}, (("s1", Ask(1)),))
+    cast = Cast("toy", {"s1": Server(keep_view)}, (("s1", Ask(1)),))
     finding, *others = try_out(cast, seeds=1).findings
-    assert finding.what == "Server.kept holds a object"
+    assert finding.what == "Server.kept holds a dict_keys, which cannot be copied or compared"
     assert {other.what for other in others} <= {finding.what}  # its address is no difference between two runs
     with open(__file__, encoding="utf-8") as lines:
         assert list(lines)[finding.line - 1].strip() == "kept: Any = field(default=None)"
@@ -124,12 +103,12 @@ def test_a_rule_that_follows_the_order_in_which_a_dict_was_filled() -> None:
 def test_a_message_that_changes_after_it_was_sent() -> None:
     def change_later(server: Server, ctx: Context) -> None:
         if server.kept is None:
-            server.kept = Box(Loose())
+            server.kept = Ask(0)
         else:
-            server.kept.content.seen += 1
+            object.__setattr__(server.kept, "number", server.kept.number + 1)
         ctx.reply(server.kept)
 
-    assert "Server.respond changed Box" in found(change_later)
+    assert "Server.respond changed Ask" in found(change_later)
 
 
 def test_equal_messages_with_different_contents_are_found() -> None:

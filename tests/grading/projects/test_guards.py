@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.check.fuzz.schedules import SCHEDULES
-from consensus_lab.grading.findings import Refuted
+from consensus_lab.grading.findings import NotJudged, Refuted
 from consensus_lab.grading.lessons import SOLUTIONS, find_lesson
 from consensus_lab.grading.projects.guards import guarding
 from consensus_lab.grading.projects.runs import survives
@@ -138,6 +138,22 @@ def test_a_flood_is_refused_although_all_have_decided(judge, tmp_path: Path):
     """)
     assert message.startswith("Mine.conclude floods the system: ")
     assert line_named(message, tmp_path).endswith("# here")
+
+
+@pytest.mark.parametrize(
+    ("text", "says"),
+    [
+        (voting("self.rest = (name for name in 'ab')"), "Mine.rest holds a generator"),
+        (noting("SEEN.add(ctx.sender)", "len(SEEN)", "SEEN = set()"), "Mine.count depends on SEEN"),
+    ],
+    ids=["generator", "shared"],
+)
+def test_state_that_cannot_be_simulated_is_not_judged(tmp_path: Path, monkeypatch, text: str, says: str):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "exercise.py").write_text(RIGHT + text, "utf-8")
+    module = load_module(tmp_path / "exercise.py")
+    with pytest.raises(NotJudged, match=says), guarding(module):
+        survives(cast(3, server=module.Mine), "calm", 2)
 
 
 def test_a_global_variable_is_no_disk(judge):

@@ -58,9 +58,11 @@ class WritesEveryRequest(SOLUTION.Server):
         super().vote(request, ctx)
 
 
-def test_a_protocol_with_infinitely_many_states_gets_a_smaller_search_that_is_complete():
+def test_a_protocol_with_infinitely_many_states_gets_a_smaller_search_and_is_told_so():
     survives_every_schedule([cast(2, server=WritesEveryRequest)], states=4_000, crashes=1, timeouts=2)
-    assert (tally["searches"], notes.remarks) == (1, [])
+    (remark,) = notes.remarks
+    assert "so it ran a smaller one" in remark
+    assert tally["searches"] == 0
 
 
 @dataclass
