@@ -110,4 +110,5 @@ def test_every_engine_agrees_with_plain_python(counter, tmp_path, first_seed, am
             cast = Cast("stored", module.processes(limit), invariants=(claim,))
             compare_simulator(cast, runs)
             compare_verdicts(module, cast, is_safe)
-        assert try_out(cast, seeds=2, steps=10).findings == []
+        findings = try_out(cast, seeds=2, steps=10).findings
+        assert bool(findings) == (counter == "order of keys"), findings  # the lint rightly warns of that one
