@@ -1,4 +1,5 @@
-# The quick tests and real servers on the three systems that students have. `.ci/run` is the whole check, on Linux.
+# The quick tests, a step, the site and real servers on the three systems that students have.
+# `.ci/run` is the whole check, on Linux.
 name: Systems
 
 on:
@@ -31,6 +32,11 @@ jobs:
         run: python -m pip install -c constraints.txt -e ".[test]"
       - name: Quick tests
         run: python -m pytest -q -n auto --dist loadfile --timeout 600 -m "not long"
+      - name: A step with its verdict, and a page of the local site
+        if: ${{ !cancelled() }}
+        env:
+          PYTHONUTF8: "0" # as on a student's machine
+        run: python -m pytest -v --timeout 900 tests/compatibility/live/course.py
       - name: Real servers, and the live test of lesson 16
         if: ${{ !cancelled() }}
         env:

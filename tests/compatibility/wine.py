@@ -19,7 +19,7 @@ VERSION = "3.11"
 LIVE = (
     "-v",
     "tests/net/test_platforms.py",
-    *(f"tests/compatibility/live/{name}.py" for name in ("servers", "solutions")),
+    *(f"tests/compatibility/live/{name}.py" for name in ("course", "servers", "solutions")),
 )
 FOR_TESTS = ("colorama", "numpy", "psutil", "pytest-timeout", "pytest-xdist", "mkdocs-material", "selenium")
 FOR_WINE = ("cramjam==2.8.1", "cryptography==42.0.5")  # later ones need a library that Wine 8 lacks

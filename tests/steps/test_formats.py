@@ -2,6 +2,7 @@
 
 import re
 import shutil
+from dataclasses import fields
 from pathlib import Path
 
 import pytest
@@ -10,10 +11,10 @@ from consensus_lab.grading.lessons import Lesson, find_lesson, lesson_of
 from consensus_lab.scenarios import scenario
 from consensus_lab.scenarios.releases import current_release
 from consensus_lab.site.laboratory import _archived_stories_for
-from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.files import Step, Steps, steps_of
 from consensus_lab.steps.replay import replay
 from consensus_lab.turns.checking import store_missing_runs
-from consensus_lab.turns.files import FORMAT, load_turn
+from consensus_lab.turns.files import FORMAT, Move, Turn, load_turn
 from consensus_lab.turns.slides import TurnSlide
 from tests.steps.own_lesson import TURN, edit, invoke
 
@@ -87,3 +88,11 @@ def test_a_file_that_this_release_cannot_read_says_why(lesson: Lesson, file: str
     assert refused.exit_code in (1, 2)
     assert file in refused.output
     assert message in refused.output
+
+
+@pytest.mark.parametrize("folder", ["pages", "zh"])
+def test_the_teachers_manual_has_every_key(folder: str):
+    manual = (Path(__file__).parents[2] / "site" / folder / "own-lessons.md").read_text("utf-8")
+    documented = re.findall(r"(?m)^\| `(\w+)`", manual) + re.findall(r"`\[\[(\w+)\]\]`", manual)
+    keys = {field.name for cls in (Steps, Step, Turn, Move) for field in fields(cls)}
+    assert set(documented) == keys - {"file"}

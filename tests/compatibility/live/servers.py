@@ -96,6 +96,15 @@ def test_a_server_takes_over_a_folder_from_linux_locks_it_and_survives_a_kill(tm
         assert [zk.get(f"/{number}")[0] for number in range(12)] == [ALL_BYTES] * 12
 
 
+def test_the_shell_stores_an_argument_exactly_as_it_was_given(tmp_path: Path, port: int):
+    """On Windows, click would expand these."""
+    with running("zk", "serve", write_zoo_cfg(tmp_path, port, [])), client(f"{HOST}:{port}") as zk:
+        for path, data in {"/variables": "pa$$word ${PATH} %PATH%", "/pattern": "*.cfg"}.items():
+            command = [*LAB, "--lang", "en", "zk", "shell", "-server", f"{HOST}:{port}", "create", path, data]
+            subprocess.run(command, cwd=tmp_path, input=b"", capture_output=True, check=True)
+            assert zk.get(path)[0] == data.encode()
+
+
 def test_a_port_in_use_is_named_with_its_cause(tmp_path: Path):
     with socket.create_server((HOST, 0)) as taken:
         config = write_zoo_cfg(tmp_path, taken.getsockname()[1], [])

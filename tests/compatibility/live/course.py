@@ -1,0 +1,48 @@
+"""What a newcomer does first, on any system: one step with its verdict, and one page of the local site.
+
+Both start processes and replace files. `make test-windows`, `make test-macos` and the workflow for GitHub name this
+file, which no command collects by itself.
+"""
+
+import os
+import sys
+from contextlib import suppress
+from pathlib import Path
+
+import psutil
+
+from tests.compatibility.live.servers import line_with, running
+from tests.patience import until
+from tests.site.local_server import ADDRESS, fetch, is_alive
+from tests.tui.screens import on_screen
+from tests.tui.steps.conftest import home  # noqa: F401
+from tests.tui.steps.test_writing import HEADER, PASSES, RIGHT, in_editor, saved
+
+
+@on_screen
+async def test_a_step_fails_a_wrong_rule_and_passes_the_right_one() -> None:
+    async with in_editor((160, 45)) as learner:
+        shown = await learner.run(HEADER + "    pass  # 还没写")
+        assert "must decide Commit" in shown
+        assert PASSES not in shown
+        assert PASSES in await learner.run(RIGHT)
+        assert learner.screen.projector.film.slides
+        assert saved() == RIGHT
+
+
+def test_the_local_site_serves_a_chapter_and_its_workers_end_with_it(tmp_path: Path):
+    without_downloads = {"CONSENSUS_LAB_MIRROR": "off", "PIP_NO_INDEX": "1", "PATH": str(Path(sys.executable).parent)}
+    environment = os.environ | without_downloads | {"XDG_CACHE_HOME": str(tmp_path)}
+    workers: list[psutil.Process] = []
+    try:
+        with running("site", "--port", 0, "--no-open", env=environment) as server:
+            address = ADDRESS.search(line_with(server, "http://127.0.0.1:"))[0]
+            page = fetch(f"{address}zh/two-phase-commit.html")
+            workers = psutil.Process(server.pid).children(recursive=True)
+        assert "两阶段提交" in page
+        assert 'id="story-one-phase"' in page
+        until(lambda: not any(map(is_alive, workers)))
+    finally:
+        for worker in workers:
+            with suppress(psutil.NoSuchProcess):
+                worker.kill()
