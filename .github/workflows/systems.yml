@@ -32,11 +32,11 @@ jobs:
         run: python -m pip install -c constraints.txt -e ".[test]"
       - name: Quick tests
         run: python -m pytest -q -n auto --dist loadfile --timeout 600 -m "not long"
-      - name: A step with its verdict, and a page of the local site
+      - name: A step with its verdict, a page of the local site, and the guided visit
         if: ${{ !cancelled() }}
         env:
           PYTHONUTF8: "0" # as on a student's machine
-        run: python -m pytest -v --timeout 900 tests/compatibility/live/course.py
+        run: python -m pytest -v --timeout 900 tests/compatibility/live/course.py tests/zookeeper/teaching/visit/test_guided_visit.py
       - name: Real servers, and the live test of lesson 16
         if: ${{ !cancelled() }}
         env:

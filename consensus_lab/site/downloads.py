@@ -33,7 +33,7 @@ ENGINES = {
     """,
     Role.GRADER: """
         steps.files steps.harm steps.methods steps.own_rules steps.replay turns.__init__ turns.files
-        old_versions.project_search
+        steps.earlier_work old_versions.project_search
         grading net check.lint old_versions.single_call site.browser.grading site.browser.lesson_boards
         check.fuzz.adversary check.fuzz.duel check.fuzz.relay check.fuzz.scene check.fuzz.storms
         check.fuzz.features check.fuzz.moves check.fuzz.search check.fuzz.strategies check.fuzz.turns

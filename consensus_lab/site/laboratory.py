@@ -14,7 +14,7 @@ from collections.abc import Iterable, Iterator
 from functools import cache
 from pathlib import Path
 
-from consensus_lab.grading.lessons import PACKAGE, Lesson, course
+from consensus_lab.grading.lessons import PACKAGE, STEPS, Lesson, course
 from consensus_lab.installation import IN_BROWSER, PROTOCOLS, file_of, offered
 from consensus_lab.language.catalogue import ENGLISH, NOT_IN_SIMULATOR, languages, of_protocols, translations
 from consensus_lab.old_versions.archives import SIMULATORS, packed_simulator, packed_stories, simulator_in, stories_in
@@ -28,7 +28,9 @@ from consensus_lab.site.downloads import Role, files_below, own_files, role_of, 
 from consensus_lab.site.fetching.archives import Files, archive, checksum
 from consensus_lab.site.fetching.libraries import libraries_folder
 from consensus_lab.site.fetching.pyodide import pyodide_folder
+from consensus_lab.steps.earlier_work import filler_of
 from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.path import has_steps, path_lessons
 
 FOLDER = "laboratory"  # the site's folder from which the pages load Python
 CATALOGUES = ("excerpts", "board", "checker", "reasons", "rules", "runs", "site")
@@ -96,7 +98,7 @@ def _own_parts(lessons: Iterable[Lesson]) -> Iterator[tuple[str, Files]]:
             file = lesson.folder / name
             if file.is_file():
                 lesson_files[f"consensus_lab/_lessons/{lesson.name}/{file.name}"] = file.read_bytes()
-        yield f"lesson-{lesson.name}", lesson_files | _archived_stories_for(lesson)
+        yield f"lesson-{lesson.name}", lesson_files | _archived_stories_for(lesson) | _earlier_blanks_for(lesson)
 
     for language_code in sorted(set(languages()) - {ENGLISH}):
         for archive_name, sentences in (
@@ -106,6 +108,14 @@ def _own_parts(lessons: Iterable[Lesson]) -> Iterator[tuple[str, Files]]:
             # Two lists compress better than pairs, in which the languages alternate.
             text = json.dumps([list(sentences), list(sentences.values())], ensure_ascii=False, separators=(",", ":"))
             yield f"{archive_name}-{language_code}", {f"consensus_lab/site/browser/{SENTENCES}": text.encode()}
+
+
+def _earlier_blanks_for(lesson: Lesson) -> Files:
+    """Return what a lesson that is filled in from earlier work needs to tell that work from the given code."""
+    if filler_of(lesson) is None:
+        return {}
+    files = [other.folder / name for other in path_lessons() if has_steps(other) for name in ("exercise.py", STEPS)]
+    return {f"consensus_lab/_lessons/{file.parent.name}/{file.name}": file.read_bytes() for file in files}
 
 
 def _archived_stories_for(lesson: Lesson) -> Files:

@@ -39,7 +39,7 @@ def test_the_local_site_serves_a_chapter_and_its_workers_end_with_it(tmp_path: P
             address = ADDRESS.search(line_with(server, "http://127.0.0.1:"))[0]
             page = fetch(f"{address}zh/two-phase-commit.html")
             workers = psutil.Process(server.pid).children(recursive=True)
-        assert "两阶段提交" in page
+        assert "二阶段提交" in page
         assert 'id="story-one-phase"' in page
         until(lambda: not any(map(is_alive, workers)))
     finally:
