@@ -34,6 +34,8 @@ from consensus_lab.sim.trace_files import write_whole
 from consensus_lab.steps.earlier_work import fill_in
 from consensus_lab.steps.own_rules import own_board, own_command
 from consensus_lab.steps.path import lesson_after, path_lessons
+from consensus_lab.tui.preferences import Preferences
+from consensus_lab.tui.steps.folders import Folders
 
 
 class LearnGroup(Group):
@@ -422,7 +424,15 @@ def pack_command(lesson: str, name: str) -> None:
         progress = tr("{passed} of {exercises} stages have passed", **counts)
     else:
         progress = tr("{passed} of {exercises} exercises have passed", **counts)
-    click.echo(tr("{file} is ready to hand in; {done}.", file=file, done=progress))
+    newer_copy = Folders(Preferences.of_user()).newer_copy(book)
+    if newer_copy is None:
+        click.echo(tr("{file} is ready to hand in; {done}.", file=file, done=progress))
+    else:
+        sentence = (
+            "{file} has been packed, but the steps have saved newer work in {folder}. "
+            "To hand that in, name that folder instead."
+        )
+        click.echo(tr(sentence, file=file, folder=newer_copy.parent))
 
     # A project may build on the student's answers to earlier lessons, which belong in the pack.
     missing_lessons = set(book.lesson.uses) - used_files(book.lesson, book.exercise).keys()

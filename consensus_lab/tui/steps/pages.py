@@ -177,6 +177,7 @@ def ending_page(walk: Walk, ending: Ending, notice: str, width: int, height: int
         rules.say(line.text, width, line.tone)
     text = in_paragraphs(walk.steps.ending)
     words = _spaced(_spaced(Sheet()).add(prose(text, width)))
-    if sum(len(part.lines) for part in (head, words, rules, foot)) > height:
-        words = prose(text, width, is_tight=True)
-    return head.add(words).above(rules.add(foot), height)  # If room is short, only the text scrolls.
+    if sum(len(part.lines) for part in (head, words, rules, foot)) <= height:
+        return head.add(words).add(rules).above(foot, height)
+    # Room is short, so the blank lines go. If that is not enough, only the text scrolls.
+    return head.add(prose(text, width, is_tight=True)).above(rules.add(foot), height)

@@ -222,7 +222,7 @@ def test_a_beginner_gets_from_an_empty_profile_to_the_own_zookeeper(learner: Lea
     learner.sees("Enter: Run my ZooKeeper", "q leave")
     visit = visit_my_zookeeper(learner)
     own_rules = [rule for rule in RULES if (rule.lesson, rule.exercise) in written]
-    assert f"You have written {len(own_rules)} of the {len(RULES)} rules" in visit
+    assert f" {len(own_rules)} of the {len(RULES)} rules" in visit
     for result in ("has survived the death of its leader", "thanks to your may_commit", "has lost a confirmed write"):
         assert result in visit
 

@@ -26,6 +26,7 @@ from consensus_lab.tui.steps.pages import ending_page
 from consensus_lab.tui.steps.progress import ENDING, Place, Progress, lessons_with_steps
 from consensus_lab.tui.steps.walk import Walk
 from tests.patience import PATIENCE
+from tests.steps.own_lesson import invoke
 from tests.tui.screens import on_screen, running, screen_text, typed
 
 
@@ -167,3 +168,14 @@ def test_the_search_finds_lessons():
     catalogue = Catalogue("", {name: row.title for name, row in entries(Progress(Preferences())).items()})
     for words, lesson in (("own ensemble", "16_ensemble"), ("lesson 08", "08_watches"), ("watches", "08_watches")):
         assert PREFIX + lesson in [name for _, name in catalogue.matches(words)[:2]]
+
+
+def test_a_pack_is_not_called_ready_if_the_steps_have_newer_work_elsewhere():
+    begun("ping")
+    assert "ready to hand in" in invoke("learn", "pack", "ping", "student").output
+    newer = begun("ping", "elsewhere")
+    newer.write(newer.lesson.read("solution.py"))
+    folders = Progress(Preferences.of_user()).folders
+    folders.choose(newer)
+    folders.open(newer.lesson)
+    assert "newer work in" in invoke("learn", "pack", "ping", "student").output
