@@ -13,7 +13,7 @@ from tempfile import gettempdir, mkdtemp
 from consensus_lab.kernel import Address, View, message
 from consensus_lab.kernel.display import brief
 from consensus_lab.kernel.notation import forget_texts
-from consensus_lab.kernel.process import forget_known_values
+from consensus_lab.kernel.state import forget_known_values
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.net.platforms.processes import hire_janitor

@@ -6,6 +6,7 @@ import asyncio
 import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from math import inf
 from pathlib import Path
 from typing import ClassVar
@@ -49,7 +50,7 @@ WORD_ROOM = WordRoom(usual=4, for_question=5)
 class VisitApp(LiveApp):
     """The live board of a learner's own servers. `executor` has one thread, and is shut down after the app."""
 
-    CSS_PATH = Path(tui.__file__).with_name("stepping.tcss")  # Textual would look for it beside this module.
+    CSS_PATH = str(Path(tui.__file__).with_name("stepping.tcss"))  # Textual would look for it beside this module.
 
     def __init__(self, servers: Servers, executor: ThreadPoolExecutor, preferences: Preferences) -> None:
         title = tr("Your ZooKeeper at {address}", address=servers.client_address(1))
@@ -219,7 +220,7 @@ class VisitScreen(GuideScreen):
 
     def on_mount(self) -> None:
         self.set_interval(BEAT, self._play)
-        self.run_worker(self._visit)  # Textual cancels it when this screen goes.
+        self.run_worker(partial(self._visit))  # Textual cancels it when this screen goes.
 
     async def _visit(self) -> None:
         is_whole = await Visit(self.app.servers, self, self.app.executor).run()
