@@ -51,7 +51,7 @@ def watched(sources: Sequence[ClassSource], folder: Path | None) -> Iterator[tup
     rules = list(dict.fromkeys(rule for source in sources for rule in source.rules))
     with counters(rules, folder) as counts, rule_limit(roles=(Process, WatchedRule)):
         of_peer: dict[str, memoryview] = {}
-        parts = []
+        parts: list[type] = []
         for kind, source in zip(classes, sources, strict=True):
             own_counts = {rule: counts[rule] for rule in source.rules}
             if is_peer(kind):
