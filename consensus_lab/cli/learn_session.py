@@ -248,7 +248,7 @@ class LearnSession:
             note = "That was the last lesson. 'consensus-lab scenarios' lists all stories that you can step through."
             self.below = [tr(note)]
             return False
-        self.book = self._workbook_for(next_lesson)
+        self.book = self._workbook_beside(next_lesson)
         self._go_to(self.book.next)
         return True
 
@@ -273,12 +273,12 @@ class LearnSession:
             return False
         return any(rule.startswith(f"{self.exercise.name}.") for rule in rules)
 
-    def _workbook_for(self, lesson: Lesson) -> Workbook:
-        """Return the student's copy of a lesson. If there is none, start it beside this one. Raises BadInput."""
+    def _workbook_beside(self, lesson: Lesson) -> Workbook:
+        """Return the student's copy of a lesson beside this one, and start it if necessary. Raises BadInput."""
         folder = Path(os.path.normpath(self.book.exercise.parent / os.pardir / lesson.name))
         if (folder / "exercise.py").is_file():
             return Workbook(lesson, folder / "exercise.py")
-        return self._folders().find(lesson) or start(lesson, folder)
+        return start(lesson, folder)
 
     def _run_own_system(self) -> bool:
         """Run real servers on all of the student's lessons. Return whether the student has picked a lesson there."""
@@ -286,7 +286,7 @@ class LearnSession:
         picked = run_own_system(system, self._folders()) if system else None
         if picked is None or picked == self.book.lesson:
             return False
-        book = self._workbook_for(picked)
+        book = self._folders().find(picked) or self._workbook_beside(picked)
         if has_steps(picked):
             again.open_screen(["learn", "steps", str(book.exercise)])
         else:
