@@ -26,6 +26,7 @@ from consensus_lab.kernel.failure import WrongReturn, is_users_file
 from consensus_lab.kernel.python_errors import error_text
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.escaping import shortened
+from consensus_lab.language.sentences import in_english, tr
 from consensus_lab.scenarios.time_limit import IDLE, PATIENCE, rule_limit, too_long
 from consensus_lab.zookeeper.own_parts import OwnParts
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
@@ -106,13 +107,15 @@ class WatchedRule:
         except TimeLimit as error:
             if time.monotonic() - began < PATIENCE / 2:
                 raise  # This call is short, so the loop is in a rule that keeps calling this one.
-            self._stop(f"was stopped: {error}", traceback.extract_tb(error.__traceback__)[1:])
+            self._stop(self._was_stopped(str(error)), traceback.extract_tb(error.__traceback__)[1:])
         except WrongReturn as error:
             _end_process(f"rule {error}")
         except (Exception, SystemExit) as error:
             if isinstance(error, ServeError) or (isinstance(error, KeeperError) and self._name in MAY_REFUSE):
                 raise
-            problem = shortened(f"raised {type(error).__name__}: {error_text(error)}")
+            text = shortened(f"{type(error).__name__}: {error_text(error)}")
+            with in_english():  # like the whole log; a screen that shows this sentence translates it
+                problem = tr("rule {rule} raised {error}", rule=self._name, error=text)
             self._stop(problem, traceback.extract_tb(error.__traceback__)[1:])
 
     @contextmanager
@@ -121,7 +124,7 @@ class WatchedRule:
         thread = threading.get_ident()
 
         def stop() -> None:
-            self._stop(f"was stopped: {too_long(IDLE)}", traceback.extract_stack(sys._current_frames()[thread]))
+            self._stop(self._was_stopped(too_long(IDLE)), traceback.extract_stack(sys._current_frames()[thread]))
 
         timer = threading.Timer(IDLE, stop)
         timer.start()
@@ -129,6 +132,10 @@ class WatchedRule:
             yield
         finally:
             timer.cancel()
+
+    def _was_stopped(self, reason: str) -> str:
+        with in_english():
+            return tr("rule {rule} was stopped: {reason}", rule=self._name, reason=reason)
 
     def _stop(self, problem: str, frames: Sequence[FrameSummary]) -> NoReturn:
         code = unwrap(self._function).__code__
@@ -140,7 +147,7 @@ class WatchedRule:
                 own_frames.append(frame)
         # If the rule has the wrong parameters, none of its lines has run.
         place = own_frames[-1] if own_frames else FrameSummary(code.co_filename, code.co_firstlineno, self._name)
-        _end_process(f"rule {self._name} {problem} ({place.filename}, line {place.lineno})")
+        _end_process(f"{problem} ({place.filename}, line {place.lineno})")
 
 
 def _end_process(reason: str) -> NoReturn:
