@@ -22,6 +22,7 @@ from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.site.browser.completions import members_of
 from consensus_lab.site.handouts import CHAPTERS, convert_markdown, whole_handout
+from consensus_lab.steps.earlier_work import filler_of
 from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.own_rules import own_boards
 from consensus_lab.steps.path import stops, system_for
@@ -62,6 +63,7 @@ def described(lesson: Lesson) -> dict[str, Any]:
         "own_boards": [] if lesson.command else [[board.offer, board.number] for board in own_boards(lesson)],
         "system": _link_to_system(lesson),
         "main_rules": [step.exercise for step in steps_of(lesson).main if asks_for_a_rule(lesson, step)],
+        "can_be_filled_in": filler_of(lesson) is not None,
         "uses": lesson.uses,
         "shipped": shipped_code,
         "handout": as_html(handout, "handout"),

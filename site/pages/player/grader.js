@@ -113,6 +113,8 @@
 
     reset(text, exercise) { return this.#onFiles("reset", { files: { "exercise.py": text }, exercise }); }
 
+    fillIn(text, earlier) { return this.#onFiles("filled", { files: { "exercise.py": text }, earlier }); }
+
     folder(files, { passed = [], hints = {}, versions = {} } = {}) { return this.#onFiles("folder", { files, passed, hints, versions }).then(zipped); }
 
     pack(files, { student, passed = [] }) { return this.#onFiles("packed", { files, student, passed }).then(zipped); }

@@ -17,6 +17,7 @@ from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import BadInput, python_name, python_text
+from consensus_lab.steps.earlier_work import EarlierFile, filler_of
 
 MOST_MEGABYTES = 20
 """The limit on the unpacked size of the Python files in a zip."""
@@ -43,6 +44,14 @@ def reset(workbook: Workbook, exercise: str) -> Json:
     """Put one exercise back as the lesson ships it, and return the file's new text."""
     workbook.reset(workbook.lesson.exercise_named(exercise))
     return {"text": workbook.text}
+
+
+def filled(workbook: Workbook, earlier: dict[str, str]) -> Json:
+    """Fill in the blanks that repeat earlier work. `earlier` has the text of exercise.py for each other lesson."""
+    filler = filler_of(workbook.lesson)
+    assert filler is not None
+    files = {name: EarlierFile(f"../{name}", text) for name, text in earlier.items()}
+    return filler(workbook.lesson, workbook.text, files)._asdict()
 
 
 def folder(workbook: Workbook, passed: Sequence[str], hints: dict[str, int], versions: dict[str, str]) -> Json:

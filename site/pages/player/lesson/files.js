@@ -131,5 +131,12 @@
     bench.tell(lab.tr("You can start again. Your previous code has been kept."), bench.versionsButton());
   }
 
-  lab.lesson.files = { offerDownload, offerOpen, exportAll, chooseExport, rewrite, update, reset };
+  async function fillIn(bench) {
+    const earlier = Object.fromEntries(Object.entries(lab.storage.all()).map(([name, { files }]) => [name, files["exercise.py"]]));
+    const { rules } = await rewrite(bench, "import", (text) => bench.engine.grader.fillIn(text, earlier));
+    if (rules.length) bench.tell(lab.tr("Filled in from your earlier work: {rules}.", { rules: rules.join(", ") }), bench.versionsButton());
+    else bench.tell(lab.tr("Nothing in this lesson can be filled in from your earlier work."));
+  }
+
+  lab.lesson.files = { offerDownload, offerOpen, exportAll, chooseExport, rewrite, update, reset, fillIn };
 })(window.ConsensusLab);

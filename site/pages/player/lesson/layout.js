@@ -12,6 +12,7 @@
     const made = make("details.work-menu", summary, make("div",
       item("versions", lab.tr("Earlier versions"), versions),
       item("reset", bench.lesson.project ? lab.tr("Reset this project") : lab.tr("Reset this exercise"), files.reset),
+      bench.lesson.can_be_filled_in && !bench.work.linked && item("fill", lab.tr("Fill in from my earlier lessons"), files.fillIn),
       item("share", lab.tr("Link to this code"), share), make("hr"),
       !bench.work.linked && [item("export", lab.tr("Export all progress"), files.exportAll), item("import", lab.tr("Import progress"), files.chooseExport), make("hr")],
       item("palette", lab.tr("Light or dark"), () => document.querySelector("[data-md-component=palette] label:not([hidden])").click()),

@@ -38,6 +38,10 @@
       const { lesson, work } = this;
       this.choose(wanted ?? lesson.exercises.find(({ name }) => name === work.record.at) ?? lesson.exercises[0]);
       if (!wanted && work.files[MAIN] === lesson.shipped) this.showTab("handout");
+      if (lesson.can_be_filled_in && !work.linked && work.files[MAIN] === lesson.shipped) {
+        const fillIn = button("work-fill.work-plain", lab.tr("Fill in from my earlier lessons"), () => this.trying(() => lab.lesson.files.fillIn(this)));
+        this.tell(lab.tr("This lesson uses rules from earlier lessons."), fillIn);
+      }
       const knowsPoints = work.record.worth && work.record.edition === lesson.edition;
       await this.trying(() => lab.lesson.files.update(this));
       const offered = !knowsPoints && !work.linked && await this.engine.grader.offered().catch(() => null); // Run reports a failure
