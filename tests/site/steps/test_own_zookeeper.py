@@ -63,7 +63,7 @@ def write_to_real_servers(command: str, folder: Path) -> None:
     line = f"cd {shlex.quote(str(folder))}; {command.replace('consensus-lab', program, 1)}; cat"
     with closing(Terminal(needs("tmux"), folder, 80, 24, line)) as terminal:
         picture = terminal.wait(lambda text: "Enter: visit" in text)
-        assert "4 of the 32 rules" in picture
+        assert "4 of this server's 32 rules" in picture
         for words in ("Enter: write to them", "Created /"):
             terminal.keys("Enter")
             terminal.wait(lambda text, words=words: words in text)
