@@ -37,7 +37,7 @@ def with_groups(scene: Scene, world: World) -> Scene:
 
     cards = [card for card in scene.cards if card.name not in cast.servers]
     cards += [_card_of_group(name, scene.board, world) for name in cast.groups]
-    scene = replace(scene, cards=tuple(cards), arrows=_arrows_between_groups(scene.arrows, cast))
+    scene = replace(scene, cards=tuple(cards), arrows=arrows_between_groups(scene.arrows, cast))
     return _with_cuts_between_groups(scene, cast)
 
 
@@ -99,7 +99,7 @@ def _card_of_group(name: str, board: Board, world: World) -> Card:
     return Card(name, role, board.badges.get(name, Chip()), standing=standing._replace(facts=tuple(facts)))
 
 
-def _arrows_between_groups(arrows: Sequence[Arrow], cast: Cast) -> tuple[Arrow, ...]:
+def arrows_between_groups(arrows: Sequence[Arrow], cast: Cast) -> tuple[Arrow, ...]:
     """One arrow for each direction between two groups. A message has reached a group if it has reached any server."""
 
     def precedence(arrow: Arrow) -> tuple[bool, int]:

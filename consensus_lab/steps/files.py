@@ -4,7 +4,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from textwrap import dedent
 
-from consensus_lab.grading.lessons import STEPS, Exercise, Lesson, lessons
+from consensus_lab.grading.lessons import STEPS, Exercise, Lesson
 from consensus_lab.scenarios.releases import read_release
 from consensus_lab.scenarios.user_files import BadInput, suggest
 from consensus_lab.turns.files import NAME, RELEASE_OF_FORMAT_1, located_story, read_keys
@@ -45,7 +45,7 @@ class Steps:
     """The contents of steps.toml."""
 
     step: tuple[Step, ...] = ()
-    core: bool = False  # whether the lesson belongs to the core path; this counts only for a built-in lesson
+    core: bool = False  # has no effect, but files of 0.7.0 may have it
     ending: str = ""  # is shown after the last main step, with the offer to run the learner's protocol
     format: int = 1
     release: str = RELEASE_OF_FORMAT_1  # whose version of the course's stories the steps play
@@ -83,11 +83,6 @@ def steps_of(lesson: Lesson) -> Steps:
     dedented = (replace(step, start=dedent(step.start)) for step in steps.all)
     located = tuple(_with_paths(step, lesson.folder, release) for step in dedented)
     return replace(steps, step=located, release=release)
-
-
-def core_path() -> tuple[Lesson, ...]:
-    """The lessons whose main steps a newcomer takes after the tour, in order."""
-    return tuple(lesson for lesson in lessons() if steps_of(lesson).core)
 
 
 def _mistake_in(step: Step, steps: Steps, lesson: Lesson) -> str:

@@ -37,7 +37,7 @@ OF_THE_RENDERER = """
     client more owner watched by notifies for lost stuck network split the is cut nodes says thinks in both not on disk
     everyone to messages enough too few and rest needs a larger window new changed deleted just now
     some links are still yet crashes flight rejected at filled outlined dashed box no room drawn quorums
-    this side has link works way message earlier leader broke from before
+    this side has link works way message earlier leader broke from as before
 """
 LINES = "─│┌┐└┘├┤┬┴┼╌╎┊╭╮╯╰━┃┏┓┗┛┣┫┳┻╋╍╏═║╔╗╚╝▀▄▌▐▖▗▘▝▏▎▍▋▊▉▸◂▴▾∘→↔"
 TO_THE_RIGHT = str.maketrans("◀▲▼◁△▽", "▶▶▶▷▷▷")

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
 from consensus_lab.board.branch_rounds import Phase
+from consensus_lab.board.groups import arrows_between_groups
 from consensus_lab.board.slide import Arrow, Fate, Sent
 from consensus_lab.board.speech import answer_of, speech_of, token_of
 from consensus_lab.kernel import CLIENT, Address, Disconnected, Send
@@ -176,7 +177,7 @@ def asked_about(world: World, drawn: Sequence[tuple[Address, Address, str]]) -> 
             fate: Fate = "held" if world.network.is_cut(envelope.link) else "flying"
             arrow = _arrow(envelope.sender, envelope.to, envelope.message, fate)
             arrows.setdefault(envelope.link, arrow._replace(speech=""))
-    return tuple(arrows.values())
+    return arrows_between_groups(list(arrows.values()), world.cast)
 
 
 def without_backlog(arrows: Sequence[Arrow], lingering: frozenset[str] = frozenset()) -> tuple[Arrow, ...]:

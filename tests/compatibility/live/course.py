@@ -16,7 +16,7 @@ from tests.patience import until
 from tests.site.local_server import ADDRESS, fetch, is_alive
 from tests.tui.screens import on_screen
 from tests.tui.steps.conftest import home  # noqa: F401
-from tests.tui.steps.test_writing import HEADER, PASSES, RIGHT, in_editor, saved
+from tests.tui.steps.test_writing import FILE, HEADER, PASSES, RIGHT, in_editor, saved
 
 
 @on_screen
@@ -30,6 +30,18 @@ async def test_a_step_fails_a_wrong_rule_and_passes_the_right_one() -> None:
         assert saved() == RIGHT
 
 
+@on_screen
+async def test_a_rule_is_saved_in_its_own_folder_after_another_program_has_had_the_file_open() -> None:
+    """Windows refuses to replace a file that is open."""
+    async with in_editor() as learner:
+        with FILE.open("rb"):
+            await learner.write(RIGHT)
+            assert (saved() == RIGHT) == (sys.platform != "win32")
+        learner.screen.watch_file()
+        assert saved() == RIGHT
+        assert not (Path.home() / "consensus-lab" / FILE).exists()
+
+
 def test_the_local_site_serves_a_chapter_and_its_workers_end_with_it(tmp_path: Path):
     without_downloads = {"CONSENSUS_LAB_MIRROR": "off", "PIP_NO_INDEX": "1", "PATH": str(Path(sys.executable).parent)}
     environment = os.environ | without_downloads | {"XDG_CACHE_HOME": str(tmp_path)}
@@ -40,7 +52,7 @@ def test_the_local_site_serves_a_chapter_and_its_workers_end_with_it(tmp_path: P
             page = fetch(f"{address}zh/two-phase-commit.html")
             workers = psutil.Process(server.pid).children(recursive=True)
         assert "二阶段提交" in page
-        assert 'id="story-one-phase"' in page
+        assert "count-the-votes" in page
         until(lambda: not any(map(is_alive, workers)))
     finally:
         for worker in workers:

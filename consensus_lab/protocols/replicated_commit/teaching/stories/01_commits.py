@@ -42,6 +42,7 @@ def commits(stage: Stage) -> None:
         "reach s1 | *when they are in the coordinator's log | when p1 and p2 have "
         "received the decision"
     )
+    stage.draw("Locked")
     carry(stage, Locked)
     stage.say(
         "This is the commit point: both votes are in the log. Every server that "

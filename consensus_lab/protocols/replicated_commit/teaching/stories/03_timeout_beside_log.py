@@ -38,6 +38,7 @@ def timeout_beside_log(stage: Stage) -> None:
         "Now the votes arrive and are added to the log. What does s3 do with them? | "
         "it commits, like the others | *nothing, because it has aborted"
     )
+    stage.draw("Locked")
     carry(stage, Locked)
     stage.say(
         "s3 ignores them. If it ever becomes the leader, it will tell a shard in doubt "
