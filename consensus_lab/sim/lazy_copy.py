@@ -67,14 +67,6 @@ def completed(copy: Process) -> Process:
     return copy
 
 
-def peek(owner: object, name: str, default: Any) -> Any:
-    """Like `inspect.getattr_static`, which runs no code, but also finds a field that a lazy copy has not read yet."""
-    found = getattr_static(owner, name, default)
-    if type(found) is _LazyField:
-        return vars(owner)[ORIGINAL].get(name, default)
-    return found
-
-
 def _copy_attribute(cls: type, name: str, value: Any) -> Any:
     """Copy the value of one attribute. If that is impossible, raise the same TypeError as `Process.clone`."""
     if type(value) is FunctionType:  # our classes keep functions only as settings

@@ -3,15 +3,12 @@
 import runpy
 import sys
 import textwrap
-from dataclasses import dataclass, field
 from pathlib import Path
 
 import pytest
 
 from consensus_lab.grading.pictures.paths import MOST_LINES, PathTracer
-from consensus_lab.kernel import Process
 from consensus_lab.presentation.comparison import CodePath
-from consensus_lab.sim.lazy_copy import lazy_copy
 
 LIBRARY = """
 class Server:
@@ -90,20 +87,6 @@ def test_a_property_runs_once_and_no_line_of_the_library_is_shown(student):
         (3, ""),
     ]
     assert student.server.reads == 1
-
-
-@dataclass
-class Follower(Process):
-    epoch: int = 0
-    log: list[int] = field(default_factory=list)
-
-
-def test_the_fields_of_a_simulated_process_are_found_before_it_has_read_them(student):
-    student.server = lazy_copy(Follower(epoch=3, log=[1]), few=0)
-    assert "epoch" not in vars(student.server)
-    assert student.remarks("return server.epoch > server.log[-1]") == [
-        (2, "returns True, with server.epoch = 3, server.log[-1] = 1")
-    ]
 
 
 def test_a_function_that_python_calls_is_not_taken_for_the_result(student):

@@ -10,12 +10,12 @@ import ast
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import fields, is_dataclass
+from inspect import getattr_static
 from itertools import islice
 from types import FrameType, MemberDescriptorType, ModuleType
 from typing import Any, NamedTuple
 
 from consensus_lab.grading.pictures.values import SCALARS, is_plain
-from consensus_lab.sim.lazy_copy import peek
 
 UNKNOWN: Any = object()
 DICTS = (dict, defaultdict, OrderedDict, Counter)
@@ -103,7 +103,7 @@ def look_up(expression: ast.expr, frame: FrameType) -> Any:
 def _field(owner: object, name: str) -> Any:
     if owner is UNKNOWN or isinstance(owner, type | ModuleType):  # A name such as `Role.LEADER` explains itself.
         return UNKNOWN
-    value = peek(owner, name, UNKNOWN)
+    value = getattr_static(owner, name, UNKNOWN)
     if type(value) in FIELD_READERS:
         try:
             return value.__get__(owner)
