@@ -32,7 +32,7 @@ def test_a_skipped_warm_up_finishes_the_lesson_but_has_not_passed(tmp_path: Path
     assert "This is a warm-up" in "\n".join(session.lines())
     assert not book.is_finished
     session.press("n", bool)
-    assert session.book.lesson.name == "11_services"
+    assert session.book.lesson.name == "12_locks"
     assert book.is_finished
     assert "RootedClient" not in book.passed
     book.reset()

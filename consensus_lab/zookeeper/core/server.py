@@ -146,12 +146,7 @@ class Server:
         self._hot_writes = HotWrites(*self._chain)
         # These tables have only the frequent types of requests. They are kept small,
         # because the simulator copies a whole server at each step.
-        self._fast_reads: dict[int, Read] = {
-            OpCode.get_data: self._hot_reads.get_data,
-            OpCode.exists: self._hot_reads.exists,
-            OpCode.get_children: self._hot_reads.get_children,
-            OpCode.ping: self._hot_reads.ping,
-        }
+        self._fast_reads = self._make_fast_reads()
         # The fast paths for writes bypass the processor that writes the audit log.
         self._fast_paths = {} if audit else self._make_fast_paths()
 
@@ -454,6 +449,15 @@ class Server:
         return True
 
     # -- reads and writes --------------------------------------------------------------
+
+    def _make_fast_reads(self) -> dict[int, Read]:
+        """Return the function that answers each frequent type of read."""
+        return {
+            OpCode.get_data: self._hot_reads.get_data,
+            OpCode.exists: self._hot_reads.exists,
+            OpCode.get_children: self._hot_reads.get_children,
+            OpCode.ping: self._hot_reads.ping,
+        }
 
     def _general_read(self, type: int) -> Read | None:
         """Return the function that answers this type of request, if it is a read."""
