@@ -86,7 +86,7 @@ def _described_exercise(lesson: Lesson, exercise: Exercise, handout: str) -> dic
     task = TABLES_OF_CHOICES.sub("", task_of(exercise, handout))
     if exercise.base in CLICKABLE_KINDS:
         # This exercise is answered by clicks, so the student needs no instructions for writing code.
-        task = TYPING_INSTRUCTION.sub("", task)
+        task = TYPING_INSTRUCTION.sub("", TABLES_OF_STORIES.sub("", task))
         calls_html = ""
     else:
         calls_html = as_html(available_calls(lesson, exercise, handout), "calls")
@@ -156,7 +156,8 @@ REPLACED_COMMAND = re.compile(r"consensus-lab (learn|grade)\b|cd |pytest ")
 """Matches the start of a command that the page's own buttons replace."""
 HOW_TO_WORK = re.compile(r"^## (?:How to work|.*\{#how-to-work\})\n(.*?)(?=^## |\Z)", re.MULTILINE | re.DOTALL)
 """Matches the section on working in a terminal. Its group is the section's text without the heading."""
-TABLES_OF_CHOICES = re.compile(r"^`consensus-lab learn`.*\n(?:.+\n)*\n\| `story\.name`.*(?:\n+\|.*)*", re.MULTILINE)
+TABLES_OF_STORIES = re.compile(r"^\| `story\.name`.*(?:\n+\|.*)*", re.MULTILINE)
+TABLES_OF_CHOICES = re.compile(rf"^`consensus-lab learn`.*\n(?:.+\n)*\n{TABLES_OF_STORIES.pattern}", re.MULTILINE)
 """Matches a handout's tables of stories and choices. The page asks these questions one by one instead."""
 TYPING_INSTRUCTION = re.compile(
     r"(?:[^.。?？`\n]|\n(?!\n))*"  # the beginning of a sentence

@@ -1,6 +1,8 @@
 """Keeps an author's words from being read as markup, so that a page shows ``Set<Vote>`` whole."""
 
+import json
 import re
+from html import escape
 
 CODE_OR_MARKUP = re.compile(
     r"""
@@ -16,6 +18,12 @@ CODE_OR_MARKUP = re.compile(
 def quoted(text: str) -> str:
     """Escape each character that Markdown or HTML could read as markup."""
     return re.sub(r"[\\`*_{}\[\]<>&|#~]", lambda character: f"&#{ord(character[0])};", text)
+
+
+def json_attribute(value: object) -> str:
+    """Return JSON as the value of an attribute. Between single quotes, its many double quotes need no escaping."""
+    text = json.dumps(value, ensure_ascii=False, separators=(",", ":"))
+    return "'" + escape(text, quote=False).replace("'", "&#39;") + "'"
 
 
 def without_html(markdown: str) -> str:

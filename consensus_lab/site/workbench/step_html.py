@@ -6,7 +6,6 @@ the runs that `step_runs.py` makes.
 
 from __future__ import annotations
 
-import json
 from collections.abc import Sequence
 from html import escape
 from typing import Any
@@ -20,7 +19,7 @@ from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.site.chapters import title_of_stop
 from consensus_lab.site.figures import figure, performed, poster_picture
 from consensus_lab.site.workbench.data import as_html, asks_for_a_rule, withholds_solution
-from consensus_lab.site.workbench.escaping import without_html
+from consensus_lab.site.workbench.escaping import json_attribute, without_html
 from consensus_lab.site.workbench.step_markers import has_figure, lesson_in_marker, step_in_marker
 from consensus_lab.site.workbench.step_runs import has_run_of_solution, round_of_harm, stem_of
 from consensus_lab.steps.files import Step, steps_of
@@ -71,8 +70,7 @@ def _anchor_of_ending(lesson: Lesson) -> str:
 
 def _element(tag: str, anchor: str, facts: Json, html: str) -> str:
     """Return one of our custom elements. Markdown does not know them, and leaves one alone only inside a <div>."""
-    attribute = escape(json.dumps(facts, ensure_ascii=False))
-    return f'<div class="step" id="{anchor}"><{tag} data-facts="{attribute}">\n{html}\n</{tag}></div>'
+    return f'<div class="step" id="{anchor}"><{tag} data-facts={json_attribute(facts)}>\n{html}\n</{tag}></div>'
 
 
 def _story(lesson: Lesson, step: Step, on_page: Sequence[str]) -> tuple[str, Json]:

@@ -52,7 +52,8 @@ def predict_with_a_key(browser) -> None:
     quiz = StepOnPage(browser, "which-packet")
     quiz.click(".step-anyway")
     quiz.find(".work-clicks:not([aria-busy]) .work-choice")
-    quiz.click(".work-said")
+    assert "|" not in quiz.read(".step-task"), "the handout's table of stories is for those who type their answers"
+    assert not quiz.out_of_sight(".tp-board svg", ".work-choice")
     quiz.press("2")
     quiz.find(".work-choice:nth-child(2)[aria-pressed=true]")
 

@@ -12,7 +12,7 @@
       this.said.append(lab.tr("The board appears when Python has started."));
       this.box.addEventListener("page-key", ({ detail }) => this.press(detail));
       this.box.addEventListener("keydown", ({ key, altKey, ctrlKey, metaKey }) => { if (!altKey && !ctrlKey && !metaKey) this.press(key); });
-      this.ask({});
+      this.ready = this.ask({});
     }
 
     // A digit chooses an answer of a prediction.

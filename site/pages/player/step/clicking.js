@@ -40,6 +40,9 @@
       this.clicks = new lab.lesson.Clicks({ exercise, work: desk.work, engine: { board }, run: () => this.run() });
       fill(this.desktop, this.clicks.box);
       this.update();
+      await this.clicks.ready;
+      const { top } = this.clicks.box.getBoundingClientRect();
+      if (top > 0 && top < innerHeight) lab.step.bringIntoView(this.clicks.box); // unless the reader has gone on
     }
 
     update() {
