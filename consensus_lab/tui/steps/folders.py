@@ -17,6 +17,7 @@ from consensus_lab.grading.workbook import ORIGINAL, PRIVATE, Workbook, start, w
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import BadInput, read_text
 from consensus_lab.sim.trace_files import write_whole
+from consensus_lab.steps.handed_out import refresh_authors_copy
 from consensus_lab.steps.methods import method_in
 from consensus_lab.tui.preferences import Preferences
 
@@ -88,6 +89,9 @@ class Folders:
                 book = start(lesson, _spare_folder(lesson))
         if isinstance(lesson, LessonInPlace):
             lesson.keep_original()
+        elif lesson.own and book.exercise.parent.resolve() == self._usual_folder(lesson).resolve():
+            with suppress(BadInput):
+                refresh_authors_copy(book)
         self._remember(book)
         return book
 
