@@ -77,7 +77,7 @@ def needed(scene):
     """The words that must be in sight. Columns of a grid may be out of sight, but none in which a cell is new."""
     for card in (as_written(card, scene) for card in scene.cards):
         if is_in_two_groups(card, scene):
-            yield tr("in both quorums")
+            yield from tr("in both quorums").split()
         elif card.event and not card.has_just_stopped:  # Below a box, there is room for the event or the role.
             yield from card.event.split()
         else:
