@@ -516,7 +516,7 @@ class Merging:
         if path is not None:
             self._with_other_tree.add(node)
             sentence = "On your rules, {node}'s real tree differed from this picture at {path}, after {zxid}."
-            self.warn(tr(sentence, node=node, path=one_line(path), zxid=brief(zxid)))
+            self.warnings.append(tr(sentence, node=node, path=one_line(path), zxid=brief(zxid)))
         return True
 
     def _mark(self, node: Address, differing: Account | None) -> None:

@@ -7,7 +7,10 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import click
+
 from consensus_lab import tui
+from consensus_lab.language.sentences import tr
 from consensus_lab.tui.preferences import Preferences
 from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble
 from consensus_lab.zookeeper.teaching.own_server.written import OwnRules
@@ -27,6 +30,7 @@ def visit(ensemble: LocalEnsemble, own: OwnRules) -> str:
 
         app = VisitApp(servers, executor, Preferences.of_user())
         app.run()
+        click.echo(tr("Your servers are shutting down."))
     if app.return_code:
         sys.exit(app.return_code)
     return app.chosen_lesson

@@ -245,6 +245,7 @@ class VisitScreen(GuideScreen):
         self.playback.until = time.time()
         self._next_page = page
         self._count_calls()
+        self.draw()
         self._is_read.clear()
         await self._is_read.wait()
         self.playback.until = inf
@@ -317,10 +318,7 @@ class VisitScreen(GuideScreen):
         page = self.page
         if page is not None and page.code:
             return paragraph(page.sentence, width, bold=True).add(verbatim(page.code, width))
-        exchange = [Span(f"› {self._command}" if self._command else " ", "grey")]
-        if page is not None and page.answer:
-            exchange.append(Span(f"→  {one_line(page.answer)}", "teal", bold=True))
-        sheet = Sheet().flow([(span, None) for span in exchange], width, gap=2)
+        sheet = self._console(width)
         if page is None:
             return sheet.say(self._activity, width, "grey")
         if page.is_setback:
@@ -328,6 +326,20 @@ class VisitScreen(GuideScreen):
         else:
             sheet.add(paragraph(page.sentence, width, page.tone, bold=True))
         return sheet.say(_credits(self._new_calls, width - 2 * MARGIN), width, "grey")
+
+    def _console(self, width: int) -> Sheet:
+        """The last command and its answer. As at the prompt, a write's answer does not wait for the picture."""
+        command = self._command
+        answer = ""
+        if self.page is not None:
+            command = self.page.read or command
+            answer = self.page.answer
+        elif self._next_page is not None and not self._next_page.read:
+            answer = self._next_page.answer
+        spans = [Span(f"› {command}" if command else " ", "grey")]
+        if answer:
+            spans.append(Span(f"→  {one_line(answer)}", "teal", bold=True))
+        return Sheet().flow([(span, None) for span in spans], width, gap=2)
 
     def _remark(self) -> str:
         """The latest doubt about the picture. The warnings with a cross are left to its banner and to the script."""

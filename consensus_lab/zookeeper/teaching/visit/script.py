@@ -37,10 +37,19 @@ class Page(NamedTuple):
     sentence: str
     button: str  # what that Enter does
     answer: str = ""  # what the client has got for its request
+    read: str = ""  # that request, if it is a read that followed the rounds
     tone: Tone = "ink"
     exchange: Arrow | None = None  # that answer, or the unanswered request, for the picture
     code: str = ""  # lines to copy; the board stays live beside them, so that it shows their effect
     is_setback: bool = False  # then the sentence is plain text, because it may quote a user's error
+
+
+class LoneWrite(NamedTuple):
+    """A write that was sent to a leader which was cut off."""
+
+    leader: int
+    path: str
+    was_confirmed: bool
 
 
 class Audience(Protocol):
@@ -83,10 +92,11 @@ class Visit:
 
         self._audience.turn_to(servers, tr("Cut off the leader"))
         await self._restart(killed)
-        was_confirmed = await self._write_in_partition(servers)
-        if not was_confirmed:  # Otherwise the learner's own rule has just shown what the faulty one would.
+        write = await self._write_in_partition(servers)
+        if not write.was_confirmed:  # Otherwise the learner's own rule has just shown what the faulty one would.
             await servers.repair()
             await self._repeat_with_faulty_rule()
+        await self._heal(write)
         await self._invite_clients()
 
     async def _tell_of_setback(self, error: Exception) -> None:
@@ -175,8 +185,8 @@ class Visit:
         )
         await self._audience.tell(Page(sentence, tr("Enter: cut off the leader, and write")))
 
-    async def _write_in_partition(self, servers: Servers) -> bool:
-        """Send a write to a leader that is cut off, and tell what becomes of it. Return whether it was confirmed."""
+    async def _write_in_partition(self, servers: Servers) -> LoneWrite:
+        """Send a write to a leader that is cut off, and tell what becomes of it."""
         activity = tr("The leader loses its links to the others, and then the client writes …")
         self._audience.announce(activity)
         leader = await servers.leader_of(servers.numbers)
@@ -197,7 +207,7 @@ class Visit:
         finally:
             confirmation.cancel()
         await self._tell_of_outcome(servers, leader, path, was_confirmed)
-        return was_confirmed
+        return LoneWrite(leader, path, was_confirmed)
 
     async def _tell_of_answer(self, servers: Servers, leader: int, path: str, confirmation: asyncio.Task[bool]) -> None:
         await servers.states()  # Once the leader has answered this, it has also recorded all that it did before.
@@ -224,13 +234,14 @@ class Visit:
             return tr("the faulty `{rule}`", rule=RULE)
         if RULE in servers.own.written:
             return tr("your `{rule}`", rule=RULE)
+        if any(not source.text for source in servers.own.sources):
+            return tr("the leader's code")  # A class from outside the lessons may commit without asking that rule.
         return tr("the library's `{rule}`", rule=RULE)
 
     async def _tell_of_outcome(self, servers: Servers, old: int, path: str, was_confirmed: bool) -> None:
         others = servers.other_than(old)
         new = await servers.leader_of(others)
         data = await servers.read(path, others)
-        self._audience.announce(tr("The client asks the other two servers …"), f"get {path}")
         names = {"new": address_of(new), "rule": self._whose_rule(servers), "path": path}
         tone: Tone = "red" if was_confirmed else "green"
         if data is not None:
@@ -266,22 +277,37 @@ class Visit:
             await self._audience.tell(Page(sentence, tr("Enter: cut off the leader, and write")))
             await self._write_in_partition(spare)
 
+    async def _heal(self, write: LoneWrite) -> None:
+        """Let the old leader rejoin. That gets a page only if it keeps the write that the others never had."""
+        servers = self._servers
+        self._audience.turn_to(servers, tr("Cut off the leader"))
+        self._audience.announce(tr("The old leader rejoins the others …"), "heal")
+        await servers.repair()
+        await servers.leader_of(servers.numbers)
+        if not servers.feed.followed.has_violation:
+            return  # Asking the old leader takes a new session, whose writes would crowd the picture for nothing.
+        data_of_others = await servers.read(write.path, servers.other_than(write.leader))
+        data = await servers.read(write.path, [write.leader])
+        if data is not None and data_of_others is None:
+            sentence = tr(
+                "{node} has rejoined, but it serves a `{path}` that the others lack: does your `truncate` remove it?",
+                node=address_of(write.leader),
+                path=write.path,
+            )
+            page = Page(sentence, tr("Enter: go on"), tone="red")
+            await self._audience.tell(_with_read(page, servers.contact, write.path, data))
+
     # -- other clients -------------------------------------------------------------------------------------------------
 
     async def _invite_clients(self) -> None:
         servers = self._servers
         self._audience.turn_to(servers, tr("Connect your own program"))
-        self._audience.announce(tr("The old leader rejoins the others …"), "heal")
-        await servers.repair()
         leader = await servers.leader_of(servers.numbers)
         address = servers.client_address(leader)
-        sentence = tr(
-            "Any ZooKeeper client can use your servers now: in another terminal, try `zkCli.sh -server {address}`, or "
-            "kazoo in Python.",
-            address=address,
-        )
+        sentence = tr("Any ZooKeeper client can use your servers, so try one in another terminal.")
         code = (
-            "from kazoo.client import KazooClient\n"
+            f"$ zkCli.sh -server {address}\n"
+            "from kazoo.client import KazooClient  # Python\n"
             f'zk = KazooClient("{address}")\n'
             'zk.start(); zk.create("/tea", b"hot")'
         )
@@ -316,6 +342,7 @@ def _reply(node: str, words: str, tone: Tone) -> Arrow | None:
 
 def _with_read(page: Page, node: str, path: str, data: bytes | None) -> Page:
     """Add what a server has answered to a read."""
+    page = page._replace(read=f"get {path}")
     if data is None:
         return page._replace(answer=refusal(NoNodeError(path)), exchange=_reply(node, tr("none"), page.tone))
     words = short(data) or "''"

@@ -79,7 +79,8 @@ async def test_a_sound_rule_prevents_the_loss_that_the_faulty_one_causes(rules: 
         await visitor.enter("soup LOST", "the faulty may_commit has lost a confirmed write")
 
         await visitor.enter("zkCli.sh -server 127.0.0.1:", "pizza 'hot'")
-        await asyncio.to_thread(exec, f"{visitor.app.screen.page.code}; zk.stop(); zk.close()", {})
+        _, _, program = visitor.app.screen.page.code.partition("\n")
+        await asyncio.to_thread(exec, f"{program}; zk.stop(); zk.close()", {})
         await visitor.sees("tea 'hot'")
         await visitor.enter("What ran in your ZooKeeper")
         await visitor.pilot.press("5")
@@ -120,8 +121,16 @@ async def never_commits(visitor: Visitor) -> None:
     await visitor.enter("What ran in your ZooKeeper")
 
 
+async def keeps_a_lone_write(visitor: Visitor) -> None:
+    await write_survives_its_leader(visitor)
+    await visitor.enter("Created /soup")
+    await visitor.enter("has lost a confirmed write")
+    await visitor.enter("get /soup → 'hot'", "does your truncate remove it?")
+
+
 WRONG_RULES = {
     "hasty": ("return True", loses_a_write),
+    "keeping": ("return True", keeps_a_lone_write),
     "raising": ("return self.outstandng", stops_its_server),
     "looping": ("while True: zxid = zxid", stops_its_server),
     "refusing": ("return False", never_commits),
@@ -133,7 +142,10 @@ WRONG_RULES = {
 @on_screen
 async def test_the_visit_tells_what_a_wrong_rule_really_does(kind: str, tmp_path: Path) -> None:
     body, check = WRONG_RULES[kind]
-    async with visiting(commit_rule(tmp_path, body)) as visitor:
+    own = commit_rule(tmp_path, body)
+    if check is keeps_a_lone_write:
+        own = own.with_starting_rule("truncate")
+    async with visiting(own) as visitor:
         await check(visitor)
         assert not visitor.app.preferences.get(VISITED)
 
