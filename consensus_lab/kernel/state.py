@@ -402,7 +402,7 @@ def is_immutable(value: Any) -> bool:
         for part in layout.fixed_parts(value):
             if type(part) in ATOMS or id(part) in known_immutable or is_immutable(part):
                 continue
-            if not (layout.is_ours and _is_handle(part)):
+            if not (layout.is_ours and type(part) is FunctionType):  # our classes keep functions only as settings
                 return False
     elif value_type is FunctionType:
         has_data = value.__closure__ or value.__kwdefaults__ or vars(value) or not is_immutable(value.__defaults__)
@@ -414,11 +414,3 @@ def is_immutable(value: Any) -> bool:
         known_immutable.clear()
     known_immutable[id(value)] = value  # this keeps the value alive, so that no other object gets its id
     return True
-
-
-def _is_handle(part: Any) -> bool:
-    """Whether one of our own messages only refers to this function or object, and does not own its data."""
-    if type(part) is FunctionType:
-        return True
-    hash_method: Any = type(part).__hash__
-    return hash_method is object.__hash__ and not is_users_class(type(part))
