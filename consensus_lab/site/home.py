@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Collection, Mapping, Sequence
 from functools import cache
@@ -22,6 +21,7 @@ from consensus_lab.site.chapters import PATHS, Chapter, chapters, emblem, questi
 from consensus_lab.site.figures import FOLDER, poster_picture, rounds_script
 from consensus_lab.site.page_frame import lessons_in_steps, lessons_of
 from consensus_lab.site.sources import SOURCES, BuildFailed, cache_by_language, metadata_of, read_page, read_yaml
+from consensus_lab.site.workbench.escaping import json_attribute
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.path import SideTrip, Stop, stops
 
@@ -234,8 +234,7 @@ def course_outline() -> str:
         for trip in stop.side_trips:
             if trip.lesson:
                 units.append(_unit(f"{trip.page}.html", _title_of_trip(trip), "side trip", trip.lesson))
-    text = json.dumps(units, ensure_ascii=False, separators=(",", ":"))
-    return f'\n\n<div hidden data-outline="{escape(text)}"></div>\n'
+    return f"\n\n<div hidden data-outline={json_attribute(units)}></div>\n"
 
 
 def _unit(address: str, title: str, kind: str, lesson_name: str) -> dict[str, object]:
