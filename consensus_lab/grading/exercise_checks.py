@@ -18,7 +18,7 @@ from consensus_lab.check.engine.local_states import RuleRaised
 from consensus_lab.check.fuzz.shortening import Player, Shortener, failing_prefix, raising, refuting
 from consensus_lab.check.fuzz.storms import FailedRun, RandomRuns
 from consensus_lab.check.incremental import InvariantViolated
-from consensus_lab.grading.findings import Finding, NeverEnds, NotWritten, Refuted, asks, in_its_story
+from consensus_lab.grading.findings import Finding, NeverEnds, NotWritten, Refuted, in_its_story
 from consensus_lab.grading.judged import tally
 from consensus_lab.grading.promises.common_errors import what_raised
 from consensus_lab.kernel import Cast, Invariant, Violation
@@ -181,7 +181,7 @@ def raised(error: RuleFailed, finding: Finding) -> Finding:
     cause = error.__cause__  # what the method itself has raised
     assert cause is not None
     if isinstance(cause, NotImplementedError):
-        return replace(finding, claim=asks(cause), kind=NotWritten)  # `asks` quotes the question in that error
+        return finding.unwritten(cause)
     if isinstance(cause, MemoryError):
         return outgrown(cause, finding)  # says that the run has filled the memory
     failure_type = NeverEnds if error.never_ends else finding.kind

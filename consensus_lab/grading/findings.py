@@ -1,4 +1,4 @@
-"""Builds the message of a test in which a student's rule fails, and decides which failure a student reads first.
+"""Builds the `Failure` of a test in which a student's rule fails, and decides which failure a student reads first.
 
 The first line of a message is the plain reason. It is followed by the rule and its case, the last steps, what the rule
 printed, the first difference from the library, and the command that opens the screen at that difference.
@@ -17,8 +17,9 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from consensus_lab.grading.difference_from_library import Difference, first_difference, own_classes
-from consensus_lab.grading.reports import LOOK, command_in
+from consensus_lab.grading.difference_from_library import first_difference, own_classes
+from consensus_lab.grading.failure import Failure, SavedRun
+from consensus_lab.grading.reports import command_in
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import PACKAGE_PREFIX
 from consensus_lab.kernel.trace import NO_RULE, TESTED, Failed
@@ -34,7 +35,7 @@ from consensus_lab.scenarios.time_limit import in_browser
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import RuleFailed, World, WorldStep, WorldTrace
 from consensus_lab.sim.pickers import Picker
-from consensus_lab.sim.trace_files import command, keep, not_kept
+from consensus_lab.sim.trace_files import keep, not_kept
 
 if TYPE_CHECKING:
     from consensus_lab.check.fuzz.counterexample import Counterexample
@@ -57,16 +58,26 @@ A test that finds the variable there knows that none of the methods is written y
 
 
 class Refuted(AssertionError):
-    """A check failed. `finding` has its parts, and `case` is what `grading.failing_case` needs to play it again."""
+    """A check failed.
+
+    `failure` has the parts of its message, `finding` has its run, and `case` is what `grading.failing_case` needs to
+    play it again.
+    """
 
     unsafe = False  # True if an invariant was violated. `is_unsafe` can also tell that from the `finding`.
     without_extra = False  # True if a project's optional stage found the run, but it also fails without that feature.
     counterexample: Counterexample | None = None  # A project's failure has its run here, for the picture.
 
-    def __init__(self, message: str, finding: Finding | None = None, case: Any = None) -> None:
-        super().__init__(message)
+    def __init__(self, message: str | Failure, finding: Finding | None = None, case: Any = None) -> None:
+        super().__init__()
+        self.describe(message if isinstance(message, Failure) else Failure.of(str(message)))
         self.finding = finding
         self.case = case
+
+    def describe(self, failure: Failure) -> None:
+        """Replace what this error says."""
+        self.failure = failure
+        self.args = (failure.message,)
 
 
 class SubjectCase(ABC):
@@ -120,14 +131,16 @@ class Finding:
     grader: str = ""  # in a run of ZooKeeper: the name of the client that the grader controls, to disturb the others
     given: int | None = None  # the number of setup steps, if the student supplies a schedule or a guess instead of code
     when: str = ""  # the case in words, which is shown in place of the number of the step
+    question: str = ""  # what the rule asks the student, if it is not written yet
 
     def refute(self, case: object = None) -> NoReturn:
         """Save the trace, and fail the test with the whole message. `case` lets ``grade --again`` repeat it."""
         __tracebackhide__ = True
-        details = [self.failing, *self._details()]
-        lines = [self.headline]
-        lines += [f"  {line}" for line in details if line]
-        raise self.kind("\n".join(lines), self, case or self.cast) from None
+        error = case.error if isinstance(case, SubjectCase) else self.raised
+        failure = Failure.of(self.headline)._replace(
+            question=self.question, has_raised=isinstance(error, Exception), case=self.failing, setting=self._setting
+        )
+        raise self.kind(self._with_run(failure), self, case or self.cast) from None
 
     @property
     def _rule_name(self) -> str:
@@ -153,29 +166,41 @@ class Finding:
             return failing(rule, tr("at step {step}", step=step))
         return failing(rule, tr("before the first step"))
 
-    def _details(self) -> Iterator[str]:
-        """Yield the rest of the message: how the run was made, its last steps, its output, and how to open it."""
-        # `how` says how the run was made. Its last words may announce the steps, and are dropped if there are none.
+    @property
+    def _setting(self) -> str:
+        """How the run was made. The last words of `how` may announce the steps, and are dropped if there are none."""
         without_announcement = self.how.removesuffix(tr(", after these steps:"))
-        announces_steps = without_announcement != self.how
-        if announces_steps and not self.steps:
-            yield tr("{happened}.", happened=without_announcement)
-        else:
-            yield self.how
+        if without_announcement != self.how and not self.steps:
+            return tr("{happened}.", happened=without_announcement)
+        return self.how
+
+    def _with_run(self, failure: Failure) -> Failure:
+        """Add the last steps, their output and the saved trace to a failure.
+
+        The trace opens at the step where the student's code first differs from the library's, or else at its end.
+        """
         if not self.steps:
             try:
                 World.of(self.cast)  # This starts the nodes, only to see whether that is possible.
             except RuleFailed:  # A rule raises during the start, so there is no run to show.
-                return
-        yield from self._trail()
-        yield from printed_lines(self.printed)
-
+                return failure
         # `given` is set if the student supplies a schedule or a guess. Then there is no code to compare with ours.
         has_students_rule = self.kind is not NotWritten and self.given is None
+        if has_students_rule and descriptor(self.cast.protocol).failure_report:
+            failure = failure._replace(account=tuple(self._trail()))
+        else:
+            failure = failure._replace(steps=tuple(self._trail()))
+        failure = failure._replace(printed=tuple(printed_lines(self.printed)))
+
+        opening_step = len(self.steps)
         difference = first_difference(self.cast, self.steps, self.raised) if has_students_rule else None
         if difference:
-            yield from difference.lines()
-        yield self._line_with_command(difference)
+            failure = failure._replace(difference=tuple(difference.lines()))
+            opening_step = min(difference.step, opening_step)
+        try:
+            return failure._replace(run=SavedRun.at(self.keep(), opening_step))
+        except (OSError, BadInput) as error:
+            return failure._replace(why_unsaved=translated(not_kept(error)))
 
     def _trail(self) -> Iterable[str]:
         """The lines that describe the last steps. A protocol's descriptor may name its own function for this."""
@@ -188,19 +213,6 @@ class Finding:
         describe_run = subject.function(subject.failure_report)
         lines: Iterable[str] = describe_run(World.of(self.cast), self.steps, self.grader)
         return lines
-
-    def _line_with_command(self, difference: Difference | None) -> str:
-        """Save the run as a trace, and return a line with the command that opens it.
-
-        The trace opens at the step where the student's code first differs from the library's, or else at its end.
-        """
-        step = len(self.steps)
-        if difference:
-            step = min(difference.step, step)
-        try:
-            return tr(LOOK, command=command(self.keep(), step))
-        except (OSError, BadInput) as error:
-            return translated(not_kept(error))
 
     def keep(self) -> Path:
         """Write the run to a trace file, and return the path.
@@ -229,6 +241,10 @@ class Finding:
         """A copy of this finding with another reason."""
         return replace(self, claim=claim, refutes=refutes)
 
+    def unwritten(self, error: NotImplementedError) -> Finding:
+        """A copy of this finding for a rule that is not written yet, and has raised this error."""
+        return replace(self, claim=asks(error), question=unwritten(error).question, kind=NotWritten)
+
 
 def plain_reason(claim: str, rule: str) -> str:
     """Turn the sentence of a failed check into the first line of a message.
@@ -256,6 +272,14 @@ def headline(error: BaseException) -> str:
 
     is_check = isinstance(error, AssertionError | pytest.fail.Exception)
     return str(error) if is_check else f"{type(error).__name__}: {error}"
+
+
+def failure_of(error: BaseException) -> Failure:
+    """The parts of whatever has ended a test. A teacher's test may have reworded the error of a check."""
+    if isinstance(error, Refuted) and error.failure.message == str(error):
+        return error.failure
+    has_raised = isinstance(error, Exception) and not isinstance(error, AssertionError)
+    return Failure.of(headline(error))._replace(has_raised=has_raised)
 
 
 def without_steps(message: str) -> str:
@@ -312,9 +336,15 @@ def asks(error: BaseException) -> str:
     return tr("not written yet: {rule} asks: {error}", rule=rule_that_raised(error), error=translated(str(error)))
 
 
+def unwritten(error: BaseException) -> Failure:
+    """The failure of a method that is not written yet, and has raised this error."""
+    question = tr("{rule} asks: {error}", rule=rule_that_raised(error), error=translated(str(error)))
+    return Failure.of(asks(error))._replace(question=question)
+
+
 def not_written(error: NotImplementedError, case: object) -> NotWritten:
     """The failure for a rule that is not written yet, with the case on which it was called."""
-    return NotWritten(f"{asks(error)}\n  {tr(ASKED)} {case}")
+    return NotWritten(unwritten(error)._replace(case=f"{tr(ASKED)} {case}"))
 
 
 def trail(steps: tuple[WorldStep, ...], given: int = 0) -> Iterator[str]:

@@ -13,7 +13,7 @@ from inspect import unwrap
 from typing import TypeVar
 
 from consensus_lab.grading.exercise_checks import begin, perform
-from consensus_lab.grading.findings import Finding, NeverEnds, NotWritten, asks
+from consensus_lab.grading.findings import Finding, NeverEnds, NotWritten
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.python_errors import explained
@@ -140,12 +140,13 @@ def answer_to(method: Callable[[Puzzle], object], puzzle: Puzzle, finding: Findi
     try:
         answer = method(puzzle)
     except NotImplementedError as error:
-        replace(finding, claim=asks(error), kind=NotWritten).refute()
+        finding.unwritten(error).refute()
     except (Exception, SystemExit, TimeLimit) as error:
         # `learn` stores the student's choices in a dictionary, by the story's name. A missing key is no choice yet.
         if isinstance(error, KeyError) and isinstance(puzzle, Story) and error.args == (puzzle.name,):
             reason = tr("not written yet: {rule} has no choice for '{name}'", rule=finding.rule, name=puzzle.name)
-            replace(finding, claim=reason, kind=NotWritten).refute()
+            question = tr("{rule} has no choice for '{name}'", rule=finding.rule, name=puzzle.name)
+            replace(finding, claim=reason, question=question, kind=NotWritten).refute()
         where = _place_in_method(error, name)
         reason = tr(
             "{name} raised {kind}: {error}{where}", name=name, kind=type(error).__name__, error=error, where=where

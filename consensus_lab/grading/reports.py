@@ -16,6 +16,7 @@ from typing import Any
 from xml.etree import ElementTree
 
 from consensus_lab.grading.difference_from_library import without_the_answer
+from consensus_lab.grading.failure import Failure
 from consensus_lab.grading.judged import summed
 from consensus_lab.language.sentences import language_option, tr
 from consensus_lab.presentation.comparison import Comparison
@@ -71,12 +72,23 @@ class Result:
     without_extra: bool = False
     cut_short: bool = False  # whether a flood, a guard or a limit has ended a project's test before all its checks
     picture: Comparison | None = field(default=None, compare=False)  # of the failure; only a practice run makes one
+    parts: Failure | None = field(default=None, compare=False)  # of the `message`, unless that is only a text
 
     def as_json(self) -> dict[str, Any]:
-        """The fields that reports have, which are all but the picture."""
-        fields = asdict(replace(self, picture=None))
-        del fields["picture"]
+        """The fields that reports have, which are all but the picture and the parts."""
+        fields = asdict(replace(self, picture=None, parts=None))
+        del fields["picture"], fields["parts"]
         return fields
+
+    @property
+    def failure(self) -> Failure:
+        """The parts of the message."""
+        return self.parts or Failure.of(self.message)
+
+    @property
+    def shown(self) -> Failure:
+        """The parts that a student is shown. The steps of a rule that is not written yet would teach nothing."""
+        return self.failure.without_answer() if self.written else self.failure._replace(setting="", steps=())
 
     @property
     def exercise_number(self) -> str:
@@ -273,7 +285,7 @@ class Report:
         is_borrowed = result.exercise in self.borrowed
         is_borrowed_in_hidden = result.hidden and result.exercise in self.borrowed_in_hidden
         if result.earned and (is_borrowed or is_borrowed_in_hidden):
-            return replace(result, earned=0.0, status="fail", message=tr(LENT))
+            return replace(result, earned=0.0, status="fail", message=tr(LENT), parts=None)
         return result
 
     def rubric(self) -> dict[str, dict[str, float]]:
@@ -325,10 +337,10 @@ def _charged_to_the_main_mark(results: list[Result]) -> list[Result]:
     if not candidates or candidates[-1].status != "pass":
         return results
     charged = candidates[-1]
-    reason, *details = violation.message.split("\n")
     note = "  " + tr(FOUND_BY_EXTRA, number=violation.exercise_number)
-    message = "\n".join([reason, note, *details])
-    failed = replace(charged, status="fail", earned=0.0, message=message, unsafe=violation.unsafe, without_extra=True)
+    parts = violation.failure._replace(notes=(note, *violation.failure.notes))
+    failed = replace(charged, status="fail", earned=0.0, unsafe=violation.unsafe, without_extra=True)
+    failed = replace(failed, message=parts.message, parts=parts)
     return [failed if result is charged else result for result in results]
 
 

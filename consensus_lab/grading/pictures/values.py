@@ -18,8 +18,8 @@ from functools import singledispatch
 from types import CodeType
 from typing import Any
 
-from consensus_lab.grading.promises.due import Like, Words, classes_in
-from consensus_lab.grading.promises.single_node import short
+from consensus_lab.grading.promises.due import Words
+from consensus_lab.grading.promises.single_node import pattern_in_words, short
 from consensus_lab.grading.reports import brief
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr
@@ -130,15 +130,7 @@ def is_collection(value: object) -> bool:
 
 def pattern_text(pattern: object) -> str:
     """Write what a demand speaks of: a value, a description, some classes, or a message with some of its fields."""
-    if isinstance(pattern, Words):
-        return pattern.text
-    if isinstance(pattern, Like):
-        fixed = [f"{name}={short(value)}" for name, value in pattern.values.items()]
-        return f"{pattern.kind.__name__}({', '.join([*fixed, '…'])})"
-    kinds = classes_in(pattern)
-    if kinds:
-        return " / ".join(kind.__name__ for kind in kinds)
-    return cut(text_of_value(pattern) or short(pattern))
+    return pattern_in_words(pattern) or cut(text_of_value(pattern) or short(pattern))
 
 
 def cut(text: str) -> str:

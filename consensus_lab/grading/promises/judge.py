@@ -21,6 +21,7 @@ If a case fails, it is shrunk as far as possible. The test then fails with the r
 How to write a requirement:
 
 - Say in at most 15 words what happened, and then why that is bad. An "it" at the beginning becomes the rule's name.
+- If that sentence lists raw values, also pass `plainly=tr("Your leader committed without a quorum.")` and `why`.
 - Require only what the handout says, so that every right answer passes.
 - Give each check what it demands (see `due`), so that the picture of a failure can show what must happen.
 - For a sequence, draw as you go with `trial.draw(pool)`. Describe each step with `trial.step(...)` BEFORE you take it.

@@ -30,7 +30,7 @@ from types import FrameType
 from typing import Any, NamedTuple, TypeVar
 
 from consensus_lab.grading.promises import due
-from consensus_lab.grading.promises.deeds import deeds_of, does_all_that_is_due, extras_among
+from consensus_lab.grading.promises.deeds import Deed, deeds_of, does_all_that_is_due, extras_among
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import CLIENT, Address, Cast, Context, Recovered, Start
 from consensus_lab.kernel.context import Append, CancelTimer, Decide, Effect, Force, Send, SetTimer
@@ -163,6 +163,42 @@ def _extra_in_words(turn: Turn, demands: Sequence[due.Demand]) -> str:
     return tr("It must not also decide {value}.", value=value)
 
 
+def _mistake_in_words(turn: Turn, demands: Sequence[due.Demand]) -> str:
+    """Say in one sentence which demand a step has not met. Empty if the demands name no deed that is at fault."""
+    deeds = deeds_of(turn.effects)
+    for demand in demands:
+        if demand.kind not in ("sends", "decides", "writes"):
+            continue
+        of_this_kind = [deed for deed in deeds if deed.kind == demand.kind]
+        matching = [deed for deed in of_this_kind if due.matches(demand.what, deed.value)]
+        if demand.mode == "never" and matching:
+            return _forbidden_in_words(matching[0])
+        reached = {node for deed in matching for node in deed.to}
+        left_out = [node for node in demand.detail or () if node not in reached]
+        is_missing = bool(left_out) if demand.kind == "sends" else not matching
+        if demand.mode == "must" and is_missing:
+            return _omission_in_words(demand, left_out)
+    return tr("Your node did more than it should.") if _extra_in_words(turn, demands) else ""
+
+
+def _forbidden_in_words(deed: Deed) -> str:
+    value = short(deed.value)
+    if deed.kind == "sends":
+        return tr("Your node should not have sent {message} to {nodes}.", message=value, nodes=", ".join(deed.to))
+    if deed.kind == "writes":
+        return tr("Your node should not have written {record}.", record=value)
+    return tr("Your node should not have decided {value}.", value=value)
+
+
+def _omission_in_words(demand: due.Demand, receivers: Sequence[Address]) -> str:
+    value = pattern_in_words(demand.what) or short(demand.what)
+    if demand.kind == "sends":
+        return tr("Your node did not send {message} to {nodes}.", message=value, nodes=", ".join(receivers))
+    if demand.kind == "writes":
+        return tr("Your node did not write {record}.", record=value)
+    return tr("Your node did not decide {value}.", value=value)
+
+
 class SingleNode:
     """The node `me` of a cast, which starts with the `given` fields.
 
@@ -269,10 +305,12 @@ class SingleNode:
 
     # -- what must be true ---------------------------------------------------------------------------------------------
 
-    def must(self, holds: object, why: str, *demands: due.Demand) -> None:
+    def must(self, holds: object, why: str, *demands: due.Demand, plainly: str = "") -> None:
         """Fail unless this holds. The message says what the node did in its last step, and then `why` that is wrong.
 
         The `demands` say what the step must do instead, for the picture of the failure; see the module `due`.
+        A screen begins with the first demand that is not met, unless you say the mistake `plainly`. That sentence must
+        be true whenever the check fails.
         """
         trial = self._trial
         if holds or trial is None:
@@ -280,7 +318,8 @@ class SingleNode:
         extra = _extra_in_words(self.turn, demands)
         if extra:
             why = f"{extra} {why}"
-        trial.fail("{node} {did}. {why}", *demands, node=self.me, did=self.turn, why=why)
+        mistake = plainly or _mistake_in_words(self.turn, demands)
+        trial.fail("{node} {did}. {why}", *demands, plainly=mistake, node=self.me, did=self.turn, why=why)
 
     def must_save(self, record: Any, why: str, *, before: Any = None) -> None:
         """Fail unless this record is on disk when the message `before` leaves, or else after the step.
@@ -288,15 +327,27 @@ class SingleNode:
         `why` says why the record must not come later. A wrong record and a missing one get sentences of their own.
         """
         is_in_time = record in self.disk if before is None else self.turn.waits(before, record)
+        if is_in_time:
+            return
         on_disk = due.on_disk(record, before)
-        if is_in_time or record in self.journal:
-            self.must(is_in_time, why, on_disk)
+        if record in self.journal:
+            self.must(False, why, on_disk, plainly=self._haste_in_words(tr("its record"), before))
         elif any(type(written) is type(record) for written in self.turn.written):
             wrong = tr("That record has the wrong values: it must be {record}.", record=short(record))
-            self.must(False, wrong, due.writes(record))
+            self.must(False, wrong, due.writes(record), plainly=tr("Your node wrote the wrong record."))
         else:
             missing = tr("It never wrote {record}.", record=short(record))
-            self.must(False, f"{missing} {why}", due.writes(record), on_disk)
+            mistake = tr("A record is missing from your node's disk.")
+            self.must(False, f"{missing} {why}", due.writes(record), on_disk, plainly=mistake)
+
+    def _haste_in_words(self, what: str, message: Any) -> str:
+        """Say that something was not on disk when this message or decision left, or else after the step."""
+        if message is None:
+            return tr("Your node did not force {what} to disk.", what=what)
+        outputs = [output for output in self.turn.left if output.message == message]
+        if min(outputs, key=lambda output: len(output.disk)).is_decision:
+            return tr("Your node decided {value} before it had {what} on disk.", value=short(message), what=what)
+        return tr("Your node sent {kind} before it had {what} on disk.", kind=type(message).__name__, what=what)
 
     def must_restore(self, values: Mapping[str, Any], what: str, why: str, *, before: Any = None) -> None:
         """Fail unless a crash keeps these values of fields: when the message `before` leaves, or else after the step.
@@ -309,10 +360,12 @@ class SingleNode:
             return  # The message was not sent.
         restarted = self.restored(disks[0])  # A crash with the fewest records is the worst case.
         lost = [name for name, value in values.items() if attrgetter(name)(restarted) != value]
+        if not lost:
+            return
         # If the disk already has all that the node has written, then no change of the order can help.
         has_whole_journal = len(disks[0]) == len(self.journal)
-        if not lost or not has_whole_journal or not self.turn.written:
-            self.must(not lost, why, due.on_disk(due.Words(what), before))
+        if not has_whole_journal or not self.turn.written:
+            self.must(False, why, due.on_disk(due.Words(what), before), plainly=self._haste_in_words(what, before))
             return
         name = lost[0]
         wrong = tr(
@@ -328,32 +381,30 @@ class SingleNode:
             name=name,
             expected=short(values[name]),
         )
-        self.must(False, wrong, due.does(must), due.blames("writes"))
+        mistake = tr("Your node would restart in the wrong state.")
+        self.must(False, wrong, due.does(must), due.blames("writes"), plainly=mistake)
 
-    def has(self, name: str, expected: Any, why: str) -> None:
+    def has(self, name: str, expected: Any, why: str, *, plainly: str = "") -> None:
         """Fail unless the process's field of this name has the expected value."""
         actual = getattr(self.process, name)
         trial = self._trial
-        if actual != expected and trial is not None:
-            # Of two dicts that partly agree, show only the items that differ.
-            if right_keys := _keys_of_equal_items(actual, expected):
-                trial.fail(
-                    "afterward self.{name} has {found}, but it should have {expected}. Its other items are correct. "
-                    "{why}",
-                    due.has(name, expected),
-                    name=name,
-                    found=short(_without_keys(actual, right_keys)),
-                    expected=short(_without_keys(expected, right_keys)),
-                    why=why,
-                )
-            trial.fail(
-                "afterward self.{name} is {found}, but it should be {expected}. {why}",
-                due.has(name, expected),
-                name=name,
-                found=short(actual),
-                expected=short(expected),
-                why=why,
+        if actual == expected or trial is None:
+            return
+        demand = due.has(name, expected)
+        # Of two dicts that partly agree, show only the items that differ.
+        right_keys = _keys_of_equal_items(actual, expected)
+        if right_keys:
+            actual = _without_keys(actual, right_keys)
+            expected = _without_keys(expected, right_keys)
+        values = {"name": name, "found": short(actual), "expected": short(expected), "why": why}
+        mistake = plainly or tr("Your node has {found} in self.{name}, where it should have {expected}.", **values)
+        if right_keys:
+            text = (
+                "afterward self.{name} has {found}, but it should have {expected}. Its other items are correct. {why}"
             )
+            trial.fail(text, demand, plainly=mistake, **values)
+        text = "afterward self.{name} is {found}, but it should be {expected}. {why}"
+        trial.fail(text, demand, plainly=mistake, **values)
 
     def still_is(self, before: Any, why: str) -> None:
         """Fail unless every field is as in this earlier clone. A student's additional attributes are not compared."""
@@ -576,6 +627,16 @@ def short(value: Any) -> str:
     if len(field_names) == 2 and "" not in value:
         return f"{value[0]!s}.{value[1]!s}"
     return _with_fields(value, field_names)
+
+
+def pattern_in_words(pattern: object) -> str:
+    """Write a description, some classes, or a message with some of its fields. Empty for a whole value."""
+    if isinstance(pattern, due.Words):
+        return pattern.text
+    if isinstance(pattern, due.Like):
+        fixed = [f"{name}={short(value)}" for name, value in pattern.values.items()]
+        return f"{pattern.kind.__name__}({', '.join([*fixed, '…'])})"
+    return " / ".join(kind.__name__ for kind in due.classes_in(pattern))
 
 
 def _with_fields(value: Any, field_names: Sequence[str]) -> str:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn, TypeVar
 from hypothesis.strategies import SearchStrategy, sampled_from
 
 from consensus_lab.grading.exercise_checks import begin, perform
+from consensus_lab.grading.failure import Failure, SavedRun
 from consensus_lab.grading.findings import (
     Finding,
     NeverEnds,
@@ -25,7 +26,7 @@ from consensus_lab.grading.findings import (
 )
 from consensus_lab.grading.promises import due
 from consensus_lab.grading.promises.common_errors import it_raised
-from consensus_lab.grading.reports import LOOK, brief
+from consensus_lab.grading.reports import brief
 from consensus_lab.kernel import Cast, Context
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import files_of
@@ -36,7 +37,6 @@ from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import RuleFailed
 from consensus_lab.sim.pickers import Seeded
 from consensus_lab.sim.printing import Printed
-from consensus_lab.sim.trace_files import command
 
 if TYPE_CHECKING:
     from consensus_lab.grading.promises.single_node import SingleNode
@@ -111,6 +111,7 @@ class Trial:
         self.demands: tuple[due.Demand, ...] = ()  # what the failed check has demanded
         self.reason = ""  # the sentences of that check
         self.why = ""  # those of them that explain the requirement, if the check gives them separately
+        self.mistake = ""  # the plain sentence with which a screen begins, if the check gives one
         self.headline = ""  # the first line of the failure's message
         # While a failing case is recorded, this function takes each step of the judged node.
         self.on_step: Callable[[SingleNode, Any, Context], None] | None = None
@@ -185,17 +186,33 @@ class Trial:
 
     # -- judging the case ----------------------------------------------------------------------------------------------
 
-    def require(self, holds: object, otherwise: str, /, *demands: due.Demand, must: str = "", **values: object) -> None:
+    def require(
+        self,
+        holds: object,
+        otherwise: str,
+        /,
+        *demands: due.Demand,
+        must: str = "",
+        plainly: object = "",
+        **values: object,
+    ) -> None:
         """Fail the case unless `holds` is true. `otherwise` says what happened, and then why that is bad.
 
         The `demands` say what must happen instead, for the picture of the failure; see the module `due`.
         `must` says that in a clause, such as "deletes {path}". It is a template with the same values.
         """
         if not holds:
-            self.fail(otherwise, *demands, must=must, **values)
+            self.fail(otherwise, *demands, must=must, plainly=plainly, **values)
 
-    def fail(self, what: str, /, *demands: due.Demand, must: object = "", **values: object) -> NoReturn:
-        """Fail the case. `what` says what happened, and then why that is bad."""
+    def fail(
+        self, what: str, /, *demands: due.Demand, must: object = "", plainly: object = "", **values: object
+    ) -> NoReturn:
+        """Fail the case. `what` says what happened, and then why that is bad.
+
+        If `what` is hard to read, say the mistake `plainly` as well, in one translated sentence. A screen then shows
+        that sentence, followed by the value `why`.
+        """
+        self.mistake = str(plainly)
         self.demands = (*demands, due.does(tr(str(must), **values))) if must else demands
         self.reason = tr(what, **values)
         self.why = str(values.get("why", ""))
@@ -237,16 +254,22 @@ class Trial:
         self.headline = headline
         case_line = failing(self.rule, self._describe_case())
 
-        details = [case_line, *self._numbered_steps(), *printed_lines(self.printed)]
+        failure = Failure.of(headline)._replace(
+            has_raised=not isinstance(cause, Broken),
+            case=case_line,
+            account=tuple(self._numbered_steps()),
+            printed=tuple(printed_lines(self.printed)),
+        )
+        if isinstance(cause, Broken) and self.mistake:
+            failure = failure._replace(plain_reason=joined([self.mistake, self.why]))
         is_endless = isinstance(cause, TimeLimit | MemoryError)
         if not is_endless:  # saving a trace runs the student's code again, which would hang again
-            details += self._save_trace(joined([headline, case_line]))
+            failure = failure._replace(run=self._save_trace(joined([failure.plain_reason or headline, case_line])))
 
-        message = "\n  ".join([headline, *details])
-        failure_class = NeverEnds if is_endless else Refuted
-        failure = failure_class(message, case=self)
-        failure.__context__ = error  # `grading.runner.control` reads the original error
-        return failure
+        error_class = NeverEnds if is_endless else Refuted
+        refuted = error_class(failure, case=self)
+        refuted.__context__ = error  # `grading.runner.control` reads the original error
+        return refuted
 
     def _describe_case(self) -> str:
         """Return the words that follow "RULE fails", such as ``with 3 servers, when s2 sends Vote()``."""
@@ -288,14 +311,14 @@ class Trial:
             for number, text in zip(numbers, texts, strict=True):
                 yield f"{number or '-':>4}  {text}"
 
-    def _save_trace(self, headline: str) -> Iterator[str]:
-        """Replay this case in the simulator, save its trace, and yield the line that says how to open it.
+    def _save_trace(self, headline: str) -> SavedRun | None:
+        """Replay this case in the simulator, and save its trace.
 
-        This yields nothing if the test has offered no script with `show`, or if that cannot be played or saved.
+        Returns None if the test has offered no script with `show`, or if that cannot be played or saved.
         """
         story = self._story() if self._story else None
         if story is None:
-            return
+            return None
         cast, script = story
         with suppress(Refuted, OSError, BadInput):
             picker = Seeded(1)
@@ -312,7 +335,8 @@ class Trial:
             opening_step = len(steps)
             if self.clock and self._is_long():
                 opening_step = min(self._numbers[-1], len(steps))  # the last step that the message lists
-            yield tr(LOOK, command=command(trace_file, opening_step))
+            return SavedRun.at(trace_file, opening_step)
+        return None
 
 
 @cache

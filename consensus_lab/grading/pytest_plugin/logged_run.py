@@ -14,7 +14,15 @@ import pytest
 
 from consensus_lab.grading.credit.guard import Guard
 from consensus_lab.grading.credit.signed_log import SignedLog, take_orders
-from consensus_lab.grading.findings import NotJudged, NotWritten, Refuted, headline, is_requirement, is_unsafe
+from consensus_lab.grading.findings import (
+    NotJudged,
+    NotWritten,
+    Refuted,
+    failure_of,
+    headline,
+    is_requirement,
+    is_unsafe,
+)
 from consensus_lab.grading.judged import notes, tally
 from consensus_lab.grading.lessons import SOLUTIONS, WRONG, Lesson
 from consensus_lab.grading.pictures.failures import picture_of
@@ -212,6 +220,7 @@ class LoggedRun:
     def _note_failure(self, item: pytest.Item, error: BaseException) -> None:
         """Record in the result of the running test what kind of failure this is, and whose fault it may be."""
         result = self._result
+        result.parts = failure_of(error)
         is_wrong_answer = type(error) is Refuted  # This excludes subclasses, such as that for an unwritten method.
         # A requirement is a property that a test checks on generated inputs. Its failures have the clearest messages.
         result.broke_requirement = is_wrong_answer and is_requirement(item)
@@ -228,6 +237,7 @@ class LoggedRun:
         if typo_in_tests:
             result.status = "unjudged"
             result.message = typo_in_tests
+            result.parts = None
         elif isinstance(error, NotJudged):
             # A submission must not escape a failure by raising this error itself.
             comes_from_student = any(is_students_frame(frame) for frame, _ in traceback.walk_tb(error.__traceback__))

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from itertools import groupby
 from typing import Any, TypedDict
 
+from consensus_lab.grading.failure import failure_from_json
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.reports import Result
 from consensus_lab.presentation.comparison import comparison_from_json
@@ -51,6 +52,7 @@ class Ending:
     without_extra: bool = False
     cut_short: bool = False
     picture: object = None  # a `Comparison`, or the lists that JSON has made of one
+    parts: object = None  # a `Failure`, likewise
 
 
 @dataclass
@@ -176,4 +178,5 @@ def _result_of(entry: CollectedTest, number: str, ending: Ending, is_stage: bool
         without_extra=ending.without_extra,
         cut_short=is_stage and ending.cut_short,
         picture=comparison_from_json(ending.picture),
+        parts=failure_from_json(ending.parts),
     )

@@ -45,5 +45,5 @@ def with_later_release_excused(report: Report) -> Report:
     reason = why_release_cannot_judge(report)
     if not reason:
         return report
-    results = tuple(replace(result, status="unjudged", message=reason) for result in report.results)
+    results = tuple(replace(result, status="unjudged", message=reason, parts=None) for result in report.results)
     return replace(report, results=results, errors=())
