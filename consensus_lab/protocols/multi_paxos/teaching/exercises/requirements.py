@@ -396,6 +396,11 @@ def _check_learning(
                 "command is not known to be chosen there.",
                 due.does(tr("puts only chosen commands into self.decisions")),
                 due.blames_field("decisions"),
+                plainly=tr(
+                    "Your replica treated a command as chosen for slot {slot}, "
+                    "although nothing showed that this command was chosen.",
+                    slot=slot,
+                ),
                 command=Short(command),
                 slot=slot,
             )
@@ -430,11 +435,19 @@ def _check_applied(
     why = _why_applying_is_wrong(by_votes)
     for slot, announced in enumerate(node.turn.decided, applied_before + 1):
         expected = m.Chosen(slot, log[slot - 1]) if slot <= len(log) else None
+        mistake = ""
+        if isinstance(announced, m.Chosen) and announced.slot != slot:
+            mistake = tr(
+                "Your replica applied slot {found} when slot {slot} was next.",
+                found=announced.slot,
+                slot=slot,
+            )
         trial.require(
             announced == expected,
             "it applied {found}, but the next chosen command is {due}. {why}",
             due.does(tr("applies only chosen commands, each once and in order")),
             due.blames("decides", announced),
+            plainly=mistake,
             found=Short(announced),
             due=Short(expected),
             why=why,
@@ -666,6 +679,9 @@ def snapshots_the_state(trial: Trial) -> None:
                 why,
                 due.writes(expected),
                 due.nothing_else("writes"),
+                plainly=""
+                if expected in turn.written
+                else tr("Your replica did not save the right snapshot."),
             )
         reference.check_state_of(node)
         if not is_due:
@@ -871,6 +887,10 @@ class _ReadCase:
             why,
             due.does(tr("makes {client}'s read wait", client=client)),
             due.blames("sends", due.like(m.Reply, client=client)),
+            plainly=tr(
+                "Your leader answered a read before it knew that it was still "
+                "the leader."
+            ),
         )
 
         why = tr(

@@ -127,7 +127,25 @@ class JudgedServer(SingleNode):
         for name in names:
             if name == "log":
                 self._require_log_terms(why)
-            self.has(name, getattr(self.expected, name), why)
+            self.has(
+                name, getattr(self.expected, name), why, plainly=self._mistake_in(name)
+            )
+
+    def _mistake_in(self, name: str) -> str:
+        """Say what a wrong role or commit index means. Empty for other fields."""
+        found = getattr(self.process, name)
+        expected = getattr(self.expected, name)
+        if found == expected:
+            return ""
+        if (
+            name == "state"
+            and expected is m.State.FOLLOWER
+            and found is self.before.state
+        ):
+            return tr("Your server did not step down.")
+        if name == "commit_index" and isinstance(found, int) and found > expected:
+            return tr("Your server committed entry {index} too early.", index=found)
+        return ""
 
     def _require_log_terms(self, why: str) -> None:
         """If the terms alone show that the log is wrong, fail with a short message."""
@@ -437,10 +455,7 @@ def _check_request_vote(
         # answer the student's server gave counts as right.
         should_grant = bool(earlier_vote and reply.vote_granted)
         why = _why_log_is_outdated(before, request)
-    vote = due.has("voted_for", node.expected.voted_for)
-    answer = due.sends(m.RequestVoteReply(node.term, should_grant), [sender])
-    node.must(bool(reply.vote_granted) == should_grant, why, vote, answer)
-    node.require_fields("voted_for", why=why)
+    _require_vote(node, sender, reply, should_grant, why)
 
     why = tr(
         "A vote request does not show that its sender has won. It changes a role only "
@@ -450,6 +465,24 @@ def _check_request_vote(
     return tr(
         "Neither a vote request nor a new term changes the log or the commit index."
     )
+
+
+def _require_vote(
+    node: JudgedServer,
+    sender: Address,
+    reply: m.RequestVoteReply,
+    should_grant: bool,
+    why: str,
+) -> None:
+    vote = due.has("voted_for", node.expected.voted_for)
+    answer = due.sends(m.RequestVoteReply(node.term, should_grant), [sender])
+    if should_grant:
+        mistake = tr("Your server refused {node} its vote.", node=sender)
+    else:
+        mistake = tr("Your server should not have voted for {node}.", node=sender)
+    is_right = bool(reply.vote_granted) == should_grant
+    node.must(is_right, why, vote, answer, plainly=mistake)
+    node.require_fields("voted_for", why=why)
 
 
 def _why_log_is_outdated(voter: Server, request: m.RequestVote) -> str:
@@ -527,7 +560,8 @@ def _check_vote_reply(
 
     why = _why_it_has_not_won(node, reply)
     node.require_fields("state", why=why)
-    node.must(not node.turn.sent(*RPCS), why, due.sends_no(*RPCS))
+    mistake = tr("Your server acted on a reply that does not win an election.")
+    node.must(not node.turn.sent(*RPCS), why, due.sends_no(*RPCS), plainly=mistake)
     _require_role(node, why)
     return why
 
