@@ -38,11 +38,12 @@ from consensus_lab.check.fuzz.strategies import PlannedRuns, Strategy, repeating
 from consensus_lab.check.incremental import InvariantViolated
 from consensus_lab.check.story import Disagreement
 from consensus_lab.grading.exercise_checks import begin, perform, script
-from consensus_lab.grading.findings import NeverEnds, NotWritten, Refuted, asks, printed_lines
+from consensus_lab.grading.failure import Failure as FailedTest
+from consensus_lab.grading.failure import SavedRun
+from consensus_lab.grading.findings import NeverEnds, NotWritten, Refuted, printed_lines, unwritten
 from consensus_lab.grading.judged import notes, tally
 from consensus_lab.grading.projects.guards import GUARDS, refusal_of
 from consensus_lab.grading.promises.common_errors import what_raised
-from consensus_lab.grading.reports import LOOK
 from consensus_lab.kernel import Address, Cast, Links
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.state import UnsupportedState
@@ -52,7 +53,7 @@ from consensus_lab.scenarios.script import ScriptError
 from consensus_lab.sim import Choice, Impossible, Pick, RuleFailed, World
 from consensus_lab.sim.pickers import Seeded
 from consensus_lab.sim.printing import Printed
-from consensus_lab.sim.trace_files import command, not_kept
+from consensus_lab.sim.trace_files import not_kept
 
 OTHER_SEEDS = "CONSENSUS_LAB_STAGE_SEED"
 """If this environment variable holds a number, every stage plays other seeds."""
@@ -385,7 +386,7 @@ def judging() -> Iterator[None]:
         _refute_unwritten(failure)
         # A broken guard, such as reading a clock, explains the failure better than the error does.
         sentence = GUARDS.get().broken or what_raised(failure, in_clauses(str(failure)))
-        raise Refuted(sentence) from None
+        raise Refuted(FailedTest.of(sentence)._replace(has_raised=True)) from None
     except UnsupportedState as error:
         raise refusal_of(error) from None
     except (NotDeterministic, Disagreement, Unfreezable) as error:
@@ -427,7 +428,8 @@ def refute(
             heading_with_advice = what_raised(error.failure, finding.heading or finding.claim)
             finding = replace(finding, heading=heading_with_advice)
         if not _is_unsafe(failure):
-            raise _with_its_run(Refuted(_message_of(finding), case=cast), finding) from None
+            parts = _message_of(finding)._replace(has_raised=isinstance(error, RuleRaised))
+            raise _with_its_run(Refuted(parts, case=cast), finding) from None
         unsafe = Unsafe(_message_of(finding, remark), case=cast)
         unsafe.picks = [Pick(step.choice, step.world.now) for step in finding.story.trace]
         raise _with_its_run(unsafe, finding) from None
@@ -443,7 +445,7 @@ def refute_run(cast: Cast, trail: Sequence[Pick], sentence: str, kind: type[Refu
 
 def _with_its_run(failure: Refuted, finding: Finding) -> Refuted:
     """Give a failure its run, from which its picture is drawn."""
-    headline = str(failure).partition("\n")[0]
+    headline = failure.failure.reason
     failure.counterexample = Counterexample(finding.story.cast, finding.story.trace, headline, "", finding.stall)
     return failure
 
@@ -452,7 +454,7 @@ def _refute_unwritten(failure: RuleFailed) -> None:
     """Raise NotWritten if the rule still raises the NotImplementedError that it was shipped with."""
     __tracebackhide__ = True
     if isinstance(failure.__cause__, NotImplementedError):
-        raise NotWritten(asks(failure.__cause__)) from None
+        raise NotWritten(unwritten(failure.__cause__)) from None
 
 
 def _refute_quiet_flood(cast: Cast, schedule: Schedule, seed: int) -> None:
@@ -516,8 +518,8 @@ def _message_or_timer_class(choice: Choice) -> type:
     return type(None)
 
 
-def _message_of(finding: Finding, remark: str = "") -> str:
-    """Write the message for a failing run: the cause, the steps, the rules' output, and the command to open it."""
+def _message_of(finding: Finding, remark: str = "") -> FailedTest:
+    """Describe a failing run: the cause, the steps, the rules' output, and its saved trace."""
     cause = " ".join((finding.heading or finding.claim).split())
     # The trace says how its run was found. It must not name the command `fuzz`, which uses other nodes and faults than
     # a stage of a project, and so could not repeat the run.
@@ -527,12 +529,11 @@ def _message_of(finding: Finding, remark: str = "") -> str:
     finding = replace(finding, heading=" ", story=story)
     remarks = [remark] if remark else []
     counterexample = finding.report(LINES - len(remarks)).splitlines()[:-1]
+    parts = FailedTest(cause, account=(*counterexample, *remarks), printed=tuple(_printed_in(finding)))
     try:
-        trace_file = story.keep()
-        how_to_open = tr(LOOK, command=command(trace_file, len(story.trace)))
+        return parts._replace(run=SavedRun.at(story.keep(), len(story.trace)))
     except OSError as error:
-        how_to_open = translated(not_kept(error))
-    return "\n  ".join([cause, *counterexample, *remarks, *_printed_in(finding), how_to_open])
+        return parts._replace(why_unsaved=translated(not_kept(error)))
 
 
 def _printed_in(finding: Finding) -> list[str]:
