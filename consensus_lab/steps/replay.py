@@ -19,6 +19,7 @@ from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_class
+from consensus_lab.sim import Drop
 from consensus_lab.steps.files import Step
 from consensus_lab.steps.rerun import Rerun, first_violation, rerun
 from consensus_lab.turns.files import load_story
@@ -58,7 +59,7 @@ def replay(lesson: Lesson, step: Step, file: Path) -> Replay | None:
         harm = ""
         error = translated(str(run.failure)) if run.failure else ""
         if not error:
-            run = _until_last_decision(run)
+            run = _without_last_losses(_until_last_decision(run))
     else:
         step_count, violation = violated
         harm = violation.in_words
@@ -94,6 +95,14 @@ def _until_last_decision(run: Rerun) -> Rerun:
     decision_counts = [len(run.start.decisions), *(len(step.world.decisions) for step in run.steps)]
     step_count = decision_counts.index(decision_counts[-1])
     return replace(run, steps=run.steps[:step_count]) if step_count > run.guided_count else run
+
+
+def _without_last_losses(run: Rerun) -> Rerun:
+    """Don't end with leftover messages that never arrive, because a success would then look like a failure."""
+    steps = list(run.steps)
+    while len(steps) > run.guided_count and isinstance(steps[-1].choice, Drop):
+        steps.pop()
+    return replace(run, steps=steps)
 
 
 def _story_beside(file: Path, lesson: Lesson, step: Step) -> str:

@@ -27,7 +27,7 @@ from consensus_lab.check.lint.source import name_of
 from consensus_lab.grading.difference_from_library import library_class, own_classes
 from consensus_lab.grading.exercise_checks import REPAIRED, SimulatedRun, UntilViolated, begin, perform
 from consensus_lab.grading.exercise_text import parse
-from consensus_lab.grading.findings import Finding, Refuted, SubjectCase
+from consensus_lab.grading.findings import Finding, Refuted, SubjectCase, failure_of
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.pictures.failures import names_in, taught_in
 from consensus_lab.grading.projects.guards import content_in
@@ -36,7 +36,7 @@ from consensus_lab.grading.runner.probes import TraceFunction
 from consensus_lab.kernel import Cast, Context, Process
 from consensus_lab.kernel.context import Decide, Effect, Force, Send, SetTimer, TimeLimit
 from consensus_lab.kernel.failure import reached
-from consensus_lab.kernel.python_errors import advice_on, followed
+from consensus_lab.kernel.python_errors import advice_on
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.scenarios.script import ScriptError
@@ -83,10 +83,10 @@ def add_advice(failure: Refuted, file: Path, exercise: str, loaded: ModuleType, 
         known_names = names_in(ast.unparse(code))
         if lesson_folder:
             known_names |= taught_in(Lesson(Path(lesson_folder)))
-        first_line, newline, rest = str(failure).partition("\n")
+        parts = failure_of(failure)
         missing_await = _find_missing_await(code, loaded, file.name)
         if missing_await:
-            first_line = _without_general_advice(first_line, failure)
+            parts = parts._replace(reason=_without_general_advice(parts.reason, failure))
         advice = (
             missing_await
             or _find_dead_line(code, file.name)
@@ -95,8 +95,7 @@ def add_advice(failure: Refuted, file: Path, exercise: str, loaded: ModuleType, 
             or _advice_from_case(failure, code, file, known_names)
         )
         if advice:
-            # Replace the message of the exception, so that the advice follows its first line.
-            failure.args = (followed(first_line, advice) + newline + rest,)
+            failure.describe(parts._replace(advice=advice))
         elif _is_short_generated_case(failure):
             _report_earlier_step(failure, known_names)
 
@@ -124,7 +123,7 @@ def _report_earlier_step(failure: Refuted, known_names: Container[str]) -> None:
     found = earlier_failure(failure.case, known_names)
     if found:
         trial, error = found
-        failure.args = trial.failure(error).args
+        failure.describe(trial.failure(error).failure)
         failure.case.earlier_failure = trial
 
 

@@ -157,11 +157,19 @@ def acceptor_keeps_its_word(trial: Trial) -> None:
                 ballot=Short(promised),
             )
             answers = node.turn.sent(m.Promise, m.Accepted)
+            mistake = tr(
+                "Your acceptor broke its promise and voted in ballot {ballot}.",
+                ballot=Short(request.ballot),
+            )
+            has_voted = any(
+                vote.ballot == request.ballot for vote in node.turn.sent(m.Accepted)
+            )
             node.must(
                 not answers and not node.turn.written,
                 why,
                 due.sends_no(m.Promise, m.Accepted),
                 due.writes_no(),
+                plainly=mistake if has_voted else "",
             )
         elif isinstance(request, m.Prepare):
             _check_promise(node, request, promised, accepted)
@@ -369,7 +377,19 @@ def _check_proposal(
         why,
         due.does(tr("proposes {value}", value=Short(expected.value))),
         due.sends(expected, _acceptors(node)),
+        plainly=_wrong_value(proposed, expected),
     )
+
+
+def _wrong_value(proposed: set[m.Accept], expected: m.Accept) -> str:
+    for proposal in proposed:
+        if proposal.value != expected.value:
+            return tr(
+                "Your proposer proposed {found} instead of {expected}.",
+                found=Short(proposal.value),
+                expected=Short(expected.value),
+            )
+    return ""
 
 
 # -- the learner -----------------------------------------------------------------------
@@ -439,10 +459,15 @@ def _check_announced_values(
             needed=acceptor_count // 2 + 1,
             count=acceptor_count,
         )
+        mistake = tr(
+            "Your learner announced {value} before any ballot had a majority.",
+            value=Short(value),
+        )
         node.must(
             has_learned and value == chosen_value,
             why,
             *_demands_of_learner(has_learned, chosen_value),
+            plainly="" if has_learned else mistake,
         )
 
 

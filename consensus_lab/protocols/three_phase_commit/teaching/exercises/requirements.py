@@ -36,6 +36,7 @@ from consensus_lab.protocols.two_phase_commit.teaching.exercises.requirements im
     COORDINATORS,
     TRANSACTIONS,
     facts_of_yes,
+    lone_decision,
     require_decided,
     require_obeys,
     require_undecided,
@@ -119,7 +120,7 @@ def tells_all_before_it_commits(trial: Trial) -> None:
     turn = node.turn
     precommit = m.PreCommit(tx)
     why_undecided = tr("A participant is still uncertain and may abort on its own.")
-    require_undecided(node, why_undecided)
+    require_undecided(node, why_undecided, _early_commit(node, tx))
     why = tr("Every participant must be sent PreCommit.")
     node.must(
         turn.receivers(precommit) == set(node.others),
@@ -146,6 +147,13 @@ def tells_all_before_it_commits(trial: Trial) -> None:
         node.hears(participant, m.PreAck(tx))
     why = tr("All participants have acknowledged PreCommit, so it must decide Commit.")
     require_decided(node, m.Commit(tx), node.others, why)
+
+
+def _early_commit(node: SingleNode, tx: str) -> str:
+    """Name the mistake if the node has committed, while a participant is uncertain."""
+    if m.Commit(tx) not in node.turn.decided:
+        return ""
+    return tr("Your node committed before every participant had PreCommit.")
 
 
 def commits_without_the_silent(trial: Trial) -> None:
@@ -236,7 +244,7 @@ def only_asks_after_a_crash(trial: Trial) -> None:
         # The first round is a crash. A later one is another crash, or a timeout.
         crashes = round_number == 0 or pick(trial, (False, False, True))
         turn = node.restarts() if crashes else node.fires(m.DecisionOverdue(tx))
-        require_undecided(node, why_undecided)
+        require_undecided(node, why_undecided, lone_decision(node, tx))
         why = tr(
             "It must ask all other nodes, because there may be only one that is up "
             "and knows the decision."
@@ -347,7 +355,12 @@ def _require_termination(
         "uncertain participant must be sent PreCommit."
     )
     tells_the_uncertain = node.turn.receivers(m.PreCommit(tx)) >= set(uncertain)
-    node.must(tells_the_uncertain, why, due.sends(m.PreCommit(tx), uncertain))
+    node.must(
+        tells_the_uncertain,
+        why,
+        due.sends(m.PreCommit(tx), uncertain),
+        plainly=_early_commit(node, tx),
+    )
     for peer in order_of_acks(uncertain):
         why = tr("A participant is still uncertain and may abort on its own.")
         require_undecided(node, why)
@@ -444,7 +457,8 @@ def _require_proposal(
 ) -> None:
     """Require that the last step has sent this proposal and no other, or none."""
     why = tr("A report is not a promise, so the backup must not decide yet.")
-    require_undecided(node, why)
+    mistake = tr("Your backup decided before a quorum had accepted its proposal.")
+    require_undecided(node, why, mistake if node.turn.decided else "")
     proposals = set(node.turn.sent(m.PreCommit, m.PreAbort))
     if expected is None:
         why = tr("These reports allow neither proposal, so the backup must wait.")

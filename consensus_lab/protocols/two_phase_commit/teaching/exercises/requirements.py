@@ -88,7 +88,7 @@ def _facts_at_participant(
 # -- helpers for both commit protocols -------------------------------------------------
 
 
-def require_undecided(node: SingleNode, why: str) -> None:
+def require_undecided(node: SingleNode, why: str, plainly: str = "") -> None:
     """Require that the node's last step has not decided, sent or written a verdict.
 
     `node.turn` records that step. `node.must(condition, why)` fails the student's test
@@ -97,7 +97,16 @@ def require_undecided(node: SingleNode, why: str) -> None:
     turn = node.turn
     sent = turn.sent(m.Commit, m.Abort)
     written = [record for record in turn.written if isinstance(record, m.Verdict)]
-    node.must(not (turn.decided or sent or written), why, *UNDECIDED)
+    node.must(not (turn.decided or sent or written), why, *UNDECIDED, plainly=plainly)
+
+
+def lone_decision(node: SingleNode, tx: str) -> str:
+    """Say what a participant in doubt has decided in its last step, if anything."""
+    if m.Abort(tx) in node.turn.decided:
+        return tr("Your participant aborted without knowing the decision.")
+    if m.Commit(tx) in node.turn.decided:
+        return tr("Your participant committed without knowing the decision.")
+    return ""
 
 
 def require_decided(
@@ -110,12 +119,20 @@ def require_decided(
     turn = node.turn
     sent = set(turn.sent(m.Commit, m.Abort))
     opposite = m.Abort if isinstance(verdict, m.Commit) else m.Commit
+    mistake = ""
+    if turn.decided == [opposite(verdict.tx)]:
+        mistake = tr(
+            "Your node decided {found} instead of {expected}.",
+            found=opposite.__name__,
+            expected=type(verdict).__name__,
+        )
     node.must(
         set(turn.decided) == {verdict} and sent <= {verdict},
         why,
         due.decides(verdict),
         due.nothing_else("decides"),
         due.nothing_else("sends", opposite),
+        plainly=mistake,
     )
     why = tr("The decision must be on disk first, or a crash could reverse it.")
     node.must_save(verdict, why, before=verdict)
@@ -209,7 +226,13 @@ def _require_still_waiting(
 ) -> None:
     """Require that a coordinator which lacks a vote keeps its first timer running."""
     why = tr("{node} has not voted and may still vote no.", node=missing_voter)
-    require_undecided(node, why)
+    mistake = ""
+    if m.Commit(tx) in node.turn.decided:
+        mistake = tr(
+            "Your coordinator committed before {node} had voted.", node=missing_voter
+        )
+        why = tr("{node} may still vote no.", node=missing_voter)
+    require_undecided(node, why, mistake)
     why = tr("A vote is missing, so VotesOverdue must keep running.")
     node.runs(m.VotesOverdue(tx), seconds=None, why=why)  # It must still be running.
     trial.require(
@@ -272,6 +295,12 @@ def resumes(trial: Trial) -> None:
             "After a restart, it must announce the decision on its disk to its own "
             "application, which may not have heard it before the crash."
         )
+        if set(verdicts).intersection(node.turn.decided) - {verdict}:
+            why = tr(
+                "It had decided {verdict} before the crash, and a participant may "
+                "already have acted on that.",
+                verdict=type(verdict).__name__,
+            )
         require_decided(node, verdict, node.others, why)
     _require_resending(trial, node, verdict)
 
@@ -369,7 +398,7 @@ def keeps_asking(trial: Trial) -> None:
         else:
             turn = node.fires(m.DecisionOverdue(tx))
         why = tr("A participant that has voted yes must not decide on its own.")
-        require_undecided(node, why)
+        require_undecided(node, why, lone_decision(node, tx))
         asked_nodes = turn.receivers(m.DecisionRequest(tx))
         why = tr("It must ask the coordinator each time.")
         node.must(
