@@ -177,8 +177,13 @@ def _mistake_in_words(turn: Turn, demands: Sequence[due.Demand]) -> str:
         left_out = [node for node in demand.detail or () if node not in reached]
         is_missing = bool(left_out) if demand.kind == "sends" else not matching
         if demand.mode == "must" and is_missing:
-            return _omission_in_words(demand, left_out)
+            unwanted = [deed for deed in of_this_kind if not _is_wanted(deed, demands)]
+            return _omission_in_words(demand, left_out, unwanted)
     return tr("Your node did more than it should.") if _extra_in_words(turn, demands) else ""
+
+
+def _is_wanted(deed: Deed, demands: Sequence[due.Demand]) -> bool:
+    return any(demand.mode in ("must", "may") and due.matches(demand.what, deed.value) for demand in demands)
 
 
 def _forbidden_in_words(deed: Deed) -> str:
@@ -190,8 +195,13 @@ def _forbidden_in_words(deed: Deed) -> str:
     return tr("Your node should not have decided {value}.", value=value)
 
 
-def _omission_in_words(demand: due.Demand, receivers: Sequence[Address]) -> str:
+def _omission_in_words(demand: due.Demand, receivers: Sequence[Address], unwanted: Sequence[Deed]) -> str:
+    """Name a missing deed, and any `unwanted` message of the same class that was sent in its place."""
     value = pattern_in_words(demand.what) or short(demand.what)
+    message_class = demand.what.kind if isinstance(demand.what, due.Like) else type(demand.what)
+    for deed in unwanted:
+        if type(deed.value) is message_class and set(deed.to) & set(receivers) and short(deed.value) != value:
+            return tr("Your node sent {message} instead of {due}.", message=short(deed.value), due=value)
     if demand.kind == "sends":
         return tr("Your node did not send {message} to {nodes}.", message=value, nodes=", ".join(receivers))
     if demand.kind == "writes":
