@@ -43,7 +43,7 @@ class Result:
 
     - "pass", "fail" or "skip";
     - "error": the student's file could not be loaded;
-    - "unjudged": the machine or the grader is at fault;
+    - "unjudged": the machine or the grader is at fault, or a project's state cannot be simulated;
     - "absent": the file does not have the exercise, for example because it comes from an earlier version.
     """
 
@@ -171,6 +171,9 @@ class Report:
     @property
     def points(self) -> str:
         """The score in words, such as ``80 of 100 points``. The points of extra stages are mentioned separately."""
+        statuses = {result.status for result in self.results} - {"skip"}
+        if statuses == {"unjudged"} and not self.score:
+            return tr("not judged")
         earned = sum(result.earned for result in self._required)
         points = tr("{score:g} of {max_score:g} points", score=earned, max_score=self.max_score)
         extra = self.score - earned
