@@ -103,6 +103,14 @@ def read_goals(text: str) -> tuple[tuple[str, str], ...]:
     return tuple(goals)
 
 
+# -- thoughts ----------------------------------------------------------------------------------------------------------
+# A board computes a node's reasons from what the node does. A reason that only the author knows belongs in the story.
+
+THINK_FORM = "think NODE: THOUGHT"
+THOUGHT = re.compile(r"(?P<node>[^\s:：]+) ?[:：] ?(?P<text>\S.*)")
+"""What follows ``think``. Chinese keyboards type a wider colon."""
+
+
 # -- topics ------------------------------------------------------------------------------------------------------------
 # A picture shows only the ideas that its story has introduced, with a line such as ``show term, timer``.
 
@@ -117,9 +125,11 @@ def read_topics(text: str) -> frozenset[str]:
 
 
 def is_well_formed(verb: str, rest: str) -> bool:
-    """Whether a line that begins with `verb` and goes on with `rest` has one of the FORMS, or names topics."""
+    """Whether a line that begins with `verb` and goes on with `rest` has one of the forms in this module."""
     if verb in ("show", "hide"):
         return bool(read_topics(rest))
+    if verb == "think":
+        return THOUGHT.fullmatch(rest) is not None
     if verb == "unfold":
         return rest in ("", *DETAILS)
     if verb == "fold":

@@ -9,6 +9,7 @@ from consensus_lab.kernel import Address
 from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.trace import header_for, write_parameters
 from consensus_lab.language.escaping import one_line
+from consensus_lab.presentation.picture import Thought
 from consensus_lab.scenarios.catalogue import refuse_unrepeatable
 from consensus_lab.scenarios.narration import Fold
 from consensus_lab.scenarios.releases import current_release
@@ -53,18 +54,19 @@ def scenario_text(
     folds: Mapping[int, Fold] | None = None,
     board: str = "",
     variant: str = "",
+    thoughts: Mapping[int, Thought] | None = None,
 ) -> str:
     """Write a run as the text of a scenario file, which will be saved in `folder`.
 
-    `narration` and `folds` are keyed by the number of steps before them. The folds say how steps are grouped into
-    slides, and `board` names the kind of picture. `variant` says how the protocol is broken or simplified. Raises
-    BadInput if the text would not repeat the run exactly.
+    `narration`, `folds` and `thoughts` are keyed by the number of steps before them. The folds say how steps are
+    grouped into slides, and `board` names the kind of picture. `variant` says how the protocol is broken or simplified.
+    Raises BadInput if the text would not repeat the run exactly.
     """
     refuse_unrepeatable(start.cast)
     folder = (folder or Path()).absolute()
     lines = [
         *_header_lines(title, start, folder, board, variant),
-        *_step_lines(start, steps, narration or {}, folds or {}),
+        *_step_lines(start, steps, narration or {}, folds or {}, thoughts or {}),
         *_expected_decisions(start.cast.addresses, end=steps[-1].world if steps else start),
     ]
     script = "\n".join(lines) + "\n"
@@ -107,7 +109,11 @@ def _header_lines(title: str, start: World, folder: Path, board: str, variant: s
 
 
 def _step_lines(
-    start: World, steps: Sequence[WorldStep], narration: Mapping[int, Sequence[str]], folds: Mapping[int, Fold]
+    start: World,
+    steps: Sequence[WorldStep],
+    narration: Mapping[int, Sequence[str]],
+    folds: Mapping[int, Fold],
+    thoughts: Mapping[int, Thought],
 ) -> Iterator[str]:
     """Yield the script's lines after the header.
 
@@ -123,6 +129,9 @@ def _step_lines(
             if name not in violated_before:
                 yield f"expect violated {name}"
         violated_before.update(violated)
+        if number in thoughts:
+            thought = thoughts[number]
+            yield f"think {thought.node}: {' '.join(thought.text.split())}"
         for sentence in narration.get(number, ()):
             yield f"> {' '.join(sentence.split())}"  # a line of narration
         if number in folds:

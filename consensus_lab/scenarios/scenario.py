@@ -20,6 +20,7 @@ from consensus_lab.kernel.python_errors import explained
 from consensus_lab.kernel.trace import Header, header_for
 from consensus_lab.language.typed_text import version_in
 from consensus_lab.old_versions import late_lock
+from consensus_lab.presentation.picture import Thought
 from consensus_lab.scenarios.catalogue import (
     recast,
     refuse_unrepeatable,
@@ -160,6 +161,7 @@ class Scenario:
             highlighted=stage.highlighted,
             topics=stage.topics,
             hidden_topics=stage.hidden_topics,
+            thoughts=stage.thoughts,
         )
 
     def _describe_error(self, error: BaseException) -> str:
@@ -208,6 +210,7 @@ class Performance:
     # The topics that the story introduces, by the number of steps up to the first picture that shows them.
     topics: Mapping[int, frozenset[str]] = field(default_factory=dict)
     hidden_topics: Mapping[int, frozenset[str]] = field(default_factory=dict)  # those that it puts away again
+    thoughts: Mapping[int, Thought] = field(default_factory=dict)  # the author's, by the number of steps before them
 
     @property
     def end(self) -> World:

@@ -60,6 +60,7 @@ BEATS = {
     "run": "run [COUNT | for SECONDS s | until CLAIM]",
     "expect": "expect CLAIM",
     "ask": FORM,  # a question for the audience
+    "think": narration.THINK_FORM,  # what a node thinks of the step before this line
     "show": narration.SHOW_FORM,  # introduces the ideas that the pictures may show
     "hide": narration.HIDE_FORM,  # puts them away again
     **narration.FORMS,  # the lines that group steps into rounds, such as "fold"
@@ -142,6 +143,8 @@ def _play(text: str, stage: Stage) -> None:
         stage.expect(argument)
     elif verb == "ask" and argument:
         stage.ask(argument)
+    elif verb == "think" and (thought := narration.THOUGHT.fullmatch(argument)):
+        stage.think(plain(thought["node"]), thought["text"])
     elif verb == "show" and argument:
         stage.show(argument)
     elif verb == "hide" and argument:
@@ -219,7 +222,7 @@ def _normalized(line: str) -> str:
     # `prose` removes only the comment, and keeps the punctuation.
     if verb == "ask":
         argument = _without_first_word(prose(typed).translate(POLL_SIGNS))
-    elif verb == "fold":
+    elif verb in ("fold", "think"):
         argument = _without_first_word(prose(typed))
     elif verb == "unfold":
         argument = argument.lower()

@@ -8,6 +8,7 @@ from consensus_lab.kernel import Cast, Violation
 from consensus_lab.kernel.notation import Vocabulary
 from consensus_lab.kernel.python_errors import explained
 from consensus_lab.kernel.trace import MICROSECOND
+from consensus_lab.presentation.picture import Thought
 from consensus_lab.scenarios.claims import Claim, read_claim, read_cost_limit
 from consensus_lab.scenarios.narration import DETAILS, DRAWN, NO_MESSAGE, Fold, Poll, read_poll, read_topics
 from consensus_lab.scenarios.user_files import BadInput, suggest
@@ -15,7 +16,7 @@ from consensus_lab.sim import Choice, RuleFailed, World, WorldStep, WorldTrace
 from consensus_lab.sim.coverage import watched
 from consensus_lab.sim.invariant_checker import InvariantChecker
 from consensus_lab.sim.pickers import Picker, steps_of
-from consensus_lab.sim.reading import read_choice
+from consensus_lab.sim.reading import BadChoice, read_choice
 
 MOST_STEPS = 5_000
 """The most steps of a `run` without a count. Some protocols have timers that never end."""
@@ -72,6 +73,7 @@ class Stage:
         self.captions: dict[int, list[str]] = {}
         self.polls: dict[int, Poll] = {}
         self.folds: dict[int, Fold] = {}
+        self.thoughts: dict[int, Thought] = {}  # likewise
         self.highlighted: int | None = None  # the number of steps before the call of `highlight`
         self.topics: dict[int, frozenset[str]] = {}  # by the number of steps up to the first picture that shows them
         self.hidden_topics: dict[int, frozenset[str]] = {}  # likewise, up to the first picture without them
@@ -89,6 +91,15 @@ class Stage:
         """Narrate the present state. On the board this ends a round, and the sentence is shown with that round."""
         self.captions.setdefault(len(self.steps), []).append(sentence)
         self._show_topics_now()
+
+    def think(self, node: str, text: str) -> None:
+        """Let a node, or a group of servers, think this in the picture of the latest step. It does not end a round."""
+        thinkers = (*self.cast.addresses, *self.cast.groups)
+        if node not in thinkers:
+            raise BadChoice(f"think knows no node {node!r}; {suggest(node, thinkers)}")
+        if node in self.world.machines and not self.world.machines[node].running:
+            raise BadChoice(f"{node} cannot think while it is down or paused")
+        self.thoughts[len(self.steps)] = Thought(node, text)
 
     def cut_short(self) -> None:
         """Add narration which says that a run without a script stops here, although more could happen."""

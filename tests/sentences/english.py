@@ -185,6 +185,8 @@ def _in_script(text: str) -> Iterator[str]:
             yield beat.text[1:].strip()
         elif beat.text.startswith("fold "):
             yield beat.text.removeprefix("fold ")
+        elif beat.text.startswith("think "):
+            yield beat.text.partition(": ")[2]
         elif beat.text.startswith("ask "):
             poll = read_poll(beat.text.removeprefix("ask "))
             yield from (poll.question, *poll.answers)
@@ -198,6 +200,8 @@ def _in_python(path: Path) -> Iterator[str]:
             case ast.Name("scenario") | ast.Attribute(attr="say" | "fold"):
                 yield template(call.args[0])
                 yield from (template(word.value) for word in call.keywords if word.arg in PROSE)
+            case ast.Attribute(attr="think"):
+                yield template(call.args[1])
             case ast.Attribute(attr="ask"):
                 poll = read_poll(template(call.args[0]))
                 yield from (poll.question, *poll.answers)
