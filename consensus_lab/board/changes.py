@@ -15,7 +15,7 @@ from itertools import pairwise, product
 from typing import Any
 
 from consensus_lab.board.scenes import links_in_words
-from consensus_lab.board.slide import Card, Scene, in_order
+from consensus_lab.board.slide import Card, NodeEvent, Scene, in_order
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import (
@@ -71,21 +71,7 @@ def with_restarted_nodes(board: Board, old: Board, before: World, after: World) 
     return board._replace(badges={**board.badges, **restarted})
 
 
-def without_last_saves(board: Board, old: Board, after: World) -> Board:
-    """An item that reached the disk just before its server crashed must not look like the work of a dead server."""
-    newly_drawn = [node for node in board.badges if node not in old.badges and node in after.machines]
-    has_crashed = any(not after.machines[node].up for node in newly_drawn)
-    if not (has_crashed and isinstance(old.body, Tree) and isinstance(board.body, Tree)):
-        return board
-    items = dict(board.body.items)
-    for path, item in board.body.items.items():
-        before = old.body.items.get(path)
-        if before and before.chip.text.startswith(PENCIL) and before.detail == item.detail:
-            items[path] = item._replace(chip=item.chip._replace(new=False))
-    return board._replace(body=board.body._replace(items=items))
-
-
-def with_events(scene: Scene, before: World, noticed: Mapping[Address, str]) -> Scene:
+def with_events(scene: Scene, before: World, noticed: Mapping[Address, NodeEvent]) -> Scene:
     """Say what has happened since the world `before` that no arrow shows: faults, their ends, and timeouts.
 
     Without that, a picture could not tell a node that has just crashed from one that has been down for long.
@@ -96,10 +82,10 @@ def with_events(scene: Scene, before: World, noticed: Mapping[Address, str]) -> 
     has_other_news = has_messages or bool(scene.cuts - cuts_before)
     cards = []
     for card in scene.cards:
-        event = _change_of_status(card, before) or noticed.get(card.name, "")
+        event = _change_of_status(card, before) or noticed.get(card.name)
         if not event and not has_other_news and _has_written(card, before):
-            event = tr("saved to disk")
-        cards.append(card._replace(event=event))
+            event = NodeEvent(tr("saved to disk"), "write")
+        cards.append(card._replace(event=event.text, event_kind=event.kind) if event else card)
     has_old_cuts = bool(cuts_before) and scene.cuts == cuts_before
     scene = replace(scene, new_cuts=scene.cuts - cuts_before, repairs=cuts_before - scene.cuts)
     if has_messages:  # Clients never talk to each other, so the links between them explain no message.
@@ -148,9 +134,9 @@ def _boxes(grid: Grid, *looks: str) -> Counter[tuple[str, str]]:
     return Counter((row, chip.text.removeprefix(f"{PENCIL} ")) for (row, _), chip in cells if chip.look in looks)
 
 
-def with_ending_phase(scene: Scene, old: Board, steps: Sequence[WorldStep]) -> Scene:
+def with_ending_phase(scene: Scene, old: Board | None, steps: Sequence[WorldStep]) -> Scene:
     """Keep the phase of the `old` board while the picture shows the answers or the timer that have ended it."""
-    if old.phases is None or scene.board.phases is None:
+    if old is None or old.phases is None or scene.board.phases is None:
         return scene
     arrived = {arrow.technical_name for arrow in scene.arrows if arrow.fate == "arrived"}
     if steps and isinstance(steps[-1].choice, Fire):
@@ -178,17 +164,17 @@ def _has_written(card: Card, before: World) -> bool:
     return was_writing and card.status == "up" and not card.writing
 
 
-def _change_of_status(card: Card, before: World) -> str:
+def _change_of_status(card: Card, before: World) -> NodeEvent | None:
     machine = before.machines.get(card.name)  # None for the outside client
     if machine is None:
-        return ""
+        return None
     if card.status == "down":
-        return tr("just went down") if machine.up else ""
+        return NodeEvent(tr("just went down")) if machine.up else None
     if card.status == "paused":
-        return "" if machine.paused else tr("just paused")
+        return None if machine.paused else NodeEvent(tr("just paused"), "pause")
     if not machine.up:
-        return tr("just restarted")
-    return tr("just woke up") if machine.paused else ""
+        return NodeEvent(tr("just restarted"), "return")
+    return NodeEvent(tr("just woke up"), "return") if machine.paused else None
 
 
 def _badge_with_change(old: Board, node: Address, badge: Chip) -> Chip:

@@ -19,23 +19,11 @@ from consensus_lab.board.branch_rounds import LONGEST, BranchRound
 from consensus_lab.board.changes import (
     rows_with_saved_boxes,
     with_changes,
-    with_ending_phase,
     with_events,
     with_restarted_nodes,
-    without_last_saves,
-    without_opening_crashes,
 )
-from consensus_lab.board.focus import focused
-from consensus_lab.board.focus.bystanders import with_bystanders
-from consensus_lab.board.focus.event import (
-    with_messages_of_question,
-    without_echoes,
-    without_false_arrivals,
-    without_leftovers,
-)
-from consensus_lab.board.focus.highlights import with_few_highlights, with_quiet_absentees, without_pencils_on_nodes
-from consensus_lab.board.focus.network import with_calm_network
-from consensus_lab.board.focus.reactions import with_reaction
+from consensus_lab.board.focus import Occasion, focused
+from consensus_lab.board.focus.reactions import thought_of_decision, with_reaction
 from consensus_lab.board.groups import with_events_in_groups
 from consensus_lab.board.rounds import LATE, Sorter
 from consensus_lab.board.scenes.alarm import alarm_of
@@ -49,13 +37,12 @@ from consensus_lab.board.scenes.arrows import (
     telling_arrivals,
     with_counts,
     with_mishaps,
-    without_backlog,
 )
 from consensus_lab.board.scenes.folds import last_answers, last_wave, losses_after, questions_before, requests_beside
-from consensus_lab.board.slide import Arrow, Frame, Scene, Slide
+from consensus_lab.board.slide import Arrow, Frame, NodeEvent, Scene, Slide
 from consensus_lab.board.style import elected_leaders, style_of
 from consensus_lab.board.topics import ALL_TOPICS, SIDES, Topics, changed_topics
-from consensus_lab.board.variants import variant_of
+from consensus_lab.board.variants import is_called_broken, variant_of
 from consensus_lab.kernel import Address, Disconnected, View
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.display import message_text
@@ -114,25 +101,59 @@ class StoryNarration(NamedTuple):
     is_checked: Callable[[], bool] | None = None  # whether their follower has checked all steps, and found no violation
     asides: tuple[type, ...] = ()  # the classes of messages that give way to all others in their round
     hidden_topics: Mapping[int, frozenset[str]] = {}  # those that the story puts away again, keyed like `topics`
+    thoughts: Mapping[int, Thought] = {}  # those that the author states, by the number of steps before them
+    step_count: int = 0  # the length of the story's own run
+    shows_harm: bool = False  # whether that run violates an invariant
+    is_replay: bool = False  # whether other rules have left the script, so that no viewer chooses the later steps
 
     def up_to(self, shared: int | None, left: int | None = None) -> StoryNarration:
         """The part of the narration that still applies if the viewer leaves the story after its first `shared` steps.
 
         If `shared` is None, the viewer has not left the story. After those steps, the new run may first repeat a few
         later steps of the story (see `Deck.path_to`). `left` is then the number of steps before the viewer's own.
+
+        Every run that leaves its script comes through here, so this is the place to drop anything that an author says.
         """
         if shared is None:
             return self
         captions = {cursor: lines for cursor, lines in self.captions.items() if cursor <= shared}
         polls = {cursor: poll for cursor, poll in self.polls.items() if cursor < shared}
-        folds = {cursor: fold for cursor, fold in self.folds.items() if cursor < shared}
+        thoughts = {cursor: thought for cursor, thought in self.thoughts.items() if cursor <= shared}
+        folds = self._folds_before(shared)
         folds[shared] = Fold()  # this ends any fold of the story
         first_own_step = max(shared, left or 0)
         folds[first_own_step] = Fold(detail=AS_A_BRANCH)  # the viewer's own steps are grouped as on any branch
         # The later entries stay without their topics, because a story with no entry at all would show every topic.
         topics = {cursor: names if cursor <= shared else frozenset() for cursor, names in self.topics.items()}
-        shortened = self._replace(captions=captions, polls=polls, folds=folds, topics=topics)
+        shortened = self._replace(captions=captions, polls=polls, thoughts=thoughts, folds=folds, topics=topics)
         return shortened._replace(highlighted=None, splits=(), own_steps_from=first_own_step, is_checked=None)
+
+    def for_other_rules(self, shared: int, title: str) -> StoryNarration:
+        """The part that applies to a replay on other rules, whose first `shared` steps have the story's effects.
+
+        Only the finished folds keep their words, which say what has happened. All else that the author says may be
+        about the story's own rule, and so could be false even during those steps.
+        """
+        kept = self.up_to(shared)
+        # A caption or a question also ends the fold before it, which must not swallow the later steps.
+        ends = {
+            self._end_of_fold(start): Fold(detail=fold.detail) for start, fold in kept.folds.items() if fold.sentence
+        }
+        silent = kept._replace(title=title, captions={}, polls={}, thoughts={}, variant="", shows_harm=False)
+        return silent._replace(folds={**ends, **kept.folds}, sound=(), topics=self.topics, is_replay=True)
+
+    def _folds_before(self, shared: int) -> dict[int, Fold]:
+        """The folds within the first `shared` steps. One that is cut short loses its sentence."""
+        folds = {}
+        for start, fold in self.folds.items():
+            if start < shared:
+                is_finished = self._end_of_fold(start) <= shared
+                folds[start] = fold if is_finished else Fold(detail=fold.detail)
+        return folds
+
+    def _end_of_fold(self, start: int) -> int:
+        boundaries = (*self.folds, *self.captions, *self.polls, self.highlighted or 0)
+        return min((cursor for cursor in boundaries if cursor > start), default=self.step_count)
 
 
 class _RoundEnd(NamedTuple):
@@ -166,6 +187,9 @@ class Deck:
         self.board = telling.board if telling.board in self.boards else self.boards[0]  # the one that is shown
         # How the run's protocol is broken or simplified; empty if it is neither.
         self.variant = translated(telling.variant) or variant_of(start.cast)
+        self._warns_of_variant = bool(self.variant) and (
+            telling.shows_harm or is_called_broken(telling.variant, start.cast)
+        )
 
         self._sorter = Sorter(self._style.phase, is_live=telling.is_live)  # it sorts the steps into rounds
         self._round_of_step: dict[int, int] = {}
@@ -408,36 +432,43 @@ class Deck:
         return self._whole_scenes[at]
 
     def _make_scene(self, at: int, details: bool) -> Scene:
+        round_ = self.rounds[at]
         scene = replace(self._whole_scene(at), details=details)
-        if not details:
-            scene = replace(scene, arrows=without_backlog(scene.arrows, scene.board.lingering))
-        scene = scenes.shown_with(self._topics(at, details), scene, self._stale_thought(at, details))
         question = self._question_after(at)
-        asked = [question.question, *question.answers] if question else []
-        scene = focused(scene, [self.sentence(at), self.narration(at), *asked])
-        if details:
-            return scene
-        if not self.rounds[at].on_branch:
-            scene = self._calmed(scene, at)
-        return with_bystanders(scene, [self.sentence(at), *asked])
+        occasion = Occasion(
+            sentence=self.sentence(at),
+            narration=self.narration(at),
+            question=(question.question, *question.answers) if question else (),
+            asked_about=asked_about(self.world(at), question.drawn) if question and question.drawn else (),
+            topics=self._topics(at, details),
+            hides_sides=SIDES in self._hidden_topics(at),
+            stale_thought=self._stale_thought(at, details),
+            earlier_board=self._board(at - 1) if at else None,
+            earlier_alarm=self._whole_scene(at - 1).alarm if at and scene.alarm else "",
+            steps=self._steps_of(round_),
+            is_first=at == 1,
+            is_fold=round_.opener == "fold",
+            is_steered=round_.on_branch and not self.telling.is_replay,
+        )
+        return focused(scene, occasion)
 
-    def _calmed(self, scene: Scene, at: int) -> Scene:
-        """A story's picture without its asides. A viewer who has to predict the next round sees what is in flight."""
-        question = self._question_after(at)
-        if SIDES in self._hidden_topics(at):
-            scene = replace(scene, verdicts=())
-        scene = with_quiet_absentees(without_false_arrivals(scene))
-        if at and scene.alarm and scene.has_news_of_nodes:
-            scene = replace(scene, has_old_alarm=scene.alarm == self._whole_scene(at - 1).alarm)
-        if self.rounds[at].opener == "fold":
-            scene = with_few_highlights(scene if question else without_pencils_on_nodes(scene))
-        if question and question.drawn:
-            return with_messages_of_question(scene, asked_about(self.world(at), question.drawn))
-        return scene if question else with_calm_network(without_leftovers(without_echoes(scene), self.narration(at)))
+    def _main_thought(self, at: int) -> Thought | None:
+        """The thought that comes before all others: the author's last one, or else the reason for a decision."""
+        for cursor, thought in sorted(self.telling.thoughts.items(), reverse=True):
+            if cursor <= len(self.steps) and self._round_of_step.get(cursor - 1, 0) == at:
+                return thought._replace(text=translated(thought.text))
+        if at == 0:
+            return None
+        reason = self._style.reason_for_decision
+        return thought_of_decision(reason, self._steps_with_worlds(at), self.world(at - 1), self.world(at))
+
+    def _steps_with_worlds(self, at: int) -> list[tuple[World, WorldStep]]:
+        """Each step of a round, with the recorded world before it."""
+        return [(self._recorded_world(number), self.steps[number]) for number in self.rounds[at].numbers]
 
     def _stale_thought(self, at: int, details: bool) -> Thought | None:
         """The thought that is no news in the round `at`. A thought is drawn when the reader can first see it."""
-        if at == 0:
+        if at == 0 or self._main_thought(at):
             return None
         earlier, thought = self._board(at - 1).thought, self._board(at).thought
         actors = {step.choice.actor for step in self._steps_of(self.rounds[at])}
@@ -496,21 +527,20 @@ class Deck:
         if at:
             old_board = self._board(at - 1)
             board = with_restarted_nodes(with_changes(old_board, board), old_board, self.world(at - 1), world)
-            board = without_last_saves(board, old_board, world)
         if self.is_burst(at):  # The earlier entries of a log have only scrolled away, so they are not struck out.
             board = board._replace(body=self._board(at).body)
+        main_thought = self._main_thought(at)
+        board = board._replace(thought=main_thought or board.thought)
         alarm = self._alarm(at, world)
         scene = scenes.whole_scene(board, world, self._all_arrows(at, board), alarm, timer=self.timer(at))
         scene = replace(scenes.with_goals(scene, self.telling.goals), variant=self.variant)
+        scene = replace(scene, warns_of_variant=self._warns_of_variant)
         if at:
             scene = with_events(scene, self.world(at - 1), self._noticed(at))
             scene = replace(scene, resets=self._resets(at), crashed_leaders=self._crashed_leaders(at))
             scene = with_events_in_groups(scene, self.world(at - 1), world, self._steps_of(self.rounds[at]))
-            scene = with_ending_phase(scene, self._board(at - 1), self._steps_of(self.rounds[at]))
-            steps = [(self._recorded_world(number), self.steps[number]) for number in self.rounds[at].numbers]
-            scene = with_reaction(scene, steps, self.world(at - 1), world)
-        if at == 1 and self.rounds[at].opener == "fold":
-            scene = without_opening_crashes(scene, self._steps_of(self.rounds[at]))
+        if at and not main_thought:
+            scene = with_reaction(scene, self._steps_with_worlds(at), self.world(at - 1), world)
         if scene.verdicts and (_shows_real_servers(world) or self._verdicts_give_answer_away(cursor)):
             scene = replace(scene, verdicts=())  # real servers may have members of which their recording says nothing
         if scene.sides:  # the network is partitioned
@@ -523,30 +553,30 @@ class Deck:
             return replace(scene, brief_alarm=self._alarm(at, world, is_brief=True))
         return replace(scene, stuck=self.stuck(at, scene.sides))
 
-    def _noticed(self, at: int) -> dict[Address, str]:
+    def _noticed(self, at: int) -> dict[Address, NodeEvent]:
         """The words for each node to which something has happened in the round `at` that no arrow shows.
 
         A node gets only one such remark, so the more important ones come later and replace the others.
         """
         round_ = self.told(at)
-        words = dict.fromkeys(self._savers(at), tr("saved to disk"))
+        words = dict.fromkeys(self._savers(at), NodeEvent(tr("saved to disk"), "write"))
         for node, peer in _broken_connections(self._steps_of(self.rounds[at])):
             are_clients = all(self.start.cast.processes[end].role == "client" for end in (node, peer))
             if self.world(at).machines[node].up and not are_clients:  # Two clients have no connection to lose.
-                words[node] = tr("link to {node} broke", node=peer)
+                words[node] = NodeEvent(tr("link to {node} broke", node=peer))
         for number in round_.shown if round_.opener != "fold" else ():  # a fold has too many events to tell
             choice = self.steps[number].choice
             if isinstance(choice, Recorded):  # A real server's report only arrives like a timer.
                 continue
             # A timer that only sends the next heartbeat has not waited for anything.
             if isinstance(choice, Fire) and round_.opener == "timer" and not is_heartbeat(choice.timer):
-                words[choice.node] = tr("timer ran out")
+                words[choice.node] = NodeEvent(tr("timer ran out"), "timeout")
             elif isinstance(choice, Deliver) and isinstance(choice.message, Disconnected):
-                words[choice.to] = tr("link to {node} broke", node=choice.sender)
+                words[choice.to] = NodeEvent(tr("link to {node} broke", node=choice.sender))
         for node in self._deposed(at):
-            words[node] = tr("stepped down")
+            words[node] = NodeEvent(tr("stepped down"))
         for node in self._rebooted(at):
-            words[node] = tr("crashed, restarted")
+            words[node] = NodeEvent(tr("crashed, restarted"))
         return words
 
     def _resets(self, at: int) -> frozenset[tuple[Address, Address]]:
@@ -592,7 +622,8 @@ class Deck:
             if node in lanes and was_leader and not is_leader:
                 deposed.append(node)
         # A node's new thought explains its change better. It may have finished its work, and not have been deposed.
-        thinker = new.thought.node if new.thought and new.thought != old.thought else None
+        thought = self._main_thought(at) or new.thought
+        thinker = thought.node if thought and thought != old.thought else None
         return [node for node in deposed if node != thinker]
 
     def _verdicts_give_answer_away(self, cursor: int) -> bool:
@@ -840,6 +871,9 @@ def story_narration_of(performance: Performance) -> StoryNarration:
         hidden_topics=performance.hidden_topics,
         variant=story.variant,
         goals=story.goals,
+        thoughts=performance.thoughts,
+        step_count=len(performance.trace),
+        shows_harm=bool(performance.violations),
     )
 
 

@@ -61,6 +61,17 @@ class Arrow(NamedTuple):
         return f"{before_parenthesis} …" if parenthesis else self.label
 
 
+EventKind = Literal["pause", "return", "timeout", "write", "other"]
+"""The events that a picture treats in their own way. A node returns when it restarts or wakes up."""
+
+
+class NodeEvent(NamedTuple):
+    """Something that has happened to a node without any message."""
+
+    text: str
+    kind: EventKind = "other"
+
+
 class Card(NamedTuple):
     """The box that stands for a node in a picture. `badge` is a word or two on its state, such as "down"."""
 
@@ -72,11 +83,16 @@ class Card(NamedTuple):
     standing: Standing = Standing()
     is_bystander: bool = False  # it takes no part in this round and no sentence names it, so it may fade
     event: str = ""  # what has happened to it in this round without any message, such as "just restarted"
+    event_kind: EventKind = "other"
 
     @property
     def has_just_stopped(self) -> bool:
         """Whether it has crashed or paused in this round. Its badge shows that, so the event needs no line."""
-        return bool(self.event) if self.status == "down" else self.event == tr("just paused")
+        return bool(self.event) if self.status == "down" else self.has_event("pause")
+
+    def has_event(self, *kinds: EventKind) -> bool:
+        """Whether the card shows an event of one of these kinds."""
+        return bool(self.event) and self.event_kind in kinds
 
 
 class Bubble(NamedTuple):
@@ -123,6 +139,7 @@ class Scene:
     resets: frozenset[tuple[Address, Address]] = frozenset()  # the connections that broke in this round
     crashed_leaders: frozenset[Address] = frozenset()  # the nodes that were leading until they crashed in this round
     has_old_alarm: bool = False  # the round before had the same alarm, and this round is about something else
+    warns_of_variant: bool = False  # the variant is harmful, and not merely simplified or different
 
     @property
     def drawn_alarm(self) -> str:
@@ -323,6 +340,7 @@ def tone_in(chip: Chip) -> str:
 
 
 def is_at_stake(chip: Chip) -> bool:
+    """Whether a chip is red and dashed. One that is red only because it holds the value "red" does not count."""
     return chip.look == "dashed" and tone_in(chip) == FAILURE
 
 

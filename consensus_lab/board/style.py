@@ -71,6 +71,7 @@ class Style(NamedTuple):
     # Says without the protocol's notation how a state violates the invariant of this name.
     plain_witness: Callable[[View, str], str | None] = lambda view, name: None
     reaction: Callable[[Arrival], str | None] = lambda step: None  # see `board.focus.reactions`
+    reason_for_decision: Callable[[Arrival], str | None] = lambda step: None  # likewise
 
     def board(self, name: str, view: View) -> Board:
         """Draw the board of this name. If its function fails, draw the default board with a note that says why."""
@@ -95,7 +96,8 @@ def style_of(cast: Cast) -> Style:
         say = None
     plain_witness = partial(text_of, _first_function(modules, "plain_witness"))
     reaction = partial(text_of, _first_function(modules, "reaction"))
-    return Style(_first_boards(modules), phase, say, wording, plain_witness, reaction)
+    reason_for_decision = partial(text_of, _first_function(modules, "reason_for_decision"))
+    return Style(_first_boards(modules), phase, say, wording, plain_witness, reaction, reason_for_decision)
 
 
 def _style_with_stand_ins(cast: Cast) -> Style:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from consensus_lab.board.deck import Deck, StoryNarration, story_narration_of
+from consensus_lab.board.deck import Deck, story_narration_of
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import protocol_reference, quoted
@@ -67,23 +67,10 @@ def replay(lesson: Lesson, step: Step, file: Path) -> Replay | None:
         run = replace(run, steps=run.steps[:step_count])
 
     shared = _shared_steps(run, story)
-    # The story's narration, questions and title speak of its own rule, so they could be false here.
-    narration = _without_unfinished_fold(story, shared).up_to(shared)
-    narration = narration._replace(title=step.title, captions={}, polls={}, variant="", sound=(), topics=story.topics)
+    narration = story_narration_of(story).for_other_rules(shared, step.title)
     deck = Deck(run.start, run.steps, narration)
     first = deck.round_of(shared + 1) if shared < min(len(run.steps), len(story.trace)) else 0
     return Replay(deck, first, harm, error)
-
-
-def _without_unfinished_fold(story: Performance, shared: int) -> StoryNarration:
-    """The story's narration, without the sentence of a fold that the run leaves before its end."""
-    narration = story_narration_of(story)
-    boundaries = {0, *narration.folds, *narration.captions, *narration.polls, len(story.trace)}
-    last = max(cursor for cursor in boundaries if cursor <= shared)
-    if last not in narration.folds:
-        return narration
-    unfolded = narration.folds[last]._replace(sentence="", drawn="")
-    return narration._replace(folds={**narration.folds, last: unfolded})
 
 
 def _until_last_decision(run: Rerun) -> Rerun:

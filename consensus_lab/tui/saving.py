@@ -60,6 +60,7 @@ def save_as_text(session: Session, branch: Branch | None = None) -> Path:
         folds=narration.folds,
         board=narration.board,
         variant=narration.variant,
+        thoughts=narration.thoughts,
     )
     path.write_text(text, encoding="utf-8")
     branch.saved = len(branch.steps)

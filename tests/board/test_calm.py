@@ -111,7 +111,14 @@ def test_a_fact_that_must_be_broken_begins_a_row():
     ],
 )
 def test_only_a_fact_that_matters_gets_a_third_row(fact, caption, is_kept):
-    card = Card("s1", "", Chip("follower", new=True), event="timer ran out", standing=Standing(facts=(fact,)))
+    card = Card(
+        "s1",
+        "",
+        Chip("follower", new=True),
+        event="timer ran out",
+        event_kind="timeout",
+        standing=Standing(facts=(fact,)),
+    )
     assert ("term 2" in " ".join(words_beside(card, 13, caption))) == is_kept
 
 

@@ -49,14 +49,6 @@ def test_a_token_counts_the_requests_for_which_it_stands():
     ]
 
 
-def test_equal_tokens_about_different_slots_name_them():
-    arrows = deck("multi-paxos/pipeline").scene(6).arrows
-    assert {arrow.sender: arrow.token.label for arrow in arrows if arrow.to == "s1"} == {
-        "s3": "slot 1",
-        "s2": "slot 2",
-    }
-
-
 def test_a_crash_and_a_restart_within_one_round_are_told():
     scene = deck("multi-paxos/table-in-the-snapshot").scene(2)
     assert events(scene) == dict.fromkeys(("s1", "s2", "s3"), "crashed, restarted")

@@ -249,13 +249,17 @@ def test_a_tear_is_unbroken_and_neither_speech_nor_verdicts_stand_in_it():
 
 def test_a_restart_is_louder_than_a_timeout_or_an_old_crash():
     down = Card("n3", "server", Chip("✗ down", "red"), "down")
-    cards = (CARDS[0]._replace(event="just restarted"), CARDS[1]._replace(event="timer ran out"), down)
+    cards = (
+        CARDS[0]._replace(event="just restarted", event_kind="return"),
+        CARDS[1]._replace(event="timer ran out", event_kind="timeout"),
+        down,
+    )
     assert filled_texts(drawn(row_of("x"), cards=cards)) == ["just restarted", "n1: just restarted"]
 
 
 def test_a_pause_is_loud_only_in_its_own_round():
     paused = [Card(node, "server", Chip("‖ paused", "amber"), "paused") for node in NODES]
-    paused[0] = paused[0]._replace(event="just paused")
+    paused[0] = paused[0]._replace(event="just paused", event_kind="pause")
     assert filled_texts(drawn(row_of("x"), cards=tuple(paused))) == ["‖ paused", "n1: just paused"]
 
 

@@ -119,19 +119,13 @@ def _belongs_to(main: Arrow | None, arrow: Arrow, scene: Scene) -> bool:
         return arrow.fate == main.fate or arrow.sender == main.sender or arrow.to == main.to
     is_reaction = arrow.sender == main.to and (arrow.fate == "lost" or arrow.is_always_drawn)
     if is_reaction:
-        return not _answers_something_else(main, arrow, scene)
+        return True
     # The messages of one wave may have different classes, as a "yes" and a "no" do.
     shares_an_end = arrow.to == main.to or (arrow.sender == main.sender and CLIENT not in (main.to, arrow.to))
     is_in_wave = shares_an_end and not arrow.is_routine
     is_request = main.to == CLIENT and (arrow.sender, arrow.to) == (CLIENT, main.sender)
     is_counted_by_speaker = arrow.to == main.sender and _is_newly_counted(arrow, scene)
     return is_in_wave or is_request or is_counted_by_speaker
-
-
-def _answers_something_else(main: Arrow, reply: Arrow, scene: Scene) -> bool:
-    """Whether the receiver of a reply has made a request of its own in this round, which is only an aside."""
-    requests = [arrow for arrow in scene.arrows if (arrow.sender, arrow.to) == (reply.to, reply.sender)]
-    return any(request.is_routine and request.kind is not main.kind for request in requests)
 
 
 def _is_newly_counted(arrow: Arrow, scene: Scene) -> bool:
@@ -151,7 +145,10 @@ def _without_other_tally(card: Card, arrows: Sequence[Arrow]) -> Card:
     # A full tally still explains why a late answer changes nothing.
     is_old_news = tally.reached and not tally.newly_counted and tally.about.isdisjoint(received)
     is_about_others = bool(tally.about and exchanged) and tally.about.isdisjoint(exchanged)
-    return _without_tally(card) if is_old_news or is_about_others else card
+    # Beside answers about other slots, a full tally would seem to count those.
+    slots = {arrow.slot for arrow in arrows if arrow.to == card.name and arrow.fate == "arrived"} - {None}
+    is_about_other_slot = tally.reached and bool(slots) and tally.slot not in (None, *slots)
+    return _without_tally(card) if is_old_news or is_about_others or is_about_other_slot else card
 
 
 def with_surplus_explained(scene: Scene) -> Scene:

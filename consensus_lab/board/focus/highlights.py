@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from dataclasses import replace
 
-from consensus_lab.board.slide import Card, Scene
+from consensus_lab.board.slide import Card, Scene, is_at_stake
 from consensus_lab.kernel import Address
 from consensus_lab.presentation.picture import Chip, Grid
 
@@ -71,5 +71,4 @@ def _unmarked_card(card: Card) -> Card:
 
 
 def _unmarked(chip: Chip) -> Chip:
-    is_at_stake = chip.tone == "red" and chip.look == "dashed"
-    return chip if is_at_stake else chip._replace(new=False, settled=False)
+    return chip if is_at_stake(chip) else chip._replace(new=False, settled=False)

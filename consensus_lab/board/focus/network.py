@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import replace
 
 from consensus_lab.board.slide import Card, Scene
-from consensus_lab.language.sentences import tr
 
 
 def with_calm_network(scene: Scene) -> Scene:
@@ -27,5 +26,5 @@ def with_calm_network(scene: Scene) -> Scene:
 
 def _may_have_waited(card: Card) -> bool:
     """Whether a missing message could explain a node's event or its count. It never explains why a node is back."""
-    is_back = card.event in (tr("just restarted"), tr("just woke up"))
+    is_back = card.has_event("return")
     return card.status == "up" and not is_back and bool(card.event or card.standing.tally)

@@ -7,7 +7,7 @@ from consensus_lab.language.sentences import tr, translated
 
 
 def _has_new_status(card: Card) -> bool:
-    return card.has_just_stopped or card.event in (tr("just restarted"), tr("just woke up"))
+    return card.has_just_stopped or card.has_event("return")
 
 
 def main_events(scene: Scene) -> dict[str, str]:

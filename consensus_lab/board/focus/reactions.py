@@ -2,16 +2,19 @@
 
 A board shows only a state, which cannot tell a rejected message from a lost one. So the module of a board may also have
 a function ``reaction(step)``. It gets an `Arrival`, and returns the receiver's thought as a text, or else None.
+We ask it only about the main step of a round. A function ``reason_for_decision(step)`` has the same form, but is asked
+about every step that decides something, however many others share its round.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from consensus_lab.board.slide import Arrow, Scene
 from consensus_lab.board.style import style_of
 from consensus_lab.kernel import CLIENT
+from consensus_lab.kernel.context import Decide
 from consensus_lab.narrator.events import content_of
 from consensus_lab.presentation.facts import Arrival
 from consensus_lab.presentation.picture import Thought
@@ -40,6 +43,20 @@ def with_reaction(scene: Scene, steps: Sequence[tuple[World, WorldStep]], start:
         if text:
             return replace(scene, board=scene.board._replace(thought=Thought(arrival.to, text)))
     return scene
+
+
+def thought_of_decision(
+    reason: Callable[[Arrival], str | None], steps: Sequence[tuple[World, WorldStep]], start: World, end: World
+) -> Thought | None:
+    """The first `reason` that the protocol gives for a decision in a round."""
+    for before, step in steps:
+        decides = any(isinstance(effect, Decide) for effect in step.asked)
+        if decides and isinstance(step.choice, Deliver | Fire | Submit):
+            arrival = _arrival(before, step, start, end)
+            text = reason(arrival)
+            if text:
+                return Thought(arrival.to, text)
+    return None
 
 
 def _arrival(before: World, step: WorldStep, start: World, end: World) -> Arrival:

@@ -7,9 +7,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from consensus_lab.board.focus.bystanders import in_quiet_words
-from consensus_lab.board.slide import Card, Scene
+from consensus_lab.board.slide import Card, Scene, is_at_stake
 from consensus_lab.board.text import width_of
-from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Chip, Tally
 
 MOST_LINES = 2
@@ -68,9 +67,9 @@ def _by_urgency(card: Card, caption: str) -> list[Chip | Tally | str]:
     """The event, the tally and the facts of a node. A red fact is what is at stake, and news comes before the rest."""
     facts = card.standing.facts
     tallies = [card.standing.tally] if card.standing.tally else []
-    has_only_saved = card.event == tr("saved to disk")  # which matters less than the count that it has raised
+    has_only_saved = card.has_event("write")  # which matters less than the count that it has raised
     return [
-        *(fact for fact in facts if fact.tone == "red" and fact.look == "dashed"),
+        *(fact for fact in facts if is_at_stake(fact)),
         *(tally for tally in tallies if tally.newly_counted and (tally.reached or has_only_saved)),
         card.event,
         *(tally for tally in tallies if tally.newly_counted or tally.against),

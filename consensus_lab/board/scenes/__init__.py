@@ -8,7 +8,7 @@ from itertools import permutations, product
 from math import ceil
 
 from consensus_lab.board.groups import with_groups
-from consensus_lab.board.scenes.arrows import AND_OTHERS, dated, is_inside_a_client, with_slots
+from consensus_lab.board.scenes.arrows import AND_OTHERS, dated, is_inside_a_client
 from consensus_lab.board.slide import Arrow, Card, Scene
 from consensus_lab.board.speech import bubble_of
 from consensus_lab.board.style import elected_leaders, role_of
@@ -83,10 +83,9 @@ def whole_scene(board: Board, world: World, arrows: tuple[Arrow, ...], alarm: st
     cuts = frozenset(link for link, _ in world.network.cuts)
     sides = split_of(world.cast.addresses, cuts)
     verdicts = () if reasons_for_doubt else verdicts_of(world, sides)
-    arrows = with_slots(_with_extra_answers(_arrows_on_board(arrows, board, world), board))
+    arrows = _with_extra_answers(_arrows_on_board(arrows, board, world), board)
     arrows = tuple(_dated_if_sender_is_down(arrow, world) for arrow in arrows)
     arrows = tuple(_in_context(arrow, board) for arrow in _without_dispensable(arrows, board))
-    cards = [_without_tally_of_other_slot(card, arrows) for card in cards]
     scene = Scene(board, tuple(cards), arrows, cuts, sides, alarm, timer, verdicts=verdicts)
     return with_groups(scene, world)
 
@@ -142,17 +141,6 @@ def _with_extra_answers(arrows: Sequence[Arrow], board: Board) -> tuple[Arrow, .
         if tally.reached and is_missing and (arrow.to, arrow.label) in counted:
             extra.append(arrow)
     return tuple(arrow._replace(is_surplus=True) if arrow in extra else arrow for arrow in arrows)
-
-
-def _without_tally_of_other_slot(card: Card, arrows: Sequence[Arrow]) -> Card:
-    """Remove a full tally while only answers about other slots arrive, because it would seem to count those."""
-    tally = card.standing.tally
-    if tally is None or tally.slot is None or not tally.reached:
-        return card
-    slots = {arrow.slot for arrow in arrows if arrow.to == card.name and arrow.fate == "arrived"} - {None}
-    if not slots or tally.slot in slots:
-        return card
-    return card._replace(standing=card.standing._replace(tally=None))
 
 
 def _standings_of_leaders(board: Board, world: World) -> dict[Address, Standing]:

@@ -15,7 +15,7 @@ from consensus_lab.kernel import CLIENT, Address, Disconnected, Send
 from consensus_lab.kernel.display import message_text
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.narrator.events import content_of, is_heartbeat
-from consensus_lab.presentation.picture import QUIET, Board, Chip, Standing
+from consensus_lab.presentation.picture import QUIET, Board, Standing
 from consensus_lab.scenarios.costs import left
 from consensus_lab.sim import Deliver, Submit, World, WorldStep
 from consensus_lab.sim.faults import CrashWhileSending, Delay, Drop, Duplicate, Reset
@@ -93,21 +93,6 @@ def with_counts(arrows: Sequence[Arrow], steps: Sequence[WorldStep], after: Worl
             arrow = arrow._replace(token=arrow.token._replace(label=label, label_topic=""))
         counted.append(arrow)
     return tuple(counted)
-
-
-def with_slots(arrows: Sequence[Arrow]) -> tuple[Arrow, ...]:
-    """Name the slot on each token if equal tokens are about different slots, because the bubble speaks of only one."""
-    slots_by_token: dict[Chip, set[int]] = {}
-    for arrow in arrows:
-        if arrow.slot is not None and not arrow.is_earlier:
-            slots_by_token.setdefault(arrow.token, set()).add(arrow.slot)
-    named = []
-    for arrow in arrows:
-        if arrow.slot is not None and len(slots_by_token.get(arrow.token, ())) > 1:
-            label = tr("slot {slot}", slot=arrow.slot)
-            arrow = arrow._replace(token=arrow.token._replace(label=label, label_topic=""))
-        named.append(arrow)
-    return tuple(named)
 
 
 def telling_arrivals(hidden: Sequence[WorldStep], board: Board, drawn: Sequence[Arrow]) -> tuple[Arrow, ...]:

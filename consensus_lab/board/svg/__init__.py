@@ -33,7 +33,7 @@ from consensus_lab.board.slide import FAILURE, Frame, Scene, Slide
 from consensus_lab.board.svg.arrows import Traffic
 from consensus_lab.board.svg.bubble import draw_bubble
 from consensus_lab.board.svg.description import description
-from consensus_lab.board.svg.footer import alarm_of, key_of, notes_of, notice_of
+from consensus_lab.board.svg.footer import alarm_of, key_of, notes_of, notice_of, variant_in_words
 from consensus_lab.board.svg.ground import strip_of
 from consensus_lab.board.svg.news import draw_headline
 from consensus_lab.board.svg.parts import Canvas, Piece
@@ -137,7 +137,7 @@ def _draft(scene: Scene, plan: Plan, strip: Piece, size: Size, *, keeps_flight: 
     has_marks = not size.is_narrow and any(map(MARKED.search, canvas.parts()))
     key = key_of(scene, size, {arrow.fate for arrow in traffic.arrows}, has_marks=has_marks)
     if size.is_narrow and bottom + key.height > TALLEST_ON_PHONE and not scene.details:
-        key = notice_of(scene.variant, size)
+        key = notice_of(variant_in_words(scene), size)
     hides_flight = any(arrow.fate == "flying" and arrow not in traffic.arrows for arrow in scene.arrows)
     return _Draft(canvas, key, ceil(bottom + (key.height + LINE_GAP if key.height else 0)), hides_flight)
 

@@ -68,7 +68,9 @@ def key_of(scene: Scene, size: Size, fates: set[str], *, has_marks: bool) -> Pie
     names: list[str] = [fate for fate in FATES_IN_KEY if fate in fates]
     if any(chip.gauge is not None for card in scene.cards for chip in card.standing.facts):
         names.insert(0, "timer")
-    return _key_in(language(), tuple(legend), tuple(names), has_marks and not size.is_narrow, scene.variant, size)
+    return _key_in(
+        language(), tuple(legend), tuple(names), has_marks and not size.is_narrow, variant_in_words(scene), size
+    )
 
 
 @lru_cache(maxsize=1 << 8)
@@ -87,8 +89,12 @@ def _key_in(
     return column([flow(entries, size.inner, gap=10 if is_tight else 16), notice_of(variant, size)], gap=3)
 
 
+def variant_in_words(scene: Scene) -> str:
+    return f"⚠ {scene.variant}" if scene.variant and scene.warns_of_variant else scene.variant
+
+
 def notice_of(variant: str, size: Size) -> Piece:
-    return text(variant and f"⚠ {variant}", size.least, "amber", size.inner, bold=True)
+    return text(variant, size.least, "amber", size.inner, bold=True)
 
 
 def _in_tone_of_cells(entry: Chip, scene: Scene, size: Size) -> Chip:

@@ -11,9 +11,9 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from consensus_lab.board.focus.words import MOST_LINES, SEPARATOR, lines_of
-from consensus_lab.board.slide import FAILURE, Card, Frame, Scene, tone_in
+from consensus_lab.board.slide import FAILURE, Card, Frame, Scene, is_at_stake, tone_in
 from consensus_lab.board.terminal.canvas import Area, Canvas, Line, Span, Spot, colored, length_of
-from consensus_lab.board.terminal.shapes import dots, draw_box, inline, is_at_stake, labeled, names_in, tally_words
+from consensus_lab.board.terminal.shapes import dots, draw_box, inline, labeled, names_in, tally_words
 from consensus_lab.board.text import WORD, width_of, wrapped
 from consensus_lab.kernel import CLIENT
 from consensus_lab.language.sentences import tr, translated
@@ -49,7 +49,7 @@ def as_written(card: Card, scene: Scene) -> Card:
 
 def has_new_fault(card: Card) -> bool:
     """Whether a node's event is a fault or the end of one. Timeouts and writes are part of its normal work."""
-    return card.event not in ("", tr("timer ran out"), tr("saved to disk"))
+    return bool(card.event) and not card.has_event("timeout", "write")
 
 
 def has_pencil_in_words(card: Card) -> bool:

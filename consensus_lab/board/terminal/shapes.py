@@ -8,7 +8,7 @@ from __future__ import annotations
 from math import ceil
 from typing import NamedTuple
 
-from consensus_lab.board.slide import FAILURE, tone_in
+from consensus_lab.board.slide import FAILURE, is_at_stake, tone_in
 from consensus_lab.board.terminal.canvas import Area, Canvas, Line, Span, centered, colored
 from consensus_lab.board.text import width_of
 from consensus_lab.presentation.picture import Chip, Tally
@@ -128,10 +128,6 @@ def draw_chip(canvas: Canvas, area: Area, chip: Chip) -> None:
     if label_above and has_border and width_of(label_above) + 6 <= area.width:
         label_above = f" {label_above} "
     draw_box(canvas, area, "heavy" if is_heavy else chip.look, tone, content, label_above)
-
-
-def is_at_stake(chip: Chip) -> bool:
-    return chip.tone == "red" and chip.look == "dashed"
 
 
 def inline(chip: Chip, is_faded: bool = False) -> Line:

@@ -350,6 +350,7 @@ class LiveStory:
             folds=narration.folds,
             board=narration.board,
             variant=narration.variant,
+            thoughts=narration.thoughts,
         )
 
     def search(self, run_index: int, place: Place, bound: Mapping[str, Any], on_progress: OnProgress) -> Json:

@@ -3,14 +3,14 @@
 from dataclasses import replace
 
 from consensus_lab.board.deck import deck_of
-from consensus_lab.board.focus import focused
+from consensus_lab.board.focus import Occasion, focused
 from consensus_lab.board.focus.bystanders import with_bystanders
 from consensus_lab.board.focus.event import without_echoes, without_false_arrivals, without_leftovers
 from consensus_lab.board.focus.highlights import with_few_highlights
 from consensus_lab.board.focus.network import with_calm_network
 from consensus_lab.board.focus.words import lines_of
 from consensus_lab.board.scenes import cuts_in_words
-from consensus_lab.board.slide import Arrow, Bubble, Card, Scene
+from consensus_lab.board.slide import Arrow, Card, Scene
 from consensus_lab.kernel import CLIENT
 from consensus_lab.presentation.picture import Board, Chip, Grid, Standing, Tally
 from consensus_lab.scenarios.scenario import load_scenario
@@ -21,16 +21,17 @@ LONG_FACTS = tuple(Chip(f"a long fact, number {number}") for number in range(3))
 
 
 def arrow(sender, to, name, **more):
-    return Arrow(sender, to, name, name, "arrived", kind=KINDS[name], speech=name, **more)
+    fate = "flying" if more.get("is_earlier") else "arrived"
+    return Arrow(sender, to, name, name, fate, kind=KINDS[name], speech=name, **more)
 
 
 def picture(*arrows, tally=None, facts=(), caption="", details=False):
     """The first arrow has the bubble, and the tally and the facts are those of the node a."""
     standing = Standing(facts=facts, tally=tally)
     cards = (Card("a", "", Chip("candidate"), standing=standing), Card("b", "", Chip()), Card("c", "", Chip()))
-    bubble = Bubble(arrows[0].sender, arrows[0].speech, to=arrows[0].to) if arrows else None
+    arrows = (*arrows[:1], *(other._replace(speech="") for other in arrows[1:]))
     board = Board({}, Grid((), {}, {}), standings={"a": standing})
-    return focused(Scene(board, cards, arrows, bubble=bubble, details=details), [caption])
+    return focused(Scene(board, cards, arrows, details=details), Occasion(caption, is_steered=True))
 
 
 def bright(scene):
@@ -95,7 +96,7 @@ def test_an_older_message_stays_only_in_its_wave_or_beside_narration():
 
 
 def test_an_older_message_does_not_seem_to_arrive_with_another():
-    older = arrow("c", "a", "No", is_earlier=True)._replace(fate="flying")
+    older = arrow("c", "a", "No", is_earlier=True)
     scene = picture(arrow("b", "a", "Yes"), older)
     assert without_false_arrivals(scene).arrows == scene.arrows[:1]
 
@@ -141,8 +142,8 @@ def test_a_pause_is_an_event_once_and_takes_no_line():
 
 def test_a_new_count_is_kept_before_the_write_that_has_raised_it():
     tally = VOTES._replace(reached=False)
-    card = Card("a", "", Chip("leader"), standing=Standing(tally=tally), event="saved to disk")
-    scene = focused(replace(picture(), cards=(card,)), [""])
+    card = Card("a", "", Chip("leader"), standing=Standing(tally=tally), event="saved to disk", event_kind="write")
+    scene = focused(replace(picture(), cards=(card,)), Occasion())
     assert lines_of(scene.cards[0]) == [[card.badge], tally]
 
 
@@ -175,6 +176,7 @@ def test_beside_a_crash_a_leader_is_gray_except_for_its_stake_unless_it_is_named
 
 
 def test_a_faint_arrow_that_repeats_a_token_is_left_out_unless_its_receiver_counts():
-    arrows = arrow("b", "a", "Yes", token=Chip("yes")), arrow("c", "a", "Yes", token=Chip("yes"), is_earlier=True)
+    echo = arrow("c", "a", "Yes", token=Chip("yes"), is_earlier=True)
+    arrows = arrow("b", "a", "Yes", token=Chip("yes")), echo
     assert len(without_echoes(picture(*arrows)).arrows) == 1
     assert len(without_echoes(picture(*arrows, tally=VOTES)).arrows) == 2

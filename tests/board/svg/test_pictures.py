@@ -309,7 +309,7 @@ def test_only_what_has_changed_is_highlighted_and_then_the_key_says_so():
 def test_an_event_stands_beside_its_node(size):
     cards = (
         Card("n1", "", Chip("✗ down", "red"), "down", event="just went down"),
-        Card("n2", "", Chip("follows"), event="timer ran out"),
+        Card("n2", "", Chip("follows"), event="timer ran out", event_kind="timeout"),
     )
     reading = read(Scene(Board({}, log(FIVE[:2], 1)), cards, event="The network heals."), size)
     assert [text.words for text in reading.texts if text.part == "words n1"] == ["just went down"]
@@ -350,7 +350,9 @@ def test_a_repair_or_a_new_cut_is_drawn_and_takes_the_empty_row_of_speech(size):
 def test_a_pause_is_the_headline_only_when_it_begins():
     talking = scene(log(FIVE[:2], 1), bubble=Bubble("n1", "Hello."))
     paused = replace(talking, bubble=None, cards=(talking.cards[0], Card("n2", "", Chip("‖ paused"), "paused")))
-    pausing = replace(paused, cards=(paused.cards[0], paused.cards[1]._replace(event="just paused")))
+    pausing = replace(
+        paused, cards=(paused.cards[0], paused.cards[1]._replace(event="just paused", event_kind="pause"))
+    )
     rounds = slides(talking, pausing, paused)
     assert ["n2: just paused" in words(slide, WIDE) for slide in rounds] == [False, True, False]
     assert ["words n2" in highlighted(Reading(svg(slide))) for slide in rounds] == [False, True, False]

@@ -118,10 +118,6 @@ def test_the_server_thinks_only_while_it_is_up(story, at, text):
     assert thought is None or thought.node != "zk"
 
 
-def test_no_ticket_is_new_in_the_round_of_the_servers_crash():
-    assert not any(item.chip.new for item in scene_of("storm", 2).board.body.items.values())
-
-
 def test_the_cut_is_drawn_when_a_client_gives_up_its_connection():
     assert scene_of("cut-and-expired", 6).drawn_cuts == [("c1", "zk")]
 
