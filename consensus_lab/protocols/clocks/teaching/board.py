@@ -11,7 +11,7 @@ from itertools import combinations
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.facts import Names
+from consensus_lab.presentation.facts import Arrival, Names
 from consensus_lab.presentation.picture import (
     Board,
     Chip,
@@ -19,7 +19,6 @@ from consensus_lab.presentation.picture import (
     Grid,
     Look,
     Standing,
-    Thought,
     remembered,
     tone_number,
 )
@@ -61,29 +60,29 @@ def logs(view: View) -> Board:
         commands = {log[position - 1] for log in long_logs}
         foot = Chip(tr("differ"), "red") if len(commands) > 1 else Chip()
         columns[position] = Column(Chip(str(position), "grey"), foot)
-    is_ordered = all(type(each) is OrderedReplica for each in replicas.values())
+    is_ordered = all(map(_runs_by_stamp, replicas.values()))
     title = tr("order: by time, then name") if is_ordered else tr("order")
     grid = Grid(tuple(replicas), columns, cells, title=title)
     badges = {me: _badge(view, me) for me in replicas}
-    thought = _reason_to_run(view)
-    return Board(
-        badges, grid, standings=standings, thought=thought, lingering=LINGERING
-    )
+    return Board(badges, grid, standings=standings, lingering=LINGERING)
 
 
-def _reason_to_run(view: View) -> Thought | None:
+def _runs_by_stamp(replica: Replica) -> bool:
+    stamps = [each.stamp for each in replica.log]
+    return isinstance(replica, OrderedReplica) and stamps == sorted(stamps)
+
+
+def reason_for_decision(step: Arrival) -> str | None:
     """Explain why the first replica to run a command has stopped waiting."""
-    if not view.decisions:
-        return None
-    first = view.chronicle[0].node
-    replica = view.processes.get(first)
-    if type(replica) is not OrderedReplica or not replica.log:
+    replica = step.new
+    if step.before.decisions or not _runs_by_stamp(replica) or not replica.log:
         return None
     time = replica.log[0].time
+    if any(replica.heard.get(other, 0) < time for other in replica.others):
+        return None
     commands = Names(sign_of(each.command) for each in replica.log if each.time == time)
     sentence = "{others} can send nothing older now, so I run {commands}."
-    others = Names(sorted(replica.others))
-    return Thought(first, tr(sentence, others=others, commands=commands))
+    return tr(sentence, others=Names(sorted(replica.others)), commands=commands)
 
 
 def _balance(view: View, me: Address) -> Iterator[Chip]:

@@ -55,12 +55,10 @@ from consensus_lab.protocols.election.teaching.standings import (
 )
 from consensus_lab.protocols.election.teaching.words import captions, thoughts
 from consensus_lab.protocols.election.teaching.words.thoughts import (
-    FLAW,
     HEARSAY,
     thought_of,
     thought_of_giving_up,
     thought_of_hearsay,
-    thought_of_ignoring,
     thought_of_too_few_groups,
     unconfirmed_report,
 )
@@ -108,14 +106,13 @@ def board(view: View) -> Board:
         standings={
             me: _standing(view, me, peer, with_rounds) for me, peer in electors.items()
         },
-        thought=thought_of_ignoring(view)
-        or thought_of_giving_up(view)
+        thought=thought_of_giving_up(view)
         or thought_of_too_few_groups(electors)
         or thought_of(electors)
         or _thought_of_a_winner(view)
         or thought_of_hearsay(electors),
         on_arrows=_hidden_arrows(view),
-        details=frozenset({OWN_VOTE, FLAW, HEARSAY, DEAD_CANDIDATE}),
+        details=frozenset({OWN_VOTE, HEARSAY, DEAD_CANDIDATE}),
         lingering=OLD_VOTES | {Closed.__name__, Follow.__name__, Welcome.__name__},
         reworded=reworded(view),
         arrivals=_old_welcomes(view),

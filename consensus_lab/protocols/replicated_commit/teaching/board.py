@@ -28,6 +28,7 @@ from consensus_lab.protocols.replicated_commit.messages import (
     COORDINATOR,
     OPENING_BALANCE,
     SHARDS,
+    Applied,
     Audit,
     Balance,
     Due,
@@ -98,28 +99,10 @@ def board(view: View) -> Board:
         grid,
         legend=legend,
         standings=standings,
-        thought=_reason_for_commit(view)
-        or _reason_for_waiting(view)
-        or _news_of_election(view),
+        thought=_reason_for_waiting(view) or _news_of_election(view),
         details=frozenset({"names", FORGOTTEN, LOCKS, OPENING}),
         lingering=lingering,
     )
-
-
-def _reason_for_commit(view: View) -> Thought | None:
-    """Explain a commit after a crash in the coordinator, whose log has no arrows."""
-    replicas = replicas_of(view, COORDINATOR)
-    if len(replicas) == len(view.cast.groups[COORDINATOR]):
-        return None
-    for leader in leaders_of(view, COORDINATOR):
-        replica = replicas[leader]
-        assert isinstance(replica.machine, TransactionManager)
-        commit = Commit(f"T{replica.machine.begun}")
-        # A subclass may commit for other reasons.
-        if type(replica) is Replica and (leader, commit) in view.decisions:
-            sentence = "{server} leads, and our log has both yes votes. We commit."
-            return Thought(COORDINATOR, tr(sentence, server=leader))
-    return None
 
 
 def _reason_for_waiting(view: View) -> Thought | None:
@@ -199,12 +182,19 @@ def _committed(view: View) -> set[str]:
 def _has_forgotten_vote(view: View, group: str) -> bool:
     """Whether a shard with a leader knows nothing of a committed transaction."""
     unknown = _committed(view)
+    applied = max(
+        (each.applied for each in replicas_of(view, group).values()), default=0
+    )
     for node, event in view.decisions:
         if node in view.cast.groups[group] and isinstance(event, Commit | Abort):
             unknown.discard(event.tx)
+        if (
+            node in view.cast.groups[group]
+            and isinstance(event, Applied)
+            and event.index > applied
+        ):
+            return False  # The vote may be in an entry that is yet to be applied again.
     for replica in replicas_of(view, group).values():
-        if type(replica) is Replica:
-            return False  # Each vote is in its group's log, if not yet applied.
         assert isinstance(replica.machine, Shard)
         unknown.difference_update(replica.machine.participants)
         for entry in replica.heard:

@@ -12,7 +12,7 @@ from itertools import chain
 from consensus_lab.kernel import Address, Decision, View
 from consensus_lab.kernel.quorum import Quorum
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.facts import Arrival, Names, called
+from consensus_lab.presentation.facts import called
 from consensus_lab.presentation.picture import (
     Board,
     Chip,
@@ -30,7 +30,11 @@ from consensus_lab.protocols.paxos.teaching.ballots import tally
 from consensus_lab.protocols.reading import field_of, first_decision, records
 from consensus_lab.protocols.three_phase_commit import messages as m
 from consensus_lab.protocols.three_phase_commit.coordinator import Coordinator
-from consensus_lab.protocols.three_phase_commit.participant import SPENT, Participant
+from consensus_lab.protocols.three_phase_commit.participant import (
+    PATIENCE,
+    SPENT,
+    Participant,
+)
 from consensus_lab.protocols.three_phase_commit.quorum import (
     QuorumCoordinator,
     QuorumParticipant,
@@ -40,15 +44,19 @@ from consensus_lab.protocols.three_phase_commit.teaching.words.messages import (
     precommit_of_backup,
     question_after_restart,
 )
+from consensus_lab.protocols.three_phase_commit.teaching.words.thoughts import (
+    is_stuck,
+    reaction,
+    reason_for_decision,
+    verdict_among,
+)
 from consensus_lab.protocols.three_phase_commit.termination import (
     TerminatingParticipant,
 )
-from consensus_lab.protocols.three_phase_commit.variants import LateLockParticipant
 from consensus_lab.protocols.two_phase_commit.teaching import board as two_phase
 from consensus_lab.protocols.two_phase_commit.teaching.coordinators import (
     COUNTS,
     tally_of_all,
-    word_for,
 )
 from consensus_lab.protocols.two_phase_commit.teaching.lanes import DATA, OUTCOME
 from consensus_lab.protocols.two_phase_commit.teaching.split import (
@@ -56,8 +64,17 @@ from consensus_lab.protocols.two_phase_commit.teaching.split import (
     participants_disagree,
     split_in,
 )
+from consensus_lab.protocols.two_phase_commit.teaching.trial import effects_of
 
-__all__ = ["ALONE", "WORDING", "board", "phase", "plain_witness", "reaction"]
+__all__ = [
+    "ALONE",
+    "WORDING",
+    "board",
+    "phase",
+    "plain_witness",
+    "reaction",
+    "reason_for_decision",
+]
 
 ALONE = "alone"
 """The topic of what a participant would do if it heard nothing more."""
@@ -71,9 +88,6 @@ _CONFIRMING = frozenset({"PreCommit", "PreAck", "PreAbort", "PreAbortAck"})
 _REPORTING = frozenset({"StateRequest", "StateReport"})
 # No story is about these messages while they are in flight.
 _LINGERING = frozenset({"PreAck", "Election", "StateRequest"})
-
-# A subclass may have other rules, so the board predicts and explains only these.
-_DECIDE_ALONE = (Participant, LateLockParticipant)
 
 
 def board(view: View) -> Board:
@@ -107,12 +121,7 @@ def board(view: View) -> Board:
     return _with_roles(view, basic_board)._replace(
         body=_with_status_head(view, grid._replace(cells=cells)),
         phases=_phases(view),
-        thought=_news_after_restart(view)
-        or _reason_for_deciding(view)
-        or _reason_for_proceeding(view)
-        or _reason_for_proposing(view)
-        or _reason_for_giving_up(view)
-        or basic_board.thought,
+        thought=_reason_for_giving_up(view) or basic_board.thought,
         details=basic_board.details - {COUNTS},
         lingering=basic_board.lingering | _LINGERING,
         reworded={**basic_board.reworded, **_reworded(view)},
@@ -140,7 +149,7 @@ def _with_roles(view: View, basic_board: Board) -> Board:
         if isinstance(process, Coordinator):
             standings[node] = _standing_of_coordinator(view, node, standings[node])
         elif isinstance(process, Participant) and node in view.processes:
-            standing = standings.setdefault(node, _standing_of(process))
+            standing = standings.setdefault(node, _standing_of(node, process))
             if process.leads or _is_announcing_as_backup(view, node):
                 bank = badges[node]._replace(tone="grey")
                 standings[node] = standing._replace(facts=(*standing.facts, bank))
@@ -161,11 +170,19 @@ def _standing_of_coordinator(view: View, node: Address, basic: Standing) -> Stan
         return basic._replace(tally=_tally_of_preacks(coordinator))
     if basic.tally and coordinator.informed and participants_disagree(view):
         return basic._replace(tally=basic.tally._replace(topic=COUNTS))
-    if _news_after_restart(view):
+    if _has_learned_outcome(view, node, coordinator):
         decision, *others = basic.facts
         news = decision._replace(label=tr("knows:"))
         return basic._replace(rank="member", facts=(news, *others))
     return basic
+
+
+def _has_learned_outcome(view: View, node: Address, coordinator: Coordinator) -> bool:
+    """Whether a restarted coordinator has the outcome that others reached before it."""
+    has_crashed = bool(records(view, node, m.PreCommit)) and not coordinator.votes
+    firsts = _first_decisions(view)
+    is_from_others = len(firsts) == 1 and firsts[0].node != node
+    return has_crashed and is_from_others and node in dict(view.decisions)
 
 
 def _with_status_head(view: View, grid: Grid) -> Grid:
@@ -200,29 +217,26 @@ def _is_announcing_as_backup(view: View, node: Address) -> bool:
     )
 
 
-def _has_standard_coordinator(view: View) -> bool:
-    """An edited coordinator may send a verdict that it has not reached."""
-    classes = {type(process) for process in view.cast.processes.values()}
-    return not classes.isdisjoint({Coordinator, QuorumCoordinator})
-
-
-def _standing_of(participant: Participant) -> Standing:
+def _standing_of(node: Address, participant: Participant) -> Standing:
     """Mark a backup. Say what a timeout does to the rest."""
     if isinstance(participant, TerminatingParticipant) and participant.leads:
         return _standing_of_backup(participant, _tally_of_backup(participant))
     if isinstance(participant, QuorumParticipant) and participant.leads:
-        if _has_opposed_reports(participant):
+        if is_stuck(participant):
             stuck = at_stake(Chip(tr("can't decide"), topic=STUCK))
             return Standing("contender", "violet", (stuck,))
         return _standing_of_backup(participant, _tally_toward_quorum(participant))
-    plans = {
-        m.State.READY: Chip(tr("aborts"), "grey"),
-        m.State.PRECOMMIT: Chip(tr("commits"), "green"),
-    }
-    if type(participant) in _DECIDE_ALONE and participant.state in plans:
-        plan = plans[participant.state]._replace(label=tr("on timeout:"), topic=ALONE)
-        return Standing(facts=(plan,))
-    return Standing()
+    if participant.state not in (m.State.READY, m.State.PRECOMMIT):
+        return Standing()
+    timer = PATIENCE[participant.state](participant.tx)
+    match verdict_among(effects_of(participant, timer, me=node, sender=node)):
+        case m.Abort():
+            plan = Chip(tr("aborts"), "grey")
+        case m.Commit():
+            plan = Chip(tr("commits"), "green")
+        case _:
+            return Standing()
+    return Standing(facts=(plan._replace(label=tr("on timeout:"), topic=ALONE),))
 
 
 def _standing_of_backup(backup: Participant, count: Tally) -> Standing:
@@ -286,12 +300,6 @@ def _tally_toward_quorum(backup: QuorumParticipant) -> Tally:
     return tally(amount, quorum, backup.reports)._replace(about=_REPORTING)
 
 
-def _has_opposed_reports(backup: QuorumParticipant) -> bool:
-    """Whether a backup has reports for both outcomes, and can propose neither."""
-    states = set(backup.reports.values())
-    return backup.proposal is None and {m.State.PRECOMMIT, m.State.PREABORT} <= states
-
-
 def _phases(view: View) -> Phases:
     """Mark the furthest phase that any node has entered."""
     processes = view.cast.processes.values()
@@ -330,23 +338,6 @@ def _first_decisions(view: View) -> list[Decision]:
     return list(firsts.values())
 
 
-def _news_after_restart(view: View) -> Thought | None:
-    """Explain why the coordinator has the outcome later than a participant."""
-    firsts = _first_decisions(view)
-    if len(firsts) != 1:
-        return None
-    processes = remembered(view)
-    for node, verdict in view.decisions:
-        process = processes[node]
-        if type(process) not in (Coordinator, QuorumCoordinator):
-            continue
-        has_crashed = records(view, node, m.PreCommit) and not process.votes
-        if has_crashed and node != firsts[0].node:
-            sentence = "I was down for a while. Now I know the outcome: {verdict}."
-            return Thought(node, tr(sentence, verdict=word_for(verdict)))
-    return None
-
-
 def _reason_for_giving_up(view: View) -> Thought | None:
     """Explain the latest abort of a participant that could have voted yes."""
     for node, verdict in reversed(view.chronicle):
@@ -355,85 +346,6 @@ def _reason_for_giving_up(view: View) -> Thought | None:
             continue
         if process.willing and not records(view, node, m.Prepared | m.Promised):
             return Thought(node, tr("I have no record of voting yes, so I may abort."))
-    return None
-
-
-def _reason_for_deciding(view: View) -> Thought | None:
-    """Explain the latest decision that a participant has made without being told."""
-    firsts = _first_decisions(view)
-    if not firsts or firsts[-1] not in _decisions_of_yes_voters(view):
-        return None
-    node, verdict = firsts[-1]
-    return _reason_by_rules(view, node, commits=isinstance(verdict, m.Commit))
-
-
-def _reason_by_rules(view: View, node: Address, *, commits: bool) -> Thought | None:
-    process = view.cast.processes[node]  # Only its class matters.
-    if type(process) is TerminatingParticipant:
-        if commits:
-            return Thought(node, tr("We know that all voted yes, so we commit."))
-        return Thought(node, tr("Nobody in reach knows if all voted yes, so I abort."))
-    if type(process) is QuorumParticipant:
-        if commits:
-            return Thought(
-                node, tr("Enough of us know that all voted yes, so we commit.")
-            )
-        return Thought(
-            node, tr("Enough of us have agreed to abort, so I decide: abort.")
-        )
-    if type(process) not in _DECIDE_ALONE:
-        return _decision_without_reason(view, node, commits=commits)
-    # A participant that locks late may also abort because its money is gone.
-    if remembered(view)[node].value == SPENT:
-        return None if commits else Thought(node, tr("The money is gone. I abort."))
-    if commits:
-        return Thought(node, tr("Silence, but I know that all voted yes. I commit."))
-    return Thought(node, tr("Silence, and I don't know if all voted yes. I abort."))
-
-
-def _decision_without_reason(
-    view: View, node: Address, *, commits: bool
-) -> Thought | None:
-    """Say only that a participant with other rules has decided by itself."""
-    if not _has_standard_coordinator(view):
-        return None
-    if commits:
-        return Thought(node, tr("I make the decision myself: commit."))
-    return Thought(node, tr("I make the decision myself: abort."))
-
-
-def _reason_for_proposing(view: View) -> Thought | None:
-    """Explain why a backup prepares to abort, although all that it reached said yes."""
-    for node, process in view.processes.items():
-        if type(process) is not QuorumParticipant or not process.leads:
-            continue
-        proposes_abort = isinstance(process.proposal, m.PreAbort)
-        if proposes_abort and not process.reported(m.State.PRECOMMIT):
-            text = tr(
-                "As far as I know, someone may have voted no. I propose to abort."
-            )
-            return Thought(node, text)
-    return None
-
-
-def _reason_for_proceeding(view: View) -> Thought | None:
-    """Explain why the coordinator has decided without all confirmations."""
-    for node, process in view.processes.items():
-        if not isinstance(process, Coordinator) or isinstance(
-            process, QuorumCoordinator
-        ):
-            continue
-        silent = process.votes - process.prepared  # A crash empties both sets.
-        has_timed_out = view.timeouts and records(view, node, m.PreCommit)
-        if not has_timed_out or not silent or process.informed:
-            continue
-        who = Names(sorted(silent))
-        if isinstance(process.verdict, m.Commit):
-            return Thought(
-                node, tr("No reply from {who}, but all voted yes. I commit.", who=who)
-            )
-        if isinstance(process.verdict, m.Abort):
-            return Thought(node, tr("No reply from {who}, so I abort.", who=who))
     return None
 
 
@@ -454,43 +366,6 @@ def plain_witness(view: View, invariant_name: str) -> str:
         node=called(commit.node),
         other=in_doubt[0],
     )
-
-
-def reaction(step: Arrival) -> str | None:
-    """Explain a refused withdrawal, a report or a timeout, and all that 2PC does."""
-    is_refused = isinstance(step.message, m.Withdraw) and not step.effects
-    if is_refused and isinstance(step.old, Participant) and step.old.lock:
-        return tr("The account is locked, so I pay out nothing.")
-    if isinstance(step.message, m.StateReport):
-        return _reaction_to_report(step)
-    is_alone_in_doubt = (
-        type(step.old) is Participant and step.old.state is m.State.READY
-    )
-    if is_alone_in_doubt and isinstance(step.message, m.PreCommitOverdue):
-        return tr("Silence, and I don't know if all voted yes. I abort.")
-    return two_phase.reaction(step)
-
-
-def _reaction_to_report(step: Arrival) -> str | None:
-    """Say what a backup with quorums has counted, if it is stuck or aborts at once."""
-    backup = step.new
-    if not isinstance(backup, QuorumParticipant):
-        return None
-    # A subclass may wait although its reports are enough.
-    if type(backup) is QuorumParticipant and _has_opposed_reports(backup):
-        return tr(
-            "I count {commits} for commit (needs {to_commit}) "
-            "and {aborts} for abort (needs {to_abort}).",
-            commits=len(backup.reported(m.State.PRECOMMIT)),
-            to_commit=backup.commit_quorum.needed,
-            aborts=len(backup.reported(m.State.PREABORT)),
-            to_abort=backup.abort_quorum.needed,
-        )
-    were_in_doubt = step.old.state is step.message.state is m.State.READY
-    if were_in_doubt and backup.state is m.State.ABORT:
-        sentence = "The coordinator is silent, and {who} is in doubt too. I abort."
-        return tr(sentence, who=step.sender)
-    return None
 
 
 # Messages are grouped into pictures in the same way as for two-phase commit.

@@ -8,21 +8,25 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from consensus_lab.kernel import CLIENT, Address, Process, View
+from consensus_lab.kernel.context import Force, Send
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.facts import (
     Arrival,
     with_articles,
 )
 from consensus_lab.presentation.picture import Board, Chip, Phases, Standing, remembered
-from consensus_lab.protocols.reading import field_of, records
+from consensus_lab.protocols.reading import records
 from consensus_lab.protocols.two_phase_commit.cast import BACKUPS
 from consensus_lab.protocols.two_phase_commit.coordinator import Coordinator
 from consensus_lab.protocols.two_phase_commit.messages import (
     Abort,
+    Collecting,
     Commit,
     Prepared,
     State,
+    VoteRequest,
 )
+from consensus_lab.protocols.two_phase_commit.participant import Participant
 from consensus_lab.protocols.two_phase_commit.teaching.coordinators import (
     COUNTS,
     reason_of_coordinator,
@@ -42,6 +46,7 @@ from consensus_lab.protocols.two_phase_commit.teaching.split import (
     at_stake,
     plain_witness,
 )
+from consensus_lab.protocols.two_phase_commit.teaching.trial import effects_of
 from consensus_lab.protocols.two_phase_commit.teaching.words.captions import WORDING
 from consensus_lab.protocols.two_phase_commit.teaching.words.messages import (
     ack_before_crash,
@@ -59,7 +64,6 @@ from consensus_lab.protocols.two_phase_commit.teaching.words.transfer import (
 from consensus_lab.protocols.two_phase_commit.variants import (
     PaxosCommitCoordinator,
     PresumedAbortCoordinator,
-    PresumedCommitCoordinator,
 )
 
 __all__ = [
@@ -154,9 +158,13 @@ def _reworded(
         if isinstance(process, PaxosCommitCoordinator):
             reworded[me, "Prepare"] = new_ballot()
             reworded[me, "Promise"] = promise_with_votes()
-        elif type(process) is PresumedCommitCoordinator:
+        elif records(view, me, Collecting) and not records(view, me, Commit):
             reworded[me, "Abort"] = recorded_abort()
-        elif type(process) is PresumedAbortCoordinator and me not in deciders:
+        elif (
+            isinstance(process, PresumedAbortCoordinator)
+            and me not in deciders
+            and _has_no_record(view, me)
+        ):
             reworded[me, "Abort"] = presumed_abort()
     request = request_of(view)
     if request:
@@ -166,10 +174,21 @@ def _reworded(
 
 def _has_lost_any_yes(view: View, me: Address) -> bool:
     """Whether a Yes from this participant can only date from before a crash."""
-    participant = remembered(view)[me]
+    if view.undisturbed or not lacks_yes(view, me, remembered(view)[me], Prepared):
+        return False
     # Other faulty participants may vote yes without ever writing it.
-    writes_late = type(participant).__name__ == "SaysYesBeforeItWrites"
-    return writes_late and lacks_yes(view, me, participant, Prepared)
+    initial = view.cast.processes[me]
+    if not isinstance(initial, Participant):
+        return False
+    vote = effects_of(initial, VoteRequest("T1"), me=me, sender=initial.coordinator)
+    order = [type(effect) for effect in vote if isinstance(effect, Send | Force)]
+    return order == [Send, Force]
+
+
+def _has_no_record(view: View, me: Address) -> bool:
+    """Whether this node is a coordinator that knows nothing of the transaction."""
+    process = remembered(view)[me]
+    return isinstance(process, Coordinator) and process.state is State.INIT
 
 
 def _phases(view: View) -> Phases:
@@ -229,9 +248,7 @@ def reaction(step: Arrival) -> str | None:
 
 def _presumes_abort(step: Arrival) -> bool:
     """Whether a coordinator that knows nothing of the transaction answers abort."""
-    if type(step.old) not in (Coordinator, PresumedAbortCoordinator):
-        return False  # A subclass may have other reasons.
-    return field_of(step.before, step.to, "state") is State.INIT
+    return bool(step.sends(Abort)) and _has_no_record(step.before, step.to)
 
 
 def phase(message: object) -> str | None:

@@ -24,12 +24,11 @@ from consensus_lab.presentation.picture import (
 from consensus_lab.protocols.paxos.teaching.ballots import tally
 from consensus_lab.protocols.reading import records
 from consensus_lab.protocols.two_phase_commit.cast import BACKUPS
-from consensus_lab.protocols.two_phase_commit.messages import Abort, Commit
+from consensus_lab.protocols.two_phase_commit.messages import Abort, Collecting, Commit
 from consensus_lab.protocols.two_phase_commit.teaching.lanes import takes_votes
 from consensus_lab.protocols.two_phase_commit.teaching.split import at_stake, split_in
 from consensus_lab.protocols.two_phase_commit.variants import (
     PaxosCommitCoordinator,
-    PresumedCommitCoordinator,
 )
 
 BACKUP_DECISIONS = "backup decisions"
@@ -182,7 +181,7 @@ def reason_of_coordinator(view: View) -> Thought | None:
     voters = yes_voters(coordinator)
     lacks_vote = bool(voters) and voters != coordinator.participants
     has_given_up = isinstance(verdict, Abort) and not coordinator.informed
-    if type(coordinator) is PresumedCommitCoordinator and has_given_up and not voters:
+    if records(view, me, Collecting) and has_given_up and not voters:
         text = tr("I have a record of this transfer, but no votes. I abort.")
         return Thought(me, text)
     if lacks_vote and has_given_up and view.timeouts:

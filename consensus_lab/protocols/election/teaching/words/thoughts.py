@@ -28,13 +28,11 @@ from consensus_lab.protocols.reading import running
 if TYPE_CHECKING:
     from consensus_lab.sim.network import Envelope
 
-FLAW = "flaw"
-"""The topic of a thought that gives away what is wrong with a broken server."""
 HEARSAY = "hearsay"
 """The topic of the thought that explains a vote for a server that is down."""
 
 
-def _in_flight(view: View, kind: type) -> Sequence[Envelope]:
+def in_flight(view: View, kind: type) -> Sequence[Envelope]:
     """The messages of this class that are under way, oldest first."""
     network = getattr(view, "network", None)  # only a simulated world has one
     envelopes = network.flight if network else ()
@@ -46,7 +44,7 @@ def _in_flight(view: View, kind: type) -> Sequence[Envelope]:
 
 def thought_of_giving_up(view: View) -> Thought | None:
     """What a server thinks that has just begun a new round, and has heard nothing."""
-    votes = _in_flight(view, Notification)
+    votes = in_flight(view, Notification)
     if not votes:
         return None
     me = votes[-1].sender
@@ -99,35 +97,6 @@ def reaction(step: Arrival) -> str | None:
             "I am in round {number}, so I ignore votes from earlier rounds.",
             number=number,
         )
-    return None
-
-
-def thought_of_ignoring(view: View) -> Thought | None:
-    """What a broken server ignores, once that has had its effect."""
-    peers = running(view, Elector)
-    has_leader = any(peer.state is State.LEADING for peer in peers.values())
-    looking = [me for me, peer in peers.items() if peer.state is State.LOOKING]
-    is_stuck = has_leader and bool(looking) and not _in_flight(view, Notification)
-    for me, peer in peers.items():
-        # We go by names, so that no board has to import the wrong variants.
-        match type(peer).__name__:
-            case "JoinsOnlyItsOwnRound" if is_stuck and me in looking:
-                text = tr(
-                    "I am in round {number}, so I ignore answers from other rounds.",
-                    number=peer.logical_clock,
-                )
-            case "SaysNothing" if is_stuck and peer.state is State.LEADING:
-                text = tr("My election is over, so I ignore votes and don't reply.")
-            case "LargestNumberFirst" if (
-                not has_leader and peer.proposal < peer.initial_vote()
-            ):
-                text = tr(
-                    "My log is newer, but I go by the id and vote for {node}.",
-                    node=peer.candidate,
-                )
-            case _:
-                continue
-        return Thought(me, text, FLAW)
     return None
 
 

@@ -45,6 +45,7 @@ def coordinator_crashes(stage: Stage) -> None:
     stage.draw("nothing")
     stage.take("fire s2 LeaderSilent")
     settle(stage)
+    stage.think("coordinator", "s2 leads, and our log has both yes votes. We commit.")
     stage.say("The new leader has put both votes into the log, which commits T1.")
     stage.expect("s2 decided Commit(T1)")
     carry(stage, Commit)

@@ -45,6 +45,7 @@ def majority_lost(stage: Stage) -> None:
     stage.draw("nothing")
     stage.take("fire s3 LeaderSilent")
     settle(stage)
+    stage.think("coordinator", "s3 leads, and our log has both yes votes. We commit.")
     stage.say(
         "Now that there is a majority, the votes are added to the log, and T1 commits."
     )

@@ -13,6 +13,7 @@ from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import Names
 from consensus_lab.presentation.picture import Chip, tone_number
+from consensus_lab.protocols.election.teaching.words.thoughts import in_flight
 from consensus_lab.protocols.reading import running
 from consensus_lab.protocols.zab import messages as m
 from consensus_lab.protocols.zab.application import Actions, Counter
@@ -21,7 +22,6 @@ from consensus_lab.protocols.zab.peer import Peer
 from consensus_lab.protocols.zab.teaching.logs import lacking_writes, last_received
 from consensus_lab.protocols.zab.teaching.words.captions import RECENT
 from consensus_lab.protocols.zab.teaching.words.messages import promise_token
-from consensus_lab.protocols.zab.teaching.words.thoughts import rejected_by
 
 Words = tuple[Chip, str]
 
@@ -33,13 +33,26 @@ def words_of(view: View, me: Address, peer: Peer) -> dict[tuple[Address, str], W
     if peer.leads and not isinstance(peer.history.application, Actions):
         own[m.DIFF] = _agreed(view, me, peer, m.SyncMode.DIFF)
         own[m.TRUNC] = _agreed(view, me, peer, m.SyncMode.TRUNC)
-    if rejected_by(view, peer):
+    if _has_lost_newer_server(view, peer):  # Then its Closed can only be a rejection.
         speech = tr("I am closing our connection.")
         own[m.Closed] = (Chip(tr("rejected"), "red"), speech)
     reworded = {(me, kind.__name__): words for kind, words in own.items() if words}
     for learner, promise in _promises(view, me, peer):
         reworded[learner, m.ACKEPOCH.__name__] = promise
     return reworded
+
+
+def _has_lost_newer_server(view: View, leader: Peer) -> bool:
+    """Whether a server that is ahead has accepted a new leader's epoch, and is gone."""
+    if not leader.epoch_chosen or leader.zab_state is not m.ZabState.DISCOVERY:
+        return False
+    lacking = lacking_writes(view, leader)
+    for name, peer in running(view, Peer).items():
+        has_left = peer.accepted_epoch == leader.epoch and peer.leader is None
+        is_dropped = has_left and name not in leader.handlers
+        if is_dropped and peer.history.last_logged in lacking:
+            return True
+    return False
 
 
 def _promises(view: View, me: Address, leader: Peer) -> Iterator[tuple[Address, Words]]:
@@ -93,7 +106,7 @@ def _agreed(view: View, me: Address, leader: Peer, mode: m.SyncMode) -> Words | 
             if mode is m.SyncMode.DIFF:
                 wordings.add(_diff(leader, learner, handler.summary.zxid))
             else:
-                wordings.add(_trunc(leader, handler.summary.zxid))
+                wordings.add(_trunc(view, name, leader, handler.summary.zxid))
     return wordings.pop() if len(wordings) == 1 else None
 
 
@@ -124,9 +137,14 @@ def _diff(leader: Peer, learner: Peer, reported: m.Zxid) -> Words | None:
     return Chip(f"{first}…{last}", tone, "hollow"), speech
 
 
-def _trunc(leader: Peer, reported: m.Zxid) -> Words | None:
-    # A subclass may not send the write again.
-    if type(leader) is not Peer or list(leader.outstanding) != [reported]:
+def _trunc(
+    view: View, learner: Address, leader: Peer, reported: m.Zxid
+) -> Words | None:
+    proposals = [
+        sent.message for sent in in_flight(view, m.PROPOSAL) if sent.to == learner
+    ]
+    is_sent_again = any(proposal.txn.zxid == reported for proposal in proposals)
+    if not is_sent_again or list(leader.outstanding) != [reported]:
         return None
     speech = tr(
         "Truncate your log: {zxid} is uncommitted. I will send it again.",

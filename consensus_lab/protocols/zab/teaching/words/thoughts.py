@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from consensus_lab.kernel import Address, View
+from consensus_lab.kernel import Address, Disconnected, View
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import Arrival
-from consensus_lab.presentation.picture import Thought
+from consensus_lab.presentation.picture import Thought, remembered
 from consensus_lab.protocols.election.messages import FinalizeWait
 from consensus_lab.protocols.election.teaching.standings import vote_tally
 from consensus_lab.protocols.election.teaching.words.thoughts import (
@@ -15,14 +15,19 @@ from consensus_lab.protocols.election.teaching.words.thoughts import (
     thought_of_giving_up,
     unconfirmed_report,
 )
-from consensus_lab.protocols.reading import running
+from consensus_lab.protocols.reading import initial_processes, records, running
 from consensus_lab.protocols.zab.messages import (
     ACK,
+    ACKEPOCH,
     COMMIT,
     FOLLOWERINFO,
     TRUNC,
+    AcceptedEpoch,
+    Closed,
+    InitLimit,
     ReadRequest,
     SyncRequest,
+    Tick,
     ZabState,
     Zxid,
 )
@@ -37,7 +42,7 @@ Peers = Mapping[Address, Peer]
 
 
 def reaction(step: Arrival) -> str | None:
-    """What a server thinks of its election, its own ACK, or a message it ignores."""
+    """What a server thinks of its election, or of a step in its role."""
     peer = step.new
     if not isinstance(peer, Peer):
         return None
@@ -57,6 +62,15 @@ def reaction(step: Arrival) -> str | None:
                     node=step.sender,
                     epoch=peer.epoch,
                 )
+        case ACKEPOCH() if _rejects_newer_log(step):
+            return tr("I reject a server with a newer log: I might erase its commits.")
+        case _ if step.old.leads and not peer.leads and _lacks_followers(step):
+            return tr("Too few servers follow me, so I give up as leader.")
+    return _objection_of_follower(step, peer)
+
+
+def _objection_of_follower(step: Arrival, peer: Peer) -> str | None:
+    match step.message:
         case COMMIT(zxid) if peer.alarm and _lacks(step.old, zxid):
             return tr(
                 "I can't commit {zxid}, which I never got. I disconnect.",
@@ -77,6 +91,29 @@ def reaction(step: Arrival) -> str | None:
     return None
 
 
+def _lacks_followers(step: Arrival) -> bool:
+    """Whether this step shows a leader that no quorum has joined it, or is left."""
+    leader = step.old
+    match step.message:
+        case InitLimit():  # If it lacks only promises, the board says that instead.
+            return bool(leader.accepted_epoch <= leader.current_epoch)
+        case Closed() | Disconnected():
+            followers = leader.handlers.keys() - {step.sender}
+        case Tick():
+            handlers = leader.handlers.items()
+            followers = {node for node, each in handlers if each.deadline > leader.tick}
+        case _:
+            return False
+    return not leader.quorum.reached({step.to, *followers})
+
+
+def _rejects_newer_log(step: Arrival) -> bool:
+    leader, ack = step.old, step.message
+    is_dropped = step.sender in leader.handlers and step.sender not in step.new.handlers
+    own_history = (leader.current_epoch, leader.history.last_processed)
+    return is_dropped and (ack.current_epoch, ack.zxid) > own_history
+
+
 def _lacks(peer: Peer, zxid: Zxid) -> bool:
     is_queued = any(txn.zxid == zxid for txn in peer.not_logged)
     return peer.history.last_logged < zxid and not is_queued
@@ -86,44 +123,20 @@ def thought_in(view: View) -> Thought | None:
     """The one thought of a board."""
     peers = running(view, Peer)
     return (
-        _why_it_rejects(view, peers)
-        or _why_it_gives_up(view, peers)
+        _why_it_gives_up(view, peers)
         or _why_it_joins_late(view, peers)
-        or _why_it_picks_its_epoch(peers)
+        or _why_it_picks_its_epoch(view, peers)
         or _thought_of_a_winner(peers)
         or _thought_of_a_voter(peers)
         or _why_it_waits(peers)
     )
 
 
-def rejected_by(view: View, leader: Peer) -> Address | None:
-    """A server that has accepted a new leader's epoch, and was dropped as ahead."""
-    is_counting = leader.epoch_chosen and leader.zab_state is ZabState.DISCOVERY
-    if not is_counting or type(leader) is not Peer:  # A subclass may reject nobody.
-        return None
-    lacking = lacking_writes(view, leader)
-    for name, peer in running(view, Peer).items():
-        has_left = peer.accepted_epoch == leader.epoch and peer.leader is None
-        is_dropped = has_left and name not in leader.handlers
-        if is_dropped and peer.history.last_logged in lacking:
-            return name
-    return None
-
-
-def _why_it_rejects(view: View, peers: Peers) -> Thought | None:
-    for me, leader in peers.items():
-        if rejected_by(view, leader):
-            return Thought(
-                me, tr("I reject a server with a newer log: I might erase its commits.")
-            )
-    return None
-
-
-def _why_it_picks_its_epoch(peers: Peers) -> Thought | None:
+def _why_it_picks_its_epoch(view: View, peers: Peers) -> Thought | None:
     """How a leader has found the epoch that it has yet to propose to anyone."""
     for me, leader in peers.items():
         is_counting = leader.epoch_chosen and leader.zab_state is ZabState.DISCOVERY
-        if not is_counting or type(leader) is not Peer:  # A subclass may pick another.
+        if not is_counting or leader.epoch != _highest_reported(view, me, leader) + 1:
             continue
         if sum(peer.accepted_epoch >= leader.epoch for peer in peers.values()) == 1:
             text = tr(
@@ -133,6 +146,17 @@ def _why_it_picks_its_epoch(peers: Peers) -> Thought | None:
             )
             return Thought(me, text)
     return None
+
+
+def _highest_reported(view: View, me: Address, leader: Peer) -> int:
+    """The highest epoch that a leader's quorum had accepted before it chose its own."""
+    own_records = [record.epoch for record in records(view, me, AcceptedEpoch)]
+    epochs = [epoch for epoch in own_records if epoch != leader.epoch]
+    epochs.append(initial_processes(view, Peer)[me].accepted_epoch)
+    for node, peer in remembered(view).items():
+        if node != me and node in leader.connecting and isinstance(peer, Peer):
+            epochs.append(peer.accepted_epoch)
+    return int(max(epochs))
 
 
 def _why_it_joins_late(view: View, peers: Peers) -> Thought | None:
@@ -178,9 +202,6 @@ def _why_it_steps_down(me: Address, peers: Peers) -> Thought | None:
         )
     if peer.accepted_epoch > peer.current_epoch:
         return Thought(me, tr("I did not get enough promises. I give up as leader."))
-    # A subclass may have further reasons to step down.
-    if type(peer) is Peer:
-        return Thought(me, tr("Too few servers follow me, so I give up as leader."))
     return None
 
 
