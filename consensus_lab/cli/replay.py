@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 import sys
 from contextlib import suppress
@@ -15,7 +14,7 @@ from consensus_lab.cli import command_with_examples, exit_on, fail
 from consensus_lab.cli.arguments import COUNT, SCENARIO
 from consensus_lab.cli.report import print_later_output, print_result, print_steps
 from consensus_lab.exit_codes import ExitCode
-from consensus_lab.grading.rerun import rerun, suspect_of, verdict_on
+from consensus_lab.grading.rerun import files_of_case, rerun, suspect_of, verdict_on
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.failure import is_users_file
 from consensus_lab.kernel.trace import LEFT_OUT, Record, read
@@ -131,11 +130,10 @@ def grade_arguments(trace_file: Path, is_possible: bool) -> str:
     exercise = trace_file.name.partition("-")[0]
     with suppress(OSError, ValueError, TypeError):
         case_file = trace_file.with_name(f"{exercise}.case")
-        header = case_file.read_bytes().partition(b"\n")[0]  # a list in JSON; see `grading.failing_case`
-        _format, exercise_file, _test, failure_message, *_ = json.loads(header)
+        exercise_file, trace_of_case = files_of_case(case_file)
         arguments = f"{shell_word(exercise_file)} {shell_word(exercise)}"
         # `--again` repeats the stored case, so that must be the one in this trace.
-        if is_possible and trace_file.name in failure_message:
+        if is_possible and trace_file.name == trace_of_case:
             arguments += " --again"
         return arguments
     return ""

@@ -22,10 +22,10 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from consensus_lab import __version__
 from consensus_lab.exit_codes import ExitCode
-from consensus_lab.grading.findings import NeverEnds, Refuted, SubjectCase, headline
+from consensus_lab.grading.findings import NeverEnds, Refuted, SubjectCase, failure_of, headline
 from consensus_lab.grading.grade import grade, modules_for
 from consensus_lab.grading.projects.used_files import companions
-from consensus_lab.grading.reports import Report, command_in
+from consensus_lab.grading.reports import Report
 from consensus_lab.grading.rerun import Verdict, no_longer_fails, rerun, still_fails, suspect_of, verdict_on
 from consensus_lab.grading.runner.child_process import PLUGIN
 from consensus_lab.grading.runner.imports import import_from_source
@@ -42,7 +42,7 @@ from consensus_lab.scenarios.time_limit import rule_limit, time_limit
 from consensus_lab.scenarios.user_modules import files_of, load_module
 from consensus_lab.sim import WorldStep
 from consensus_lab.sim.printing import Printed
-from consensus_lab.sim.trace_files import filing, write_whole
+from consensus_lab.sim.trace_files import write_whole
 
 if TYPE_CHECKING:
     from consensus_lab.grading.promises.trial import Picked
@@ -69,9 +69,8 @@ def play_again(book: Workbook, exercise: str, debug: bool, step: int | None) -> 
         import_from_source(modules_folder)
     is_students_file = _students_file_filter(book)
     if debug:
-        reason = record.message.partition("\n")[0]
-        print(reason, end="\n\n")
-    last_step = _reported_step(record)
+        print(record.headline, end="\n\n")
+    last_step = None if record.raised else record.step
     # Debugging plays the case twice: first to find the place to stop, and then to stop there. The student's code may
     # change the values in the case, so each play gets its own copy.
     play_count = 2 if debug else 1
@@ -105,17 +104,6 @@ def _students_file_filter(book: Workbook) -> Callable[[str], bool]:
     # The lesson's own modules are in the student's folder, too, but the student has not written them.
     real_paths = {os.path.realpath(file) for file in files if file.name not in book.lesson.modules}
     return cache(lambda file: os.path.realpath(file) in real_paths)
-
-
-def _reported_step(record: Stored) -> int | None:
-    """The N of ``play TRACE --step N`` in the stored message. None if it has no such command, or if a rule raised."""
-    if record.raised:
-        return None
-    command = command_in(record.message)
-    if not command:
-        return None
-    last_word = command.rpartition(" ")[2]
-    return int(last_word)
 
 
 def _load_case(book: Workbook, record: Stored) -> Case:
@@ -253,8 +241,7 @@ def rule_case(
         try:
             requirement(trial)
         except (Exception, Broken, SystemExit, TimeLimit) as error:
-            reason = str(trial.failure(error)).partition("\n")[0]
-            verdict = still_fails(reason)
+            verdict = still_fails(trial.failure(error).failure.reason)
     return ReplayedCase(verdict, printed.text, sentences=sentences, numbers=step_numbers)
 
 
@@ -264,14 +251,15 @@ def rule_case(
 # read. Unpickling runs code, as does loading the exercise beside it. So only ``grade --again`` reads a case, and only
 # one that this installation has written for this very file.
 
-FORMAT = f"consensus-lab case 1, {__version__}, {sys.version}"
+FORMAT = f"consensus-lab case 2, {__version__}, {sys.version}"
 
 
 class Stored(NamedTuple):
     """The contents of a case file."""
 
     test: str  # pytest's id of the test that failed
-    message: str
+    headline: str
+    step: int | None  # the step at which the report opens the trace, if there is one
     raised: bool  # whether the run ended because a rule raised an error
     classes: dict[str, str]  # the class to which each name in the student's file referred: see `classes_in`
     case: bytes  # the pickled case. If it is empty, the whole test must run again.
@@ -279,14 +267,14 @@ class Stored(NamedTuple):
 
 def store(path: Path, exercise: Path, test: str, tests: ModuleType, failure: BaseException) -> None:
     """Write the case file for the `failure` of a test. `tests` is the module that the test is in."""
+    parts = failure_of(failure)
     pickled_case = b""
     trace = ""
     classes: dict[str, str] = {}
     # A case may hold any object of the student's, so pickling may fail or hang. The file then gets no pickled case.
     with suppress(Exception, TimeLimit), unnoticed(), time_limit(2):
-        has_trace = bool(command_in(str(failure)))  # The message has a command that opens the trace.
-        if has_trace:
-            trace = filing.get().path.read_text(encoding="utf-8")  # `filing` says where the trace was saved
+        if parts.run:
+            trace = Path(parts.run.trace).read_text(encoding="utf-8")
         case = case_of(failure, trace) if isinstance(failure, Refuted) else None
         if case:
             candidate = _pickled(case, tests)
@@ -298,7 +286,8 @@ def store(path: Path, exercise: Path, test: str, tests: ModuleType, failure: Bas
     with suppress(OSError):
         path.parent.mkdir(parents=True, exist_ok=True)
         has_raised = f"failed: {RAISED}" in trace  # a trace ends like this if a rule has raised an error
-        header = [FORMAT + language(), str(exercise.resolve()), test, str(failure), has_raised, classes]
+        summary = {"headline": parts.headline, **(parts.run._asdict() if parts.run else {})}
+        header = [FORMAT + language(), str(exercise.resolve()), test, summary, has_raised, classes]
         write_whole(path, json.dumps(header).encode() + b"\n" + pickled_case)
 
 
@@ -309,11 +298,11 @@ def _fails_when_loaded(pickled_case: bytes) -> bool:
 
 def stored(path: Path, exercise: Path) -> Stored | None:
     """Read a case file. Returns None if it is missing or damaged, or belongs to another version, language or file."""
-    with suppress(OSError, ValueError, TypeError):
+    with suppress(OSError, ValueError, TypeError, KeyError):
         header, _, pickled_case = path.read_bytes().partition(b"\n")
-        version, file, test, message, raised, classes = json.loads(header)
+        version, file, test, summary, raised, classes = json.loads(header)
         if version == FORMAT + language() and file == str(exercise.resolve()):
-            return Stored(str(test), str(message), raised, classes, pickled_case)
+            return Stored(str(test), str(summary["headline"]), summary.get("step"), raised, classes, pickled_case)
     return None
 
 

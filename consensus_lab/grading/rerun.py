@@ -12,7 +12,6 @@ from pathlib import Path
 from typing import NamedTuple
 
 from consensus_lab.exit_codes import ExitCode
-from consensus_lab.grading.reports import command_in
 from consensus_lab.kernel import Cast, Invariant, Violation
 from consensus_lab.kernel.python_errors import explained
 from consensus_lab.kernel.service import ANSWERED, stall
@@ -21,6 +20,7 @@ from consensus_lab.language.command_lines import words_of
 from consensus_lab.language.sentences import in_clauses, tr
 from consensus_lab.narrator.origins import Origins
 from consensus_lab.narrator.suspects import Suspect, suspect_in
+from consensus_lab.old_versions.failure_messages import command_in
 from consensus_lab.scenarios.replay import Replayed, replay
 from consensus_lab.sim import Pick, Submit
 
@@ -101,14 +101,23 @@ def graded_as(trace: Path) -> list[str]:
     we compare the contents of the traces, and not their names.
     """
     for case_file in sorted(trace.parent.glob("*.case")):
-        with suppress(OSError, ValueError, TypeError, IndexError):
-            header = case_file.read_bytes().partition(b"\n")[0]  # `failing_case.store` writes it.
-            _version, student_file, _test, message, *_ = json.loads(header)
-            command = words_of(command_in(message))  # "play", the path of the trace, and options
-            trace_of_case = trace.with_name(Path(command[1]).name)
-            if trace_of_case.read_bytes() == trace.read_bytes():
-                return [str(student_file), case_file.stem]
+        with suppress(OSError, ValueError, TypeError):
+            student_file, trace_name = files_of_case(case_file)
+            if trace_name and trace.with_name(trace_name).read_bytes() == trace.read_bytes():
+                return [student_file, case_file.stem]
     return []
+
+
+def files_of_case(case_file: Path) -> tuple[str, str]:
+    """The student's file of a stored case, and the name of its trace or "". Raises OSError, ValueError or TypeError."""
+    header = case_file.read_bytes().partition(b"\n")[0]  # `failing_case.store` writes it.
+    _version, student_file, _test, failure, *_ = json.loads(header)
+    if isinstance(failure, dict):
+        trace = failure.get("trace", "")
+    else:  # An earlier release has stored a message, whose command is "play", the path of the trace, and options.
+        words = words_of(command_in(failure))
+        trace = words[1] if len(words) > 1 else ""
+    return str(student_file), Path(trace).name
 
 
 def _missed_goal(run: Replayed) -> Invariant | None:

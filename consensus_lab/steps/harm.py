@@ -22,11 +22,9 @@ from consensus_lab.grading.difference_from_library import first_difference, own_
 from consensus_lab.grading.findings import Finding, Refuted, title
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import Exercise, Lesson
-from consensus_lab.grading.reports import command_in
 from consensus_lab.grading.workbook import Workbook, writing
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import cast_words
-from consensus_lab.language.command_lines import words_of
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.facts import with_articles
 from consensus_lab.scenarios.catalogue import RECIPE, make_cast, protocol, recast
@@ -75,9 +73,8 @@ def _failure_of_stage(book: Workbook, stage: Exercise) -> Harm:
     failures = [result for result in report.results if result.status != "pass"]
     if not failures:
         return Harm(tr(NONE_FOUND, name=stage.name))
-    sentence = failures[0].message.partition("\n")[0]
-    command = words_of(command_in(failures[0].message))  # "play", the trace, and the step at which it opens
-    return Harm(sentence, Path(command[1]) if command and failures[0].written else None)
+    failure = failures[0].failure
+    return Harm(failure.headline, Path(failure.run.trace) if failure.run and failures[0].written else None)
 
 
 class _Search:
@@ -131,7 +128,7 @@ class _Search:
                 finding = failure.finding
                 if finding and finding.steps and not finding.raised and type(failure) is Refuted:
                     return finding
-                self._error = self._error or str(failure).partition("\n")[0]
+                self._error = self._error or failure.failure.headline
             self._has_played = True
         return None
 

@@ -15,7 +15,6 @@ from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.pictures.failures import names_in, picture_of, taught_in
 from consensus_lab.grading.promises.missing_calls import add_advice
 from consensus_lab.grading.pytest_plugin.items import first_line, sentence_of
-from consensus_lab.grading.reports import command_in
 from consensus_lab.presentation.comparison import Comparison
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_modules import load_module
@@ -112,7 +111,8 @@ def first_failure_of(lesson: Lesson, exercise: str, text: str, folder: Path) -> 
 
 def untaught_names(lesson: Lesson, failure: Failure) -> set[str]:
     """The names of code in the verdict, its advice and its picture that the lesson never mentions."""
-    verdict = "\n".join(line for line in str(failure.error).splitlines() if not command_in(line))
+    parts = failure.error.failure
+    verdict = "\n".join([parts.reason, parts.headline, *parts.details])
     text = f"{verdict} {failure.picture.in_words() if failure.picture else ''}"
     names = set(CODE_NAME.findall(text)) - taught_in(lesson)
     if failure.picture:  # A student knows the names in their own code.

@@ -5,7 +5,6 @@ import pytest
 from consensus_lab.check.wrong_variants import Mutant, bank
 from consensus_lab.grading.difference_from_library import (
     Difference,
-    difference_in,
     first_difference,
     with_library_classes,
 )
@@ -76,7 +75,7 @@ def test_a_violation_shows_the_difference_before_the_command():
         script(cast(2, coordinator=CommitsAtTheFirstYes), "submit coordinator Begin\npause p2\nrun for 1 s")
     lines = [line.strip() for line in str(refused.value).splitlines()]
     assert lines[-1].startswith("Look at it: ")
-    assert lines[-4:-1] == difference_in(str(refused.value))
+    assert lines[-4:-1] == [line.strip() for line in refused.value.failure.difference]
     assert lines[-4].startswith("The first difference from the library: step ")
     assert lines[-2] == "library: count_vote"
 
@@ -96,7 +95,7 @@ class Endless(Coordinator):
 def test_a_rule_that_raises_is_shown_beside_what_the_library_does(check, kind: type, told: str):
     with pytest.raises(Refuted) as refused:
         check(cast(2, coordinator=kind))
-    where, here, library = difference_in(str(refused.value))
+    where, here, library = [line.strip() for line in refused.value.failure.difference]
     step = len(refused.value.finding.steps) + 1
     assert f"step {step} of {step}, 'deliver p" in where
     assert where.endswith(", in count_vote.")
@@ -113,4 +112,4 @@ MUTANTS = [(name, mutant) for name in protocols_with_bank() for mutant in bank(n
 def test_in_its_own_story_every_mutant_is_seen_to_differ(name: str, mutant: Mutant):
     with pytest.raises(Refuted) as refused:
         script(protocol(name).cast(**mutant.cast, **{mutant.role: mutant.kind}), mutant.script)
-    assert len(difference_in(str(refused.value))) == 3
+    assert len(refused.value.failure.difference) == 3

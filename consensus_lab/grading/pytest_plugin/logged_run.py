@@ -31,7 +31,6 @@ from consensus_lab.grading.promises import HYPOTHESIS
 from consensus_lab.grading.pytest_plugin.items import describe_test, exercise_of, is_stage, why_left_out
 from consensus_lab.grading.pytest_plugin.ledger import Ledger, ReportWrapper
 from consensus_lab.grading.pytest_plugin.submission import NoClass, Unloadable, load
-from consensus_lab.grading.reports import command_in
 from consensus_lab.grading.runner.control import suspect_error, typo_in
 from consensus_lab.grading.runner.events import Ending
 from consensus_lab.grading.runner.imports import import_ahead, import_from_source
@@ -41,7 +40,6 @@ from consensus_lab.scenarios.debugging import breakpoints
 from consensus_lab.scenarios.time_limit import in_browser, processor_time
 from consensus_lab.scenarios.user_modules import line_of
 from consensus_lab.sim.coverage import Coverage, watcher
-from consensus_lab.sim.trace_files import filing
 
 MOST_PRINTED = 2_000  # characters of what a test prints that are kept in the log: the last ones
 OTHER_CASES = (
@@ -286,8 +284,8 @@ class LoggedRun:
             return
         self._result.picture = picture
         self._drawn_exercises.add(name)
-        if command_in(str(error)):  # The failure has a trace, which the screen opens with this picture.
-            store_picture(filing.get().path, picture)
+        if error.failure.run:  # The screen opens the trace with this picture.
+            store_picture(Path(error.failure.run.trace), picture)
 
     @pytest.hookimpl(trylast=True)
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:

@@ -11,9 +11,7 @@ from consensus_lab.grading.judged import summed, survived
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.projects.bank import hand_in, known_bugs, solutions
 from consensus_lab.grading.projects.project_check import graded
-from consensus_lab.grading.reports import command_in
 from consensus_lab.grading.runner.warm_process import warm_start
-from consensus_lab.language.command_lines import words_of
 from consensus_lab.scenarios.replay import load_trace, replay
 from consensus_lab.zookeeper.teaching.exercises.servers.workers.process import main
 from consensus_lab.zookeeper.teaching.exercises.servers.workers.trial import works_for_real
@@ -121,7 +119,7 @@ def test_a_known_bug_is_refuted_with_its_cause_by_a_run_that_can_be_opened(name:
     if name in LOSSES:
         assert when.endswith(LOSSES[name])
     assert len(result.message.splitlines()) <= 40
-    record, cast = load_trace(Path(words_of(command_in(result.message))[1]))
+    record, cast = load_trace(Path(result.failure.run.trace))
     played = replay(record, cast)
     assert (played.diverged, played.changed) == (None, None)
 
@@ -156,6 +154,6 @@ def test_a_lost_update_is_told_by_the_reads_and_writes_of_the_count_with_their_s
     reads = re.findall(r"(\d+)\. (c\d) asks for the data of /count: '0'", result.message)
     assert len({client for _, client in reads}) == result.message.count("/count becomes '1'") == 2
     assert not re.search("deliver|zxid|children", result.message)
-    record, cast = load_trace(Path(words_of(command_in(result.message))[1]))
+    record, cast = load_trace(Path(result.failure.run.trace))
     steps = replay(record, cast).trace
     assert all(str(steps[int(at) - 1].choice) == f"deliver {client} -> zk GetData('/count')" for at, client in reads)

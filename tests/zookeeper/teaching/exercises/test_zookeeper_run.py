@@ -5,7 +5,7 @@ import re
 import pytest
 
 from consensus_lab.grading.exercise_checks import script
-from consensus_lab.grading.findings import Refuted, without_steps
+from consensus_lab.grading.findings import Refuted
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.zookeeper.client import again
 from consensus_lab.zookeeper.recipes.locks import Lock
@@ -29,7 +29,7 @@ def told(check, *given):
     """The lines of the run, as far as `learn` keeps them, without their numbers."""
     with pytest.raises(Refuted) as refuted:
         check(*given)
-    lines = without_steps(str(refuted.value)).splitlines()
+    lines = refuted.value.failure.beside_board().message.splitlines()
     heading = next(at for at, line in enumerate(lines) if line.endswith((":", "：")))
     return [re.sub(r"^ *(\d+\. )?", "", line) for line in lines[heading + 1 : -1]]
 
