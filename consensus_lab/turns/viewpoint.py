@@ -110,9 +110,9 @@ def _card_as_known(card: Card, moment: Moment) -> Card:
     if moment.turn.event:
         return card._replace(event=translated(moment.turn.event))
     if isinstance(moment.choice, Fire):
-        return card._replace(event=tr("timer ran out"))
+        return card._replace(event=tr("timer ran out"), event_kind="timeout")
     if isinstance(moment.choice, Recover):
-        return card._replace(event=tr("just restarted"))
+        return card._replace(event=tr("just restarted"), event_kind="return")
     tally = card.standing.tally
     # A tally that was full before the message came would seem to say that this one is enough. And beside the words of
     # what the node has heard, its green dots would seem to stand for a value.
