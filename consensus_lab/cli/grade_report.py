@@ -12,7 +12,7 @@ import re
 import shutil
 import textwrap
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, suppress
 from itertools import groupby
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
@@ -24,13 +24,11 @@ from consensus_lab.check.lint.source import Finding
 from consensus_lab.check.lint.targets import lint_file
 from consensus_lab.cli import terminal_width, wrap_line
 from consensus_lab.cli.progress_line import ProgressLine
-from consensus_lab.grading.difference_from_library import LINES, difference_in, without_the_answer
-from consensus_lab.grading.findings import without_steps, without_the_run
+from consensus_lab.grading.failure import LOOK
 from consensus_lab.grading.lessons import Exercise
 from consensus_lab.grading.pictures.files import store_picture
-from consensus_lab.grading.reports import LOOK, Report, Result, command_in, lending
+from consensus_lab.grading.reports import Report, Result, lending
 from consensus_lab.grading.workbook import Workbook, lesson_meant_instead
-from consensus_lab.language.command_lines import words_of
 from consensus_lab.language.line_breaks import columns, padded
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.comparison import Action, Comparison, Panel
@@ -81,14 +79,6 @@ MOST_PRINTED = 10
 TRY_AGAIN = (
     "Some tests could not be judged, but your earlier passes still count. Try again: consensus-lab grade {typed}"
 )
-UNSAFE = re.compile(r"(?!ANSWERED)\w+ ?[(（]|.*\wError\b", re.ASCII)
-"""Matches the message of a violated invariant, or of a rule that raised an exception.
-
-The first begins with the invariant's name and a parenthesis. ANSWERED is left out, because it is about progress. The
-second names an error, such as KeyError.
-
-Either failure shows that the student has begun a stage. Code that does nothing can only fail by making no progress.
-"""
 
 
 # -- the whole report --------------------------------------------------------------------------------------------------
@@ -187,7 +177,7 @@ def verdict_line(number: int, results: tuple[Result, ...]) -> str:
     """Return the line with the result of an exercise, its points, its number and its title."""
     status = verdict(results)
     # An optional stage that fails without a violation or an exception may just not be begun. Do not show it as failed.
-    if status == "fail" and all(result.is_optional and not UNSAFE.match(result.message) for result in results):
+    if status == "fail" and all(result.is_optional and not result.failure.has_raised for result in results):
         status = "still open"
     style = VERDICTS[status]
     styled_verdict = click.style(f"{style.sign} {padded(tr(style.word), 10)}", fg=style.color, bold=True)
@@ -218,8 +208,7 @@ def exercise_lines(number: int, results: tuple[Result, ...], show_all: bool, *, 
     if show_all:
         for failure in failures:
             yield from failure_lines(failure, at_length)
-            commands = [line.strip() for line in failure.message.splitlines() if command_in(line)]
-            yield from command_lines(commands, failure, indent=" " * 10)
+            yield from command_lines(failure, indent=" " * 10)
     elif failures:
         yield from failure_lines(failures[0], at_length)
         yield from _other_failures(failures[1:])
@@ -254,23 +243,22 @@ def printed_lines(results: tuple[Result, ...]) -> Iterator[str]:
 
 
 def failure_lines(result: Result, at_length: bool) -> Iterator[str]:
-    """Yield the name of a failed test, the first line of its message, and its details.
+    """Yield the name of a failed test, its headline, and its details.
 
     Only with `at_length` do the details include the steps that led to the failure. They leave out commands, and the
     line that says what the library's solution does, which would reveal the answer.
     """
     yield f"      {result.number} {result.name}"
-    # If the student has not written the rule yet, the steps of its run would teach nothing.
-    message = result.message if result.written else without_the_run(result.message)
-    headline, *details = without_the_answer(message).splitlines() or [""]
-    yield click.style(f"        {headline}", bold=True)
-    if not at_length:
-        details = _end_of_details(details, has_difference=bool(difference_in(result.message)))
-    for line in details:
-        if not command_in(line):
-            yield f"        {line}"
+    failure = result.shown
+    yield click.style(f"        {failure.headline}", bold=True)
+    if at_length:
+        yield from indented(failure.details, 8)
+    elif failure.printed or failure.run:
+        yield from indented([*failure.printed, *failure.difference], 10)
+    else:
+        yield from indented(failure.details[-1:], 8)
     if at_length and result.picture:
-        listed = {_step_number(line) for line in details} - {""}
+        listed = {_step_number(line) for line in failure.details} - {""}
         before = _citing_listed_steps(result.picture.before, listed)
         yours = _citing_listed_steps(result.picture.yours, listed)
         yield from ("", *picture_lines(result.picture._replace(before=before, yours=yours), terminal_width()), "")
@@ -298,40 +286,28 @@ def _citing_listed_steps(panel: Panel, listed: set[str]) -> Panel:
     return panel._replace(actions=tuple(actions))
 
 
-def _end_of_details(details: list[str], has_difference: bool) -> list[str]:
-    """Drop the list of steps from the details of a failure, and keep only the end.
-
-    If the student's rule printed something, the end begins with that output. Otherwise it is the last line. With
-    `has_difference`, it also has the lines that compare the student's rule with the library's solution.
-    """
-    for index, line in enumerate(details):
-        if line.strip() == tr("It printed:"):
-            return details[index:]
-    lines_to_keep = 1 + LINES if has_difference else 1  # the comparison with the solution has LINES lines
-    return details[-lines_to_keep:]
+def way_to_see(report: Report, result: Result) -> list[str]:
+    """The lines with the command that shows this failure, fitted to the terminal."""
+    return command_lines(result) or list(indented(report.way_to_see(result)))
 
 
-def command_lines(lines: Iterable[str], result: Result, indent: str = "  ") -> Iterator[str]:
-    """Indent these lines, and shorten any command ``consensus-lab play TRACE`` that does not fit the terminal.
+def command_lines(result: Result, indent: str = "  ") -> list[str]:
+    """The lines with the command that opens a failure's trace, if it has one.
 
     The terminal would wrap a long command in the middle of a word, so that it could not be copied. So we copy the trace
     to a short name, which is the test's number, and print the command for that copy on a line of its own.
     """
-    for line in lines:
-        play_command = command_in(line)
-        if not play_command or columns(indent + line) <= terminal_width():
-            yield indent + line
-            continue
-        _, trace, _, step = words_of(play_command)  # play TRACE --step STEP
-        try:
-            copy = shutil.copyfile(trace, Path(trace).with_name(f"{result.number}.trace"))
-            command_row = command(copy, int(step))
-            if result.picture:
-                store_picture(copy, result.picture)
-        except OSError:
-            command_row = f"consensus-lab {play_command}"
-        yield indent + tr(LOOK, command="").rstrip()  # only the words "Look at it:"
-        yield command_row
+    run = result.failure.run
+    if run is None:
+        return []
+    if columns(indent + run.invitation) <= terminal_width():
+        return [indent + run.invitation]
+    trace = Path(run.trace)
+    with suppress(OSError):
+        trace = shutil.copyfile(trace, trace.with_name(f"{result.number}.trace"))
+        if result.picture:
+            store_picture(trace, result.picture)
+    return [indent + tr(LOOK, command="").rstrip(), command(trace, run.step)]
 
 
 # -- the stages of a project, as they end ------------------------------------------------------------------------------
@@ -462,7 +438,7 @@ def _after_a_failure(book: Workbook, report: Report, exercise: Exercise, failure
     # If the student has not written the rule yet, its failing run is not worth opening. The exception is a game, in
     # which the student chooses the faults: there the run shows the starting position.
     is_game = exercise.base == "Adversary"
-    how_to_see_it = report.way_to_see(failure) if failure.written or is_game else []
+    how_to_see_it = way_to_see(report, failure) if failure.written or is_game else []
     number = exercise.number
     if how_to_see_it:
         # `book.typed` is the argument with which a command names the student's workbook.
@@ -474,7 +450,8 @@ def _after_a_failure(book: Workbook, report: Report, exercise: Exercise, failure
     elif failure.picture:
         offer = "For a whole run that shows the harm, use learn harm {typed} {number}, or press b in learn."
         yield "  " + tr(offer, number=number, typed=book.typed)
-    yield from command_lines([hint, *how_to_see_it], failure)
+    yield "  " + hint
+    yield from how_to_see_it
 
 
 def _after_a_pass(book: Workbook, report: Report, remaining: list[Exercise]) -> Iterator[str]:
@@ -679,17 +656,12 @@ def rows_of(lines: Sequence[str], width: int) -> list[str]:
 
 def short_failure(result: Result, width: int, height: int) -> list[str]:
     """Describe a failed test in `height` rows. Its name and its first sentence are always whole, even if longer."""
-    # `written` is false if the test failed only because the student has not written its rule yet.
-    message = without_steps(result.message) if result.written else without_the_run(result.message)
-    headline, *details = message.splitlines() or [""]
-    # Omit two kinds of lines. The comparison with our solution is saved for the last hint, and the command that opens
-    # the run is replaced by the key o.
-    difference = difference_in(result.message)
-    details = [line for line in details if line.strip() not in difference and not command_in(line)]
-
-    cause_rows = rows_of([f"{INDENT}{result.number} {result.name}", INDENT + click.style(headline, bold=True)], width)
+    failure = result.shown.beside_board()
+    details = failure.details
+    headline = INDENT + click.style(failure.headline, bold=True)
+    cause_rows = rows_of([f"{INDENT}{result.number} {result.name}", headline], width)
     key_rows = []
-    if result.written and command_in(result.message):
+    if result.written and failure.run:
         key_rows = rows_of([INDENT + tr("Press o to watch this run.")], width)
 
     free_rows = height - len(cause_rows) - len(key_rows)

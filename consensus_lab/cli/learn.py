@@ -20,10 +20,10 @@ from consensus_lab.cli.grade_report import (
 )
 from consensus_lab.cli.learn_session import LearnSession, how_to_begin, run_dialogue
 from consensus_lab.exit_codes import ExitCode
+from consensus_lab.grading.failure import LOOK
 from consensus_lab.grading.lessons import course, find_lesson, names_of
 from consensus_lab.grading.packs import name_of_pack, pack
 from consensus_lab.grading.projects.used_files import used_files
-from consensus_lab.grading.reports import LOOK
 from consensus_lab.grading.workbook import Workbook, open_workbook, start, workbook_of, writing
 from consensus_lab.language.line_breaks import padded
 from consensus_lab.language.sentences import tr

@@ -29,7 +29,7 @@ from consensus_lab.cli.grade_report import INDENT, rows_of, short_failure
 from consensus_lab.grading.grade import GraderFailed, grade
 from consensus_lab.grading.lessons import Exercise, Lesson, lessons
 from consensus_lab.grading.projects.used_files import companions
-from consensus_lab.grading.reports import Report, Result, command_in
+from consensus_lab.grading.reports import Report, Result
 from consensus_lab.grading.runner.child_process import Start, started
 from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.stories.questions import Question, choices_in, has_news, stories_of, with_choices
@@ -362,7 +362,7 @@ class LearnSession:
         if self.report is None or failure is None or self._picture is None:
             return []
         verdict = grade_report.verdict_line(self.exercise.number, self.report.exercises[self.exercise.name])
-        headline = INDENT + click.style(failure.message.partition("\n")[0], bold=True)
+        headline = INDENT + click.style(failure.shown.headline, bold=True)
         cause = [f"{INDENT}{failure.number} {failure.name}", headline]
         notes = list(grade_report.indented([*self.report.errors, *self.report.notes]))
         parts = grade_report.PictureParts(self._picture, width)
@@ -378,7 +378,7 @@ class LearnSession:
         abridged = [headline, *parts.only_changes, more]
         accounts = (*with_all_panels, [*abridged, *notes], abridged)
         account = next((lines for lines in accounts if len(rows_of(lines, width)) <= free_rows), [])
-        if tr("It printed:") in failure.message:  # A student who prints wants to read that first.
+        if failure.shown.printed:  # A student who prints wants to read that first.
             account = []
         views = [account, *parts.pages(free_rows, has_seen_panels=account in with_all_panels)]
         return views[self.presses_of_v % len(views)]
@@ -457,7 +457,7 @@ class LearnSession:
             yield from grade_report.exercise_lines(self.exercise.number, results, show_all=False, at_length=True)
             if failure:
                 # Tell the student which command shows this failure.
-                yield from grade_report.command_lines(self.report.way_to_see(failure), failure)
+                yield from grade_report.way_to_see(self.report, failure)
         yield from notes
 
     def _after_a_pass(self) -> Iterator[str]:
@@ -587,9 +587,10 @@ class LearnSession:
             solution = book.lesson.solution(self.exercise)
             yield from [*paragraphs(solution.reasons), "", *solution.rule.splitlines()]
 
-    def _play_command(self) -> str:
+    def _play_command(self, *, from_start: bool = False) -> str:
         """Return the arguments of the command that opens the failing run, or an empty text if there is no such run."""
-        return command_in(self._failure.message) if self._failure else ""
+        run = self._failure.shown.run if self._failure else None
+        return f"play {shell_word(run.trace)} --step {0 if from_start else run.step}" if run else ""
 
     def _debug(self) -> list[str]:
         """Repeat the failing case in the debugger. Return the lines to show afterwards."""
@@ -604,8 +605,7 @@ class LearnSession:
         from consensus_lab.steps.harm import search_for_harm  # It loads the model checker.
 
         if self._picture and self._picture.is_whole_run and self._play_command():
-            # The failure's own run shows the harm. The command opens it at the failing step, and we begin at the start.
-            return open_screen(self._play_command().rpartition(" ")[0] + " 0")
+            return open_screen(self._play_command(from_start=True))  # The failure's own run shows the harm.
         click.echo(tr("Searching for a run in which your rule does harm …"))
         harm = search_for_harm(self.book, self.exercise)
         if harm.trace is None:

@@ -16,7 +16,7 @@ from consensus_lab.grading.exercise_checks import script, storm
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.grading.projects.bank import hand_in, known_bugs, solutions
-from consensus_lab.grading.reports import FORMATS, command_in
+from consensus_lab.grading.reports import FORMATS
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.kernel.cast import cast_words
 from consensus_lab.scenarios.replay import recorded_scenario
@@ -84,7 +84,7 @@ def test_learn_fits_the_picture_into_a_small_terminal(hasty, report, monkeypatch
 
 
 def test_the_screen_opens_with_the_picture_and_then_shows_the_run(report):
-    trace = command_in(report.results[0].message).split()[1]
+    trace = report.results[0].failure.run.trace
 
     async def screens() -> list[bool]:
         app = SteppingApp(open_session(trace), view="board")
@@ -98,7 +98,7 @@ def test_the_screen_opens_with_the_picture_and_then_shows_the_run(report):
 
 
 def test_the_run_of_one_node_has_the_protocols_wording(report):
-    trace = command_in(report.results[0].message).split()[1]
+    trace = report.results[0].failure.run.trace
     deck = deck_of(recorded_scenario(Path(trace)).perform())
     sentences = " ".join(deck.sentence(at) for at in range(1, deck.last + 1))
     assert "p1 votes yes" in sentences
