@@ -20,7 +20,6 @@ from itertools import count
 from pathlib import Path
 from typing import Any, Literal
 
-from consensus_lab.grading.difference_from_library import difference_in
 from consensus_lab.grading.exercise_text import (
     definitions_of,
     parse,
@@ -508,7 +507,7 @@ def _differences_in(report: Report) -> dict[str, list[str]]:
     """For each exercise, the first passage in its messages that compares the student's code with the library's."""
     differences = {}
     for result in reversed(report.results):  # An earlier result overwrites a later one.
-        lines = difference_in(result.message)
+        lines = [line.strip() for line in result.failure.difference]
         if lines:
             differences[result.exercise] = lines
     return differences

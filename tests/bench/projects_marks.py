@@ -21,12 +21,12 @@ from consensus_lab.grading.findings import Refuted
 from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.grading.projects.bank import Answer, hand_in, known_bugs
 from consensus_lab.grading.projects.used_files import handed_in_as
-from consensus_lab.grading.reports import command_in
 from consensus_lab.grading.rerun import Replayed, rerun, suspect_of
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.trace import read
 from consensus_lab.language.command_lines import words_of
 from consensus_lab.narrator.suspects import Suspect
+from consensus_lab.old_versions.failure_messages import command_in
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim import World
 

@@ -27,10 +27,11 @@ from consensus_lab.check.engine.select_engine import available_cores
 from consensus_lab.grading.grade import grade_stages
 from consensus_lab.grading.lessons import PACKAGE, find_lesson
 from consensus_lab.grading.projects.runs import OTHER_SEEDS
-from consensus_lab.grading.reports import Report, command_in
+from consensus_lab.grading.reports import Report
 from consensus_lab.grading.rerun import rerun
 from consensus_lab.kernel.trace import read
 from consensus_lab.language.command_lines import words_of
+from consensus_lab.old_versions.failure_messages import command_in
 from consensus_lab.scenarios.targets import cast_of
 from tests.bench import unseen_bugs
 from tests.bench.projects_marks import code_called_in

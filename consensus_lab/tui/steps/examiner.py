@@ -9,15 +9,12 @@ from pathlib import Path
 
 from consensus_lab.board.terminal import Span
 from consensus_lab.board.terminal.comparison import draw_comparison
-from consensus_lab.grading.difference_from_library import difference_in
-from consensus_lab.grading.findings import without_the_run
 from consensus_lab.grading.grade import LESSON_TESTS, GraderFailed, grade
 from consensus_lab.grading.lessons import Lesson
-from consensus_lab.grading.reports import Report, Result, command_in
+from consensus_lab.grading.reports import Report, Result
 from consensus_lab.grading.runner.child_process import Running
 from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.workbook import Workbook
-from consensus_lab.language.command_lines import words_of
 from consensus_lab.language.sentences import tr
 from consensus_lab.tui.board.sheet import Sheet
 from consensus_lab.tui.steps.prose import verbatim
@@ -55,11 +52,8 @@ class Verdict:
     @property
     def failing_run(self) -> tuple[Path, int] | None:
         """The trace of the failure, and the step at which it goes wrong."""
-        command = command_in(self.failure.message) if self.failure else ""
-        if not command:
-            return None
-        _, trace, _, step = words_of(command)  # play TRACE --step STEP
-        return Path(trace), int(step)
+        run = self.failure.shown.run if self.failure else None
+        return (Path(run.trace), run.step) if run else None
 
     @property
     def headline(self) -> Span:
@@ -124,14 +118,14 @@ def report_sheet(verdict: Verdict, book: Workbook, width: int) -> Sheet:
 
 def _failure_sheet(failure: Result, book: Workbook, width: int) -> Sheet:
     """The steps of the failing run are left to the board, and the library's answer to its own panel."""
-    reason, *details = without_folder(without_the_run(failure.message), book).splitlines() or [""]
-    comparison = difference_in(without_folder(failure.message, book))
-    sheet = Sheet()
+    parts = failure.shown.beside_board()
+    if failure.picture is not None and not failure.picture.is_whole_run:
+        parts = parts._replace(case="")  # The picture's first panel says the same.
+    sheet = Sheet().say(without_folder(parts.headline, book), width, bold=True)
     if failure.status != "error":  # A file that cannot be loaded fails before any test.
         sheet.say(tr("Test: {name}", name=failure.name), width, "grey")
-    sheet.say(reason, width, bold=True)
-    kept = [line.removeprefix("  ") for line in details if not command_in(line) and line.strip() not in comparison]
-    sheet.add(verbatim("\n".join(kept), width, "ink"))
+    details = "\n".join(line.removeprefix("  ") for line in parts.details)
+    sheet.add(verbatim(without_folder(details, book), width, "ink"))
     if failure.picture is not None:
         sheet.lines += [[Span(" "), *line] for line in draw_comparison(failure.picture, width - 2)]
     return sheet

@@ -154,7 +154,7 @@ class PredictionScreen(ExerciseScreen):
         self.is_testing = False
         trouble = verdict.store_in(self.book)
         if not verdict.has_passed:
-            trouble = verdict.failure.message.partition("\n")[0] if verdict.failure else verdict.headline.text
+            trouble = verdict.failure.shown.headline if verdict.failure else verdict.headline.text
         if trouble:
             self.notice = trouble
         elif self._goes_on_after_tests and self.is_active:

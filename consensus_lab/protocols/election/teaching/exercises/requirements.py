@@ -14,6 +14,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from consensus_lab.grading.pictures.values import (
     facts_of_case,
+    own_rows,
     text_of_value,
     usual_fields,
 )
@@ -73,9 +74,13 @@ def _describe(message: object, sender: Address) -> str:
 
 @usual_fields.register
 def _fields_of_peer(peer: Peer) -> tuple[str, ...]:
-    """The fields that the picture of a failure always shows."""
-    # A vote for a server of weight 0 loses even with the better log.
-    return ("state", "logical_clock", *(["weightless"] if peer.weightless else []))
+    return ("state", "logical_clock")
+
+
+@own_rows.register
+def _weights_of_peer(peer: Peer) -> dict[str, object]:
+    """A vote for a server of weight 0 loses even with the better log."""
+    return {"weightless": peer.weightless} if peer.weightless else {}
 
 
 @facts_of_case.register
@@ -198,6 +203,11 @@ def judges_votes(trial: Trial) -> None:
             trial.fail(
                 "it returned {answer}. {why}",
                 due.returns(expected),
+                plainly=tr(
+                    "Your rule preferred a vote that is not better."
+                    if answer
+                    else "Your rule turned down a better vote."
+                ),
                 answer=answer,
                 why=why,
             )
@@ -346,12 +356,29 @@ class _Election:
         self.reference.hears(sender, message)
         self.student.hears(sender, message)
 
-    def require_same(self, field: str, why: str) -> None:
+    def require_same(self, field: str, why: str, plainly: str = "") -> None:
         """Fail with this explanation if the two servers differ in a field."""
-        self.student.has(field, getattr(self.reference.process, field), why)
+        self.student.has(
+            field, getattr(self.reference.process, field), why, plainly=plainly
+        )
 
 
 # -- a server that has a leader answers ------------------------------------------------
+
+
+def _require_answer(node: SingleNode, asker: Address, answer: Notification) -> None:
+    why = tr(
+        "A looking server must receive {due} so that it can find the leader.",
+        due=Short(answer),
+    )
+    answers = node.turn.sent(to=asker)
+    node.must(
+        node.turn.sent() == answers == [answer],
+        why,
+        due.sends(answer, [asker]),
+        due.nothing_else("sends"),
+        plainly="" if answers else tr("Your server did not answer {node}.", node=asker),
+    )
 
 
 def tells_who_leads(trial: Trial) -> None:
@@ -383,16 +410,7 @@ def tells_who_leads(trial: Trial) -> None:
         sender_vote = pick(trial, case.votes)
         turn = node.hears(sender, Notification(sender_state, sender_vote, sender_round))
         if sender_state is State.LOOKING:
-            why = tr(
-                "A looking server must receive {due} so that it can find the leader.",
-                due=Short(answer),
-            )
-            node.must(
-                turn.sent() == turn.sent(to=sender) == [answer],
-                why,
-                due.sends(answer, [sender]),
-                due.nothing_else("sends"),
-            )
+            _require_answer(node, sender, answer)
         else:
             why = tr("Two servers that have a leader would answer each other forever.")
             node.must(not turn.sent(), why, due.sends_no())
@@ -447,7 +465,12 @@ def compares_in_rounds(trial: Trial) -> None:
         case.deliver(sender, received)
 
         why = tr("A server joins a later round but never goes back to an earlier one.")
-        case.require_same("logical_clock", why)
+        mistake = tr(
+            "Your server is in round {found} instead of round {expected}.",
+            found=student.logical_clock,
+            expected=reference.logical_clock,
+        )
+        case.require_same("logical_clock", why, mistake)
         case.require_same("proposal", _why_this_proposal(student, before, received))
         why = tr(
             "It must hold each server's latest vote in this round, including its own, "
@@ -639,8 +662,16 @@ def _ask_check_leader(
             for sender in senders:
                 node.hears(sender, notifications[sender])
         why = _why_believed(node.me, leader, leader_has_spoken=from_leader is not None)
+        if answer:
+            mistake = tr("Your rule took {node} for the leader too soon.", node=leader)
+        else:
+            mistake = tr("Your rule did not accept {node} as the leader.", node=leader)
         trial.fail(
-            "it returned {answer}. {why}", due.returns(expected), answer=answer, why=why
+            "it returned {answer}. {why}",
+            due.returns(expected),
+            plainly=mistake,
+            answer=answer,
+            why=why,
         )
 
 
@@ -706,7 +737,8 @@ def _require_same_leader(case: _Election) -> None:
             "A quorum supports this leader, and the leader is confirmed, so the "
             "server must stop looking."
         )
-    case.require_same("leader", why)
+    mistake = tr("Your server did not join the leader that was already elected.")
+    case.require_same("leader", why, "" if is_still_looking else mistake)
     why = tr(
         "It adopts the other servers' round when it joins their leader, and no earlier."
     )

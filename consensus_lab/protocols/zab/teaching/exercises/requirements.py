@@ -276,7 +276,13 @@ def chooses_the_epoch_after(
         "It must be the first epoch after all accepted epochs. A server's promise "
         "doesn't count for an epoch that it has already accepted."
     )
-    node.has("epoch", max(reported) + 1, why)
+    epoch = max(reported) + 1
+    mistake = tr(
+        "Your leader chose epoch {found} instead of {expected}.",
+        found=node.process.epoch,
+        expected=epoch,
+    )
+    node.has("epoch", epoch, why, plainly=mistake)
 
 
 # -- the leader compares the logs ------------------------------------------------------
@@ -320,6 +326,11 @@ def compares_the_logs(trial: Trial) -> None:
             "it returned {answer}. {why}",
             due.returns(not answer),
             answer=answer,
+            plainly=tr(
+                "Your leader rejected a follower whose log is not ahead."
+                if answer
+                else "Your leader did not notice that a follower's log is ahead."
+            ),
             why=_why_ahead_or_not(ack, epoch, last),
         )
 
@@ -425,6 +436,7 @@ def _check_may_commit(
         trial.fail(
             "it returned {answer}. {why}",
             due.returns(not answer),
+            plainly=_wrong_moment(zxid, acks[zxid], answer),
             answer=answer,
             why=why,
         )
@@ -440,6 +452,17 @@ def _check_may_commit(
         "it changed the leader's proposals. This rule may only answer, because "
         "another rule does the committing.",
         must="leaves the leader's proposals unchanged",
+    )
+
+
+def _wrong_moment(zxid: Zxid, acks: set[Address], commits: bool) -> str:
+    values = {"zxid": Short(zxid), "nodes": ", ".join(sorted(acks))}
+    if commits:
+        return tr(
+            "Your leader commits {zxid} too early, with ACKs from {nodes}.", **values
+        )
+    return tr(
+        "Your leader does not commit {zxid}, despite ACKs from {nodes}.", **values
     )
 
 
@@ -738,7 +761,8 @@ def cuts_its_log(trial: Trial) -> None:
     expected_history.truncate(trunc_zxid)
     expected_log = tuple(txn.zxid for txn in expected_history.log)
     why = tr("It must keep its log up to that zxid and nothing after it.")
-    node.has("log", expected_log, why)
+    mistake = tr("Your follower did not cut its log at {zxid}.", zxid=Short(trunc_zxid))
+    node.has("log", expected_log, why, plainly=mistake)
     # `replica` is the state of the application, after the transactions in the log.
     node.has("replica", expected_history.application.snapshot(), why)
     why = tr("Synchronization continues in this mode.")
@@ -891,6 +915,9 @@ def _check_history_before_epoch(
             why,
             due.does(tr("writes the history first and then the epoch")),
             due.blames("writes"),
+            plainly=tr(
+                "Your follower saved the new epoch before it had saved the history."
+            ),
         )
 
 
