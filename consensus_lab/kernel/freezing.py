@@ -22,6 +22,7 @@ from typing import Any
 from consensus_lab.kernel.sharing import SharedObject, shared_objects
 from consensus_lab.kernel.state import (
     ATOMS,
+    FIELD,
     PLAIN,
     Layout,
     Unfreezable,
@@ -49,9 +50,9 @@ class TooLarge(UnsupportedState):
 
     @classmethod
     def of(cls, container: Sized) -> TooLarge:
-        problem = "a {kind} of {count:,} elements, which takes too long to compare"
+        problem = "{field} holds a {kind} of {count:,} elements, which takes too long to compare"
         remedy = tr("keep only what the rules still need")
-        return cls(tr(problem, kind=type(container).__name__, count=len(container)), remedy)
+        return cls(tr(problem, field=FIELD, kind=type(container).__name__, count=len(container)), remedy)
 
 
 # -- plain data --------------------------------------------------------------------------------------------------------
@@ -308,7 +309,7 @@ def unchanged_form(shared: SharedObject) -> Hashable:
     if shared.first_form is None:
         shared.first_form = form
     if form != shared.first_form:
-        problem = "a {kind} that several nodes share ({name}), and a rule has changed it"
+        problem = "{field} holds a {kind} that several nodes share ({name}), and a rule has changed it"
         remedy = tr("give each node an object of its own, and let the nodes tell each other of changes in messages")
-        raise UnsupportedState(tr(problem, kind=type(shared.value).__name__, name=shared.name), remedy)
+        raise UnsupportedState(tr(problem, field=FIELD, kind=type(shared.value).__name__, name=shared.name), remedy)
     return SharedObject, shared.name, shared.position, form

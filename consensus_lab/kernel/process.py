@@ -15,11 +15,9 @@ from functools import cache
 from typing import TYPE_CHECKING, Any, ClassVar, TypeVar
 
 from consensus_lab.kernel.context import Context, Rule
-from consensus_lab.kernel.copying import COPIERS as COPIERS
 from consensus_lab.kernel.copying import copy_object
 from consensus_lab.kernel.display import Awaited, Listing, Outline
 from consensus_lab.kernel.state import UnsupportedState, found_in, is_helper, is_users_class, slots_of
-from consensus_lab.kernel.state import forget_known_values as forget_known_values
 
 Handler = TypeVar("Handler", bound=Callable[..., None])
 

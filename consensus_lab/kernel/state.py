@@ -54,6 +54,8 @@ is_users_class: Callable[[type], bool] = _has_users_code
 
 # -- what cannot be supported ------------------------------------------------------------------------------------------
 
+FIELD = "<field>"
+
 
 class Unfreezable(TypeError):
     """A value cannot be compared by its content. The message names the field, and says what to write instead."""
@@ -62,8 +64,8 @@ class Unfreezable(TypeError):
 class UnsupportedState(Unfreezable, BadInput):
     """A node keeps something that no engine can copy or compare, so there can be no verdict on its rules.
 
-    `problem` continues a sentence that begins with the name of the field. While the error propagates, each object adds
-    its part of that name to `path`.
+    `problem` is a sentence with FIELD in place of the field's name, which is not known yet. While the error propagates,
+    each object adds its part of that name to `path`.
     """
 
     def __init__(self, problem: str, remedy: str) -> None:
@@ -74,7 +76,7 @@ class UnsupportedState(Unfreezable, BadInput):
 
     @property
     def finding(self) -> str:
-        return tr("{field} holds {problem}", field=".".join(self.path) or tr("A value"), problem=self.problem)
+        return self.problem.replace(FIELD, ".".join(self.path) or "?")
 
     def __str__(self) -> str:
         return tr("{finding}. Instead, {remedy}.", finding=self.finding, remedy=self.remedy)
@@ -89,13 +91,14 @@ def _unsupported(value: Any) -> UnsupportedState:
         remedy = tr("leave out the lock, because a rule always runs alone, and use collections.deque as a queue")
     else:
         remedy = tr("keep its data in numbers, text, collections, or objects of your own classes")
-    return UnsupportedState(tr("a {kind}, which cannot be copied or compared", kind=type(value).__name__), remedy)
+    problem = tr("{field} holds a {kind}, which cannot be copied or compared", field=FIELD, kind=type(value).__name__)
+    return UnsupportedState(problem, remedy)
 
 
 def found_in(name: str, error: UnsupportedState | RecursionError) -> UnsupportedState:
     """Return the error with the name of the attribute, or of the class, in which it has occurred."""
     if isinstance(error, RecursionError):
-        problem = tr("a chain of objects that is too long to copy or compare")
+        problem = tr("{field} holds a chain of objects that is too long to copy or compare", field=FIELD)
         error = UnsupportedState(problem, tr("keep the objects in a list, and refer to them by their positions"))
     error.path = [name, *error.path[:3]]  # the outermost names are enough to find the field
     return error
