@@ -22,6 +22,7 @@ from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.message import Address, defaults_of
 from consensus_lab.kernel.notation import alike, has_fields, render
 from consensus_lab.kernel.quorum import Majority, Quorum
+from consensus_lab.kernel.state import contains_itself
 
 NOTHING = "∅"
 
@@ -131,6 +132,8 @@ def key_facts(message: Any) -> str:
     """The key fields of a message in short, without those that are empty: ``1.p1 red``."""
     if not has_fields(message):
         return brief(message)
+    if contains_itself(message):
+        return render(message)
     names = getattr(message, "key_fields", None)
     if names is None:
         names = _default_key_fields(message) if is_dataclass(message) else message._fields

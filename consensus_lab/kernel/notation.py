@@ -19,6 +19,7 @@ from functools import cache, lru_cache
 from types import ModuleType
 from typing import Any, NamedTuple
 
+from consensus_lab.kernel.freezing import looks_same
 from consensus_lab.kernel.message import Disconnected, Recovered, Start, defaults_of
 from consensus_lab.kernel.state import attributes_of, is_helper, is_immutable
 from consensus_lab.language.bad_input import cited
@@ -169,7 +170,10 @@ def alike(one: Any, other: Any) -> bool:
     """Whether two values are equal and have the same text. ``Vote(1) == Vote(True)``, but their texts differ."""
     if one is other:
         return True
-    are_equal = type(one) is type(other) and one == other
+    try:
+        are_equal = type(one) is type(other) and one == other
+    except RecursionError:  # the `==` of dataclasses that refer to each other never ends
+        are_equal = looks_same(one, other)
     if not are_equal:
         return False
     return _have_same_plain_fields(one, other) or render(one) == render(other)

@@ -370,6 +370,17 @@ def objects_in(root: Any, skip: Callable[[Any], bool] = lambda _: False) -> Iter
         queue += layout.attributes(value).values()
 
 
+def contains_itself(value: Any) -> bool:
+    """Whether a user's object, a list or a dict can be reached from its own parts, which would trap a recursion."""
+    if isinstance(value, list | dict):
+        parts = list(layout_of(type(value)).storage.items(value))
+    elif is_helper(value):
+        parts = list(attributes_of(value).values())
+    else:
+        return False
+    return any(part is value for part in objects_in(parts, skip=is_immutable))
+
+
 # -- immutable values --------------------------------------------------------------------------------------------------
 
 known_immutable: dict[int, Any] = {}

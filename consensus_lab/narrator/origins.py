@@ -13,6 +13,7 @@ from typing import Any, NamedTuple
 
 from consensus_lab.kernel import Address, Decide, Decision, Send, Service
 from consensus_lab.kernel.failure import leads
+from consensus_lab.kernel.freezing import looks_same
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.events import content_of
 from consensus_lab.narrator.lines import fitting
@@ -93,7 +94,7 @@ class Origins(Causes):
         node = self.actor(number)
         old = self.fields_after(number - 1, node)
         new = self.fields_after(number, node)
-        return [name for name in new if name in old and old[name] != new[name]]
+        return [name for name in new if name in old and not looks_same(old[name], new[name])]
 
     @cached_property
     def sending_steps(self) -> dict[int, int]:

@@ -16,6 +16,7 @@ from consensus_lab.kernel import Service
 from consensus_lab.kernel.cast import PACKAGE_PREFIX
 from consensus_lab.kernel.display import brief, message_text
 from consensus_lab.kernel.notation import field_names, has_fields, render
+from consensus_lab.kernel.state import contains_itself
 
 Write = Callable[[Any], str]
 """A function that writes a value: `written`, or `kernel.display.message_text` to match the labels of a picture."""
@@ -40,6 +41,8 @@ def written(value: Any, service: Service | None = None, detail: Detail = Detail.
     `inside` says that the value is nested in another one, so it is written more briefly. If a `service` has words of
     its own for a request or an answer, we use those, also inside of a message.
     """
+    if contains_itself(value):
+        return render(value)
     if service is not None:
         words_of_service = service.say(value)
         if words_of_service != message_text(value):  # otherwise the service has only used its default
@@ -55,6 +58,11 @@ def written(value: Any, service: Service | None = None, detail: Detail = Detail.
     if isinstance(value, set | frozenset):
         items = sorted(written(item, service, detail, inside=True) for item in value)
         return "{" + ", ".join(items) + "}"
+    return _write_single_value(value)
+
+
+def _write_single_value(value: object) -> str:
+    """Write a value that is neither a record nor a collection."""
     if isinstance(value, Enum):
         return value.name
     if _is_our_class(value):  # a large mutable object, such as a whole ZooKeeper server

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from consensus_lab.kernel import CLIENT, Address, Append, Force, Process, SetTimer
+from consensus_lab.kernel.freezing import is_same_state
 from consensus_lab.kernel.notation import alike
 from consensus_lab.sim import Crash, Deliver, Fire, Recover, Submit, Sync, World, WorldStep
 from consensus_lab.sim.coverage import received_by
@@ -69,7 +70,10 @@ class Causes:
         new = self.world_after(number).machines[node].node
         if old is None or new is None:  # a crash or a restart changes every field
             return True
-        return not alike(getattr(old.process, field, None), getattr(new.process, field, None))
+        old_value = getattr(old.process, field, None)
+        new_value = getattr(new.process, field, None)
+        # The copy of an ordinary object is not equal to it, although nothing has changed.
+        return not alike(old_value, new_value) and not is_same_state(old_value, new_value)
 
     def _direct_causes(self, number: int) -> Iterator[int]:
         """The numbers of the steps that the step `number` directly depends on. A 0 stands for the initial state.

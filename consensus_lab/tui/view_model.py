@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from consensus_lab.kernel import Address, Process
 from consensus_lab.kernel.display import Listing, Outline
+from consensus_lab.kernel.freezing import looks_same
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.labels import key_values
 from consensus_lab.sim import (
@@ -305,7 +306,9 @@ class ViewModel:
         # A field that still has its initial value does not come from the disk.
         initial_values = key_values(cast.processes[node], names)
         restored_values = key_values(process, names)
-        return {name: value for name, value in restored_values.items() if value != initial_values.get(name)}
+        return {
+            name: value for name, value in restored_values.items() if not looks_same(value, initial_values.get(name))
+        }
 
 
 def _displays(process: Process) -> dict[str, Outline | Listing]:

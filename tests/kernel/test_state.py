@@ -14,9 +14,11 @@ from consensus_lab.check.lint.trial import try_out
 from consensus_lab.check.symmetry import renamed
 from consensus_lab.kernel import Cast, Process, invariant, message, upon
 from consensus_lab.kernel.copying import own
+from consensus_lab.kernel.display import brief
 from consensus_lab.kernel.freezing import freeze_state
 from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.state import UnsupportedState
+from consensus_lab.narrator.values import written
 from consensus_lab.sim import Submit, World
 
 
@@ -115,6 +117,12 @@ def test_an_object_is_written_with_its_present_contents():
     assert render(box) == "Box(content=1)"
     box.content = [box]
     assert render(box) == "Box(content=[...])"
+
+
+def test_a_dataclass_that_refers_to_itself_can_be_shown():
+    bank = Bank(1)
+    bank.ledger.append(bank)
+    assert brief(bank) == written(bank) == "Bank(balance=1, ledger=[...])"
 
 
 def test_the_adversary_finds_a_log_inside_of_helpers():

@@ -24,6 +24,7 @@ from consensus_lab.check.fuzz.shortening import Stall, changes_process
 from consensus_lab.check.story import Story
 from consensus_lab.kernel import Address, Cast, Process, Service, SetTimer
 from consensus_lab.kernel.failure import leads
+from consensus_lab.kernel.freezing import looks_same
 from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.trace import MICROSECOND, NO_RULE
 from consensus_lab.language import line_breaks
@@ -664,7 +665,7 @@ def _common_fields(servers: Sequence[Fields]) -> Fields:
     first, *others = servers
     common = {}
     for name, value in first.items():
-        if all(name in other and other[name] == value for other in others):
+        if all(name in other and looks_same(other[name], value) for other in others):
             common[name] = value
     return common
 
@@ -673,7 +674,7 @@ def _changed_fields_on_disk(world: World, server: Address) -> Fields:
     """Return the fields that a crashed server would restore from its disk, if they differ from their first values."""
     initial = all_fields(world.cast.processes[server])
     restored = fields_on_disk(world, server)
-    return {name: value for name, value in restored.items() if value != initial.get(name)}
+    return {name: value for name, value in restored.items() if not looks_same(value, initial.get(name))}
 
 
 def _table_row(label: str, texts: list[str], label_width: int) -> list[str]:

@@ -13,6 +13,7 @@ from consensus_lab.grading.pictures.rows import Chips
 from consensus_lab.grading.pictures.steps import LONGEST_FIELD, StepWords, command_text
 from consensus_lab.grading.pictures.values import is_collection
 from consensus_lab.kernel import Address
+from consensus_lab.kernel.freezing import looks_same
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.clues.terms import TERM_WORDS
 from consensus_lab.narrator.lines import fitting
@@ -56,7 +57,7 @@ class ServerRows:
             by_importance = named
         else:
             old = run.fields_after(before, me)
-            changed = [name for name in new if old.get(name) != new[name]]
+            changed = [name for name in new if not looks_same(old.get(name), new[name])]
             log_field = logs_of(run.world_after(number), run.servers).name
             log = [log_field] if run.conflict and log_field in new else []
             read = [name for name in fields_read(run.step(number), run.world_after(number - 1)) if name in new]
@@ -98,7 +99,7 @@ class ServerRows:
             initial = opened(all_fields(self._run.start.cast.processes[server]))
             states = [self._run.fields_after(after, server) for after in moments]
             for name, first_value in initial.items():
-                if any(state.get(name, first_value) != first_value for state in states):
+                if not all(looks_same(state.get(name, first_value), first_value) for state in states):
                     in_use[name] = first_value
         return in_use
 

@@ -13,6 +13,7 @@ from enum import Enum
 from operator import attrgetter
 
 from consensus_lab.kernel import Address, Append, Decide, Force
+from consensus_lab.kernel.freezing import looks_same
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.clues import Suspect, Suspects
 from consensus_lab.narrator.events import sends
@@ -176,7 +177,7 @@ def _is_meant_to_survive(run: Origins, name: str, value: object) -> bool:
     """
     end = len(run.steps)
     for server in run.servers:
-        if run.disk_after(end, server).get(name) != run.disk_after(0, server).get(name):
+        if not looks_same(run.disk_after(end, server).get(name), run.disk_after(0, server).get(name)):
             return True
     is_plain = isinstance(value, int | str | tuple) and not isinstance(value, Enum)
     changing_steps = (number for number in run.numbers if name in run.changed_fields(number))

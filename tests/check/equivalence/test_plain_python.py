@@ -28,6 +28,7 @@ TIMEOUTS = 6
 @pytest.fixture(autouse=True)
 def in_a_new_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
+    notes.clear()
     yield
     tally.clear()
     notes.clear()
