@@ -9,6 +9,7 @@ from click import unstyle
 
 from consensus_lab.cli import grade_report
 from consensus_lab.cli.learn_session import LearnSession, Question, rows_of, short_failure
+from consensus_lab.grading.failure import Failure, SavedRun
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
 from consensus_lab.grading.packs import pack, read_pack
 from consensus_lab.grading.reports import FORMATS, STRICT, Report, Result
@@ -19,22 +20,22 @@ from consensus_lab.zookeeper.teaching.exercises.stories import ZNODES
 
 CAUSE = "Increment.add fails: " + "c1 wrote twice. " * 12 + "Once is right."
 TRACE = f"07_znodes/{'long-' * 20}name.trace"
-RUN = [
-    "In this test's story, at line 5, 'fire caller AnswerOverdue', after these steps:",
-    "     ... 10 steps before ...",
-    *(f"{number:>4}  sync zk  | hold" for number in range(11, 23)),
-    "It printed:",
-    *(f"{number:>4}  my own words" for number in range(20)),
-    "The first difference from the library: step 5 of 5, 'fire', in give_up.",
-    "  here:    decide Failure(A1)",
-    "  library: decide Unknown(A1)",
-    f"Look at it: consensus-lab play {TRACE} --step 22",
-]
+RUN = Failure(
+    CAUSE,
+    setting="In this test's story, at line 5, 'fire caller AnswerOverdue', after these steps:",
+    steps=("     ... 10 steps before ...", *(f"{number:>4}  sync zk  | hold" for number in range(11, 23))),
+    printed=("It printed:", *(f"{number:>4}  my own words" for number in range(20))),
+    difference=(
+        "The first difference from the library: step 5 of 5, 'fire', in give_up.",
+        "  here:    decide Failure(A1)",
+        "  library: decide Unknown(A1)",
+    ),
+    run=SavedRun(TRACE, 22),
+)
 
 
-def failed(details: list[str]) -> Report:
-    message = "\n  ".join([CAUSE, *details])
-    result = Result("id", "It counts", "4.2", "Increment", "Add", 2, 0, "", False, "fail", message, 0, "", 1)
+def failed(parts: Failure) -> Report:
+    result = Result("id", "It counts", "4.2", "Increment", "Add", 2, 0, "", False, "fail", parts.message, parts=parts)
     return Report("07_znodes", "exercise.py", (result,))
 
 
@@ -62,7 +63,7 @@ def screens_after_v(session: LearnSession, panel_height: int, presses: int) -> l
     panel = Panel(actions=tuple(Action("does", f"deed {number}") for number in range(panel_height)))
     lines = tuple(PathLine("add()", number, "if old > new:", "condition false") for number in range(1, 9))
     picture = Comparison("c1", panel, panel, panel, path=CodePath("Your lines", lines))
-    (result,) = failed([]).results
+    (result,) = failed(Failure(CAUSE)).results
     session.report = Report("07_znodes", "exercise.py", (replace(result, picture=picture),))
     screens = []
     for _ in range(presses + 1):
@@ -93,9 +94,9 @@ def test_a_high_terminal_shows_the_path_at_once(session: LearnSession, monkeypat
     assert "Press v" not in screen
 
 
-@pytest.mark.parametrize("place", [RUN[:4], ["In this test's story, at line 1, 'submit caller Book'."]])
-def test_a_rule_that_is_not_written_shows_no_script(place: list[str]):
-    result = replace(failed([*place, RUN[-1]]).results[0], written=False)
+@pytest.mark.parametrize("steps", [RUN.steps, ()])
+def test_a_rule_that_is_not_written_shows_no_script(steps: tuple[str, ...]):
+    result = replace(failed(RUN._replace(steps=steps)).results[0], written=False)
     for lines in (short_failure(result, 80, 24), grade_report.failure_lines(result, at_length=True)):
         assert not re.search("sync|at line", "\n".join(lines))
 
@@ -118,7 +119,7 @@ def test_the_last_hint_says_what_the_library_does(session: LearnSession):
 
 
 def test_a_failure_without_a_run_is_not_denied(session: LearnSession):
-    session.report = failed([])
+    session.report = failed(Failure(CAUSE))
     session.press("o", bool)
     assert session.below[0].startswith("This failure has no run to open.")
 
@@ -126,7 +127,7 @@ def test_a_failure_without_a_run_is_not_denied(session: LearnSession):
 def test_a_command_fits_the_terminal(session: LearnSession, monkeypatch: pytest.MonkeyPatch):
     Path(TRACE).write_text("the run", "utf-8")
     monkeypatch.setattr(grade_report, "terminal_width", lambda: 80)
-    *_, command = grade_report.command_lines(RUN[-1:], failed(RUN).results[0])
+    *_, command = grade_report.command_lines(failed(RUN).results[0])
     assert command == "consensus-lab play 07_znodes/4.2.trace --step 22"
     assert Path("07_znodes/4.2.trace").read_text("utf-8") == "the run"
 
@@ -154,7 +155,7 @@ def test_a_handout_says_where_its_commands_work_and_what_they_judge(lesson: Less
 def test_of_a_told_run_that_lacks_room_the_end_is_shown():
     steps = [f"{number:>4}. s1 takes step {number}" for number in range(1, 30)]
     states = ["At the end:", *(f"   s{number} state=Commit" for number in range(1, 6))]
-    (result,) = failed(["The run of seed 60:", *steps, "  30. ✗ s4 crashes", *states, RUN[-1]]).results
+    (result,) = failed(Failure(CAUSE, account=(*steps, "  30. ✗ s4 crashes", *states), run=RUN.run)).results
     rows = [unstyle(row).strip() for row in short_failure(result, 80, 16)]
     assert len(rows) == 16
     assert rows[-8:] == ["30. ✗ s4 crashes", *map(str.strip, states), "Press o to watch this run."]

@@ -7,6 +7,7 @@ import click
 import pytest
 
 from consensus_lab.cli.grade_report import failure_lines
+from consensus_lab.grading.failure import Failure
 from consensus_lab.grading.pictures.servers import ServerRows
 from consensus_lab.grading.pictures.steps import StepWords
 from consensus_lab.kernel import Cast, Process, Start, upon
@@ -43,7 +44,7 @@ def test_a_report_tells_each_step_once():
     steps = ["3. s1 crashes", "4. s1 restarts", "7. s2 pauses"]
     panel = Panel(actions=tuple(Action("does", step) for step in steps))
     picture = Comparison("", Panel(), panel, Panel(), is_whole_run=True)
-    result = Mock(message=f"Harm.\n  The run:\n    {steps[0]}\n    {steps[1]}", picture=picture)
+    result = Mock(shown=Failure("Harm.", account=tuple(steps[:2])), picture=picture)
     report = click.unstyle("\n".join(failure_lines(result, at_length=True)))
     assert [report.count(step) for step in steps] == [1, 1, 1]
     assert "steps 3 and 4" in report
