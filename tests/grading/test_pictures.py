@@ -92,11 +92,11 @@ def test_the_picture_of_a_proposer_has_the_promise_and_the_last_vote_of_each_acc
     drawn = picture("03", "the first instead of max(told", tmp_path)
     assert row(drawn.yours, "a1") == [("2.p1", "plain"), ("blue", "hollow")]
     assert row(drawn.yours, "a2") == [("2.p1", "plain"), ("red", "hollow")]
-    assert [head for head, _ in drawn.yours.grid()] == ["promised", "ballot 1.p1", "ballot 1.p2"]
+    assert [head for head, _ in drawn.yours.grid()] == ["promised", "ballot 1.p2", "ballot 1.p3"]
     text = "\n".join("".join(span.text for span in line) for line in draw_comparison(drawn, 80))
     assert "a1 2.p1     [blue]" in text
     assert "a2 2.p1            [red]" in text
-    assert "a2 = promised: 2.p1, ballot 1.p2: red" in drawn.in_words()
+    assert "a2 = promised: 2.p1, ballot 1.p3: red" in drawn.in_words()
     assert "promises" not in drawn.labels
 
 
@@ -207,9 +207,9 @@ def test_a_second_node_in_line_is_marked_where_it_is_created(tmp_path):
 
 
 def test_the_terminal_writes_a_new_value_before_the_old_one(tmp_path):
-    drawn = picture("01", "the coordinator commits at the first yes", tmp_path)
+    drawn = picture("02", "the coordinator sends PreCommit before it is on disk", tmp_path)
     lines = ["".join(span.text for span in line) for line in draw_comparison(drawn, 200)]
-    assert any("state COMMIT (was WAIT)" in line for line in lines)
+    assert any("state PRECOMMIT (was WAIT)" in line for line in lines)
 
 
 def test_the_path_shows_the_comparison_that_has_decided(tmp_path):

@@ -52,11 +52,17 @@ def picture_in_words(failed: Trial, headline: str, promise: str, *, never_ends: 
 
 
 def picture_of_case(
-    failed: Trial, headline: str, promise: str, rules: Sequence[str], taught: Collection[str], files: Sequence[Path]
+    failed: Trial,
+    promise: str,
+    rules: Sequence[str],
+    taught: Collection[str],
+    introduced: Collection[str],
+    files: Sequence[Path],
 ) -> Comparison | None:
     """Play the case again, and draw the moment at which it fails. None if it has none, or does not fail again.
 
     `rules` are the methods that the student has written in these `files`, and `taught` has the words of the lesson.
+    Unless the failed check is about a field, that field must be `introduced` or occur in the student's class.
     """
     # A mistake is often a field that the rule ignores, so the fields that the base class reads there count, too.
     used = [name for kind in failed.kind.__mro__ for rule in rules for name in names_in_code(vars(kind).get(rule))]
@@ -67,7 +73,9 @@ def picture_of_case(
     is_same_failure = recording.error is not None and recording.trial.reason == failed.reason
     if index is None or not is_same_failure:
         return None
-    picture = _CasePicture(recording, recording.moments[index], reader).draw(headline, promise)
+    own_names = [name for member in vars(failed.kind).values() for name in names_in_code(member)]
+    familiar = {*introduced, *own_names}
+    picture = _CasePicture(recording, recording.moments[index], reader, familiar).draw(failed.headline, promise)
     earlier_own_steps = [step for step in range(index) if recording.moments[step].rule]
     if tracer.visits or recording.moments[index].rule or not earlier_own_steps:
         return picture._replace(path=tracer.path(tr("The lines of your code that ran")))
@@ -95,7 +103,8 @@ def _background(trial: Trial, step_count: int, setting: str) -> Iterator[Action]
 class _CasePicture:
     """Makes the three panels for one recorded moment."""
 
-    def __init__(self, recording: Recording, moment: Moment, reader: Reader) -> None:
+    def __init__(self, recording: Recording, moment: Moment, reader: Reader, familiar: Collection[str]) -> None:
+        self._familiar = familiar
         self._trial = recording.trial
         self._demands = recording.trial.demands
         self._node = recording.node
@@ -144,7 +153,7 @@ class _CasePicture:
     # -- the state -----------------------------------------------------------------------------------------------------
 
     def _rows(self) -> tuple[list[Row], list[Row], list[Row]]:
-        """The rows of the three panels. A field is shown if it is demanded, has changed, or matters to the rule."""
+        """The rows of the three panels. A field is shown if it is demanded, or is familiar and matters here."""
         moment = self._moment
         about_fields = [demand for demand in self._demands if demand.kind == "has"]
         required = {demand.detail: self._reader.chips(demand.what) for demand in about_fields if demand.mode == "must"}
@@ -152,7 +161,9 @@ class _CasePicture:
         changed = [name for name, chips in moment.after.items() if chips != moment.before.get(name)]
         used = [name for name in moment.after if name.partition(".")[0] in self._reader.used]
         usual = [name for name in (*usual_fields(moment.judged), *own_rows(moment.judged)) if name in moment.after]
-        by_importance = list(dict.fromkeys([*required, *blamed, *usual, *changed, *used]))[:MOST_ROWS]
+        familiar = {*self._familiar, *own_rows(moment.judged)}
+        relevant = [name for name in (*usual, *changed, *used) if {name, name.partition(".")[0]} & familiar]
+        by_importance = list(dict.fromkeys([*required, *blamed, *relevant]))[:MOST_ROWS]
         # If one item of a dict is demanded, its row takes the place of the whole dict.
         replaced = {name.partition("[")[0] for name in required if "[" in name}
         names = [name for name in moment.after | required if name in by_importance and name not in replaced]

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
 from consensus_lab.grading.findings import NeverEnds, NotJudged, NotWritten, Refuted, SubjectCase
-from consensus_lab.grading.lessons import Lesson
+from consensus_lab.grading.lessons import STEPS, Lesson
 from consensus_lab.grading.projects.used_files import companions
-from consensus_lab.grading.reports import command_in
+from consensus_lab.grading.tasks import task_of
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.presentation.comparison import Comparison
 from consensus_lab.scenarios.debugging import unnoticed
@@ -24,6 +24,15 @@ PATIENCE = 2.0  # seconds of CPU time for one picture, which usually takes a hun
 def taught_in(lesson: Lesson) -> frozenset[str]:
     """The words and names that a lesson's handout and its exercise.py use."""
     return names_in(lesson.read("README.md") + lesson.read("exercise.py"))
+
+
+def introduced_for(lesson: Lesson, exercise_name: str) -> frozenset[str]:
+    """The names that a student has met in this exercise. A step shows only its task, and not the whole handout."""
+    if (lesson.folder / STEPS).is_file():
+        for exercise in lesson.exercises:
+            if exercise.name == exercise_name:
+                return names_in(task_of(exercise, lesson.read("README.md"))) or taught_in(lesson)
+    return taught_in(lesson)
 
 
 def names_in(text: str) -> frozenset[str]:
@@ -46,13 +55,13 @@ def picture_of(failure: Refuted, promise: str, rules: Sequence[str], lesson: Les
 
             return picture_of_counterexample(failure.counterexample, promise, files)
         if failure.finding is None:
-            return _picture_of_trial(failure, promise, rules, taught_in(lesson), files)
+            return _picture_of_trial(failure, promise, rules, lesson, files)
         return _picture_of_finding(failure, promise)
     return None
 
 
 def _picture_of_trial(
-    failure: Refuted, promise: str, rules: Sequence[str], taught: Collection[str], files: Sequence[Path]
+    failure: Refuted, promise: str, rules: Sequence[str], lesson: Lesson, files: Sequence[Path]
 ) -> Comparison | None:
     # Only a generated case has `played`. Its class is not imported before that, because that would load hypothesis.
     if not hasattr(failure.case, "played"):
@@ -63,7 +72,8 @@ def _picture_of_trial(
     picture = None
     never_ends = isinstance(failure, NeverEnds)
     if trial.played and not never_ends:
-        picture = picture_of_case(trial, trial.headline, promise, rules, taught, files)
+        introduced = introduced_for(lesson, trial.kind.__name__)
+        picture = picture_of_case(trial, promise, rules, taught_in(lesson), introduced, files)
     return picture or picture_in_words(trial, trial.headline, promise, never_ends=never_ends)
 
 
@@ -78,6 +88,6 @@ def _picture_of_finding(failure: Refuted, promise: str) -> Comparison | None:
         picture = failure.case.picture(finding, promise)
         if picture:
             return picture
-    step_in_command = command_in(str(failure)).rpartition(" ")[2]
-    opening_step = int(step_in_command) if step_in_command else len(finding.steps)
+    run = failure.failure.run
+    opening_step = run.step if run else len(finding.steps)
     return picture_of_run(finding, opening_step, promise)

@@ -42,7 +42,7 @@ State = dict[str, Chips]
 
 @singledispatch
 def usual_fields(judged: object) -> tuple[str, ...]:
-    """The fields that every picture of this object shows, whichever of them its rule uses."""
+    """The fields that a picture of this object shows if the student has met them, whichever its rule uses."""
     return tuple(getattr(judged, "key_fields", ()))
 
 
