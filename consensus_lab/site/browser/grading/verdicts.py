@@ -18,10 +18,8 @@ import pytest
 from consensus_lab.board.svg.comparison import NARROW_PICTURE, WIDE_PICTURE, comparison_svg
 from consensus_lab.board.svg.export import Rendition
 from consensus_lab.grading.credit.signed_log import SignedLog, signed_events
-from consensus_lab.grading.difference_from_library import difference_in, without_the_answer
-from consensus_lab.grading.findings import without_the_run
 from consensus_lab.grading.grade import grade
-from consensus_lab.grading.reports import Result, command_in
+from consensus_lab.grading.reports import Result
 from consensus_lab.grading.runner.child_process import Running, lab_options
 from consensus_lab.grading.runner.events import Events
 from consensus_lab.grading.runner.ready_session import run_pytest
@@ -32,8 +30,10 @@ from consensus_lab.scenarios.replay import recorded_scenario
 from consensus_lab.site.browser.lesson_boards import with_prints
 
 Json = dict[str, Any]
-FILE_AND_LINE = re.compile(r"(?<![\w/])(\w+\.py)(?:, line |\W{0,2}第 ?)(\d+)")
-"""Matches a file in the student's folder and a line number, as a message names them in English or in Chinese."""
+FILE_AND_LINE = re.compile(r"(?<![\w/])(?P<file>\w+\.py)\W{0,2}(?P<word>line |第 ?)(?P<number>\d+)")
+"""Matches a place in the student's folder. The errors of the kernel and of the loader give it only in their text."""
+ANY_LINE = re.compile(rf"{FILE_AND_LINE.pattern}|(?P<python_word>(?:on|at) line )(?P<python_number>\d+)")
+"""The same, or a line that Python names inside a syntax error, as in "after 'if' statement on line 33"."""
 
 
 def verdict(
@@ -46,7 +46,7 @@ def verdict(
     far. `depth` is the recursion limit for the next run. See "pytest without processes" below.
 
     The editor of a step holds only a part of the file. `editor` then has the `first` and the `last` line of that part,
-    and the number that the editor shows at its `top`, so that the pictures can count as the editor does.
+    the line of the `next` statement, and the number that the editor shows at its `top`. The report counts as it does.
     """
     processes = [Record(**record) for record in records]
     # The grader first runs the student's code, and may then make control runs for comparison. Read the records in
@@ -84,18 +84,23 @@ def verdict(
 
 def _test_entry(result: Result, traces: dict[str, str], editor: Json | None) -> Json:
     """Describe the result of one test for the page."""
-    is_attempted = result.written  # False if the student has not written this exercise's rule yet.
-    message = without_the_answer(result.message) if is_attempted else without_the_run(result.message)
-    lines = message.replace(f"{Path.cwd()}/", "").split("\n")
-    file, line_number = _place_in_students_code(lines)
-    # The page has a button for the failed run, so it leaves out the terminal command that opens it.
-    details = [line for line in lines[1:] if not command_in(line)]
+    failure = result.shown
+    folder = f"{Path.cwd()}/"
+    sentence = failure.headline.replace(folder, "")
+    details = textwrap.dedent("\n".join(failure.details)).replace(folder, "")
+    file, line_number = _place_in_students_code([sentence, details])
+    editor_lines: list[int] = []
+    if editor:
+        sentence, editor_lines = _renumbered(sentence, editor)
+        details, lines_in_details = _renumbered(details, editor)
+        editor_lines += lines_in_details
     return result.as_json() | {
-        "sentence": lines[0],
-        "details": textwrap.dedent("\n".join(details)),
-        "difference": difference_in(result.message),
+        "sentence": sentence,
+        "question": failure.question,
+        "details": details,
         "file": file,
         "line": line_number,
+        "line_in_editor": editor_lines[0] if editor_lines else None,
         "run": _failed_run(result, traces),
         "picture": _drawn_picture(result.picture, editor) if result.picture else None,
     }
@@ -104,10 +109,7 @@ def _test_entry(result: Result, traces: dict[str, str], editor: Json | None) -> 
 def _drawn_picture(picture: Comparison, editor: Json | None) -> Json:
     """The three panels of a failure in both layouts, and whether its own run already shows the harm."""
     if editor:
-        lines = []
-        for line in picture.path.lines:
-            is_in_editor = editor["first"] <= line.number <= editor["last"]
-            lines.append(line._replace(number=line.number - editor["first"] + editor["top"]) if is_in_editor else line)
+        lines = [line._replace(number=_in_editor(line.number, editor) or line.number) for line in picture.path.lines]
         picture = picture._replace(path=picture.path._replace(lines=tuple(lines)))
     return {
         "wide": comparison_svg(picture, WIDE_PICTURE),
@@ -116,29 +118,45 @@ def _drawn_picture(picture: Comparison, editor: Json | None) -> Json:
     }
 
 
+def _in_editor(line: int, editor: Json) -> int | None:
+    """The number that the editor shows for a line of the file. None if it does not hold that line."""
+    return line - editor["first"] + editor["top"] if editor["first"] <= line <= editor["last"] else None
+
+
+def _renumbered(sentence: str, editor: Json) -> tuple[str, list[int]]:
+    """Count the lines that a sentence names as the editor does. Also return those of them that the editor holds."""
+    lines = []
+
+    def renumber(match: re.Match[str]) -> str:
+        number = int(match["number"] or match["python_number"])
+        # Python notices a missing block only at the next statement, which is below the method.
+        if number == editor["next"] and "expected an indented block" in sentence:
+            number = editor["last"]
+        line = _in_editor(number, editor)
+        if line is None or match["file"] not in (None, "exercise.py"):
+            return match[0]
+        lines.append(line)
+        place = f"{match['word'] or match['python_word']}{line}"
+        return place.capitalize() if match.start() == 0 else place
+
+    return ANY_LINE.sub(renumber, sentence), lines
+
+
 def _place_in_students_code(lines: list[str]) -> tuple[str, int] | tuple[None, None]:
     """Return the first of the student's files that a message names, and the line number that it gives."""
     for line in lines:
         for match in FILE_AND_LINE.finditer(line):
-            file, line_number = match.groups()
+            file, line_number = match.group("file", "number")
             if file != "test_exercise.py" and Path(file).is_file():
                 return file, int(line_number)
     return None, None
 
 
 def _failed_run(result: Result, traces: dict[str, str]) -> Json | None:
-    """Return the trace of a failed test, and the step at which to open it. Return None if the test has left no trace.
-
-    The test's message names both in a command such as ``consensus-lab play FOLDER/NAME.trace --step 7``.
-    """
-    # Only the last command is the grader's for sure. Earlier lines may quote a text that the student wrote.
-    commands = [command_in(line) for line in result.message.split("\n") if command_in(line)]
-    if not commands:
-        return None
-    match = re.fullmatch(r"play '?[^/]+/(?P<trace>[\w.-]+)'? --step (?P<step>\d+)", commands[-1])
-    if match is None or match["trace"] not in traces:
-        return None
-    return {"title": result.name, "trace": traces[match["trace"]], "step": int(match["step"])}
+    """Return the trace of a failed test, and the step at which to open it. None if the test has left no trace."""
+    run = result.failure.run
+    trace = traces.get(Path(run.trace).name) if run else None
+    return {"title": result.name, "trace": trace, "step": run.step} if run and trace else None
 
 
 def drawn(workbook: Workbook, trace: str, step: int, rendition: Rendition | None = None) -> Json:

@@ -70,7 +70,7 @@
         : test.written ? make("h2.work-bad", `✗ ${lab.tr("Not yet")} · ${this.points}`) : make("h2", lab.tr("Not written yet"));
       const others = test.written && test.status === "fail" && failures.length > 1, place = { number: at + 1, count: failures.length };
       const unplayed = bench.exercise.kind === "game" && bench.task.clicks && test.status === "fail" && lab.tr("You have not played yet. Choose each step below the board.");
-      const sentence = test.written ? test.sentence : unplayed || test.sentence.replace(/^[^.:：]+[:：] ?(?=\w+\.\w)/, ""); // the heading has its first words
+      const sentence = test.written ? test.sentence : unplayed || test.question || test.sentence;
       const open = /\bprint\(/.test(Object.values(this.files).join()); // what a failing run printed is among its details
       const hasPassed = bench.work.record.earlier.some(({ exercise }) => exercise === test.exercise);
       this.put(heading, [line && button("work-line.work-quiet", lab.tr("Go to line {line}", { line }), () => { bench.openFile(test.file); bench.editor.goToLine(line); }),

@@ -4,10 +4,6 @@
 
   const { make, button, listing } = lab.lesson;
   const { methods } = lab.step;
-  /** A line of the learner's file, as a message names it in English or in Chinese. */
-  const LINE_OF_FILE = /(?<![\w/])exercise\.py(?:, |\W{0,2})(line |第 ?)(\d+)/g;
-  /** The same, or a line that Python names inside a syntax error, as in "after 'if' statement on line 33". */
-  const ANY_LINE = new RegExp(`${LINE_OF_FILE.source}|(on line |at line )(\\d+)`, "g");
 
   /** Converts between the lines of a graded file and those of the editor. */
   class Lines {
@@ -22,28 +18,6 @@
     inEditor(line) {
       const { first, last } = this.range;
       return line >= first && line <= last ? line - first + this.top : null;
-    }
-
-    /** Python notices a missing block only at the next statement, which is below the method. @param {string} text */
-    #withUnfinishedEnd(text) {
-      if (!text.includes("expected an indented block")) return text;
-      const { last, next } = this.range;
-      return text.replace(LINE_OF_FILE, (whole, word, number) => (Number(number) === next ? `exercise.py, ${word}${last}` : whole));
-    }
-
-    /** @param {string} text */
-    renumbered(text) {
-      const renumbered = this.#withUnfinishedEnd(text).replace(ANY_LINE, (whole, word, number, otherWord, otherNumber) => {
-        const line = this.inEditor(Number(number ?? otherNumber));
-        return line === null ? whole : `${word ?? otherWord}${line}`;
-      });
-      return renumbered.replace(/^line /, "Line ");
-    }
-
-    /** The first of the editor's lines that a text names. @param {string} text */
-    firstIn(text) {
-      const lines = [...text.matchAll(ANY_LINE)].map((match) => this.inEditor(Number(match[2] ?? match[4])));
-      return lines.find((line) => line !== null) ?? null;
     }
   }
 
@@ -95,16 +69,15 @@
    * What the bar says about a failed test, and the line of the editor at which it failed.
    * @param {any} writing @param {any} report @param {any} test
    * @param {string} file the text of exercise.py that was graded
-   * @param {Lines} lines those of that text
    */
-  function failure(writing, report, test, file, lines) {
-    const line = test.written ? lines.firstIn(`${test.sentence}\n${test.details}`) : null;
+  function failure(writing, report, test, file) {
+    const line = test.written ? test.line_in_editor : null;
     const isElsewhere = test.status === "error" && test.file === "exercise.py" && line === null;
     const details = test.written && !report.advice && test.details
-      && make("details.step-fold", { open: test.status === "error" && "" }, make("summary", lab.tr("Details")), listing(lines.renumbered(test.details)));
+      && make("details.step-fold", { open: test.status === "error" && "" }, make("summary", lab.tr("Details")), listing(test.details));
     const words = [
       make("p.step-heading", headingOf(test, writing.facts.isRule)),
-      make("p", report.advice || lines.renumbered(test.sentence)),
+      make("p", report.advice || test.question || test.sentence),
       isElsewhere && make("p", lab.tr("The error is outside this method."), " ", wayToLine(writing, file, test.line)),
       ...warnings(report),
       prints(test.printed || report.printed),

@@ -285,7 +285,7 @@
         const report = await this.engine.grader.grade(judged, { only: this.facts.name, briefly: true, editor });
         this.desk.change((/** @type {any} */ record) => marks.remember(lesson, record, report, files));
         if (report.exercises[this.facts.name]?.passed) this.#showSuccess(report);
-        else this.#showFailure({ ...report, advice }, judged, lines, replay);
+        else this.#showFailure({ ...report, advice }, judged, replay);
         if (unfinished) this.bar.words.append(wording.unfinished(this, files[MAIN], unfinished));
       } catch (error) {
         const isStopped = error instanceof DOMException && error.name === "AbortError";
@@ -356,11 +356,11 @@
       this.bar.show("good", wording.success(this, report), [this.card.onwardButton(this, true)]);
     }
 
-    /** @param {any} report @param {Record<string, string>} files @param {any} lines @param {any} replay */
-    #showFailure(report, files, lines, replay) {
+    /** @param {any} report @param {Record<string, string>} files @param {any} replay */
+    #showFailure(report, files, replay) {
       const test = report.failures.find((/** @type {any} */ failure) => failure.written) ?? report.failures[0];
       if (!test) throw new Error(lab.tr("A browser cannot run the tests of this exercise."));
-      const { words, line } = wording.failure(this, report, test, files[MAIN], lines);
+      const { words, line } = wording.failure(this, report, test, files[MAIN]);
       const goToLine = line && this.editor && button("step-line.step-link", lab.tr("Go to line {line}", { line }), () => this.editor.goToLine(line));
       this.bar.show(test.status === "unjudged" || !test.written ? "plain" : "bad", words, [goToLine]);
       this.bar.words.firstChild.append(make("span.step-old", lab.tr("The code has changed since then.")));
