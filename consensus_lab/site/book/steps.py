@@ -22,7 +22,8 @@ def unfold_steps(text: Tag) -> None:
     listings = [_listing_of(step) for step in text.select("lesson-step")]
     for element in text.select(".step-exercise"):
         element.extract()
-    for wrapper in text.select(".step, lesson-step, .step-story, lesson-ending, .step-ending, own-system, .system-real"):
+    wrappers = ".step, lesson-step, .step-story, lesson-ending, .step-ending, own-system, .system-real"
+    for wrapper in text.select(wrappers):
         wrapper.unwrap()
     if not any(listings):
         return

@@ -141,7 +141,8 @@ def test_mistakes_get_clear_messages_and_a_pass_counts_until_the_code_changes(ne
 
     student = Student(newcomer, address)
     student.visit("lesson-two-phase-commit")
-    assert [step.get_attribute("data-mark") for step in student.all(".work-step")][1:3] == ["passed", "passed"]
+    passed = [LESSON.exercise(int(step.get_attribute("title")[0])).name for step in student.all("[data-mark=passed]")]
+    assert sorted(passed) == ["CountingCoordinator", "DoubtfulParticipant"]
     assert method_in(student.text, "DoubtfulParticipant") == RIGHT + "\n"
 
 
