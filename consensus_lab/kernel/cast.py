@@ -111,7 +111,8 @@ class Cast:
         self._check_groups()
         _check_invariants("invariants", self.invariants)
         _check_invariants("eventually", self.eventually)
-        note_shared_objects(self.processes)
+        if _is_made_by_user():
+            note_shared_objects(self.processes)
 
     def _check_nodes(self) -> None:
         refuse_unless(bool(self.processes), "a cast needs at least one node")
@@ -192,6 +193,14 @@ def _check_invariants(field_name: str, invariants: object) -> None:
     is_valid = isinstance(invariants, Collection) and all(isinstance(item, Invariant) for item in invariants)
     if not is_valid:
         raise ValueError(f"{field_name} must be a tuple of functions with @invariant, as in {field_name}=(agreement,)")
+
+
+def _is_made_by_user() -> bool:
+    """Whether a user's code has created the cast that calls this. Our own casts give each node objects of its own."""
+    frame: FrameType | None = sys._getframe(1)
+    while frame is not None and frame.f_globals.get("__name__") in (__name__, "dataclasses"):
+        frame = frame.f_back
+    return frame is None or not str(frame.f_globals.get("__name__")).startswith(PACKAGE_PREFIX)
 
 
 def _find_source() -> tuple[str, dict[str, Any]]:

@@ -172,6 +172,28 @@ def variable_fields(process: Process) -> dict[str, Any]:
     return {name: value for name, value in vars(process).items() if name not in fixed}
 
 
+def fields_designed_by_user(process: Process, names: Iterable[str], *, has_users_claims: bool) -> list[str]:
+    """Return those of these fields in which an invariant may see something that `==` overlooks.
+
+    That leaves out only the plain data in the library's fields, where either the rules or the invariants are ours.
+    """
+    process_class: Any = type(process)
+    if has_users_claims and is_users_class(process_class):
+        return list(names)
+    declared = _fields_of_library(process_class)
+    attributes = vars(process)
+    return [name for name in names if name not in declared or is_helper(attributes.get(name))]
+
+
+@cache
+def _fields_of_library(process_class: Any) -> set[str]:
+    names: set[str] = set()
+    for base in process_class.__mro__:
+        if not is_users_class(base):
+            names.update(getattr(base, "__dataclass_fields__", ()))
+    return names
+
+
 def runs_users_code(process: Process) -> bool:
     """Whether a user has written the class of this process, or of an object in one of its fields."""
     return is_users_class(type(process)) or any(map(is_helper, vars(process).values()))

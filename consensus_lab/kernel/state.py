@@ -52,6 +52,11 @@ def _has_users_code(cls: Any) -> bool:
 is_users_class: Callable[[type], bool] = _has_users_code
 """Whether a class comes from outside the library, or inherits from a user's class."""
 
+
+def is_users_function(function: object) -> bool:
+    return not str(getattr(function, "__module__", "")).startswith(PACKAGE_PREFIX)
+
+
 # -- what cannot be supported ------------------------------------------------------------------------------------------
 
 FIELD = "<field>"
@@ -360,8 +365,10 @@ def objects_in(root: Any, skip: Callable[[Any], bool] = lambda _: False) -> Iter
     seen: set[int] = set()
     queue = [root]
     for value in queue:  # the list grows during the loop
-        layout = layout_of(type(value))
-        if type(value) in ATOMS or id(value) in seen or is_code(value) or skip(value):
+        if type(value) in ATOMS or id(value) in seen or skip(value):
+            continue
+        layout = layout_of(type(value))  # this may add the class to ATOMS
+        if type(value) in ATOMS or is_code(value):
             continue
         seen.add(id(value))
         yield value
@@ -403,7 +410,7 @@ def is_code(value: Any) -> bool:
     if type(value) is not FunctionType:
         return False
     is_local = "<locals>" in value.__qualname__
-    return not is_local or str(value.__module__).startswith(PACKAGE_PREFIX) or iscoroutinefunction(value)
+    return not is_local or not is_users_function(value) or iscoroutinefunction(value)
 
 
 def is_immutable(value: Any) -> bool:

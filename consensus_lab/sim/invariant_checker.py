@@ -21,7 +21,8 @@ from consensus_lab.kernel import Address, Cast, Decision, Invariant, Process, Vi
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.freezing import is_same_state
 from consensus_lab.kernel.invariant import Commute, Unseen
-from consensus_lab.kernel.process import runs_users_code
+from consensus_lab.kernel.process import fields_designed_by_user, runs_users_code
+from consensus_lab.kernel.state import is_users_function
 from consensus_lab.sim.append_only import Growing
 from consensus_lab.sim.world import World, lacks
 
@@ -85,8 +86,8 @@ class _RecordingView:
 
     def __init__(self, cast: Cast) -> None:
         self.cast = cast
-        has_users_state = any(map(runs_users_code, cast.processes.values()))
-        self._same = _same_state if has_users_state else _same
+        self._has_users_state = any(map(runs_users_code, cast.processes.values()))
+        self._has_users_claims = any(is_users_function(claim.check) for claim in cast.invariants)
         self._world = World.__new__(World)  # an empty placeholder until `look_at` is called
         self._known_now: dict[WorldPart | CachedCall, Any] = {}  # the values that are known for the present world
         self._cache: dict[CachedCall, tuple[Reads, Any]] = {}  # what each call last read, and its result then
@@ -144,6 +145,16 @@ class _RecordingView:
             self._cache[call] = (reads, result)
         self._known_now[call] = result
         return result
+
+    def _same(self, before: Any, now: Any) -> bool:
+        """Whether no invariant can tell two values apart. The `==` of a user's object may overlook a difference."""
+        are_equal = _same(before, now)
+        if not are_equal or not self._has_users_state:
+            return are_equal
+        if not isinstance(now, Process):
+            return is_same_state(before, now)
+        names = fields_designed_by_user(now, vars(now), has_users_claims=self._has_users_claims)
+        return is_same_state([vars(before)[name] for name in names], [vars(now)[name] for name in names])
 
     def _are_unchanged(self, reads: Reads) -> bool:
         """Whether everything that was read still has the same value in the present world."""
@@ -203,11 +214,6 @@ class _Processes(Mapping[Address, Process]):
 
     def __len__(self) -> int:
         return sum(1 for _ in self)
-
-
-def _same_state(before: Any, now: Any) -> bool:
-    """Like `_same`, for values that may contain a user's objects, whose `==` may overlook a difference."""
-    return _same(before, now) and is_same_state(before, now)
 
 
 def _same(before: Any, now: Any) -> bool:

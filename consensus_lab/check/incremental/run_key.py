@@ -10,7 +10,6 @@ integer, too, in which bit n stands for the question at position n.
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
-from functools import cache
 from itertools import repeat
 from operator import itemgetter
 from typing import Any, NamedTuple
@@ -20,7 +19,13 @@ from consensus_lab.check.incremental.observations import UNSET, FrozenField, Obs
 from consensus_lab.check.incremental.reads import ALL_FIELDS, ASPECTS, NodeRead, Question, SummaryQuestion
 from consensus_lab.kernel import Address, Cast, Invariant, Process
 from consensus_lab.kernel.freezing import StateFreezer, freeze_state
-from consensus_lab.kernel.state import ATOMS, PACKAGE_PREFIX, UnsupportedState, found_in, is_helper, is_users_class
+from consensus_lab.kernel.process import fields_designed_by_user
+from consensus_lab.kernel.state import (
+    ATOMS,
+    UnsupportedState,
+    found_in,
+    is_users_function,
+)
 
 FIELD_BITS = 24
 """The width of each field of the key. The fuzzer empties its caches before any number outgrows it."""
@@ -66,8 +71,7 @@ class InvariantIndex:
         # A lasting invariant stays violated once it is violated, so one check at the end of a run is enough.
         lasting_names = cast.service.lasting if cast.service else ()
         self._is_lasting = [invariant.name in lasting_names for invariant in always]
-        modules = [str(getattr(claim.check, "__module__", "")) for claim in (*always, *at_the_end)]
-        self._has_users_claims = not all(module.startswith(PACKAGE_PREFIX) for module in modules)
+        self._has_users_claims = any(is_users_function(claim.check) for claim in (*always, *at_the_end))
         # The question that is being evaluated, for which reads are recorded. Between evaluations it is this dummy.
         self.current_question = Question(lambda _: None, self.cast.addresses)
         self._invariants = [Question(invariant.refute, self.cast.addresses, invariant.check) for invariant in always]
@@ -215,17 +219,8 @@ class InvariantIndex:
         field_values = map(attributes.get, names, repeat(UNSET))  # `attributes.get(name, UNSET)` for each name
         return tuple(map(self._number_of, field_values))
 
-    def _designed_by_user(self, process: Process, names: Sequence[str]) -> Sequence[str]:
-        """Return those of these fields in which an invariant may see something that `==` overlooks.
-
-        That leaves out only the plain data in the library's fields, where either the rules or the invariants are ours.
-        """
-        process_class: Any = type(process)
-        if self._has_users_claims and is_users_class(process_class):
-            return names
-        declared = _fields_of_library(process_class)
-        attributes = vars(process)
-        return [name for name in names if name not in declared or is_helper(attributes.get(name))]
+    def _designed_by_user(self, process: Process, names: Sequence[str]) -> list[str]:
+        return fields_designed_by_user(process, names, has_users_claims=self._has_users_claims)
 
     def _number_of(self, value: Any) -> int:
         """Return a number that is the same for equal values. A frozen value is slow to hash, and a number is not."""
@@ -338,15 +333,6 @@ def _attributes(process: Process, names_read: Sequence[str], users_fields: Seque
         if type(attributes.get(name)) not in ATOMS:
             return attributes | _frozen_fields(process, users_fields)
     return attributes
-
-
-@cache
-def _fields_of_library(process_class: Any) -> set[str]:
-    names: set[str] = set()
-    for base in process_class.__mro__:
-        if not is_users_class(base):
-            names.update(getattr(base, "__dataclass_fields__", ()))
-    return names
 
 
 def _frozen_fields(process: Process, names: Sequence[str]) -> dict[str, FrozenField]:
