@@ -25,8 +25,6 @@ NOTHING = "nothing"
 HEADLINE = "The first difference from the library"
 OWN_HEADLINE = "The first difference from the base class"
 """The headline for a user's own protocol, in which the library has no class."""
-LINES = 3
-"""A difference is described in three lines: where it is, what the student's class does, and what the reference does."""
 
 
 @dataclass(frozen=True)
@@ -60,26 +58,6 @@ class _Effects(NamedTuple):
 
     yours: str
     reference: str
-
-
-def difference_in(message: str) -> list[str]:
-    """The lines of a failure message that describe a difference, or an empty list if it describes none."""
-    lines = [line.strip() for line in message.splitlines()]
-    headlines = (tr(HEADLINE), tr(OWN_HEADLINE))
-    for index, line in enumerate(lines):
-        if line.startswith(headlines):
-            return lines[index : index + LINES]  # the headline, what the student's class does, and what ours does
-    return []
-
-
-def without_the_answer(message: str) -> str:
-    """Remove from a failure message what the library does, because that line often gives the answer away."""
-    lines = difference_in(message)
-    if len(lines) < LINES:  # the message does not have all three lines of a difference
-        return message
-    reference_line = lines[-1]
-    before, _, after = message.rpartition(reference_line)
-    return before + tr("The last hint shows what our rule does there.") + after
 
 
 def first_difference(cast: Cast, steps: Sequence[WorldStep], raised: RuleFailed | None = None) -> Difference | None:

@@ -19,7 +19,6 @@ from typing import TYPE_CHECKING, Any, NoReturn
 
 from consensus_lab.grading.difference_from_library import first_difference, own_classes
 from consensus_lab.grading.failure import Failure, SavedRun
-from consensus_lab.grading.reports import command_in
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import PACKAGE_PREFIX
 from consensus_lab.kernel.trace import NO_RULE, TESTED, Failed
@@ -280,28 +279,6 @@ def failure_of(error: BaseException) -> Failure:
         return error.failure
     has_raised = isinstance(error, Exception) and not isinstance(error, AssertionError)
     return Failure.of(headline(error))._replace(has_raised=has_raised)
-
-
-def without_steps(message: str) -> str:
-    """Remove the numbered list of steps, and the heading above it, from a failure's message.
-
-    The output of the student's code is a numbered list, too, but it stays. `trail` writes the list of steps.
-    """
-    printed_heading = re.escape(tr("It printed:"))
-    heading = rf"\n  (?!{printed_heading})\S.*[:：]"  # any other indented line that ends in a colon
-    skipped_steps = r"(\n {7}(\.\.\.|…).*)?"  # "... 5 steps before ..."
-    numbered_steps = r"(\n +\d+  .*)+"
-    return re.sub(heading + skipped_steps + numbered_steps, "", message)
-
-
-def without_the_run(message: str) -> str:
-    """Remove the run from the message about a method that is not written yet. Its steps would teach nothing."""
-    shorter = without_steps(message)
-    if shorter != message or not command_in(message):
-        return shorter
-    # The message has a run without any steps, so only the line that introduces the run is removed.
-    reason, _introduction, *rest = message.splitlines()
-    return "\n".join([reason, *rest])
 
 
 def overridden(cast: Cast) -> str:

@@ -7,7 +7,6 @@ for GitHub Classroom.
 from __future__ import annotations
 
 import json
-import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import asdict, dataclass, field, replace
@@ -15,13 +14,11 @@ from itertools import groupby
 from typing import Any
 from xml.etree import ElementTree
 
-from consensus_lab.grading.difference_from_library import without_the_answer
 from consensus_lab.grading.failure import Failure
 from consensus_lab.grading.judged import summed
-from consensus_lab.language.sentences import language_option, tr
+from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.comparison import Comparison
 
-LOOK = "Look at it: {command}"
 LONGEST_VALUE = 60
 VERSION = 1
 LENT = (
@@ -241,9 +238,8 @@ class Report:
         If the failing run was saved as a trace, that is ``play``, which steps through it. Otherwise it is ``grade
         --again``.
         """
-        play_command = command_in(result.message)
-        if play_command:
-            return [tr(LOOK, command=f"consensus-lab {play_command}{language_option()}")]
+        if result.failure.run:
+            return [result.failure.run.invitation]
         if result.can_be_repeated and result.exercise in self.again:
             return [
                 tr("To rerun only this case (--debug stops where it goes wrong):"),
@@ -440,7 +436,7 @@ def _gradescope_test(result: Result, report: Report) -> Mapping[str, object]:
     }
     if result.status != "unjudged":
         entry["status"] = "passed" if result.status == "pass" else "failed"
-    entry["output"] = without_the_answer(result.message)
+    entry["output"] = result.failure.without_answer().message
     entry["output_format"] = "text"
     entry["tags"] = tags
     entry["visibility"] = "after_published" if result.hidden else "visible"
@@ -473,7 +469,7 @@ def junit(report: Report) -> str:
         _add_properties(case, {"points": f"{result.points:g}", "earned": f"{result.earned:g}", "rubric": result.rubric})
         verdict = _junit_verdict(result)
         if verdict:
-            message = _printable(without_the_answer(result.message))
+            message = _printable(result.failure.without_answer().message)
             element = ElementTree.SubElement(case, verdict, message=message.partition("\n")[0])
             element.text = message
     ElementTree.indent(suites)
@@ -525,7 +521,7 @@ def _classroom(report: Report, message_limit: int) -> str:
     """The report for GitHub Classroom, with at most `message_limit` characters of each message."""
     tests = []
     for result in report.results:
-        message = without_the_answer(result.message)
+        message = result.failure.without_answer().message
         if len(message) > message_limit:
             message = message[:message_limit] + "…"
         test = {
@@ -558,16 +554,6 @@ FORMATS: dict[str, Callable[[Report], str]] = {
     "junit": junit,
     "classroom": classroom,
 }
-
-
-def command_in(message: str) -> str:
-    """Find the command in a failure's message that opens the failing run. Empty if the message has none.
-
-    From the line "Look at it: consensus-lab play a.trace --step 8 --lang zh", this returns "play a.trace --step 8".
-    """
-    opening = re.escape(tr(LOOK, command="consensus-lab "))
-    match = re.search(rf"^\s*{opening}(play .*?)( --lang \w+)?$", message, re.MULTILINE)
-    return match[1] if match else ""
 
 
 def brief(value: object) -> str:

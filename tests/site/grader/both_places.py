@@ -59,7 +59,7 @@ def on_command_line(lesson: Lesson, files: dict[str, str], **options) -> dict[st
     for name, text in files.items():
         Path(name).write_text(text, encoding="utf-8")
     results = grade(Workbook(lesson, Path("exercise.py")), **options).strict().results
-    return {r.id: (r.status, r.earned, steady(r.message.replace(f"{Path.cwd()}/", ""))) for r in results}
+    return {r.id: (r.status, r.earned, steady(r.failure.headline.replace(f"{Path.cwd()}/", ""))) for r in results}
 
 
 def marks_in(verdict) -> dict[str, tuple]:
