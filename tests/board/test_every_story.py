@@ -42,6 +42,7 @@ OF_THE_RENDERER = """
 LINES = "─│┌┐└┘├┤┬┴┼╌╎┊╭╮╯╰━┃┏┓┗┛┣┫┳┻╋╍╏═║╔╗╚╝▀▄▌▐▖▗▘▝▏▎▍▋▊▉▸◂▴▾∘→↔"
 TO_THE_RIGHT = str.maketrans("◀▲▼◁△▽", "▶▶▶▷▷▷")
 FILLERS = re.compile("the|an?|and|to|of|in|on|at|is|are|has|have|its?|that|for|from|with|now|too|so|but")
+ON_ITS_WAY = re.compile(r"\b(?:arrives?|reaches|about to reach|receives|in flight|are told|will learn)\b")
 
 
 @cache
@@ -175,6 +176,16 @@ def test_it_has_few_rounds_and_answers_its_questions(story):
     assert all(any(told > asked for told in performance.captions) for asked in performance.polls)
     narrated = [at for at in range(deck.last + 1) if deck.narration(at)]
     assert [deck.cursor_of(at) for at in narrated] == sorted(performance.captions)
+
+
+@pytest.mark.parametrize("story", STORIES)
+def test_a_question_about_a_message_in_flight_shows_one(story):
+    """If this fails, add a `draw` line after the `ask`. Only that line tells us which message the author means."""
+    deck = english_deck(story)
+    for cursor, poll in performed(story).polls.items():
+        arrows = deck.scene(deck.round_of(cursor)).arrows
+        if poll.drawn or ON_ITS_WAY.search(poll.question.replace("doesn't arrive", "")):
+            assert any(arrow.fate in ("flying", "held") for arrow in arrows), poll.question
 
 
 @pytest.mark.parametrize("story", STORIES)
