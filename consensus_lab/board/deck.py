@@ -724,11 +724,7 @@ class Deck:
         if story_has_checked_it or (self.telling.is_checked and self.telling.is_checked()):
             return ""
         alarm = alarm_of(world, self.steps[:cursor], self.rounds[at].on_branch, is_brief)
-        if alarm and self.variant and is_brief:
-            # The title has the whole text, such as "broken: votes are not stored".
-            kind = self.variant.replace("：", ":").partition(":")[0]
-            return f"{alarm} ({kind.rstrip('.。')})"
-        if alarm and self.variant:
+        if alarm and self.variant and not is_brief:  # Every picture names the variant anyway.
             return joined([alarm, tr("This run uses a variant ({variant}).", variant=self.variant.rstrip(".。"))])
         return alarm
 

@@ -113,7 +113,7 @@ def test_an_alarm_says_the_main_promise_in_words_before_any_name():
     assert names.startswith("Agreement (only a single value is chosen")
     assert "Also violated: P2, P2a, P2b, P2c." in names
     brief = story.scene(story.last).brief_alarm
-    assert brief == f"{words}. (broken)"
+    assert brief == f"{words}."
 
 
 def test_both_renderers_show_the_next_timer():
