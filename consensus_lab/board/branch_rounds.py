@@ -9,8 +9,10 @@ branch grows by one round at a time, and has no author. So its rules are simpler
 - A fault or a request gets a round of its own.
 - A step is *routine* if it changes nothing that the picture shows, and is a heartbeat or repeats an earlier step.
   A few routine steps are hidden in the next round. A longer stretch of them becomes one *idle* round.
+- A *leftover* is an old message that the story has left in flight and no longer draws. Unless its arrival matters, it
+  gets no round of its own, and arrives in the next one without an arrow.
 
-The rounds depend on the steps alone, so a branch that is saved and opened again has the same ones.
+The rounds depend only on the story and the steps, so a branch that is saved and opened again has the same ones.
 """
 
 from __future__ import annotations
@@ -19,7 +21,7 @@ from collections.abc import Callable, Hashable
 from dataclasses import dataclass, field
 from typing import Any, Literal, NamedTuple
 
-from consensus_lab.kernel import Address, CancelTimer, Note, Process, Send, SetTimer
+from consensus_lab.kernel import Address, CancelTimer, Decide, Note, Process, Send, SetTimer
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import leads
 from consensus_lab.kernel.freezing import have_same_fields, looks_same
@@ -28,12 +30,16 @@ from consensus_lab.narrator.events import content_of, is_heartbeat, sends
 from consensus_lab.narrator.rounds import Opener, Round
 from consensus_lab.presentation.picture import QUIET
 from consensus_lab.sim import Choice, Deliver, Drop, Fire, Submit, Sync, World, WorldStep
+from consensus_lab.sim.faults import Delay, Duplicate
 from consensus_lab.sim.moves import StartHeartbeats
 
 Phase = Callable[[Any], str | None]
 """A protocol's function that names the phase of a message, timer or request. See `board.style`."""
-Part = Literal["shown", "hidden", "routine"]
-"""How a round treats a step: it gets an arrow and a sentence, it gets neither, or it is a mere heartbeat or repeat."""
+Part = Literal["shown", "hidden", "routine", "leftover"]
+"""How a round treats a step: it gets an arrow and a sentence, it gets neither, or it is a mere heartbeat or repeat.
+
+A leftover is drawn only if its round turns out to be about messages of its kind, or about nothing else.
+"""
 
 SECOND = MICROSECOND
 """One second of virtual time, which is counted in microseconds."""
@@ -67,6 +73,37 @@ class _Burst(NamedTuple):
     step: int
 
 
+class Leftovers(NamedTuple):
+    """The serial numbers of the old messages that are in flight when the viewer leaves a story."""
+
+    lingering: frozenset[int] = frozenset()  # the protocol's board no longer draws their class
+    late_copies: frozenset[int] = frozenset()  # the story has shown an equal message on another link
+
+    def are_in_flight(self, world: World) -> bool:
+        serials = self.lingering | self.late_copies
+        return any(envelope.serial in serials for envelope in world.network.flight)
+
+    def needs_no_round(self, before: World, step: WorldStep, changes_node: bool) -> bool:
+        """Whether a step delivers or loses one of these messages, and nothing of importance follows."""
+        choice = step.choice
+        if not isinstance(choice, Deliver | Drop):
+            return False
+        serial = choice.envelope(before).serial
+        is_lingering = serial in self.lingering
+        is_late_copy = serial in self.late_copies
+        if isinstance(choice, Drop):
+            return is_lingering
+        if not is_lingering:
+            return is_late_copy and not changes_node and not any(sends(step))
+        if before.processes[choice.to].state != step.world.processes[choice.to].state:
+            return False
+        if not is_late_copy:
+            return not step.asked
+        # The receiver may answer, as the viewer has seen the other receivers do.
+        only_answers = all(send.to == choice.sender for send in sends(step))
+        return only_answers and not any(isinstance(effect, Decide) for effect in step.asked)
+
+
 @dataclass(eq=False, kw_only=True)
 class BranchRound(Round):
     """The steps for one slide, after the viewer has left the story's script.
@@ -82,10 +119,13 @@ class BranchRound(Round):
     fired: list[Fire] = field(default_factory=list)  # the timers that have fired in this round
     bursts: set[_Burst] = field(default_factory=set)  # the bursts that have begun to arrive in this round
     leaders: set[Address] = field(default_factory=set)  # the nodes that have begun to lead in this round
+    leftovers: Leftovers = field(default_factory=Leftovers)
+    leftover_kinds: dict[int, str] = field(default_factory=dict)  # of those in this round, by their steps' numbers
+    leftovers_that_write: set[int] = field(default_factory=set)
 
     def following(self) -> BranchRound:
         """The empty round after this one."""
-        return BranchRound(phase=self.phase, seen=self.seen)
+        return BranchRound(phase=self.phase, seen=self.seen, leftovers=self.leftovers)
 
     @property
     def shows(self) -> bool:
@@ -98,6 +138,8 @@ class BranchRound(Round):
         if self.opener in ("fault", "request") or len(self.numbers) >= LONGEST:
             return False
         if not self.shows:
+            if self.leftover_kinds and _is_injected(world, choice):
+                return False
             return self._admits_while_idle(choice, at)
         if isinstance(choice, Fire):
             # Timers share a round if they are of one class and run out at about the same time, each only once.
@@ -203,6 +245,8 @@ class BranchRound(Round):
             is_same_class = self.kind == type(choice.message).__name__
             is_shown = is_same_class if round_has_shown_step else changes_node
             return "shown" if is_shown else "hidden"
+        if not self.shows and self.leftovers.needs_no_round(before, step, changes_node):
+            return "leftover"
         return "shown"
 
     def _is_routine(self, step: WorldStep) -> bool:
@@ -217,9 +261,23 @@ class BranchRound(Round):
         if treatment == "shown":
             if not self.shows:
                 self.opener = self._open(before, step)
+                self._set_leftovers_aside()
             self.shown.append(number)
+        elif treatment == "leftover":
+            message = content_of(step.choice)
+            self.leftover_kinds[number] = _kind_of(message, self.phase(message))
+            if _writes_or_decides(step):
+                self.leftovers_that_write.add(number)
+            self.shown.append(number)  # until another step opens the round
+            self.opener = ""
         elif not self.shows:
             self.opener = ""  # the round is not idle any more, but all of its steps so far are hidden
+
+    def _set_leftovers_aside(self) -> None:
+        """Hide the leftovers of other kinds than the round's. The caption still explains those that cause a write."""
+        others = {number for number, kind in self.leftover_kinds.items() if kind != self.kind}
+        self.without_arrow = others & self.leftovers_that_write
+        self.shown = [number for number in self.shown if number not in others or number in self.without_arrow]
 
     def _open(self, before: World, step: WorldStep) -> Opener:
         """Set up the round from its first shown step, which gives it its kind, such as "Prepare" or "crash".
@@ -240,6 +298,8 @@ class BranchRound(Round):
         self.fired = []
         if not _is_injected(before, choice):
             return "timer" if isinstance(choice, Fire) else "message"
+        if isinstance(choice, Duplicate | Delay):  # The viewer now follows single messages, so none may be skipped.
+            self.leftovers = Leftovers()
         self.seen = frozenset()  # after a fault or a request, every step is worth showing again
         return "request" if isinstance(choice, Submit) else "fault"
 
@@ -292,13 +352,16 @@ def _as_repeat(step: WorldStep) -> _Repeat:
     return _Repeat(node, action=(choice, messages))
 
 
+def _writes_or_decides(step: WorldStep) -> bool:
+    # `step.asked` has the effects that the rule has asked for.
+    return not all(isinstance(effect, Send | SetTimer | CancelTimer | Note) for effect in step.asked)
+
+
 def _changes_its_node(before: World, step: WorldStep) -> bool:
     """Whether the rule of a step writes, decides, or changes a field that the board shows."""
     if not isinstance(step.choice, Deliver | Fire):
         return False
-    # `step.asked` has the effects that the rule has asked for.
-    writes_or_decides = not all(isinstance(effect, Send | SetTimer | CancelTimer | Note) for effect in step.asked)
-    if writes_or_decides:
+    if _writes_or_decides(step):
         return True
     old = before.processes[step.choice.actor]
     new = step.world.processes[step.choice.actor]

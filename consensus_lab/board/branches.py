@@ -7,7 +7,9 @@ the tests all use these functions.
 
 from __future__ import annotations
 
-from consensus_lab.board.branch_rounds import TOGETHER, BranchRound
+from dataclasses import replace
+
+from consensus_lab.board.branch_rounds import TOGETHER, BranchRound, Leftovers
 from consensus_lab.board.deck import Deck
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.events import is_heartbeat
@@ -66,14 +68,37 @@ def next_round(deck: Deck) -> list[WorldStep]:
     """
     world = deck.world(deck.last)
     new_round = deck.next_branch_round()
+    if not new_round.leftovers.are_in_flight(world):
+        return _fill(new_round, world, deck.picker, len(deck.steps))
+
+    # Leftovers must not change the order of the steps. So we play rounds as if there were none, and join those.
+    steps: list[WorldStep] = []
+    while True:
+        part = replace(new_round.following(), leftovers=Leftovers())
+        try:
+            further_steps = _fill(part, world, deck.picker, len(deck.steps) + len(steps))
+        except RuleFailed:
+            if not steps:
+                raise
+            return steps
+        for step in further_steps:
+            if not new_round.add(len(deck.steps) + len(steps), world, step):
+                return steps
+            steps.append(step)
+            world = step.world
+        has_only_leftovers = bool(new_round.leftover_kinds) and not new_round.shows
+        if not further_steps or not has_only_leftovers:
+            return steps
+
+
+def _fill(new_round: BranchRound, world: World, picker: Seeded, first_number: int) -> list[WorldStep]:
+    """Take steps from this world on, for as long as they fit into a round that is empty at first."""
     steps: list[WorldStep] = []
     try:
         with rule_limit():
             while True:
-                if new_round.shows:  # the round has a visible step already, and further steps must fit with it
-                    pick = _pick_for_round(new_round, world, deck.picker)
-                else:
-                    pick = next_pick(world, deck.picker)
+                # Once the round has a visible step, further steps must fit with it.
+                pick = _pick_for_round(new_round, world, picker) if new_round.shows else next_pick(world, picker)
                 if pick is None:
                     # If nothing happens even with heartbeats, starting them is not worth a round.
                     only_starts_heartbeats = len(steps) == 1 and isinstance(steps[0].choice, StartHeartbeats)
@@ -82,7 +107,7 @@ def next_round(deck: Deck) -> list[WorldStep]:
                 if not new_round.admits(world, pick.choice, pick.at or world.now):
                     break
                 step = world.step(*pick)
-                if not new_round.add(len(deck.steps) + len(steps), world, step):
+                if not new_round.add(first_number + len(steps), world, step):
                     break
                 steps.append(step)
                 world = step.world

@@ -12,6 +12,7 @@ from __future__ import annotations
 import copy
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import NamedTuple
 
 from consensus_lab.board import scenes
@@ -40,7 +41,7 @@ from consensus_lab.board.scenes.arrows import (
 )
 from consensus_lab.board.scenes.folds import last_answers, last_wave, losses_after, questions_before, requests_beside
 from consensus_lab.board.slide import Arrow, Frame, NodeEvent, Scene, Slide
-from consensus_lab.board.style import elected_leaders, style_of
+from consensus_lab.board.style import Style, elected_leaders, style_of
 from consensus_lab.board.topics import ALL_TOPICS, SIDES, Topics, changed_topics
 from consensus_lab.board.variants import is_called_broken, variant_of
 from consensus_lab.kernel import Address, Disconnected, View
@@ -191,7 +192,9 @@ class Deck:
             telling.shows_harm or is_called_broken(telling.variant, start.cast)
         )
 
-        self._sorter = Sorter(self._style.phase, is_live=telling.is_live)  # it sorts the steps into rounds
+        has_leftovers = telling.step_count > 0 and not telling.is_replay
+        lingering = partial(_lingering_classes, self._style, self.board) if has_leftovers else None
+        self._sorter = Sorter(self._style.phase, is_live=telling.is_live, lingering=lingering)
         self._round_of_step: dict[int, int] = {}
         self._ends = [_RoundEnd(steps=0, cursor=0)]  # one for each round
         self._names = [tr("start")]  # one for each round
@@ -272,6 +275,7 @@ class Deck:
 
     def next_branch_round(self) -> BranchRound:
         """An empty round for the steps that would come next, once the viewer has left the story's script."""
+        self._sorter.note_leftovers(self._recorded_world(len(self.steps)))
         return self._sorter.branch_round.following()
 
     def showing(self, board: str) -> Deck:
@@ -677,7 +681,8 @@ class Deck:
     def _arrows(self, at: int, world: World) -> tuple[Arrow, ...]:
         """The arrows for what a round is about. It ends in this world."""
         round_ = self.told(at)  # without heartbeats and repeated steps
-        steps_with_worlds = [(self._recorded_world(number), self.steps[number]) for number in round_.shown]
+        drawn = [number for number in round_.shown if number not in round_.without_arrow]
+        steps_with_worlds = [(self._recorded_world(number), self.steps[number]) for number in drawn]
         # A message gets no arrow if a newer one of its class has arrived before it on the same link.
         shown_steps = list(not_overtaken(steps_with_worlds))
         if round_.opener == "fold":  # the story's author has merged many steps into this round
@@ -875,6 +880,10 @@ def story_narration_of(performance: Performance) -> StoryNarration:
 
 def deck_of(performance: Performance) -> Deck:
     return Deck(performance.start, performance.trace, story_narration_of(performance))
+
+
+def _lingering_classes(style: Style, board: str, world: World) -> frozenset[str]:
+    return style.board(board, world).lingering
 
 
 def _held_if_cut(arrow: Arrow, scene: Scene) -> Arrow:

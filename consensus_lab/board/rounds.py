@@ -27,9 +27,10 @@ A viewer may leave the story's script and take other steps. On such a branch, `b
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import NamedTuple
 
-from consensus_lab.board.branch_rounds import LONGEST, BranchRound, Phase
+from consensus_lab.board.branch_rounds import LONGEST, BranchRound, Leftovers, Phase
 from consensus_lab.kernel import Address, Decide
 from consensus_lab.narrator.events import content_of
 from consensus_lab.narrator.rounds import Opener, Round
@@ -64,7 +65,11 @@ class _Placement(NamedTuple):
 class Sorter:
     """Takes the steps of a run one by one, and puts each into a round. `rounds[0]` is the start, and has no steps."""
 
-    def __init__(self, phase: Phase, *, is_live: bool = False) -> None:
+    def __init__(
+        self, phase: Phase, *, is_live: bool = False, lingering: Callable[[World], frozenset[str]] | None = None
+    ) -> None:
+        """`lingering` names the classes of old messages that a story hides. Without it, a branch has no leftovers."""
+        self._lingering = lingering
         self.rounds = [Round(kind="start", opener="fault")]
         self.branch_round = BranchRound(phase=phase)  # the current round once the viewer has left the script
         self._phase = phase
@@ -129,11 +134,36 @@ class Sorter:
         """Add a step after the viewer has left the script. We reorder nothing here: it joins the last round or begins a
         new one.
         """
+        self.note_leftovers(before)
         while not self.branch_round.add(number, before, step):  # the present round does not take this step
             self.cut()
         is_first_of_round = self.branch_round.numbers == [number]
         if is_first_of_round:
             self.rounds.append(self.branch_round)
+
+    def note_leftovers(self, world: World) -> None:
+        """If a branch begins in this world, classify the messages that were sent before the story's last round."""
+        if self._lingering is None or self.rounds[-1].on_branch:
+            return
+        hidden_classes = self._lingering(world)
+        lingering = set()
+        late_copies = set()
+        for envelope in world.network.flight:
+            if self._origins.get(envelope.serial, _UNKNOWN_ORIGIN).round == len(self.rounds) - 1:
+                continue
+            if type(envelope.message).__name__ in hidden_classes:
+                lingering.add(envelope.serial)
+            links = self._links_that_carried(envelope.message)
+            if links and envelope.link not in links:
+                late_copies.add(envelope.serial)
+        self.branch_round.leftovers = Leftovers(frozenset(lingering), frozenset(late_copies))
+
+    def _links_that_carried(self, message: object) -> set[Link]:
+        try:
+            message_hash = hash((type(message), message))
+        except TypeError:  # a user's message may hold a list
+            return set()
+        return self._links_by_message.setdefault(message_hash, set())
 
     def _place(self, before: World, step: WorldStep) -> _Placement:
         """Choose the round for a step, and append that round if it is a new one."""
@@ -222,11 +252,7 @@ class Sorter:
         A late copy equals a message that other links have carried before, but this link has not. An example is the
         Prepare that reaches the third acceptor after the first two have got theirs.
         """
-        try:
-            message_hash = hash((type(choice.message), choice.message))
-        except TypeError:  # a user's message may hold a list
-            return False
-        links = self._links_by_message.setdefault(message_hash, set())
+        links = self._links_that_carried(choice.message)
         link = (choice.sender, choice.to)
         is_late = bool(links) and link not in links
         links.add(link)

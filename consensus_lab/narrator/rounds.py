@@ -76,6 +76,7 @@ class Round:
     sentence: str = ""  # if a story's author has merged these steps into one round: the author's caption for it
     routine: set[int] = field(default_factory=set)  # on a branch: the numbers of heartbeats and repeated steps
     on_branch: bool = False  # whether the viewer has left the story's script before this round
+    without_arrow: set[int] = field(default_factory=set)  # the shown steps that only the caption mentions
 
 
 class Caption(NamedTuple):
