@@ -27,8 +27,8 @@ from consensus_lab.language.catalogue import ENGLISH, translations
 from consensus_lab.language.sentences import language, language_option, speak
 
 ABSENT = object()
-NOT_SET_BY_TESTS = {"PYTEST_CURRENT_TEST", "HYPOTHESIS_NO_PLUGINS", "NO_MKDOCS_2_WARNING"}
-"""pytest sets the first variable for each test. Importing our grader and the site's theme sets the other two."""
+NOT_SET_BY_TESTS = {"PYTEST_CURRENT_TEST", "HYPOTHESIS_NO_PLUGINS", "NO_MKDOCS_2_WARNING", "TEXTUAL_DISABLE_KITTY_KEY"}
+"""pytest sets the first variable for each test. Importing our grader, the site's theme and our screen sets the rest."""
 SET_BY_PYTEST = {"sys.last_type", "sys.unraisablehook", "threading.excepthook"}
 
 Owner = ModuleType | type
