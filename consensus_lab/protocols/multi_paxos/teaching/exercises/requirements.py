@@ -435,19 +435,12 @@ def _check_applied(
     why = _why_applying_is_wrong(by_votes)
     for slot, announced in enumerate(node.turn.decided, applied_before + 1):
         expected = m.Chosen(slot, log[slot - 1]) if slot <= len(log) else None
-        mistake = ""
-        if isinstance(announced, m.Chosen) and announced.slot != slot:
-            mistake = tr(
-                "Your replica applied slot {found} when slot {slot} was next.",
-                found=announced.slot,
-                slot=slot,
-            )
         trial.require(
             announced == expected,
             "it applied {found}, but the next chosen command is {due}. {why}",
             due.does(tr("applies only chosen commands, each once and in order")),
             due.blames("decides", announced),
-            plainly=mistake,
+            plainly=_wrong_slot(announced, slot),
             found=Short(announced),
             due=Short(expected),
             why=why,
@@ -470,6 +463,16 @@ def _check_applied(
         )
     node.has("applied", last_applied, tr("It must be the last slot that was applied."))
     return last_applied
+
+
+def _wrong_slot(announced: object, next_slot: int) -> str:
+    if not isinstance(announced, m.Chosen) or announced.slot == next_slot:
+        return ""
+    return tr(
+        "Your replica applied slot {found} when slot {slot} was next.",
+        found=announced.slot,
+        slot=next_slot,
+    )
 
 
 def _why_applying_is_wrong(by_votes: bool) -> str:
