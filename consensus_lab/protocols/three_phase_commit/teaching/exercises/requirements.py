@@ -355,12 +355,8 @@ def _require_termination(
         "uncertain participant must be sent PreCommit."
     )
     tells_the_uncertain = node.turn.receivers(m.PreCommit(tx)) >= set(uncertain)
-    node.must(
-        tells_the_uncertain,
-        why,
-        due.sends(m.PreCommit(tx), uncertain),
-        plainly=_early_commit(node, tx),
-    )
+    demand = due.sends(m.PreCommit(tx), uncertain)
+    node.must(tells_the_uncertain, why, demand, plainly=_early_commit(node, tx))
     for peer in order_of_acks(uncertain):
         why = tr("A participant is still uncertain and may abort on its own.")
         require_undecided(node, why)
