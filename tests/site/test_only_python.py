@@ -36,6 +36,8 @@ KEYS = [  # The selection is between « and ».
     ("if a == '#':«»", Keys.ENTER, "if a == '#':\n    «»"),
     ("a  # note:«»", Keys.ENTER, "a  # note:\n«»"),
     ("if a:«» b", Keys.ENTER, "if a:\n    «»b"),
+    ("def f():\n\tif a:«»", Keys.ENTER, "def f():\n\tif a:\n\t\t«»"),
+    ("def f():\n  a\n«»", Keys.TAB, "def f():\n  a\n  «»"),
     ("  «»  a", Keys.ENTER, "  \n  «»  a"),
     ("        «»a", Keys.BACKSPACE, "    «»a"),
     ("      «»a", Keys.BACKSPACE, "    «»a"),

@@ -140,9 +140,11 @@
     return { from: lines[start].from, to: last.from + last.text.trimEnd().length, next: lines[next]?.from ?? file.length };
   }
 
-  /** One level of indentation, as the first block of a text has it. @param {string} text */
+  /** One level of indentation, as the first class or function of a text has it. @param {string} text */
   function indentOf(text) {
-    return scan(text).filter(isStatement).map(({ code }) => indentationOf(code)).find(Boolean) ?? INDENT;
+    const statements = scan(text).filter(isStatement).map(({ code }) => code);
+    const first = statements.find((code, index) => indentationOf(code) && DEFINITION.test(statements[index - 1] ?? ""));
+    return first ? indentationOf(first) : INDENT;
   }
 
   lab.classIn = classIn;

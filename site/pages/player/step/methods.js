@@ -3,7 +3,7 @@
 (function (lab) {
   "use strict";
 
-  const { INDENT, DOCSTRING, isStatement, indentationOf, indentOf } = lab.source;
+  const { INDENT, DOCSTRING, isStatement, indentationOf } = lab.source;
   /** @typedef {{from: number, text: string, code: string, isInString: boolean, continues: boolean}} Line */
   /** @type {(text: string) => Line[]} */
   const scan = lab.source.scan;
@@ -118,7 +118,8 @@
     const [header, rest] = splitHeader(text.slice(place.from, end));
     const start = startOfMethods(rest);
     const before = text.slice(0, place.from) + header + rest.slice(0, start);
-    return new Body({ exercise, before, source: rest.slice(start), after: text.slice(end), indent: indentOf(rest) });
+    const indent = scan(rest).filter(isStatement).map(({ code }) => indentationOf(code)).find(Boolean) ?? INDENT;
+    return new Body({ exercise, before, source: rest.slice(start), after: text.slice(end), indent });
   }
 
   /** What the editor shows of a class. Null if the class is missing. @param {string} file @param {string} exercise */
