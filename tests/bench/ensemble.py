@@ -10,7 +10,7 @@ Run: ``make bench ARGS=ensemble``. $PARTS chooses, as in PARTS=write,million, an
     million     the processor time for a start with a million nodes
 
 With SHARE=0.1 the last three have a tenth of their size. With ``--markdown``, as in ``python -m tests.bench.ensemble
---markdown``, the tables are printed as on the site's page `measurements.md`.
+--markdown``, the tables are printed as Markdown.
 """
 
 from __future__ import annotations

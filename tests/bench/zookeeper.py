@@ -5,7 +5,7 @@ Needs java, Debian's package zookeeper (or the jars of any 3.x in the folder $ZK
 their requests a second is what counts. On a machine that has other work, too, look at the processor time that each
 server took for a request: it hardly depends on who else wants the cores. Run: ``make bench ARGS=zookeeper``; $CELLS
 chooses cells, as in CELLS=get,set, and $ROUNDS how often each is measured. With ``--markdown``, as in
-``python -m tests.bench.zookeeper --markdown``, it prints the table on the site's page `measurements.md`.
+``python -m tests.bench.zookeeper --markdown``, it prints its tables as Markdown.
 
 The last release of our own server takes part in each round, too, and the last two columns compare it with this version.
 With AGAINST=release it stands in the place of Apache's server, which is quicker and shows all of its figures.
