@@ -629,6 +629,14 @@ def _styled(span: Span) -> str:
     )
 
 
+def with_blank_line(lines: Iterable[str]) -> list[str]:
+    """Return these lines, followed by an empty one if there are any."""
+    block = list(lines)
+    if block:
+        block.append("")
+    return block
+
+
 def print_lines(*lines: str) -> None:
     """Print these lines, wrapped between words if the terminal is too narrow for them."""
     color = False if os.environ.get("NO_COLOR") else None  # With None, click uses colors only on a terminal.

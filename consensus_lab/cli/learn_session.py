@@ -13,7 +13,7 @@ import subprocess
 import sys
 import time
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass, field
 from functools import partial
@@ -25,7 +25,7 @@ import click
 from consensus_lab.board.deck import Deck
 from consensus_lab.board.terminal import draw_picture
 from consensus_lab.cli import grade_report, in_rows, paragraphs, terminal_width, wrap_line
-from consensus_lab.cli.grade_report import INDENT, rows_of, short_failure
+from consensus_lab.cli.grade_report import INDENT, rows_of, short_failure, with_blank_line
 from consensus_lab.grading.grade import GraderFailed, grade
 from consensus_lab.grading.lessons import Exercise, Lesson, lessons
 from consensus_lab.grading.projects.used_files import companions
@@ -283,7 +283,8 @@ class LearnSession:
     def _run_own_system(self) -> bool:
         """Run real servers on all of the student's lessons. Return whether the student has picked a lesson there."""
         system = system_for(self.book.lesson)
-        picked = run_own_system(system, self._folders()) if system else None
+        place = run_own_system(system, self._folders()) if system else None
+        picked = place.lesson if place else None
         if picked is None or picked == self.book.lesson:
             return False
         book = self._folders().find(picked) or self._workbook_beside(picked)
@@ -341,10 +342,19 @@ class LearnSession:
             rows_for_result = free_rows - len(rows_of(task, width)) if has_keys else None
             yield from self._result(width, rows_for_result)
         elif not self.below:  # No key has asked for a hint or a solution.
-            yield from self.questions.lines(width, free_rows)
+            yield from self._quiz(self.questions, width, free_rows)
         else:  # A hint or a solution is shown in the footer, which leaves no room for the quiz.
             yield from ("", self.exercise.question, tr("Press the space bar to see the story again."), "")
         yield from footer
+
+    def _quiz(self, questions: PredictionQuiz, width: int, free_rows: int) -> list[str]:
+        """Return the quiz. If it opens a lesson without steps, the handout is named above it, if there is room."""
+        if not self.book.passed and not self.book.lesson_has_steps:
+            advice = rows_of([how_to_begin(self.book)], width)
+            lines = [*advice, *questions.lines(width, free_rows - len(advice))]
+            if len(advice) == 1 and len(rows_of(lines, width)) <= free_rows:
+                return lines
+        return list(questions.lines(width, free_rows))
 
     @property
     def _picture(self) -> Comparison | None:
@@ -565,7 +575,10 @@ class LearnSession:
             pointer = ">" if exercise == self.exercise else " "
             sign = "✓" if exercise.name in self.book.passed else "·"
             name = tr("{name} (warm-up)", name=exercise.name) if exercise.warm_up else exercise.name
-            yield f"{pointer} {exercise.number} {sign} {name}: {exercise.question}"
+            label = f"{pointer} {exercise.number} {sign} "
+            first, *rest = rows_of([f"{name}: {exercise.question}"], terminal_width() - len(label))
+            yield label + first
+            yield from (" " * len(label) + row.lstrip() for row in rest)
         is_project = self.book.lesson.is_project
         yield tr("Press a number to go to that stage." if is_project else "Press a number to go to that exercise.")
 
@@ -629,14 +642,6 @@ class LearnSession:
             yield tr("This failure has no run to open. The message above names the case that was tried.")
         else:
             yield tr("There is no failure to show.")
-
-
-def with_blank_line(lines: Iterable[str]) -> list[str]:
-    """Return these lines, followed by an empty one if there are any."""
-    block = list(lines)
-    if block:
-        block.append("")
-    return block
 
 
 def how_to_begin(book: Workbook) -> str:

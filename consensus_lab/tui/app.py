@@ -29,6 +29,7 @@ from consensus_lab.scenarios.descriptor import OwnSystem, descriptor
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Choice
 from consensus_lab.tui.board.lecture import SlideScreen, Talk
+from consensus_lab.tui.board.menus import requests
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.screen import BoardScreen
 from consensus_lab.tui.board.sheet import SheetScreen
@@ -359,12 +360,10 @@ class SteppingApp(KeysInOrder):
     def run_own_system(self, system: OwnSystem) -> Place | None:
         """Return the place of the lesson that the learner has picked there, if any. Raises BadInput."""
         from consensus_lab.tui.steps.child_commands import run_own_system
-        from consensus_lab.tui.steps.progress import Place
 
-        picked = self._lend_terminal(partial(run_own_system, system, self.progress.folders), system.command)
-        return Place(picked) if picked else None
+        return self._lend_terminal(partial(run_own_system, system, self.progress.folders), system.command)
 
-    def _lend_terminal(self, run: Callable[[], Lesson | None], words: Sequence[str]) -> Lesson | None:
+    def _lend_terminal(self, run: Callable[[], Place | None], words: Sequence[str]) -> Place | None:
         """Call `run` while the screen is suspended. Raises BadInput, with the command `words` if it has no terminal."""
         picked = None
         trouble = ""
@@ -396,8 +395,10 @@ class SteppingApp(KeysInOrder):
         self.walk = walk
         if session.start.requests:
             self.say(tr("Press → for each round. The clients' requests arrive by themselves, and c crashes a node."))
-        else:
+        elif requests(self.rounds).entries:
             self.say(tr("Press s to submit a request, and then → for each round. c crashes a node."))
+        else:
+            self.say(tr("Press → for each round. c crashes a node."))
 
     def _give_lecture(self, talk: Talk) -> None:
         """Start presenting a lecture. Its slides are shown on the board, so switch to that view if necessary."""
@@ -677,7 +678,8 @@ class SteppingApp(KeysInOrder):
         if unsaved_count and not isinstance(self.screen, LeaveDialog):
             self.ask(LeaveDialog(unsaved_count), self._leave)
         else:
-            self.exit()
+            farewell = self.screen.farewell() if isinstance(self.screen, SheetScreen) else ""
+            self.exit(message=Text(farewell) if farewell else None)
 
     def _leave(self, should_save: bool) -> None:
         """End the program, and tell how to open the saved branches. If one cannot be saved, stay."""

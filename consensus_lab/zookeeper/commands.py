@@ -540,9 +540,9 @@ def _show_guided(peers: tuple[str, ...], choice_file: Path | None, options: dict
         local.follows_requests = True
         local.prepare()
         click.echo(tr("Your three servers are starting …"))
-        lesson = visit(local, own)
+        lesson, exercise = visit(local, own)
     if lesson:
-        open_lesson(lesson, choice_file)
+        open_lesson(lesson, exercise, choice_file)
 
 
 def _abbreviated(connect_string: str) -> str:

@@ -215,6 +215,10 @@ class SheetScreen(Overlay, inherit_bindings=False):
     def sheet(self, width: int, height: int) -> Sheet:
         raise NotImplementedError
 
+    def farewell(self) -> str:
+        """What the program prints if the user quits on this page."""
+        return ""
+
     def largest_stage(self) -> tuple[int, int] | None:
         """The most columns and rows for the sheet. None if it fills any window."""
         return None

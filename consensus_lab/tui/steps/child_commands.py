@@ -9,12 +9,15 @@ from tempfile import TemporaryDirectory
 from consensus_lab.grading.lessons import Lesson, lessons
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.scenarios.descriptor import OwnSystem
+from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.methods import is_unwritten
 from consensus_lab.tui.screens import again
 from consensus_lab.tui.steps.folders import FILE, Folders
+from consensus_lab.tui.steps.progress import Place
 
 
-def run_own_system(system: OwnSystem, folders: Folders) -> Lesson | None:
-    """Run a system on all of the learner's work. Return the lesson that the learner has picked there, if any."""
+def run_own_system(system: OwnSystem, folders: Folders) -> Place | None:
+    """Run a system on all of the learner's work. Return the place that the learner has picked there, if any."""
     words = list(system.command)
     for lesson in lessons():
         book = folders.find(lesson)
@@ -24,7 +27,17 @@ def run_own_system(system: OwnSystem, folders: Folders) -> Lesson | None:
         choice_file = Path(folder, "lesson.txt")
         again.open_screen([*words, system.choice_option, str(choice_file)])
         picked = choice_file.read_text("utf-8").strip() if choice_file.is_file() else ""
-    return next((lesson for lesson in lessons() if lesson.name == picked), None)
+    name, _, exercise = picked.partition("\n")
+    return next((_place_of(exercise, lesson, folders) for lesson in lessons() if lesson.name == name), None)
+
+
+def _place_of(exercise: str, lesson: Lesson, folders: Folders) -> Place:
+    """The editor of a rule that is begun, or the start of its step. A lesson that is new opens at its list of steps."""
+    book = folders.find(lesson)
+    step = next((step for step in steps_of(lesson).all if exercise and step.exercise == exercise), None)
+    if book is None or step is None:
+        return Place(lesson)
+    return Place(lesson, step.name, is_writing=not is_unwritten(book.text, lesson, exercise))
 
 
 def run_learn(book: Workbook, folders: Folders) -> None:

@@ -46,7 +46,7 @@ class Ending:
             with time_limit(LOADING_SECONDS):
                 self._states = {step: self._state_of(step) for step in walk.steps.all if has_rule(step, walk.lesson)}
                 runs = list(self._runs())
-            self.trouble = hand_in_notice(self.book.text) if self.book else ""
+            self.trouble = self._hand_in_notice()
         except (BadInput, TimeLimit) as error:
             self.trouble = str(error)
         ways_on = list(self._ways_on())
@@ -69,6 +69,14 @@ class Ending:
             return "broken"
         return "failed" if self.book.verdicts.get(step.exercise) == "failed" else "untested"
 
+    def _hand_in_notice(self) -> str:
+        notice = hand_in_notice(self.book.text) if self.book else ""
+        for step in self.steps_with("broken"):
+            if step.exercise in notice:
+                sentence = "{notice} That is the rule {rule}, in “{title}”."
+                return tr(sentence, notice=notice, rule=self._names([step]), title=translated(step.title))
+        return notice
+
     def steps_with(self, *states: RuleState) -> list[Step]:
         return [step for step, state in self._states.items() if state in states]
 
@@ -85,13 +93,19 @@ class Ending:
         if rules := self._names(self.steps_with("untested")):
             yield Span(tr("? Your rules that are untested: {rules}", rules=rules), "amber")
         if rules := self._names(self.steps_with("broken")):
-            yield Span(tr("✗ Python cannot load these rules, so they won't run: {rules}", rules=rules), "red")
+            yield Span(tr("✗ Python cannot load these rules, so the library's will run: {rules}", rules=rules), "red")
         if rules := self._names(self.steps_with("unchanged")):
             yield Span(tr("✗ Still the faulty version from its step: {rules}", rules=rules), "amber")
         if rules := self._names([step for step in self.steps_with("unwritten") if not step.further]):
             yield Span(tr("· Not written, so the library's version will run: {rules}", rules=rules), "amber")
         if self._passed and not self._remaining_count:
             yield Span(tr("✓ No graded exercise remains in this lesson."), "green")
+        elif len(self.steps_with("passed")) == len(self._states) and (names := self._remaining_without_step()):
+            yield Span(tr("· Only in exercise.py, without a step: {names}", names=tr(", ").join(names)), "grey")
+
+    def _remaining_without_step(self) -> list[str]:
+        covered = self._passed | {step.exercise for step in self._walk.steps.all}
+        return [exercise.name for exercise in self._lesson.required if exercise.name not in covered]
 
     @property
     def _remaining_count(self) -> int:
@@ -129,7 +143,9 @@ class Ending:
         if self.steps_with("untested"):
             yield Choice(tr("Test my rules"), "test_rules")
         elif faulty:
-            yield Choice(tr("Repair and test {rule}", rule=self._names(faulty[:1])), f"repair({faulty[0].name!r})")
+            yield Choice(
+                tr("Repair and test the rule {rule}", rule=self._names(faulty[:1])), f"repair({faulty[0].name!r})"
+            )
 
     def _detours(self) -> Iterator[Choice]:
         further = len(self._walk.steps.main)  # the index of the first step under "Going further"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 
 from consensus_lab.board.terminal import Span, draw_picture
@@ -29,7 +30,7 @@ class Handout:
     def __init__(self, lesson: Lesson, exercise: Exercise) -> None:
         has_readme = (lesson.folder / "README.md").is_file()
         readme = lesson.read(lesson.in_my_language("README.md")) if has_readme else ""
-        self.task = task_of(exercise, readme).strip() or exercise.question
+        self.task = with_early_requirement(task_of(exercise, readme).strip()) or exercise.question
         self.hints = lesson.hints(exercise) if (lesson.folder / "hints.md").is_file() else ()
         self.solution = _published_solution(lesson, exercise)
         try:
@@ -38,6 +39,20 @@ class Handout:
                 self.calls = available_calls(lesson, exercise, readme)
         except (BadInput, TimeLimit, KeyError):
             self.calls = ""
+
+
+def with_early_requirement(task: str) -> str:
+    """Move a task's requirement above its list of calls, so that a small window shows it without scrolling."""
+    opening, *rest = task.split("\n\n")
+    requirement = next((part for part in rest if part.startswith(("**Requirement.**", "**保证**"))), None)
+    if requirement is None or not rest[0].startswith("- ") or requirement.endswith((":", "：")):
+        return task
+    rest.remove(requirement)
+    if not opening.endswith((":", "：")):
+        return "\n\n".join([opening, requirement, *rest])
+    # The last sentence introduces the list, so it stays with it.
+    sentences = re.fullmatch(r"(.*(?:\.\s|。))(.+)", opening, re.DOTALL)
+    return "\n\n".join([sentences[1].strip(), requirement, sentences[2].strip(), *rest]) if sentences else task
 
 
 def _published_solution(lesson: Lesson, exercise: Exercise) -> Solution | None:
@@ -112,7 +127,7 @@ class Projector:
 
     def sheet(self, width: int, height: int, progress: float) -> Sheet:
         slides = self.film.slides
-        count = tr("← → round {number}/{rounds}", number=self.at + 1, rounds=len(slides)) if len(slides) > 1 else ""
+        count = tr("← → picture {number}/{rounds}", number=self.at + 1, rounds=len(slides)) if len(slides) > 1 else ""
         head = heading(self.title, count, width, "amber")
         if not slides:
             return head.say(self.film.ending, width)

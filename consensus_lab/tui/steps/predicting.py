@@ -196,7 +196,7 @@ class PredictionScreen(ExerciseScreen):
 
     def sheet(self, width: int, height: int) -> Sheet:
         title = tr("Prediction {number} of {count}", number=self.index + 1, count=len(self.questions))
-        rounds = tr("← → round {number}/{rounds}", number=self.at + 1, rounds=self._last_round + 1)
+        rounds = tr("← → picture {number}/{rounds}", number=self.at + 1, rounds=self._last_round + 1)
         head = step_heading(self.walk, width).add(heading(title, rounds, width, "amber"))
         return picture_page(head, self._deck.slide(self.at), self._words(width), self._keys(width), width, height)
 

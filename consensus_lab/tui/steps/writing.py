@@ -205,6 +205,11 @@ class WritingScreen(ExerciseScreen):
         self.draw()
         return True
 
+    def farewell(self) -> str:
+        if not self.draft.is_saved:
+            return ""
+        return tr("Your work is saved in {file}. To continue, run: consensus-lab play", file=self.draft.book.exercise)
+
     def watch_file(self) -> None:
         if self.draft.refresh():
             self._follow_draft()
@@ -463,7 +468,7 @@ class WritingScreen(ExerciseScreen):
         hidden_lines = panel.written() - self._panel_rows
         last_top = hidden_lines + 1 if hidden_lines > 0 else 0  # The sign takes the place of one more line.
         self.panel_top = max(0, min(self.panel_top, last_top))
-        advice = tr("Esc, and then ↑ ↓ scroll") if self.is_editing else tr("↑ ↓ scroll")
+        advice = tr("PgDn PgUp scroll") if self.is_editing else tr("↑ ↓ scroll")
         column = tabs.add(scrolled_part(panel, self.panel_top, self._panel_rows, advice)).add(status)
         self._place_editor(Region(area.x, area.y + len(column.lines), width, editor_rows))
         return column.to(area.height)

@@ -131,12 +131,26 @@ class Show:
     @property
     def failure(self) -> str:
         """A sentence on why a server has stopped by itself, as when a user's rule raises. Empty if none has."""
-        for sid, server in self.ensemble.servers.items():
-            role = server.role
-            if role.startswith(FAILED) and server.has_failed:
-                reason = translated(role.removeprefix(FAILED))
-                return tr("Server {number} has stopped: {reason}", number=sid, reason=reason)
-        return ""
+        reasons = self._reasons_of_failures()
+        if not reasons:
+            return ""
+        first, *others = reasons
+        sentence = tr("Server {number} has stopped: {reason}", number=first, reason=translated(reasons[first]))
+        if not others:
+            return sentence
+        names = tr(", ").join(tr("server {number}", number=number) for number in others)
+        return tr("{sentence} (also stopped: {servers})", sentence=sentence, servers=names)
+
+    @property
+    def failed_rule(self) -> str:
+        """The name of the user's rule that `failure` blames. Empty if it blames none."""
+        reason = next(iter(self._reasons_of_failures().values()), "")
+        blamed = re.match(r"rule (\w+)", reason)
+        return blamed[1] if blamed else ""
+
+    def _reasons_of_failures(self) -> dict[int, str]:
+        roles = {sid: server.role for sid, server in self.ensemble.servers.items() if server.has_failed}
+        return {sid: role.removeprefix(FAILED) for sid, role in roles.items() if role.startswith(FAILED)}
 
     def _address_of(self, number: str) -> str | None:
         """Return the address of the server with this number, or None if the text is not such a number."""

@@ -23,6 +23,7 @@ from consensus_lab.tui.steps import CONTINUE, PREFIX, SYSTEM
 from consensus_lab.tui.steps.ending import Ending
 from consensus_lab.tui.steps.entries import entries
 from consensus_lab.tui.steps.pages import ending_page
+from consensus_lab.tui.steps.panels import Handout
 from consensus_lab.tui.steps.progress import ENDING, Place, Progress, lessons_with_steps
 from consensus_lab.tui.steps.walk import Walk
 from tests.patience import PATIENCE
@@ -118,7 +119,12 @@ async def test_an_ending_tests_the_rules_that_were_written_elsewhere() -> None:
         async with asyncio.timeout(PATIENCE):
             while "untested" in screen_text(app):
                 await pilot.pause(0.1)
-        for line in ("fail a test: count_vote", "pass their tests: inquire", "Repair and test count_vote", "(6 of 7)"):
+        for line in (
+            "fail a test: count_vote",
+            "pass their tests: inquire",
+            "Repair and test the rule count_vote",
+            "(6 of 7)",
+        ):
             assert line in screen_text(app)
 
 
@@ -179,3 +185,48 @@ def test_a_pack_is_not_called_ready_if_the_steps_have_newer_work_elsewhere():
     folders.choose(newer)
     folders.open(newer.lesson)
     assert "newer work in" in invoke("learn", "pack", "ping", "student").output
+
+
+@pytest.mark.long
+@on_screen
+async def test_the_picture_of_the_server_leads_into_the_editor_of_a_half_written_rule(children: Children) -> None:
+    book = begun("election")
+    book.write(with_method(book.text, book.lesson, "AnsweringPeer", "def answer(self, heard, ctx):\n    if half("))
+    assert "the rule answer, in “A server starts late”" in Ending(at_the_end_of(book.lesson)).trouble
+    children.picked = "05_election\nAnsweringPeer"
+    async with running(open_session(), (80, 24), view="board") as (app, pilot):
+        app.show_steps(Walk(Place(find_lesson("zab"), ENDING), app.progress))
+        await typed(app, pilot, "enter")
+        await pilot.pause()
+        for words in ("if half(", "Requirement.", "PgDn"):
+            assert words in screen_text(app)
+        assert str(book.exercise) in app.screen.farewell()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("name", "advice"), [("election", "each round. c crashes"), ("01", "requests arrive")])
+@on_screen
+async def test_a_free_board_suggests_a_request_only_if_there_is_one(name: str, advice: str) -> None:
+    async with running(open_session(), (80, 24), view="board") as (app, pilot):
+        app.show_steps(Walk(Place(find_lesson(name), ENDING), app.progress))
+        await typed(app, pilot, "1")
+        assert advice in screen_text(app)
+
+
+@pytest.mark.parametrize("language", ["en", "zh"])
+def test_the_requirement_comes_before_the_list_of_calls(language: str) -> None:
+    lesson = find_lesson("election")
+    with speaking(language):
+        task = Handout(lesson, lesson.exercise_named("JudgingPeer")).task
+    assert task.index("\n\n**") < task.index("\n\n- ")
+
+
+def test_a_lesson_that_opens_with_a_quiz_still_names_its_handout(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("COLUMNS", "80")
+    monkeypatch.setenv("LINES", "24")
+    book = begun("07")
+    session = LearnSession(book, book.next)
+    session.grade()
+    screen = "\n".join(session.lines())
+    assert session.questions is not None
+    assert "README.md" in screen, screen

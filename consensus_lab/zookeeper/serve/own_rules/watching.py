@@ -113,10 +113,18 @@ class WatchedRule:
         except (Exception, SystemExit) as error:
             if isinstance(error, ServeError) or (isinstance(error, KeeperError) and self._name in MAY_REFUSE):
                 raise
-            text = shortened(f"{type(error).__name__}: {error_text(error)}")
+            text = shortened(f"{type(error).__name__}: {self._text_of(error, arguments)}")
             with in_english():  # like the whole log; a screen that shows this sentence translates it
                 problem = tr("rule {rule} raised {error}", rule=self._name, error=text)
             self._stop(problem, traceback.extract_tb(error.__traceback__)[1:])
+
+    def _text_of(self, error: BaseException, arguments: Sequence[object]) -> str:
+        """A server combines many classes under the name of one, so we name the class that has this rule instead."""
+        text = error_text(error)
+        owner, _, _ = getattr(self._function, "__qualname__", "").rpartition(".")
+        if owner and arguments and isinstance(error, AttributeError) and error.obj is arguments[0]:
+            return text.replace(f"'{type(error.obj).__name__}' object", f"'{owner}' object")
+        return text
 
     @contextmanager
     def _limit_in_this_thread(self) -> Iterator[None]:

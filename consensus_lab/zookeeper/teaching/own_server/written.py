@@ -41,6 +41,10 @@ class WrittenRule(NamedTuple):
     file: str
     verdict: Verdict
 
+    @property
+    def asked(self) -> ServerRule:
+        return ServerRule(self.name, self.lesson, self.exercise)
+
 
 @dataclass
 class OwnRules:
@@ -49,6 +53,7 @@ class OwnRules:
     written: dict[str, WrittenRule] = field(default_factory=dict)  # by the rule's name
     sources: list[ClassSource] = field(default_factory=list)  # their classes, of which a later one takes precedence
     notes: list[str] = field(default_factory=list)  # sentences about the rules that are left out
+    broken: list[ServerRule] = field(default_factory=list)  # the rules that Python cannot load
 
     def of(self, part: ServerPart) -> list[WrittenRule]:
         return [self.written[rule.name] for rule in part.rules if rule.name in self.written]
@@ -56,6 +61,14 @@ class OwnRules:
     def next_lesson(self, part: ServerPart) -> str:
         """The lesson with the first rule of this part that is still the library's, or else the part's own lesson."""
         return next((rule.lesson for rule in part.rules if rule.name not in self.written), part.lesson)
+
+    def next_rule(self, part: ServerPart) -> ServerRule | None:
+        """The rule of this part to work on: a broken one, one that has not passed its tests, or an unwritten one."""
+        broken = [rule for rule in part.rules if rule in self.broken]
+        failed = [rule.asked for rule in self.of(part) if rule.verdict == "failed"]
+        untested = [rule.asked for rule in self.of(part) if rule.verdict == "untested"]
+        unwritten = [rule for rule in part.rules if rule.name not in self.written]
+        return next(iter(broken + failed + untested + unwritten), None)
 
     def classes(self) -> list[type]:
         """Run the learner's code, and return its classes without their unwritten rules. Raises BadInput."""
@@ -166,8 +179,9 @@ class OwnRules:
             names = [rule.name for rule in asked_rules if rule.exercise == exercise]
             flaw = code.flaws.get(exercise)
             if flaw is not None:
-                sentence = "Your {rules} cannot run, because of a mistake in {file}, line {line}."
+                sentence = "Your code for the rule {rules} cannot run, because of a mistake in {file}, line {line}."
                 self.notes.append(tr(sentence, rules=", ".join(names), file=_short(file), line=flaw.line))
+                self.broken += [rule for rule in asked_rules if rule.exercise == exercise]
                 continue
             written_names = code.written_rules(exercise, names)
             verdict = verdicts.get(exercise, "untested")
@@ -220,7 +234,7 @@ def rules_of(workbooks: Iterable[Workbook]) -> OwnRules:
 
 
 def _is_repeated(rule: WrittenRule) -> bool:
-    return ServerRule(rule.name, rule.lesson, rule.exercise) in REPEATED
+    return rule.asked in REPEATED
 
 
 def _short(file: str) -> str:

@@ -18,8 +18,8 @@ from consensus_lab.zookeeper.teaching.recordings.live_screen import THREAD_TURN
 from consensus_lab.zookeeper.teaching.visit.servers import running
 
 
-def visit(ensemble: LocalEnsemble, own: OwnRules) -> str:
-    """Run a prepared ensemble until the learner leaves. Return the name of the lesson to open next, or "".
+def visit(ensemble: LocalEnsemble, own: OwnRules) -> tuple[str, str]:
+    """Run a prepared ensemble until the learner leaves. Return the lesson and the exercise to open next, if any.
 
     Raises ServeError and BadInput, and SystemExit if the screen fails.
     """
@@ -33,14 +33,14 @@ def visit(ensemble: LocalEnsemble, own: OwnRules) -> str:
         click.echo(tr("Your servers are shutting down."))
     if app.return_code:
         sys.exit(app.return_code)
-    return app.chosen_lesson
+    return app.chosen_lesson, app.chosen_exercise
 
 
-def open_lesson(name: str, choice_file: Path | None) -> None:
-    """Open a lesson. If the steps have lent us their window, they do that, and read its name from `choice_file`."""
+def open_lesson(name: str, exercise: str, choice_file: Path | None) -> None:
+    """Open a lesson. If the steps have lent us their window, they do that, and read both names from `choice_file`."""
     from consensus_lab.tui.screens.again import open_screen
 
     if choice_file is not None:
-        choice_file.write_text(name, encoding="utf-8")
+        choice_file.write_text(f"{name}\n{exercise}", encoding="utf-8")
     else:
         open_screen(["learn", "continue", name])

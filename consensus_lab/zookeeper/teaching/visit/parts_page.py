@@ -7,12 +7,14 @@ from collections.abc import Mapping, Sequence
 from consensus_lab.board.terminal import Span, Spot
 from consensus_lab.board.terminal.canvas import Area, Canvas, length_of
 from consensus_lab.board.text import shortened
+from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.escaping import one_line
 from consensus_lab.language.sentences import counted, tr, translated
+from consensus_lab.steps.files import steps_of
 from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.sheet import MARGIN, Sheet
 from consensus_lab.tui.steps.layout import heading
-from consensus_lab.zookeeper.teaching.own_server.parts import PARTS, RULES, ServerPart
+from consensus_lab.zookeeper.teaching.own_server.parts import PARTS, RULES, ServerPart, ServerRule
 from consensus_lab.zookeeper.teaching.own_server.written import OwnRules
 
 Calls = Mapping[str, int] | None
@@ -53,17 +55,22 @@ ROOMY_HEIGHT = 28
 """From this height on, a page has blank rows between its pieces."""
 
 
-def parts_page(own: OwnRules, calls: Calls, chosen: ServerPart | None, width: int, height: int) -> Sheet:
-    """The whole page, without its keys."""
+def parts_page(
+    own: OwnRules, calls: Calls, chosen: ServerPart | None, width: int, height: int, setback: str = ""
+) -> Sheet:
+    """The whole page, without its keys. `setback` is a sentence that says that the visit has broken off."""
     spacing = 1 if height >= ROOMY_HEIGHT else 0
     title = tr("Your ZooKeeper") if calls is None else tr("What ran in your ZooKeeper")
-    sheet = heading(title, tr("inside each of its three servers"), width).to(2)
+    sheet = heading(title, tr("inside each of its three servers"), width)
+    sheet = sheet.say(setback, width, "red", bold=True).to(2)
     sheet.say(_summary(own, calls), width, bold=True)
     sheet = sheet.to(max(len(sheet.lines), 4))
     sheet.add(_picture(own, calls, chosen, width, spacing))
     sheet = sheet.to(len(sheet.lines) + 1)
     if chosen is not None:
-        return sheet.add(_rules_of(chosen, own, calls, width))
+        sheet.add(_rules_of(chosen, own, calls, width))
+        rule = own.next_rule(chosen)
+        return sheet.say(whereabouts(rule), width, "grey") if rule else sheet
     return sheet.add(_remarks(own, width))
 
 
@@ -113,6 +120,17 @@ def _rules_of(part: ServerPart, own: OwnRules, calls: Calls, width: int) -> Shee
         entries.append((Span(text, mark.tone), None))
     job = tr("{part}: {job}", part=translated(part.title), job=translated(part.job))
     return Sheet().say(job, width, "blue", bold=True).flow(entries, width)
+
+
+def whereabouts(rule: ServerRule) -> str:
+    """A sentence that names the step in which a rule is written. Empty if it has no step."""
+    for step in steps_of(find_lesson(rule.lesson)).all:
+        if step.exercise == rule.exercise:
+            names = {"rule": rule.name, "title": translated(step.title)}
+            if step.further:
+                return tr("The rule {rule} is under Going further: “{title}”.", **names)
+            return tr("The rule {rule} is in the step “{title}”.", **names)
+    return ""
 
 
 # -- the picture -------------------------------------------------------------------------------------------------------

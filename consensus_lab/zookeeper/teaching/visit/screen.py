@@ -6,7 +6,6 @@ import asyncio
 import time
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
-from functools import partial
 from math import inf
 from pathlib import Path
 from typing import ClassVar
@@ -15,19 +14,19 @@ from textual.binding import Binding, BindingType
 
 from consensus_lab import tui
 from consensus_lab.board.terminal import Span, motion_seconds
-from consensus_lab.board.text import width_of
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.escaping import one_line
 from consensus_lab.language.sentences import tr
 from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.page import Listed
 from consensus_lab.tui.board.screen import MOVING_SHARE
-from consensus_lab.tui.board.sheet import MARGIN, STAGE, Canvas, Sheet, SheetScreen
+from consensus_lab.tui.board.sheet import STAGE, Canvas, Sheet, SheetScreen
+from consensus_lab.tui.keys import Groups, Key
 from consensus_lab.tui.live import HURRY, MOST_BEHIND, LiveApp, LiveBoard
 from consensus_lab.tui.preferences import Preferences
 from consensus_lab.tui.steps.layout import Offer, WordRoom, heading, key_row, picture_page
 from consensus_lab.tui.steps.prose import paragraph, verbatim
-from consensus_lab.zookeeper.teaching.own_server.parts import ServerPart
+from consensus_lab.zookeeper.teaching.own_server.parts import REPEATED, RULES, ServerPart
 from consensus_lab.zookeeper.teaching.recordings.feed import Window
 from consensus_lab.zookeeper.teaching.recordings.following import lost
 from consensus_lab.zookeeper.teaching.recordings.live_screen import recent_requests
@@ -62,6 +61,9 @@ class VisitApp(LiveApp):
         self.servers = servers
         self.executor = executor
         self.chosen_lesson = ""  # the lesson for which the learner has left
+        self.chosen_exercise = ""  # the exercise in it, if any
+        self.has_visited = False  # whether a visit has ended, in whatever way
+        self.has_broken_off = False  # whether the last visit has ended early
 
     def on_mount(self) -> None:
         # Textual calls the base classes' `on_mount` after this one, and the board must be pushed first.
@@ -71,10 +73,10 @@ class VisitApp(LiveApp):
         if not isinstance(self.screen, GuideScreen):
             super().look()
 
-    def show_parts(self, has_finished: bool = False) -> None:
+    def show_parts(self) -> None:
         """Show the parts of the server, with the calls so far."""
         calls = self.servers.ensemble.rule_calls()
-        screen = PartsScreen(calls, has_finished)
+        screen = PartsScreen(calls)
         if isinstance(self.screen, GuideScreen):
             self.switch_screen(screen)
         else:
@@ -89,6 +91,10 @@ class VisitApp(LiveApp):
         while not said.empty():  # These are the ensemble's replies to the faults of the visit.
             said.get()
         self.change_to(Window(self.servers.feed, self.live.title))
+        if not self.printed:
+            self.printed.append(tr("Your first command also opens a session, which the board shows as a write."))
+            if self.servers.ensemble.is_temporary:
+                self.printed.append(tr("The servers' data is temporary, and is deleted when you leave."))
         self.board.is_typing = True
         self.board.plays = True
 
@@ -101,7 +107,18 @@ class OwnBoard(LiveBoard):
 
     def _footer_keys(self) -> list[Listed]:
         keys = super()._footer_keys()
-        return keys if self.is_typing else [(0, tr("y your rules"), "parts"), *keys]
+        if self.is_typing:
+            return [
+                (0, tr("⏎ sends"), "type"),
+                (0, tr("esc: crash, pause, split"), "type"),
+                (0, tr("esc y: back to your rules"), "parts"),
+                (1, tr("^c leave"), "app.help_quit"),
+            ]
+        return [(0, tr("y your rules"), "parts"), *keys]
+
+    def key_groups(self) -> Groups:
+        way_back = Key("y", "parts", "y", tr("go back to the picture of your rules"))
+        return {tr("Your ZooKeeper"): (way_back,), **super().key_groups()}
 
     def action_parts(self) -> None:
         self.app.show_parts()
@@ -128,7 +145,7 @@ class GuideScreen(SheetScreen):
 
 
 class PartsScreen(GuideScreen):
-    """The picture of the server's parts. `has_finished` says that it ends a visit."""
+    """The picture of the server's parts."""
 
     BINDINGS: ClassVar[list[BindingType]] = [
         *(Binding(str(number), f"choose({number})") for number in range(1, len(SEATED_PARTS) + 1)),
@@ -138,39 +155,46 @@ class PartsScreen(GuideScreen):
         Binding("v", "visit"),
     ]
 
-    def __init__(self, calls: Calls, has_finished: bool = False) -> None:
+    def __init__(self, calls: Calls) -> None:
         super().__init__()
         self.calls = calls
-        self.has_finished = has_finished
         self.chosen: ServerPart | None = None
 
     def sheet(self, width: int, height: int) -> Sheet:
         main = self._button()
         others = [(tr("1-{last} parts", last=len(SEATED_PARTS)), "move(1)")]
         if self.chosen is None:
-            others += [(tr("v guided visit"), "visit"), (tr("esc prompt"), "app.prompt")]
+            others += [(tr("v visit"), "visit"), (tr("esc commands"), "app.prompt")]
         else:
             others.append((tr("esc back"), "back"))
         others.append((tr("q leave"), "app.quit"))
         _, main_action = main
         keys = key_row(main, [(words, action) for words, action in others if action != main_action], width)
-        return parts_page(self.app.servers.own, self.calls, self.chosen, width, height).above(keys, height)
+        page = parts_page(self.app.servers.own, self.calls, self.chosen, width, height, self._setback())
+        return page.above(keys, height)
+
+    def _setback(self) -> str:
+        if not self.app.has_broken_off:
+            return ""
+        if rule := self.app.servers.show.failed_rule:
+            return tr("The visit broke off, because the rule {rule} stopped a server.", rule=rule)
+        return tr("The visit broke off before its end.")
 
     def _button(self) -> Offer:
+        own = self.app.servers.own
         if self.chosen is not None:
-            lesson = self._lesson_of(self.chosen)
-            return tr("Enter: open “{title}”", title=find_lesson(lesson).title), f"lesson({lesson!r})"
-        if self.has_finished:
+            rule = own.next_rule(self.chosen)
+            lesson, exercise = (rule.lesson, rule.exercise) if rule else (own.next_lesson(self.chosen), "")
+            return tr("Enter: open “{title}”", title=find_lesson(lesson).title), f"lesson({lesson!r}, {exercise!r})"
+        culprit = own.written.get(self.app.servers.show.failed_rule)
+        if culprit is not None and culprit.asked in (*RULES, *REPEATED):  # Otherwise no lesson has its code.
+            action = f"lesson({culprit.lesson!r}, {culprit.exercise!r})"
+            return tr("Enter: repair rule {rule}", rule=culprit.name), action
+        if self.app.has_visited:
             return tr("Enter: stop the servers, and go on"), "app.quit"
         if self.calls is None and self.app.preferences.get(VISITED) is not True:
             return tr("Enter: visit your servers"), "visit"
         return tr("Enter: type your own commands"), "app.prompt"
-
-    def _lesson_of(self, part: ServerPart) -> str:
-        """A rule that has not passed its tests comes before one that is not written."""
-        own = self.app.servers.own
-        unfinished = [rule.lesson for rule in own.of(part) if rule.verdict != "passed"]
-        return unfinished[0] if unfinished else own.next_lesson(part)
 
     async def action_forward(self) -> None:
         _, action = self._button()
@@ -191,8 +215,9 @@ class PartsScreen(GuideScreen):
     def action_visit(self) -> None:
         self.app.switch_screen(VisitScreen())
 
-    def action_lesson(self, name: str) -> None:
+    def action_lesson(self, name: str, exercise: str) -> None:
         self.app.chosen_lesson = name
+        self.app.chosen_exercise = exercise
         self.app.exit()
 
 
@@ -220,14 +245,16 @@ class VisitScreen(GuideScreen):
 
     def on_mount(self) -> None:
         self.set_interval(BEAT, self._play)
-        self.run_worker(partial(self._visit))  # Textual cancels it when this screen goes.
+        self.run_worker(self._visit())  # Textual cancels it when this screen goes.
 
     async def _visit(self) -> None:
         is_whole = await Visit(self.app.servers, self, self.app.executor).run()
+        self.app.has_visited = True
+        self.app.has_broken_off = not is_whole
         if is_whole:
             self.app.preferences.remember(VISITED, True)
         if self.app.screen is self:  # The learner may just have left for the prompt.
-            self.app.show_parts(has_finished=True)
+            self.app.show_parts()
 
     # -- what the script calls -----------------------------------------------------------------------------------------
 
@@ -318,16 +345,17 @@ class VisitScreen(GuideScreen):
         page = self.page
         if page is not None and page.code:
             return paragraph(page.sentence, width, bold=True).add(verbatim(page.code, width))
-        sheet = self._console(width)
+        sheet = self._last_command(width)
         if page is None:
             return sheet.say(self._activity, width, "grey")
         if page.is_setback:
             sheet.say(one_line(page.sentence), width, page.tone, bold=True)
         else:
             sheet.add(paragraph(page.sentence, width, page.tone, bold=True))
-        return sheet.say(_credits(self._new_calls, width - 2 * MARGIN), width, "grey")
+        free_rows = max(WORD_ROOM.usual - len(sheet.lines), 1)
+        return sheet.say(_credits(self._new_calls, width, free_rows), width, "grey")
 
-    def _console(self, width: int) -> Sheet:
+    def _last_command(self, width: int) -> Sheet:
         """The last command and its answer. As at the prompt, a write's answer does not wait for the picture."""
         command = self._command
         answer = ""
@@ -352,12 +380,14 @@ class VisitScreen(GuideScreen):
         return one_line(servers.show.failure) or "".join(doubts[-1:])
 
 
-def _credits(calls: Counter[str], width: int) -> str:
-    """One line that names the learner's rules that have just run, or as many of them as fit."""
+def _credits(calls: Counter[str], width: int, rows: int) -> str:
+    """A sentence that names the learner's rules that have just run, or as many of them as fit."""
     entries = [f"{rule} ×{count}" for rule, count in calls.most_common()]
     for shown in range(len(entries), 0, -1):
-        listed = entries if shown == len(entries) else [*entries[:shown], "…"]
+        listed = (
+            entries if shown == len(entries) else [*entries[:shown], tr("and {count} more", count=len(entries) - shown)]
+        )
         line = tr("Your rules ran: {rules}", rules=", ".join(listed))
-        if width_of(line) <= width:
+        if len(Sheet().say(line, width).lines) <= rows:
             return line
     return ""

@@ -90,22 +90,26 @@ class Visit:
         path = await self._write(leader)
         killed = await self._kill_and_read(path)
 
-        self._audience.turn_to(servers, tr("Cut off the leader"))
         await self._restart(killed)
+        self._audience.turn_to(servers, tr("Cut off the leader"))
+        truncations = servers.ensemble.rule_calls()["truncate"]
         write = await self._write_in_partition(servers)
         if not write.was_confirmed:  # Otherwise the learner's own rule has just shown what the faulty one would.
             await servers.repair()
             await self._repeat_with_faulty_rule()
-        await self._heal(write)
+        await self._heal(write, truncations)
         await self._invite_clients()
 
     async def _tell_of_setback(self, error: Exception) -> None:
         sentence = translated(str(error))
         if isinstance(error, ZookeeperError):
+            sentence = tr("The client's request failed: {error}.", error=refusal(error))
+        if isinstance(error, ZookeeperError) or self._servers.show.failure:
             # A client notices before we do that its server has stopped, and the server's reason is the better one.
+            # The same rule may also be stopping a second server just now.
             await self._servers.states()
             await asyncio.sleep(2 * LOOK_EVERY)
-            sentence = self._servers.show.failure or tr("The client's request failed: {error}.", error=refusal(error))
+            sentence = self._servers.show.failure or sentence
         suspects = [rule.name for rule in self._servers.own.written.values() if rule.verdict != "passed"]
         if suspects and not self._servers.show.failure:
             advice = "{sentence} Look first at your rules that have not passed their tests: {rules}."
@@ -175,6 +179,7 @@ class Visit:
     async def _restart(self, number: int) -> None:
         servers = self._servers
         node = address_of(number)
+        self._audience.turn_to(servers, tr("Restart the old leader"))
         self._audience.announce(tr("{node} reads its disk, and looks for the leader …", node=node), f"start {number}")
         await servers.repair()
         leader = await servers.leader_of(servers.numbers)
@@ -277,41 +282,50 @@ class Visit:
             await self._audience.tell(Page(sentence, tr("Enter: cut off the leader, and write")))
             await self._write_in_partition(spare)
 
-    async def _heal(self, write: LoneWrite) -> None:
-        """Let the old leader rejoin. That gets a page only if it keeps the write that the others never had."""
+    async def _heal(self, write: LoneWrite, earlier_truncations: int) -> None:
+        """Let the old leader rejoin, and tell what becomes of the write that the others never had."""
         servers = self._servers
-        self._audience.turn_to(servers, tr("Cut off the leader"))
+        self._audience.turn_to(servers, tr("Heal the network"))
         self._audience.announce(tr("The old leader rejoins the others …"), "heal")
         await servers.repair()
         await servers.leader_of(servers.numbers)
-        if not servers.feed.followed.has_violation:
-            return  # Asking the old leader takes a new session, whose writes would crowd the picture for nothing.
-        data_of_others = await servers.read(write.path, servers.other_than(write.leader))
+        if await servers.read(write.path, servers.other_than(write.leader)) is not None:
+            return
         data = await servers.read(write.path, [write.leader])
-        if data is not None and data_of_others is None:
+        names = {"node": address_of(write.leader), "path": write.path}
+        if data is not None:
             sentence = tr(
                 "{node} has rejoined, but it serves a `{path}` that the others lack: does your `truncate` remove it?",
-                node=address_of(write.leader),
-                path=write.path,
+                **names,
             )
-            page = Page(sentence, tr("Enter: go on"), tone="red")
-            await self._audience.tell(_with_read(page, servers.contact, write.path, data))
+        elif servers.ensemble.rule_calls()["truncate"] > earlier_truncations:
+            sentence = tr("{node} has rejoined and run your `truncate`, and its lone write `{path}` is gone.", **names)
+        else:
+            sentence = tr("{node} has rejoined and adopted the new leader's log, which has no `{path}`.", **names)
+        page = Page(sentence, tr("Enter: go on"), tone="ink" if data is None else "red")
+        await self._audience.tell(_with_read(page, servers.contact, write.path, data))
 
     # -- other clients -------------------------------------------------------------------------------------------------
 
     async def _invite_clients(self) -> None:
         servers = self._servers
         self._audience.turn_to(servers, tr("Connect your own program"))
-        leader = await servers.leader_of(servers.numbers)
-        address = servers.client_address(leader)
-        sentence = tr("Any ZooKeeper client can use your servers, so try one in another terminal.")
-        code = (
-            f"$ zkCli.sh -server {address}\n"
-            "from kazoo.client import KazooClient  # Python\n"
-            f'zk = KazooClient("{address}")\n'
-            'zk.start(); zk.create("/tea", b"hot")'
+        address = servers.client_address(1)  # as in the title above the prompt
+        sentence = tr(
+            "Any ZooKeeper client can use your servers. In another terminal, try our shell, or zkCli, which comes with "
+            "Apache's ZooKeeper."
         )
-        await self._audience.tell(Page(sentence, tr("Enter: see what ran"), code=code))
+        code = f"$ consensus-lab zk shell {address}\n$ zkCli.sh -server {address}"
+        await self._audience.tell(Page(sentence, tr("Enter: connect from Python"), code=code))
+
+        sentence = tr("In Python, use the client kazoo, which was installed with consensus-lab.")
+        program = [
+            "from kazoo.client import KazooClient",
+            f'zk = KazooClient("{address}")',
+            "zk.start()",
+            'zk.create("/tea", b"hot")',
+        ]
+        await self._audience.tell(Page(sentence, tr("Enter: see what ran"), code="\n".join(program)))
 
 
 async def _unused_path(servers: Servers, client: Client, name: str) -> str:

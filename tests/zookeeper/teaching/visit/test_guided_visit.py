@@ -12,6 +12,8 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.steps.methods import with_method
 from consensus_lab.zookeeper.teaching.own_server.parts import LESSONS
 from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, rules_in
 from consensus_lab.zookeeper.teaching.visit import servers
@@ -56,6 +58,14 @@ async def picture_waits_for_a_slow_reader(visitor: Visitor) -> None:
     assert visitor.text == text
 
 
+async def prompt_leads_back(visitor: Visitor) -> None:
+    await visitor.pilot.press("escape")
+    for words in ("esc y: back to your rules", "opens a session", "data is temporary"):
+        await visitor.sees(words)
+    await visitor.pilot.press("escape", "y")
+    await visitor.sees("Enter: stop the servers, and go on")
+
+
 @pytest.mark.soak(in_ci=["right"], covering="the whole visit, on all 32 rules")
 @pytest.mark.parametrize("rules", ["right", "unwritten"])
 @on_screen
@@ -78,11 +88,14 @@ async def test_a_sound_rule_prevents_the_loss_that_the_faulty_one_causes(rules: 
         assert text.count("Not durable") == 1
         await visitor.enter("soup LOST", "the faulty may_commit has lost a confirmed write")
 
-        await visitor.enter("zkCli.sh -server 127.0.0.1:", "pizza 'hot'")
-        _, _, program = visitor.app.screen.page.code.partition("\n")
+        await visitor.enter("run your truncate" if own.written else "adopted the new leader's log")
+        await visitor.enter("zk shell 127.0.0.1:", "zkCli.sh -server 127.0.0.1:", "pizza 'hot'")
+        await visitor.enter("kazoo")
+        program = visitor.app.screen.page.code
         await asyncio.to_thread(exec, f"{program}; zk.stop(); zk.close()", {})
         await visitor.sees("tea 'hot'")
         await visitor.enter("What ran in your ZooKeeper")
+        await prompt_leads_back(visitor)
         await visitor.pilot.press("5")
         assert ("truncate ×1" in visitor.text) == bool(own.written)  # The old leader has dropped /soup.
         assert (visitor.app.warnings, visitor.app.preferences.get(VISITED)) == ([], True)
@@ -148,6 +161,20 @@ async def test_the_visit_tells_what_a_wrong_rule_really_does(kind: str, tmp_path
     async with visiting(own) as visitor:
         await check(visitor)
         assert not visitor.app.preferences.get(VISITED)
+
+
+@on_screen
+async def test_a_typo_breaks_off_the_visit_and_enter_leads_to_its_repair(tmp_path: Path) -> None:
+    solutions(tmp_path, "06_zab")
+    file = tmp_path / "06_zab/exercise.py"
+    typo = "def may_commit(self, zxid):\n    return self.outstandng"
+    file.write_text(with_method(file.read_text("utf-8"), find_lesson("zab"), "CommittingLeader", typo), "utf-8")
+    async with visiting(rules_in([file])) as visitor:
+        await visitor.enter("have elected")
+        await visitor.enter("'CommittingLeader' object has no attribute")
+        await visitor.enter("The visit broke off", "Enter: repair rule may_commit", "esc commands", "q leave")
+        await visitor.pilot.press("enter")
+    assert (visitor.app.chosen_lesson, visitor.app.chosen_exercise) == ("06_zab", "CommittingLeader")
 
 
 FORGETFUL_TREE = """from consensus_lab.zookeeper.core.data_tree import DataTree
