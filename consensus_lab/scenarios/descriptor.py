@@ -13,7 +13,7 @@ import tomllib
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import MISSING, dataclass, field, fields, is_dataclass, replace
-from functools import cache
+from functools import cache, lru_cache
 from itertools import chain
 from pathlib import Path
 from typing import Any, TypeVar, get_args, get_origin
@@ -619,10 +619,16 @@ def read(file: Path, package: str = "", _modified: int = 0) -> Protocol:
     return replace(subject, when=when, folder=file.parent, package=package)
 
 
+@lru_cache(maxsize=128)
+def parsed_toml(text: str) -> Mapping[str, Any]:
+    """Parse a text only once. Screens and pages ask for the steps and the path again and again."""
+    return tomllib.loads(text)
+
+
 def from_toml(cls: type[Loaded], file: Path) -> Loaded:
     """Read another TOML file whose keys are the fields of a dataclass. Raises BadInput with the key that is wrong."""
     try:
-        value: Loaded = _convert(cls, tomllib.loads(read_text(file)), path="")
+        value: Loaded = _convert(cls, parsed_toml(read_text(file)), path="")
     except (ValueError, RecursionError) as error:
         raise BadInput(f"{file}: {error}") from None
     return value

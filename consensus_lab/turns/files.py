@@ -6,7 +6,6 @@ the release whose stories it plays, as a lecture does. The file steps.toml follo
 
 import os
 import re
-import tomllib
 import unicodedata
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
@@ -15,7 +14,7 @@ from typing import TypeVar
 
 from consensus_lab.language.bad_input import cited
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.descriptor import descriptor, descriptors, from_toml
+from consensus_lab.scenarios.descriptor import descriptor, descriptors, from_toml, parsed_toml
 from consensus_lab.scenarios.released_stories import STORY_NAME, is_archived, named_scenario
 from consensus_lab.scenarios.releases import current_release, read_release
 from consensus_lab.scenarios.scenario import Scenario, load_scenario
@@ -173,7 +172,7 @@ def _check_version(keys: dict[str, object], file: Path) -> None:
 def read_keys(cls: type[Keys], file: Path) -> Keys:
     """Read a turn or steps.toml into a dataclass. Raises BadInput, which quotes the line of a syntax error."""
     try:
-        table = tomllib.loads(read_text(file))
+        table = dict(parsed_toml(read_text(file)))
     except (ValueError, RecursionError):
         table = {}  # `from_toml` reports the mistake below.
     _check_version(table, file)  # This comes first, because a later format may have keys that we don't know.
