@@ -113,6 +113,8 @@ class Imports:
 def _is_ours(module: str) -> bool:
     """Return whether a module's name belongs to this project, in any of its releases."""
     top_level_package = module.partition(".")[0]
+    if top_level_package.startswith("consensus_lab_user_"):  # Each release numbers the files that it loads from 1.
+        return True
     return top_level_package in ("consensus_lab", "consensus_lab_entry_points")
 
 

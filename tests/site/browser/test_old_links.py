@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import sys
 from pathlib import Path
+from types import ModuleType
 from typing import Any
 
 import pytest
@@ -14,7 +15,7 @@ import pytest
 from consensus_lab import __version__
 from consensus_lab.grading.authoring.kits import _package_with
 from consensus_lab.language.catalogue import speaking
-from consensus_lab.old_versions import archives
+from consensus_lab.old_versions import archived_simulators, archives
 from consensus_lab.old_versions.archives import SIMULATORS, simulator_file, simulator_in
 from consensus_lab.scenarios.releases import ARCHIVES
 from consensus_lab.site import laboratory
@@ -97,7 +98,15 @@ def test_an_old_link_goes_on_as_a_figure_does_and_leaves_the_other_figures_alone
 
     assert not violations_of(ask("follow", figure="other", **ask("way", figure="other", run=other["run"], place=END)))
     assert sys.path == path
-    assert all(sys.modules[name] is module for name, module in modules.items())
+    assert [name for name, module in modules.items() if sys.modules[name] is not module] == []
+
+
+def test_the_files_that_an_archived_simulator_loads_do_not_replace_todays_modules():
+    """Each release numbers the modules of its stories and users' files from 1, so their names can be equal."""
+    name = "consensus_lab_user_story_1"
+    with archived_simulators.archived_simulator("0.4.0")._replacing_todays_package():
+        sys.modules[name] = ModuleType(name)
+    assert sys.modules.pop(name, None) is None
 
 
 def test_an_archived_simulator_speaks_the_language_of_the_page():
