@@ -17,7 +17,7 @@ LAYERS = (
     *("protocols", "protocols/replicated_log", "protocols/atomic_commit"),
     *("protocols/paxos", "protocols/paxos/teaching", "zookeeper"),
     *(f"zookeeper/{part}" for part in ("wire", "core", "quorum", "on_log", "client", "recipes", "serve", "connect")),
-    *(f"zookeeper/{part}" for part in ("shell", "testing", "teaching", "teaching/simulation")),
+    *(f"zookeeper/{part}" for part in ("own_parts", "shell", "testing", "teaching", "teaching/simulation")),
 )
 
 
