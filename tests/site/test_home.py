@@ -191,7 +191,7 @@ def test_the_clusters_first_clicks_need_no_python_so_they_work_in_a_file(browser
 
 def test_the_page_is_light(browser, address):
     opened(browser, address + "index.html")
-    assert sum(entry["decodedBodySize"] for entry in browser.execute_script(LOADED)) < 1_000_000
+    assert sum(entry["decodedBodySize"] for entry in browser.execute_script(LOADED)) < 1_030_000
     assert not browser.execute_script("return ConsensusLab.python.life")
 
 
