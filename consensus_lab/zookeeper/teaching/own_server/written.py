@@ -179,8 +179,7 @@ class OwnRules:
             names = [rule.name for rule in asked_rules if rule.exercise == exercise]
             flaw = code.flaws.get(exercise)
             if flaw is not None:
-                sentence = "Your code for the rule {rules} cannot run, because of a mistake in {file}, line {line}."
-                self.notes.append(tr(sentence, rules=", ".join(names), file=_short(file), line=flaw.line))
+                self.notes.append(_cannot_run(", ".join(names), lesson, exercise, file, flaw.line))
                 self.broken += [rule for rule in asked_rules if rule.exercise == exercise]
                 continue
             written_names = code.written_rules(exercise, names)
@@ -222,6 +221,10 @@ def rules_in(places: Iterable[str | Path]) -> OwnRules:
     own = OwnRules()
     for place in places:
         own.add_path(str(place))
+    # A broken rule may have a sound version in another lesson or file, so this is known only now.
+    replaced = dict.fromkeys(rule.name for rule in own.broken if rule.name not in own.written)
+    if replaced:
+        own.notes.append(tr("The servers run the library's {rules} instead.", rules=", ".join(replaced)))
     return own
 
 
@@ -231,6 +234,19 @@ def rules_of(workbooks: Iterable[Workbook]) -> OwnRules:
     for book in workbooks:
         own.add_workbook(book)
     return own
+
+
+def _cannot_run(rules: str, lesson: Lesson, exercise: str, file: str, line: int) -> str:
+    """Say where to repair a rule. Only a file on disk has an absolute path, and any other is in the browser."""
+    if os.path.isabs(file):
+        sentence = "Your code for the rule {rules} cannot run, because of a mistake in {file}, line {line}."
+        return tr(sentence, rules=rules, file=_short(file), line=line)
+    for number, step in enumerate(steps_of(lesson).main, start=1):
+        if step.exercise == exercise:
+            sentence = "Your rule {rules} cannot run. Repair it on the site, in step {number} of “{title}”."
+            return tr(sentence, rules=rules, number=number, title=lesson.title)
+    sentence = "Your rule {rules} cannot run. Repair it on the site, in the lesson “{title}”, line {line}."
+    return tr(sentence, rules=rules, title=lesson.title, line=line)
 
 
 def _is_repeated(rule: WrittenRule) -> bool:
