@@ -347,7 +347,10 @@ class VisitScreen(GuideScreen):
             return paragraph(page.sentence, width, bold=True).add(verbatim(page.code, width))
         sheet = self._last_command(width)
         if page is None:
-            return sheet.say(self._activity, width, "grey")
+            sheet.say(self._activity, width, "grey")
+            if self._next_page is not None and self.app.has_motion:
+                sheet.say(tr("The picture is a slow replay of what has already happened."), width, "grey")
+            return sheet
         if page.is_setback:
             sheet.say(one_line(page.sentence), width, page.tone, bold=True)
         else:
