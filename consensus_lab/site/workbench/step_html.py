@@ -165,8 +165,8 @@ def ending_html(lesson_argument: str) -> str:
     ahead = stops_after(lesson)
     graded = [exercise.name for exercise in lesson.required]
     facts = {"lesson": lesson.name, "rules": rules, "graded": graded, "onward": _links_onward(ahead)}
-    ending = _element("lesson-ending", _anchor_of_ending(lesson), facts, text)
-    leads_to_system = stop_of(lesson) and ahead and ahead[0].system
+    leads_to_system = bool(stop_of(lesson) and ahead and ahead[0].system)
+    ending = _element("lesson-ending", _anchor_of_ending(lesson), {**facts, "leadsToSystem": leads_to_system}, text)
     return f"{ending}\n\n{_system_html(lesson, ahead)}" if leads_to_system else ending
 
 

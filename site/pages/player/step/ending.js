@@ -55,21 +55,23 @@
 
   class Ending {
     remaining = make("p.step-remaining");
+    elsewhere = make("p.step-aside");
     list = make("ul.step-rules");
     bar = new Bar();
     board = make("div.step-own");
     #shownState = "";
 
-    /** @param {HTMLElement} element @param {{rules: Rule[], graded: string[], onward: any[]}} facts @param {any} desk */
+    /** @param {HTMLElement} element @param {{rules: Rule[], graded: string[], leadsToSystem: boolean, onward: any[]}} facts @param {any} desk */
     constructor(element, facts, desk) {
       this.desk = desk;
       this.rules = facts.rules;
       const [offer, boardNumber] = desk.lesson.own_boards[0] ?? [];
-      this.offer = offer; // such as "Run my Paxos"
+      // An offer such as "Run my ZAB" must not be taken for the real servers of the next card.
+      this.offer = offer && facts.leadsToSystem ? lab.tr("{offer}, in the simulator", { offer }) : offer;
       this.boardNumber = boardNumber;
       this.graded = facts.graded;
       const ownRules = this.rules.length > 0 && [this.list, this.bar.box, this.board];
-      element.append(make("div.step-tally", ownRules, wayOnward(facts.onward, this.remaining)));
+      element.append(make("div.step-tally", ownRules, wayOnward(facts.onward, make("div", this.remaining, this.elsewhere))));
       keepPressedButtonInPlace(this.board);
       desk.onChange(() => this.#update());
       this.#update();
@@ -105,6 +107,11 @@
     #showRemaining(open) {
       const words = open.length === 1 ? lab.tr("One graded exercise remains.") : lab.tr("{count} graded exercises remain.", { count: open.length });
       fill(this.remaining, open.length ? make("a", { href: this.desk.addressOf(open[0]) }, words) : lab.tr("No graded exercise remains."));
+      const unlisted = this.rules.filter((rule) => !this.#listed.includes(rule));
+      const links = unlisted.flatMap(({ step, rule }) => [" ", make("a", { href: `#step-${step}` }, make("code", rule))]);
+      fill(this.elsewhere,
+        open.length > 0 && lab.tr("The lesson's page has all the exercises."),
+        links.length > 0 && make("span", " ", lab.tr("Still to write under Going further:"), links));
     }
 
     /** @param {Rule} rule */

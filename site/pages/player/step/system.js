@@ -94,12 +94,15 @@
         const words = lab.step.whoseRule(state);
         return make("span", tick(state, words), " ", words);
       });
+      const mayBeBroken = all.includes("untested") || all.includes("failed");
+      const caveat = lab.tr("The servers leave out a rule that has a syntax error, and run the library's instead.");
       fill(this.picture,
         make("p.system-title", this.facts.heading),
         make("p.system-count", lab.tr("You have written {count} of the {total} rules in this server.", { count, total: all.length })),
         make("p.system-clients", lab.tr("Clients")),
         make("div.system-parts", parts.map((part, index) => boxOf(part, states[index]))),
-        make("p.system-legend.step-aside", legend, make("span", lab.tr("Choose a part to open its lesson."))));
+        make("p.system-legend.step-aside", legend, make("span", lab.tr("Choose a part to open its lesson."))),
+        mayBeBroken && make("p.system-legend.step-aside", caveat));
     }
 
     // -- the simulation --------------------------------------------------------------------------------------------------
@@ -139,7 +142,9 @@
     #nameFile() {
       const work = Object.values(this.#records).map((record) => [record.files, record.marks]);
       this.fileName = `progress-${marks.checksum(JSON.stringify(work)).toString(36)}.json`;
-      this.command.textContent = `${this.facts.command} ${this.fileName}`;
+      // A line must not break at a hyphen, so each word has its own element.
+      const words = this.facts.command.split(" ").flatMap((word) => [make("span", word), " "]);
+      fill(this.command, words, make("span", this.fileName));
     }
 
     #download() {
