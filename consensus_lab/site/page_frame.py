@@ -115,7 +115,7 @@ def opening(metadata: Mapping[str, Any], titles: Mapping[str, str], page_name: s
     return (
         '\n<div class="course-opening" markdown>\n\n'
         f"**{lead}**\n\n{goals}\n"
-        f"{time} {reading_advice}{playground_link(page_name)}{slides_links(page_name)}\n\n</div>\n"
+        f"{time} {reading_advice}\n\n{playground_link(page_name)}{slides_links(page_name)}\n\n</div>\n"
     )
 
 
