@@ -1,4 +1,5 @@
 // The first part of a step, "See it fail". It rests on the harm, or on the story's own question if the step has no turn.
+// A story that has neither harm nor a question opens at its beginning.
 (function (lab) {
   "use strict";
 
@@ -33,7 +34,8 @@
       const player = this.box.querySelector("trace-player") ?? await this.#playerOfOwnStory();
       await player.ready;
       const isAsking = this.facts.asks && !this.card.progress.uncovered;
-      if (!player.live) player.rest(isAsking ? player.restingRound : this.facts.harm); // A link may have opened a run here.
+      const openingRound = this.facts.isHarmless && !this.facts.asks ? 0 : this.facts.harm;
+      if (!player.live) player.rest(isAsking ? player.restingRound : openingRound); // A link may have opened a run here.
       player.addEventListener("shown", () => this.#follow(player));
     }
 
