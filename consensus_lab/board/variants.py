@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from consensus_lab.kernel import Cast, Process
-from consensus_lab.language.catalogue import speaking
-from consensus_lab.language.sentences import tr, translated
+from consensus_lab.language.sentences import in_english, tr, translated
 from consensus_lab.presentation.facts import Names
 from consensus_lab.scenarios.descriptor import Protocol, descriptor_of
 from consensus_lab.scenarios.free.boards import title_of_variant
@@ -22,7 +21,7 @@ def variant_of(cast: Cast) -> str:
 
 def is_called_broken(stated_variant: str, cast: Cast) -> bool:
     """Whether the author of a story, or else of the cast's descriptor, has called its variant broken or unsafe."""
-    with speaking("en"):  # The author's own words count, and not their translation.
+    with in_english():  # The author's own words count, and not their translation.
         label, _, _ = (stated_variant or variant_of(cast)).lower().partition(":")
     return "broken" in label or "unsafe" in label
 

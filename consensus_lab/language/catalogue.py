@@ -85,12 +85,10 @@ def temporary_choice() -> Iterator[None]:
 
 @contextmanager
 def speaking(language: str) -> Iterator[None]:
-    """Speak this language for a while, and English afterwards."""
-    speak(translations(language), language)
-    try:
+    """Speak this language for a while, and the present one afterwards."""
+    with same_language_afterwards():
+        speak(translations(language), language)
         yield
-    finally:
-        speak(translations={})
 
 
 def translations(language: str, area: str = "*") -> dict[str, str]:

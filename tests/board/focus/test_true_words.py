@@ -10,6 +10,7 @@ from consensus_lab.board.slide import is_at_stake
 from consensus_lab.board.svg.footer import variant_in_words
 from consensus_lab.board.terminal.shapes import inline
 from consensus_lab.board.tour import tour_scenario
+from consensus_lab.language import sentences
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.presentation.picture import Chip
 from consensus_lab.protocols.clocks.replica import OrderedReplica
@@ -230,5 +231,6 @@ def test_only_a_harmful_variant_gets_a_warning_sign(name, warns, language):
     story = tour_scenario() if name == "tour" else load_scenario(name)
     with speaking(language):
         scene = deck_of(story.perform()).scene(0)
+        assert sentences.language() == language
     assert scene.variant
     assert variant_in_words(scene).startswith("⚠") == warns
