@@ -152,7 +152,7 @@ def what_is_downloaded_goes_to_the_commands_and_comes_back(student, tmp_path):
     solved = f'"""Lesson {PING.name}: café"""\n' + PING.read("solution.py")
     student.paste(solved)
     assert "finished" in student.run("all")
-    assert student.find(".work-onward").get_attribute("href").endswith("/finding-a-bug.html")
+    assert student.find(".work-onward").get_attribute("href").endswith("/two-phase-commit.html")
     points = student.read(".work-points")
     student.click(".work-download")
     zipped = student.downloaded(tmp_path / "folder", lambda: student.click(".work-folder"))
