@@ -64,7 +64,11 @@ WRONG = {
     "a report's verb": (START + "restart a\n", 6, "did you mean 'recover NODE'? "),
     "a report's verb, inflected": (START + "wakes a\n", 6, "did you mean 'resume NODE'? "),
     "a verb mistyped": (START + "delivr a -> b Yes\n", 6, "Yes': did you mean 'deliver FROM -> TO MESSAGE'? "),
-    "a bad verb": (START + "juggle p1\n", 6, "a line begins with one of >, run, expect, ask, show, hide, fold, "),
+    "a bad verb": (
+        START + "juggle p1\n",
+        6,
+        "a line begins with one of >, run, expect, ask, think, show, hide, fold, ",
+    ),
     "a verb alone": (
         START + "crash\n",
         6,
