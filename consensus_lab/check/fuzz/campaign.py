@@ -264,7 +264,7 @@ class Campaign:
             return failure
 
         # The recorded run has passed. It ran each step on a copy of the process, whereas the first run may have changed
-        # the process in place. The two differ if a rule changes a part of a message, which only copying hides. If that
+        # the process in place. The two differ if copying separates objects that `NodesInPlace` leaves shared. If that
         # is the reason, a third run in place fails again, and the campaign must copy from here on.
         fails_only_in_place = isinstance(self._engine, NodesInPlace) and self._play(seed) is not None
         if not fails_only_in_place:

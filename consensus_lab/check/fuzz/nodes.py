@@ -589,8 +589,8 @@ class NodesInPlace(NodeEngine):
     the rule. That pays off while most steps repeat. In a replicated log they do not, so a campaign switches to this
     engine after its first runs.
 
-    A seed gives the same run on both engines, with one exception. If a message has a mutable part, its receiver gets
-    a copy of it, whereas here it shares that part with the sender. A `World` copies, so a seed that fails here is
+    A seed gives the same run on both engines, with one exception. If one of the library's classes keeps a list in two
+    fields, a copy turns it into two lists, whereas here it stays one. A `World` copies, so a seed that fails here is
     always repeated on `CachedNodes`.
     """
 

@@ -195,7 +195,7 @@ class Tick:
 
 @dataclass
 class Sharing(Process):
-    """Its two lists become one. A copy of the process separates them again, and so does a `World`."""
+    """Its two lists become one, and stay one in every engine."""
 
     mine: list = field(default_factory=list)
     other: list = field(default_factory=list)
@@ -211,12 +211,36 @@ class Sharing(Process):
         ctx.set_timer(Tick(), 1.0)
 
 
-@pytest.mark.long
-def test_a_seed_that_fails_only_in_place_does_not_fail(monkeypatch: pytest.MonkeyPatch) -> None:
+@dataclass
+class SharingInTheLibrary(Process):
+    """The library's classes are copied field by field, which separates the two lists again."""
+
+    __module__ = "consensus_lab.protocols"
+
+    mine: list = field(default_factory=list)
+    other: list = field(default_factory=list)
+    ticks: int = 0
+
+    tick = Sharing.tick
+
+
+def campaign_in_place(process: Process, monkeypatch: pytest.MonkeyPatch) -> Campaign:
     monkeypatch.setattr("consensus_lab.check.fuzz.nodes.FIRST_MISSES", -1)
     separate = invariant("SEPARATE", "one list is empty")(lambda view: "no" if view.processes["a"].other else None)
-    campaign = Campaign(Cast("sharing", {"a": Sharing()}, invariants=(separate,)), ())
+    return Campaign(Cast("sharing", {"a": process}, invariants=(separate,)), ())
+
+
+@pytest.mark.long
+def test_the_fuzzer_sees_a_change_to_a_list_under_both_of_its_names(monkeypatch: pytest.MonkeyPatch) -> None:
+    failure = campaign_in_place(Sharing(), monkeypatch).run(range(1, 4))
+    assert "SEPARATE" in str(failure.error)
+
+
+@pytest.mark.long
+def test_a_seed_that_fails_only_in_place_does_not_fail(monkeypatch: pytest.MonkeyPatch) -> None:
+    campaign = campaign_in_place(SharingInTheLibrary(), monkeypatch)
     assert campaign.run(range(1, 4)) is None
+    assert campaign.must_copy
     assert campaign.statistics.runs == 3
 
 
