@@ -357,7 +357,7 @@ def test_the_solution_meets_every_demand(number, monkeypatch):
     demanded = []
     must = SingleNode.must
 
-    def checking_must(node, holds, why, *demands):
+    def checking_must(node, holds, why, *demands, **wording):
         demanded.extend(demands)
         for demand in demands:
             is_wrong_field = (
@@ -366,7 +366,7 @@ def test_the_solution_meets_every_demand(number, monkeypatch):
             if is_wrong_field or not is_met(demand, deeds_of(node.turn.effects)):
                 unmet.append(f"{demand} in {node.turn}")
         unmet.extend(f"{extra} in {node.turn}" for extra in extras_among(deeds_of(node.turn.effects), demands))
-        must(node, holds, why, *demands)
+        must(node, holds, why, *demands, **wording)
 
     settings = judge._settings
     monkeypatch.setattr(SingleNode, "must", checking_must)
