@@ -17,6 +17,7 @@ from consensus_lab.protocols.two_phase_commit.teaching.exercises.stories import 
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.site.tables import markdown_table
+from consensus_lab.steps.files import steps_of
 from tests.grading.lessons import UNWRITTEN
 
 LESSON = find_lesson("01")
@@ -28,13 +29,21 @@ HOW = {
     "and saves it in your file.\nAlternatively, you can write the method yourself.",
     "zh": "`consensus-lab learn` 会把故事逐个画出来，你按键作答，答案会自动写入你的文件。也可以自己动手写这个方法。",
 }
+HOW_IN_A_STEP = {
+    "en": "You answer each story with a key or a click, and the answer is saved in your file. If you would rather "
+    "write the method\nyourself, it receives the story's name in `story.name` and returns one of the strings in "
+    "`story.claims`.",
+    "zh": "每个故事按一个键或点一下即可作答，答案会自动写入你的文件。"
+    "如果想自己写这个方法：`story.name` 是故事的名字，要返回 `story.claims` 中的一个字符串。",
+}
+"""A step shows its section of the handout, where it would be confusing to recommend another command."""
 HEADINGS = {
     "en": ("what happens", "the choices in `story.claims`", "choice"),
     "zh": ("发生了什么", "`story.claims` 里的选项", "选项"),
 }
 
 
-def for_the_handout(stories: tuple[Story, ...], language: str) -> str:
+def for_the_handout(stories: tuple[Story, ...], language: str, how: str) -> str:
     """How to answer, a table of the stories, and one of the choices, in Markdown."""
     happens, own_choices, choice = HEADINGS[language]
     is_alike = len({story.claims for story in stories}) == 1
@@ -43,7 +52,7 @@ def for_the_handout(stories: tuple[Story, ...], language: str) -> str:
         own = "; ".join(f"{story.in_words(claim)} (`{claim}`)" for claim in story.claims)
         rows.append([f"`{story.name}`", translated(story.told), *([] if is_alike else [own])])
     choices = [[choice, "`story.claims`"], *([stories[0].in_words(c), f"`{c}`"] for c in stories[0].claims)]
-    return "\n\n".join([HOW[language], markdown_table(rows), *([markdown_table(choices)] if is_alike else [])])
+    return "\n\n".join([how, markdown_table(rows), *([markdown_table(choices)] if is_alike else [])])
 
 
 @pytest.mark.long
@@ -56,9 +65,10 @@ def test_a_handout_lists_the_stories_and_choices_that_learn_asks(lesson: Lesson)
     assert all(story.told and story.think and story.choices for story in stories)
     solution = load_module(lesson.folder / SOLUTIONS).Forecast()
     assert [story.outcome() for story in stories] == [solution.foretell(story) for story in stories]
+    how = HOW_IN_A_STEP if any(step.exercise == "Forecast" for step in steps_of(lesson).all) else HOW
     for language in ("en", "zh"):
         with speaking(language):
-            tables = for_the_handout(stories, language)
+            tables = for_the_handout(stories, language, how[language])
             assert tables in lesson.read(lesson.in_my_language("README.md")), f"the handout must have:\n{tables}"
 
 
