@@ -89,7 +89,7 @@ def test_on_windows_an_endless_call_fails_and_the_report_quotes_for_its_shells(t
     (system := tmp_path / "windows").mkdir()
     simulation = (Path(__file__).parent / "windows" / "sitecustomize.py").read_text("utf-8")
     (system / "sitecustomize.py").write_text(simulation + IN_A_HURRY, "utf-8")
-    rule = "    def send_request(self, *given):\n        __import__('time').sleep(1e6)\n"
+    rule = "    def send_request(self, *given):\n        __import__('threading').Event().wait()\n"
     head = '"""Lesson 00_ping"""\n' + find_lesson("00").read("solution.py")
     code, said, _ = graded(str(system), tmp_path, f"{head}\nclass SendingCaller(SendingCaller):\n{rule}", "1")
     assert code == 1
