@@ -189,7 +189,9 @@ class _Watch:
         # Waiting is limited only inside a rule or under a limit for the whole block, because a command may rightly wait
         # for other processes. It is never limited under a tracer, which may be a debugger that waits for its user.
         is_limited = rule is not None or self.in_all < math.inf
-        if self.idle >= IDLE / divisor and is_limited and sys.gettrace() is None:
+        if not is_limited:
+            self.idle = 0.0  # Otherwise a quiet server's wait for messages would be charged to its next rule.
+        elif self.idle >= IDLE / divisor and sys.gettrace() is None:
             if class_name:
                 self.endless.add(class_name)
             self._stop(f"it waited for {self.idle:g} seconds; does it sleep, or wait for input?")

@@ -133,3 +133,15 @@ def test_nothing_is_raised_in_a_callback_of_the_collector_where_it_would_be_lost
         gc.callbacks.remove(callback)
     with pytest.raises(TimeLimit):
         Looking().rule(watch, clock, [0.1] * 11)
+
+
+def test_the_time_that_a_server_is_idle_is_not_charged_to_its_next_rule(monkeypatch: pytest.MonkeyPatch):
+    clock = [0.0]
+    monkeypatch.setattr(time_limit, "processor_time", lambda: clock[0])
+    watch = time_limit._Watch(set(), math.inf, (Looking,), None)
+    looks = round(2 * time_limit.IDLE / watch.pause)
+    for _ in range(looks):
+        watch.look(sys._getframe())
+    Looking().rule(watch, clock, [0.0])
+    with pytest.raises(TimeLimit, match="it waited"):
+        Looking().rule(watch, clock, [0.0] * looks)
