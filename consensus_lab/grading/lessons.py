@@ -44,6 +44,8 @@ STEPS = "steps.toml"
 """The lesson's steps, if it has any. The package `steps` reads this file."""
 PATH = "path.toml"
 """The file beside the built-in lessons that states the path through them. `steps.path` reads it."""
+UNITS = "units"
+"""The folder beside the built-in lessons that groups their steps by chapter. `steps.units` reads it."""
 
 # These three files are not copied for a student.
 SOLUTIONS = "solution.py"

@@ -118,6 +118,7 @@ class OwnSystem:
     work_option: str = ""  # the option of that command that takes one of the learner's files
     choice_option: str = ""  # the option for a file into which it writes the name of a lesson that should open next
     name: str = ""  # as in "Run my NAME"
+    about: str = ""  # a sentence for the start page, which says what happens there
     parts: str = ""  # a reference to a function that describes its parts for the site's picture
     story: str = ""  # the story that the site plays on the learner's rules, since a browser cannot start the system
     # For each lesson that repeats earlier work, a reference to its `Filler`: see steps/earlier_work.py.
@@ -279,9 +280,11 @@ class Protocol:
     browser: InBrowser = InBrowser()
     markers: Mapping[str, Marker] = field(default_factory=dict)  # further kinds of markers for pages, by their names
 
-    # The next six keys are ignored in the descriptors of other packages.
+    # The next eight keys are ignored in the descriptors of other packages.
     tour: Tour | None = None
     own_system: OwnSystem | None = None
+    own_programs: Mapping[str, OwnSystem] = field(default_factory=dict)  # the learner's clients of that system
+    shell: str = ""  # a reference to the class that runs the commands of a step's shell: see tui/steps/shell.py
     # References to functions that offer experiments for any cast with a certain parameter, by that parameter's name.
     experiments_by_parameter: Mapping[str, str] = field(default_factory=dict)
     subcommands: Mapping[str, Subcommand] = field(default_factory=dict)  # of `consensus-lab`, by their names
@@ -428,6 +431,7 @@ class Protocol:
             "browser.answers": [answer.code for answer in self.browser.answers.values()],
             "markers": [marker.text for marker in markers] + [marker.files for marker in markers],
             "own_system.parts": [self.own_system.parts] if self.own_system else [],
+            "shell": [self.shell],
             "attach": [self.attach],
             "example_request": [self.example_request],
         }

@@ -5,9 +5,12 @@ from pathlib import Path
 from textwrap import dedent
 
 from consensus_lab.grading.lessons import STEPS, Exercise, Lesson
+from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.releases import read_release
 from consensus_lab.scenarios.user_files import BadInput, suggest
 from consensus_lab.turns.files import NAME, RELEASE_OF_FORMAT_1, located_story, read_keys
+
+SIDES = ("client", "server", "store")
 
 
 @dataclass(frozen=True)
@@ -31,6 +34,14 @@ class Step:
     cast: str = ""  # changes to the cast of that story, besides the learner's class
     rule: str = ""  # the rule in words, which stays covered until the learner has answered or skipped the turn
     further: bool = False  # whether it stands under "Going further", after the learner's protocol has run
+    side: str = ""  # one of SIDES: where the code of this step runs, if the subject has both clients and servers
+    shell: tuple[str, ...] = ()  # makes the step a shell to type in, which suggests these commands in their order
+
+    @property
+    def side_in_words(self) -> str:
+        """A label for the step's heading, in the reader's language."""
+        labels = {"client": tr("Client side"), "server": tr("Server side"), "store": tr("In the store")}
+        return labels.get(self.side, "")
 
     @property
     def replayed_story(self) -> str:
@@ -93,8 +104,10 @@ def _mistake_in(step: Step, steps: Steps, lesson: Lesson) -> str:
         return "two steps have this name"
     if not step.title.strip():
         return "the key title is missing"
-    if not (step.story or step.turn or step.exercise):
+    if not (step.story or step.turn or step.exercise or step.shell):
         return "a step needs at least one of the keys story, turn and exercise"
+    if step.side and step.side not in SIDES:
+        return f"there is no side {step.side!r}; {suggest(step.side, SIDES)}"
     if (step.start or step.replay) and not step.exercise:
         return "the keys start and replay need the key exercise"
     with_a_rule = [exercise.name for exercise in lesson.exercises if exercise.rule]

@@ -37,6 +37,7 @@ from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.site.downloads import Role, role_of
 from consensus_lab.site.widgets import Widget
 from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.units import listed_units
 from consensus_lab.tui.describe import role
 from consensus_lab.tui.keys import BOARD_GROUPS, GROUPS, LECTURE_GROUPS, SHOW_GROUPS, START_GROUPS, TOUR_GROUPS
 from consensus_lab.tui.next_steps import GROUPS as STEP_GROUPS
@@ -307,6 +308,12 @@ def of_steps(subject: str) -> Iterator[Sentence]:
         for step in steps.all:
             yield from _paragraphs((step.title, step.situation, step.harm, step.rule), f"the step {step.name}")
         yield from _paragraphs([steps.ending], f"{folder.name}, after the last step")
+    for unit in listed_units():
+        if unit.lessons[0].folder in lesson_folders(subject):
+            yield from _paragraphs([unit.file.title, unit.ending], f"the unit {unit.name}")
+    described = built_in().get(subject)
+    for program in described.own_programs.values() if described else ():
+        yield from _paragraphs([program.name, program.about], "a program on the learner's system")
 
 
 def of_turns(protocol: str) -> Iterator[Sentence]:

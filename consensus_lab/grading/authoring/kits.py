@@ -19,7 +19,7 @@ from importlib.metadata import PackageNotFoundError, distribution, requires
 from pathlib import Path
 
 from consensus_lab import __version__
-from consensus_lab.grading.lessons import HOMES, PACKAGE, PATH, Lesson, is_secret, lessons
+from consensus_lab.grading.lessons import HOMES, PACKAGE, PATH, UNITS, Lesson, is_secret, lessons
 from consensus_lab.scenarios.user_files import BadInput, read_text
 
 WHEEL = f"consensus_lab-{__version__}-py3-none-any.whl"  # pip reads the name, so it cannot be chosen
@@ -171,6 +171,8 @@ def _package_with(course: Iterable[Lesson]) -> dict[str, bytes]:
     for home in HOMES:
         if (home / PATH).is_file():
             sources[Path("_lessons", PATH)] = home / PATH
+        for unit_file in sorted((home / UNITS).glob("*.toml")):
+            sources[Path("_lessons", UNITS, unit_file.name)] = unit_file
     for lesson in course:
         for source in sorted(lesson.folder.iterdir()):
             if not is_secret(source.name):
