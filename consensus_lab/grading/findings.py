@@ -131,13 +131,18 @@ class Finding:
     given: int | None = None  # the number of setup steps, if the student supplies a schedule or a guess instead of code
     when: str = ""  # the case in words, which is shown in place of the number of the step
     question: str = ""  # what the rule asks the student, if it is not written yet
+    plain_claim: str = ""  # the claim for a screen, beginning with one plain sentence about the mistake
 
     def refute(self, case: object = None) -> NoReturn:
         """Save the trace, and fail the test with the whole message. `case` lets ``grade --again`` repeat it."""
         __tracebackhide__ = True
         error = case.error if isinstance(case, SubjectCase) else self.raised
         failure = Failure.of(self.headline)._replace(
-            question=self.question, has_raised=isinstance(error, Exception), case=self.failing, setting=self._setting
+            plain_reason=self.plain_claim,
+            question=self.question,
+            has_raised=isinstance(error, Exception),
+            case=self.failing,
+            setting=self._setting,
         )
         raise self.kind(self._with_run(failure), self, case or self.cast) from None
 

@@ -63,11 +63,13 @@ class Broken(BaseException):
 
     It does not inherit from Exception, so that no `except Exception` in the student's code or the server swallows it.
     The `demands` say what must happen instead, for the picture of a failure that has no `Trial` to keep them.
+    Such a failure also brings its own `plain_reason`, which a screen shows in place of the `reason`.
     """
 
-    def __init__(self, reason: object = "", *demands: due.Demand) -> None:
+    def __init__(self, reason: object = "", *demands: due.Demand, plain_reason: str = "") -> None:
         super().__init__(reason)
         self.demands = demands
+        self.plain_reason = plain_reason
 
 
 class Picked(NamedTuple):

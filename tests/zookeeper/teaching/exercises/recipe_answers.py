@@ -57,6 +57,19 @@ class TriesFiftyTimes(Counter):
         return 0
 
 
+class Overwrites(Counter):
+    async def add(self, amount):
+        data, _ = await self.zk.get(self.path)
+        total = int(data or b"0") + amount
+        await self.zk.set(self.path, b"%d" % total)
+        return total
+
+
+class Subtracts(Counter):
+    async def add(self, amount):
+        return await tries_to_add(self, -amount)
+
+
 class Spins(Counter):
     async def add(self, amount):
         while True:

@@ -89,6 +89,20 @@ def test_a_student_can_watch_the_counter_go_from_10_to_20():
         assert "把计数器从 10 变成了 20" in refutation("WritesAgain", numbers.CountsOnce)
 
 
+@pytest.mark.parametrize(
+    ("name", "promise", "beginning"),
+    [
+        ("WatchesLater", waiting.MissesNoChange, "Your client missed a change. c1 is still waiting, although"),
+        ("Overwrites", numbers.CountsOnce, "Your client overwrote another client's update. c1 changed the counter"),
+        ("Subtracts", numbers.CountsOnce, "c1 changed the counter from 10 to 5"),
+    ],
+)
+def test_a_screen_begins_with_the_harm_but_only_with_one_that_has_happened(name: str, promise: type, beginning: str):
+    with pytest.raises(Refuted) as refuted:
+        withstands(getattr(load_module(ANSWERS), name), promise, faults=False)
+    assert refuted.value.failure.headline.startswith(beginning)
+
+
 WRONG = {
     "WatchesLater": (waiting.MissesNoChange, False, "still waiting.* writes b'new' before c1's exists arrives"),
     "Polls": (waiting.MissesNoChange, False, "c1 sends request after request"),

@@ -38,6 +38,11 @@ def number_in(tree: Tree, path: str, *, may_be_empty: bool = False) -> int:
     return int(data)
 
 
+def _trees_before(call: RecipeCall, change: Change) -> list[Tree]:
+    """Return the states of the tree that a call may have read before it made this change."""
+    return [tree for tree in call.trees if tree is not change.after]
+
+
 class _Addition(NamedTuple):
     """A write that has changed the counter."""
 
@@ -124,9 +129,11 @@ class CountsOnce(Requirement):
                 amount=call.given[0],
                 first=first_addition.old,
                 new=new,
+                plainly=tr("Your client changed the counter twice in one call."),
             )
         amount = call.given[0]  # the argument of `add`
         if new != old + amount:
+            has_added_to_old_value = any(new == self.total(tree) + amount for tree in _trees_before(call, change))
             call.fail(
                 "{client} changed the counter from {old} to {new} instead of {right}. It is no longer the sum of all "
                 "calls.",
@@ -136,6 +143,7 @@ class CountsOnce(Requirement):
                 old=old,
                 new=new,
                 right=old + amount,
+                plainly=tr("Your client overwrote another client's update.") if has_added_to_old_value else "",
             )
         call.seen.append(_Addition(old, new))
 
@@ -148,6 +156,7 @@ class CountsOnce(Requirement):
                 "{client} returned, but none of its writes was carried out. Its amount is missing from the counter.",
                 must="{client} returns only after its own write has added {amount}",
                 amount=amount,
+                plainly=tr("Your client's update was lost."),
             )
         must_return(call, int)
         # A call that adds 0 changes nothing, so it may return any value that the counter has had meanwhile.
@@ -217,6 +226,7 @@ class UniqueNumbers(Requirement):
                     must="{client} returns a number other than {result}, which {other} already has",
                     result=call.result,
                     other=other_call.client,
+                    plainly=tr("Your client returned a number that was already taken."),
                 )
 
 
@@ -357,6 +367,7 @@ def _check_changed_load(call: RecipeCall, server: str, old_loads: dict[str, int]
             old=old_load,
             best=least_loaded,
             least=old_loads[least_loaded],
+            plainly=tr("Your client did not choose the least loaded server."),
         )
 
 
@@ -452,6 +463,7 @@ class NeverGoesBack(Requirement):
                     must="{client} leaves the higher number {old} in place",
                     old=old,
                     new=new,
+                    plainly=tr("Your worker overwrote newer progress."),
                 )
         done = call.given[0]  # the argument of `note`
         # A higher number is the recipe's fault only if this write has put it there.

@@ -6,6 +6,7 @@ another client writes. The adversary decides when these things happen, and what 
 The checking methods report a failure with `call.fail`, or by raising `Broken`, in two sentences: what happened, and why
 that is bad. They look at results and at the tree, and not at which requests a recipe sends, unless the exercise limits
 their number. So every correct answer passes. Each failure also says what must happen instead, for its picture.
+If the first sentence only lists names and values, `plainly` puts the harm before it, in the client's terms.
 
 Teachers' lessons may subclass the requirements, so their public methods keep the names with which they were released.
 """

@@ -12,6 +12,7 @@ from typing import NoReturn
 from weakref import WeakKeyDictionary
 
 from consensus_lab.grading.findings import Finding, NeverEnds, Refuted, not_written
+from consensus_lab.grading.promises.trial import Broken
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.lines import repeated
 from consensus_lab.scenarios.time_limit import rule_limit
@@ -76,12 +77,20 @@ def refute(game: Game, rule: str, retell: Retell | None) -> NoReturn:
         kind=error_class,
         rule=rule,
         when=when,
+        plain_claim=_plain_claim(error, game.recipe_class),
     )
     if retell and steps:  # the caller has its own way to describe the run
         lines = tuple(retell(game, replay))
         finding = replace(finding, how=tr("What matters in this run:"), lines=lines)
     finding = replace(finding, printed=printed.text, grader=game.run.other)  # `other` is the grader's own client
     finding.refute(LostGame(game))  # raises the error; `grade --again` can repeat this game
+
+
+def _plain_claim(error: BaseException, recipe_class: type) -> str:
+    """What a screen shows in place of the reason. Empty if the failed check has no plainer words."""
+    if isinstance(error, Broken) and error.plain_reason:
+        return error.plain_reason + _class_state_warning(recipe_class)
+    return ""
 
 
 def _describe_case(all_clauses: list[str]) -> str:

@@ -14,10 +14,12 @@ from dataclasses import dataclass, field, replace
 from enum import Enum
 from typing import Any, NamedTuple, NoReturn
 
+from consensus_lab.grading.findings import plain_reason
 from consensus_lab.grading.promises import due
 from consensus_lab.grading.promises.trial import Broken
 from consensus_lab.kernel import Disconnected, Start
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.rounds import joined
 from consensus_lab.zookeeper.client.cnxn import ENDED
 from consensus_lab.zookeeper.teaching.exercises.zookeeper_run import METHODS, brief
 from consensus_lab.zookeeper.teaching.simulation import messages as m
@@ -90,15 +92,20 @@ class RecipeCall:
         """Whether the call has ended without an error."""
         return self.ended and self.error is None
 
-    def fail(self, what: str, /, *demands: due.Demand, must: str = "", **values: object) -> NoReturn:
+    def fail(self, what: str, /, *demands: due.Demand, must: str = "", plainly: str = "", **values: object) -> NoReturn:
         """Report that this call violates the requirement. `what` is a template for `tr`, and {client} is the caller.
 
         The picture of the failure shows what must happen instead: the `demands` about znodes, and the clause `must`,
         which is a template with the same values.
+
+        `plainly` names the harm in one translated sentence, such as "Your client missed a change." A screen begins with
+        it, and continues with `what`. It must be true whenever this check fails.
         """
         if must:
             demands = (*demands, due.does(tr(must, client=self.client, **values)))
-        raise Broken(tr(what, client=self.client, **values), *demands)
+        reason = tr(what, client=self.client, **values)
+        for_screen = joined([plainly, plain_reason(reason, self.client)]) if plainly else ""
+        raise Broken(reason, *demands, plain_reason=for_screen)
 
 
 class Change(NamedTuple):

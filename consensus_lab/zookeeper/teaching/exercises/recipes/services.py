@@ -231,12 +231,14 @@ class PublishesWhole(Requirement):
                 path=self.path,
             )
         if actual_parts != expected_parts:
+            lacks_a_part = any(name not in actual_parts for name in expected_parts)
             call.fail(
                 "{client} made {name} the current version, but readers find {found} in it instead of its {parts}.",
                 must="{name} has exactly the parts {parts} before it becomes the current version",
                 name=version,
                 found=actual_parts,
                 parts=expected_parts,
+                plainly=tr("Your client published an incomplete configuration.") if lacks_a_part else "",
             )
         version_path = f"{self.path}/{version}"
         nodes = [tree[version_path], *tree.children(version_path).values()]

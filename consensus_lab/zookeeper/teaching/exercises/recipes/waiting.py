@@ -92,6 +92,7 @@ class MissesNoChange(Requirement):
                 "it returned {data}, which is the data that it already knew. Its caller mistakes that for a change.",
                 must="{client} waits until the node's data differs from {data}",
                 data=brief(call.result),
+                plainly=tr("Your client reported old data as new."),
             )
         data_during_call = [tree.data(self.path) for tree in call.trees]
         if call.result not in data_during_call:
@@ -111,6 +112,7 @@ class MissesNoChange(Requirement):
                 "it is still waiting, although the node has the data {data}. If nobody writes again, it waits forever.",
                 must="{client} notices the new data {data} and returns",
                 data=brief(data),
+                plainly=tr("Your client missed a change."),
             )
 
 
@@ -200,6 +202,7 @@ class WaitsWhileItExists(Requirement):
                 "it returned while {path} still exists. Its caller continues too early.",
                 must="{client} keeps waiting while {path} exists",
                 path=self.node,
+                plainly=tr("Your client stopped waiting too early."),
             )
 
     def waits(self, run: RecipeRun, call: RecipeCall) -> None:
@@ -209,6 +212,7 @@ class WaitsWhileItExists(Requirement):
                 "it is still waiting, although {path} does not exist. No event will arrive, so it waits forever.",
                 must="{client} returns, because {path} does not exist",
                 path=self.node,
+                plainly=tr("Your client waits for a deletion that has already happened."),
             )
 
 
@@ -398,6 +402,7 @@ class TellsWhoCameAndWent(Requirement):
             call.fail(
                 "it returned two empty sets. Its caller is woken although the list is the same.",
                 must="{client} keeps waiting until the members differ from the known ones",
+                plainly=tr("Your client reported a change in which nobody joined or left."),
             )
 
         # A change during the call may be reported or not. A change before the call must be reported.
@@ -447,6 +452,7 @@ class TellsWhoCameAndWent(Requirement):
                 "it is still waiting, although {names} joined. If nothing else changes, it waits forever.",
                 must="{client} returns and reports that {names} joined",
                 names=_listed(joined),
+                plainly=tr("Your client missed a change."),
             )
         if left:
             call.fail(
@@ -454,6 +460,7 @@ class TellsWhoCameAndWent(Requirement):
                 "forever.",
                 must="{client} returns and reports that {names} left",
                 names=_listed(left),
+                plainly=tr("Your client missed a change."),
             )
 
 
@@ -576,6 +583,7 @@ class MeetsTheOthers(Requirement):
                 must="{client} waits in {method} until {others} has also called it",
                 method=call.method,
                 others=tr(", ").join(missing_clients),
+                plainly=tr("Your client passed the barrier too early."),
             )
         if call.method == "enter":
             self._check_entered(run, call)
@@ -616,6 +624,7 @@ class MeetsTheOthers(Requirement):
                 *self._demands_of_own_node(run, call),
                 must="{client} returns from {method}, because every live client has called it",
                 method=call.method,
+                plainly=tr("Your client is stuck at the barrier."),
             )
 
     def _demands_of_own_node(self, run: RecipeRun, call: RecipeCall) -> list[Demand]:

@@ -335,6 +335,7 @@ class DoesEachCommand(_WithDo):
                 "command.",
                 must="{client} records a command's number only after do has finished that command",
                 noted=progress.decode(errors="replace"),
+                plainly=tr("Your worker can lose a command."),
             )
         if change.after[self.progress_path].owner:
             call.fail(
@@ -563,6 +564,7 @@ class TakesTheFirst(Requirement):
                 "{client} returned {result} without deleting an element. Another client may get the same element.",
                 must="{client} returns only an element that it has deleted itself",
                 result=brief(call.result),
+                plainly=tr("Your consumer can take the same job as another one."),
             )
         deleted_data = call.seen[0]
         if call.result != deleted_data:
@@ -668,6 +670,7 @@ class LosesNoWork(_WithDo):
                 "{client} deleted an element whose work is not done. Nobody else can do it now, so it may be lost.",
                 *[demands.stays(f"{self.entries}/{name}") for name in sorted(deleted - finished)],
                 must="{client} deletes an element only after do has succeeded with it",
+                plainly=tr("Your consumer can lose a job."),
             )
 
     def returned(self, run: RecipeRun, call: RecipeCall) -> None:
