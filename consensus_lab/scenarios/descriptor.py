@@ -672,7 +672,7 @@ def _convert_fields(cls: type, table: Mapping[str, Any], path: str) -> dict[str,
     """Convert each value of a TOML table to the type of the field with its name. Raises ValueError."""
     # These fields say where the file was found, so the file itself cannot set them.
     not_keys = ("folder", "package") if cls is Protocol else ("file",)
-    hints = {key: hint for key, hint in cls.__annotations__.items() if key not in not_keys}
+    hints = {key.name: key.type for key in fields(cls) if key.name not in not_keys}
     unknown = sorted(table.keys() - hints.keys())
     if unknown:
         raise ValueError(f"there is no key {path}{unknown[0]}; {suggest(unknown[0], tuple(hints))}")

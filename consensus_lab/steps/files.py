@@ -10,7 +10,7 @@ from consensus_lab.scenarios.releases import read_release
 from consensus_lab.scenarios.user_files import BadInput, suggest
 from consensus_lab.turns.files import NAME, RELEASE_OF_FORMAT_1, located_story, read_keys
 
-SIDES = ("client", "server", "store")
+SIDES = ("client", "library", "server", "store")
 
 
 @dataclass(frozen=True)
@@ -40,7 +40,12 @@ class Step:
     @property
     def side_in_words(self) -> str:
         """A label for the step's heading, in the reader's language."""
-        labels = {"client": tr("Client side"), "server": tr("Server side"), "store": tr("In the store")}
+        labels = {
+            "client": tr("Client side"),
+            "library": tr("In the client library"),
+            "server": tr("Server side"),
+            "store": tr("In the store"),
+        }
         return labels.get(self.side, "")
 
     @property
