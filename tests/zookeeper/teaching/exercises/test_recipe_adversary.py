@@ -93,7 +93,7 @@ def test_a_student_can_watch_the_counter_go_from_10_to_20():
     ("name", "promise", "beginning"),
     [
         ("WatchesLater", waiting.MissesNoChange, "Your client missed a change. c1 is still waiting, although"),
-        ("Overwrites", numbers.CountsOnce, "Your client overwrote another client's update. c1 changed the counter"),
+        ("Overwrites", numbers.CountsOnce, "Your client overwrote another client's update. c1 wrote 15 when"),
         ("Subtracts", numbers.CountsOnce, "c1 changed the counter from 10 to 5"),
     ],
 )

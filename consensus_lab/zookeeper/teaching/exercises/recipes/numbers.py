@@ -38,11 +38,6 @@ def number_in(tree: Tree, path: str, *, may_be_empty: bool = False) -> int:
     return int(data)
 
 
-def _trees_before(call: RecipeCall, change: Change) -> list[Tree]:
-    """Return the states of the tree that a call may have read before it made this change."""
-    return [tree for tree in call.trees if tree is not change.after]
-
-
 class _Addition(NamedTuple):
     """A write that has changed the counter."""
 
@@ -133,7 +128,6 @@ class CountsOnce(Requirement):
             )
         amount = call.given[0]  # the argument of `add`
         if new != old + amount:
-            has_added_to_old_value = any(new == self.total(tree) + amount for tree in _trees_before(call, change))
             call.fail(
                 "{client} changed the counter from {old} to {new} instead of {right}. It is no longer the sum of all "
                 "calls.",
@@ -143,14 +137,33 @@ class CountsOnce(Requirement):
                 old=old,
                 new=new,
                 right=old + amount,
-                plainly=tr("Your client overwrote another client's update.") if has_added_to_old_value else "",
+                plainly=self._lost_update(call, new),
             )
         call.seen.append(_Addition(old, new))
+
+    def _lost_update(self, call: RecipeCall, wrong_total: int) -> str:
+        """Name the harm if the call has got this total by adding to an outdated value. Otherwise return ""."""
+        amount = call.given[0]
+        # The last tree may already hold the wrong total.
+        earlier_totals = [self.total(tree) for tree in call.trees[:-1]]
+        if wrong_total - amount in earlier_totals:
+            return tr("Your client overwrote another client's update.")
+        return ""
 
     def returned(self, run: RecipeRun, call: RecipeCall) -> None:
         """Check a finished call of `add`: it must have added its amount, and must return the total that it wrote."""
         amount = call.given[0]  # the argument of `add`
         additions = call.seen  # the changes of the counter that `wrote` has recorded for this call
+        if amount != 0 and not additions and self.path in call.written:
+            total = int(call.written[self.path] or b"0")
+            call.fail(
+                "{client} wrote {total} when the counter was already {total}. One addition is missing from it.",
+                must="{client} adds {amount} to the latest value, which is {old}",
+                amount=amount,
+                total=total,
+                old=total,
+                plainly=self._lost_update(call, total),
+            )
         if amount != 0 and not additions:
             call.fail(
                 "{client} returned, but none of its writes was carried out. Its amount is missing from the counter.",

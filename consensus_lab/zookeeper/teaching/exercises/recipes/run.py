@@ -80,6 +80,7 @@ class RecipeCall:
     trees: list[Tree]  # the tree when the call began, and after every change until the call ended
     notes: list[Any] = field(default_factory=list)  # what the callbacks that the recipe was given have recorded
     seen: list[Any] = field(default_factory=list)  # whatever the requirement wants to remember about this call
+    written: dict[str, bytes] = field(default_factory=dict)  # its last data for each path, even if that was no change
     requests: int = 0  # the number of requests that the recipe has sent
     losses: int = 0  # how often the client has lost its connection or its session
     ended: bool = False
@@ -433,6 +434,8 @@ class RecipeRun:
                 # Replace the owner's long session id by its number: 1, 2 and so on.
                 owner = self.server.sessions.index(node.ephemeral_owner) if node.ephemeral_owner else 0
                 tree[path] = Node(node.data or b"", owner, node.czxid)
+                if writer and node.mzxid == self.server.database.tree.last_processed_zxid:
+                    writer.written[path] = tree[path].data
         if tree == self.tree:
             return
         self.news.append(Change(writer, before=self.tree, after=tree))
