@@ -265,6 +265,8 @@ class Protocol:
     recipes: Recipes | None = None
 
     rules: Texts = ("variant",)  # the parameters that choose its rules; the others only say who takes part
+    # For each role of nodes, the parameters that take code which runs inside such a node: "recipe", "part" or both.
+    inner_roles: Mapping[str, Texts] = field(default_factory=dict)
     # The methods with a deliberate mistake, such as "BoxOffice.restore", besides those in `wrong_variants`. In a story
     # that shows the harm of such a rule, the site's editor opens on it.
     faulty_rules: Texts = ()
@@ -376,6 +378,7 @@ class Protocol:
 
     def _mentions_of_casts(self) -> Iterator[tuple[str, str, Iterable[str]]]:
         """Yield (key, kind of thing, names) for the keys that name parameters, whole casts, or bounds of searches."""
+        yield "inner_roles", "parameter", chain.from_iterable(self.inner_roles.values())
         yield "of_one_size", "parameter", self.of_one_size
         yield "of_one_run", "parameter", self.of_one_run
         has_default_rules = self.rules == Protocol.rules  # the default names a parameter that a cast need not have
