@@ -39,8 +39,6 @@ OPENING = "<!-- opening -->"
 STEP = re.compile(r"^<!--\s*step:\s*(?P<lesson>\S+)", re.MULTILINE)
 """The marker of a step, in which the reader writes a rule of a lesson without leaving the chapter."""
 EXERCISE = re.compile(r"^<!-- exercise (?P<lesson>\S+) (?P<name>\w+) -->$", re.MULTILINE)
-HAS_STEPS = "<div hidden data-has-steps></div>"
-"""Tells `player/laboratory.js` that the page's figures need no editor and no verdicts of their own."""
 MINUTES_PER_RULE = 15
 """The time for writing one rule, including reading its task."""
 
@@ -71,8 +69,6 @@ def framed(text: str, page: str, titles: Mapping[str, str]) -> str:
     content = through_title + before_goals + goals + after_goals
     in_steps = lessons_in_steps(text)
     ending = closing(metadata, name, in_steps)
-    if in_steps:
-        ending += f"\n{HAS_STEPS}\n"
     return f"{front_matter[0]}{above_title(name)}{content}\n\n{ending}"
 
 

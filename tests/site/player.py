@@ -107,7 +107,9 @@ class Figure:
         return self.started()
 
     def started(self) -> "Figure":
-        self.until(lambda: self.find(".lab-network") and self.find(".lab-text").get_dom_attribute("data-rule"))
+        self.until(lambda: self.find(".lab-network"))
+        if self.root.find_elements(By.CSS_SELECTOR, ".lab-text"):  # Only the playground has one.
+            self.until(lambda: self.find(".lab-text").get_dom_attribute("data-rule"))
         return self
 
     def find(self, selector: str):
@@ -151,3 +153,9 @@ class Figure:
 
     def link(self) -> str:
         return self.do("laboratory.trying(() => ConsensusLab.linkTo(arguments[0].laboratory))")
+
+
+def in_playground(browser, address: str, story: str) -> Figure:
+    """Open a story beside the editor of its rules, as a chapter's link does."""
+    browser.get(f"{address}playground.html?board={story}")
+    return Figure(browser).started()

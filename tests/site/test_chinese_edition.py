@@ -6,7 +6,7 @@ import pytest
 from selenium.webdriver.common.keys import Keys
 
 from tests.site.conftest import look
-from tests.site.player import Figure, Player
+from tests.site.player import Player, in_playground
 
 pytestmark = pytest.mark.long
 
@@ -41,7 +41,7 @@ def test_on_a_phone_a_figure_speaks_chinese_and_so_does_the_search_behind_a_cut_
     player.keys("s")
     assert HAN.search(player.text(".tp-caption"))
     assert player.find(".tp-node-head strong").text.isascii(), "a node keeps its name"
-    figure = Figure(browser, "partition-consistent").take_over()
+    figure = in_playground(browser, address + "zh/", "copies/partition-consistent")
     figure.find(".lab-check").click()
     figure.said(".lab-verdict", "在这个范围内已证明")
     assert figure.find(".lab-text").rect["y"] > figure.find("svg.board").rect["y"]

@@ -1,15 +1,14 @@
-"""A figure that a reader takes over: the real simulator, in a real browser."""
+"""A story that a reader takes to the playground: the real simulator, in a real browser."""
 
 import pytest
-from markdown import markdown
 from selenium.webdriver import ActionChains
 from selenium.webdriver.common.keys import Keys
 
 from consensus_lab.board.svg import NARROW
-from consensus_lab.site.excerpts import excerpt
 from tests.site.conftest import look
-from tests.site.player import Figure, open_figures, wait_for_picture
+from tests.site.player import Figure, in_playground, wait_for_picture
 from tests.site.test_playground import packed
+from tests.site.waiting import until
 
 pytestmark = pytest.mark.long
 
@@ -19,9 +18,7 @@ VOTE = "def vote(self, request, ctx):\n    self.refuse(request.tx, ctx)  # <b>no
 @pytest.fixture(scope="module")
 def taken(chromium, address) -> Figure:
     look(chromium, width=1440)
-    listing = markdown(excerpt("two-phase-commit", "participant.Participant.vote"), extensions=["pymdownx.superfences"])
-    open_figures(chromium, address, "two-phase-commit/commits lock", more=listing)
-    return Figure(chromium, "commits").take_over()
+    return in_playground(chromium, address, "two-phase-commit/commits")
 
 
 @pytest.fixture
@@ -43,8 +40,8 @@ def test_the_board_goes_on_as_the_reader_chooses_and_keeps_every_run(story):
     assert story.choose(".lab-message", "lose it") == "drop coordinator -> p2 VoteRequest(T1)"
     story.find(".tp-do-step").click()  # at the end of a branch: what happens by itself
     story.until(lambda: any(choice.startswith("fire") for choice in story.choices))
-    assert story.texts(".lab-branch") == ["the story", "branch 1"]
-    assert story.find("h6").text.startswith("A branch of the story")
+    assert story.texts(".lab-branch") == ["first run", "branch 1"]
+    assert story.find(".lab-variant").text.startswith("A branch of the story")
     story.find(".lab-branch").click()
     assert story.choices == whole
 
@@ -63,15 +60,6 @@ def test_the_diagram_of_steps_takes_choices_from_the_keyboard(story):
     down = items.index("cut the link to coordinator") - items.index(story.browser.switch_to.active_element.text)
     ActionChains(story.browser).send_keys(*[Keys.ARROW_DOWN] * down, Keys.ENTER).perform()
     story.until(lambda: story.choices[2:] == ["cut p1 -> coordinator"])
-
-
-def test_the_editor_stands_beside_the_picture_and_begins_with_a_rule_of_the_page(story):
-    picture, text = story.find("svg.board").rect, story.find(".lab-text").rect
-    assert picture["x"] + picture["width"] <= text["x"]
-    assert abs(picture["y"] - text["y"]) < 100
-    assert text["x"] + text["width"] <= 1440
-    assert story.root.rect["height"] <= 900
-    assert story.find(".lab-rule optgroup").get_attribute("label") == "Shown on this page"
 
 
 def test_a_changed_rule_sends_the_same_steps_another_way(story):
@@ -114,7 +102,7 @@ def a_link_shows_the_changed_rule_and_runs_it_once_the_reader_agrees(figure):
 def a_link_of_the_first_version_opens_and_its_code_can_be_declined(figure):
     taken = ["submit coordinator Begin(T1)", "deliver coordinator -> p1 VoteRequest(T1)", "crash p2"]
     run = packed(version=1, story="two-phase-commit/commits", edits={"Participant.vote": VOTE}, taken=taken)
-    figure.browser.execute_script("location.hash = arguments[0]", f"story-commits&run={run}")
+    figure.browser.execute_script("location.hash = arguments[0]", f"board&run={run}")
     figure.said(".lab-linked", "<b>no</b>")
     figure.find(".lab-decline").click()
     figure.until(lambda: figure.choices == taken)
@@ -122,8 +110,7 @@ def a_link_of_the_first_version_opens_and_its_code_can_be_declined(figure):
 
 
 def test_a_branch_with_an_edited_rule_gets_its_other_pictures_on_request_even_from_a_new_python(browser, address):
-    open_figures(browser, address, "two-phase-commit/commits")
-    figure = Figure(browser, "commits").take_over()
+    figure = in_playground(browser, address, "two-phase-commit/commits")
     figure.edit("Participant.vote", VOTE)
     figure.said(".lab-status", "first makes a difference")
     figure.choose("[data-node=p2]", "crash it")
@@ -144,10 +131,6 @@ def test_a_branch_with_an_edited_rule_gets_its_other_pictures_on_request_even_fr
     assert figure.do("round") == place
     figure.until(lambda: figure.find("[data-node=p2][data-status=down].lab-choice"))
 
-    browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"media": "print"})
-    assert figure.find(".story-picture").is_displayed()
-    assert not figure.find(".tp-board").is_displayed()
-
 
 def test_a_page_that_was_opened_as_a_file_says_how_to_get_more(browser, site):
     browser.get((site / "distribution.html").as_uri())
@@ -161,12 +144,12 @@ def test_a_link_with_code_starts_no_python_and_a_rule_that_was_only_typed_is_the
     edits = {"ConsistentCopy.refuse": "def refuse(self, overdue, ctx):\n    pass"}
     run = packed(story="copies/partition-consistent", edits=edits)
     browser.get(f"{address}distribution.html#story-partition-consistent&run={run}")
-    figure = Figure(browser, "partition-consistent")
+    until(lambda: "playground.html" in browser.current_url)
+    figure = Figure(browser)
     figure.said(".lab-consent", "It has not run yet")
     assert not browser.execute_script("return ConsensusLab.python.life")
 
-    figure.take_over()
-    assert figure.find(".lab-rule optgroup").get_attribute("label") == "Named in the text"
+    figure = in_playground(browser, address, "copies/partition-consistent&rule=ConsistentCopy.refuse")
     figure.until(lambda: figure.find(".lab-text").get_attribute("data-rule") == "ConsistentCopy.refuse")
     for answer, verdict in (("(", "has an error"), ("Found(self.version)", "a write is answered as a write")):
         text = f"def refuse(self, overdue, ctx):\n    self.answer({answer}, ctx)"

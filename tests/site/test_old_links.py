@@ -3,7 +3,6 @@
 import pytest
 from selenium.webdriver.common.by import By
 
-from consensus_lab.site.page_frame import HAS_STEPS
 from tests.site.browser.test_old_links import COMMITS, HASTY, TIMEOUT, link
 from tests.site.conftest import drain, look
 from tests.site.player import Figure, open_figures, wait_for_picture
@@ -33,14 +32,20 @@ def the_picture_follows_the_window(figure: Figure) -> None:
     assert wait_for_picture(figure.player, "wide") != narrow
 
 
-def test_an_old_link_with_an_edited_rule_is_a_whole_figure_on_the_simulator_of_its_release(browser, address):
+def test_an_old_link_with_an_edited_rule_moves_to_the_playground_and_runs_on_the_simulator_of_its_release(
+    browser, address
+):
     look(browser, width=1440)
-    open_figures(browser, address, "two-phase-commit/one-phase", COMMITS)
-    other = Figure(browser, "one-phase").take_over()
+    open_figures(browser, address, COMMITS)
+    plain = Figure(browser, "commits").take_over()
+    assert plain.choose("[data-node=p2]", "crash it") == "crash p2"
+    assert plain.root.find_elements(By.CSS_SELECTOR, ".lab-editor, .lab-check") == []
+    assert plain.find(".lab-playground").get_dom_attribute("href") == f"playground.html?board={COMMITS}"
     assert archives_fetched(browser) == []
 
     go_to(browser, "story-commits", packed(**link(2, TIMEOUT, HASTY)))
-    figure = Figure(browser, "commits")
+    until(lambda: "playground.html#board&run=" in browser.current_url)
+    figure = Figure(browser)
     figure.until(lambda: figure.find(".lab-agree"))
     figure.find(".lab-agree").click()
     figure.started().said(".lab-note", "release 0.4.0")
@@ -56,9 +61,6 @@ def test_an_old_link_with_an_edited_rule_is_a_whole_figure_on_the_simulator_of_i
     figure.until(lambda: "counterexample" in figure.texts(".lab-branch"))
     figure.edit("Coordinator.give_up", "def give_up(self, overdue, ctx):\n    while True:\n        pass")
     figure.said(".lab-status", "a loop that never ends")
-
-    assert other.choose("[data-node=p2]", "pause") == "pause p2"
-    assert not other.do("laboratory.edition.archived")
 
     browser.execute_script("ConsensusLab.python.end()")  # the next Python must get the archive again
     browser.execute_script("location.hash = arguments[0]", new_link.partition("#")[2])
@@ -80,22 +82,3 @@ def test_a_link_finds_its_figure_by_the_story_or_else_opens_in_the_playground(br
     board = Figure(browser).started()
     assert board.choices == TIMEOUT
     board.said(".lab-variant", "A branch of the story")  # its own title says that the transaction commits
-
-
-def test_a_chapter_with_steps_takes_only_faults_and_sends_an_edited_rule_to_the_playground(browser, address):
-    open_figures(browser, address, COMMITS, more=HAS_STEPS)
-    figure = Figure(browser, "commits")
-    figure.find(".lab-take").click()
-    figure.until(lambda: figure.find(".lab-network"))
-    assert figure.choose("[data-node=p2]", "crash it") == "crash p2"
-    assert figure.root.find_elements(By.CSS_SELECTOR, ".lab-editor, .lab-check, .lab-repair-verdict") == []
-
-    go_to(browser, "story-commits", packed(**link(2, TIMEOUT, HASTY)))
-    until(lambda: "playground.html#board&run=" in browser.current_url)
-    board = Figure(browser)
-    board.until(lambda: board.find(".lab-agree"))
-    board.find(".lab-agree").click()
-    assert board.started().do("laboratory.edits") == HASTY
-    assert board.find(".lab-text").is_displayed()
-    board.find(".lab-check").click()
-    board.until(lambda: "counterexample" in board.texts(".lab-branch"))

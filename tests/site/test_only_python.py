@@ -8,7 +8,7 @@ import pytest
 from selenium.webdriver import ActionChains, Keys
 
 from tests.site.conftest import Quiet, drain, look
-from tests.site.player import Figure, open_figures
+from tests.site.player import Figure, in_playground, open_figures
 from tests.site.test_access import axe  # noqa: F401
 from tests.site.test_hosts_and_browsers import page_with
 from tests.site.waiting import until
@@ -134,6 +134,7 @@ def test_a_figure_waits_for_python_and_then_runs_an_edited_rule(browser, address
     assert figure.find(".lab-note").text == ""
     assert (figure.do("round"), browser.execute_script("return scrollY")) == (1, 0), "the reader is not sent back"
 
+    figure = in_playground(browser, address, "two-phase-commit/commits")
     figure.edit("Participant.vote", "def vote(self, request, ctx):\n    pass\n    oops(")
     figure.until(lambda: figure.find(".code-wrong").get_attribute("textContent") == "    oops(")
     ActionChains(browser).send_keys(Keys.BACKSPACE * 5, "self.refuse(request.tx, ctx)").perform()

@@ -8,7 +8,7 @@ from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.site import home
 from consensus_lab.site.chapters import chapters
 from consensus_lab.site.handouts import needs_servers
-from consensus_lab.site.page_frame import EXERCISE, HAS_STEPS, framed, link_to_exercise
+from consensus_lab.site.page_frame import EXERCISE, framed, link_to_exercise
 from consensus_lab.site.sources import SOURCES, BuildFailed
 from consensus_lab.steps.path import stops
 
@@ -76,10 +76,10 @@ def test_next_skips_a_lesson_only_if_a_chapter_has_its_steps(monkeypatch):
     assert neighbors("raft", "raft")["next"] == "index"
 
 
-def test_a_chapter_with_steps_tells_its_figures_and_does_not_ask_for_its_rules_again():
+def test_a_chapter_with_steps_does_not_ask_for_its_rules_again():
     plain, with_steps = (framed(CHAPTER.format(text=text), "pages/own.md", {}) for text in ("", STEP))
-    assert (HAS_STEPS in plain, "Now write it" in plain) == (False, True)
-    assert (HAS_STEPS in with_steps, "Now write it" in with_steps) == (True, False)
+    assert "Now write it" in plain
+    assert "Now write it" not in with_steps
     assert "(lesson-three-phase-commit.md)" in with_steps
 
 

@@ -1,10 +1,10 @@
-"""In a real browser: Undo and the split by dragging in the playground, and the repair of a figure's rule."""
+"""In a real browser: Undo and the split by dragging in the playground, and the repair of a story's rule."""
 
 import pytest
 from selenium.webdriver import ActionChains
 from selenium.webdriver.common.keys import Keys
 
-from tests.site.player import Figure, open_figures
+from tests.site.player import Figure, in_playground
 
 pytestmark = pytest.mark.long
 
@@ -53,8 +53,7 @@ def test_a_split_is_dragged_or_ticked_and_undo_takes_changes_back(browser, addre
 
 
 def test_a_repair_pays_off(browser, address):
-    open_figures(browser, address, "raft/figure-8-without-rule")
-    figure = Figure(browser, "figure-8-without-rule").take_over()
+    figure = in_playground(browser, address, "raft/figure-8-without-rule")
     rule = "CommitsOldTerms.may_commit"
     assert figure.find(".lab-text").get_dom_attribute("data-rule") == rule
     figure.find(".lab-play").click()

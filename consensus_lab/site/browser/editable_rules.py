@@ -1,4 +1,4 @@
-"""The rules that a figure offers for editing, the most relevant first.
+"""The rules that the playground offers for editing, the most relevant first.
 
 Here a rule is any method or function of the protocol, including inherited ones. To learn which of them matter for a
 story, we take its steps once more under a profiler, which reports each call. That also finds code outside the process
@@ -39,7 +39,6 @@ class Editable(NamedTuple):
     owner: type | ModuleType  # the class or the module in which the function is written
     function: FunctionType
     ran: bool  # whether the story calls it
-    decisive: bool = False  # whether the story calls it in its highlighted step
     of_recipe: bool = False  # whether it belongs to a recipe, which is a client-side algorithm such as a lock
     faulty: bool = False  # whether it has the deliberate mistake whose harm the story shows
 
@@ -51,11 +50,6 @@ class Editable(NamedTuple):
     @property
     def module(self) -> str:
         return self.function.__module__
-
-    @property
-    def home(self) -> str:
-        """The name of its module inside the package, such as ``protocols.paxos.acceptor``."""
-        return self.module.removeprefix(PACKAGE_PREFIX)
 
     @property
     def line(self) -> int:
@@ -76,9 +70,9 @@ def editable_rules(performance: Performance) -> dict[str, Editable]:
     # We list the called functions in reverse order, because the beginning of a story only sets the scene.
     called_rules = []
     calls = _trace_calls(performance, (PACKAGE_PREFIX, *third_party_packages))
-    for (module, qualified_name), is_decisive in reversed(calls.items()):
+    for module, qualified_name in reversed(calls):
         if rule := _rule_at(module, qualified_name, ran=True):
-            called_rules.append(rule._replace(decisive=is_decisive))
+            called_rules.append(rule)
 
     recipe_rules = _rules_of_recipe(called_rules, subject)
     # The subject's descriptor may name further packages. `absolute` turns such a name into a whole import path.
@@ -135,22 +129,11 @@ def _is_subjects_own_rule(rule: Editable, subject: Protocol) -> bool:
     return rule.module.startswith(f"{subject.package}.") and not _is_of_wrong_variant(rule, subject)
 
 
-def listed(rules: dict[str, Editable], page_code: Sequence[Sequence[str]]) -> list[dict[str, Any]]:
-    """Return the entries of the editor's menu of rules. Each rule appears once, in the first group that has it.
-
-    `page_code` lists the code on the page, the nearest to the figure first. Each entry has one of these forms:
-
-        [file, name]        a function that the page shows
-        [file, name, mark]  the same, in the figure's own section
-        ["", name]          code in the text below the figure; the rule that it names comes first, after a faulty one
-    """
-    # A rule may be in several of these groups. The loop that fills `group_of` keeps only the first.
-    names_in_text = [name for file, name, *_ in page_code if not file]
+def listed(rules: dict[str, Editable]) -> list[dict[str, Any]]:
+    """Return the entries of the editor's menu of rules. Each rule appears once, in the first group that has it."""
     groups = {
         tr("The faulty rule"): [rule for rule in rules.values() if rule.faulty],
-        tr("Named in the text"): [rules[name] for name in names_in_text if name in rules],
         tr("The recipe"): [rule for rule in rules.values() if rule.of_recipe],
-        tr("Shown on this page"): _shown_on_page(rules, page_code),
     }
     public_rules = [rule for rule in rules.values() if not rule.function.__name__.startswith("_")]
     for rule in sorted(public_rules, key=lambda rule: not rule.ran):  # The rules that ran come first.
@@ -175,43 +158,15 @@ def listed(rules: dict[str, Editable], page_code: Sequence[Sequence[str]]) -> li
     ]
 
 
-def _shown_on_page(rules: dict[str, Editable], page_code: Sequence[Sequence[str]]) -> list[Editable]:
-    """Return the rules whose code the page shows. The most relevant come first.
-
-    Each entry of `page_code` has a file and the name of a function. It has a third item, a mark, if that code stands in
-    the same section of the page as the figure.
-    """
-    ranked: list[tuple[tuple[bool, bool, bool], Editable]] = []
-    for file, name, *section_mark in page_code:
-        in_own_section = bool(section_mark)
-        for rule in rules.values():
-            rule_file = rule.home.replace(".", "/") + ".py"
-            if rule.function.__name__ == name and file.endswith(rule_file):
-                # Rules that run in the story come first. Among these, those in the figure's own section lead, and then
-                # those that the story's highlighted step calls. False sorts first, so each criterion is negated.
-                is_prominent = in_own_section or rule.decisive
-                rank = (not rule.ran, not in_own_section, not is_prominent)
-                ranked.append((rank, rule))
-    ranked.sort(key=lambda rank_and_rule: rank_and_rule[0])
-    return [rule for _, rule in ranked]
-
-
-def _trace_calls(performance: Performance, packages: tuple[str, ...]) -> dict[tuple[str, str], bool]:
+def _trace_calls(performance: Performance, packages: tuple[str, ...]) -> list[tuple[str, str]]:
     """Take the story's steps again under a profiler, and return the functions of these packages that they call.
 
-    A key is a function's module and qualified name, and the keys are in the order of the first calls. The value says
-    whether the highlighted step calls the function.
+    Each function is given by its module and qualified name, in the order of the first calls.
     """
     module_of: dict[CodeType, str] = {}
-    called_when_highlighted: set[CodeType] = set()
-    in_highlighted_step = False
 
     def record_call(frame: FrameType, event: str, _: object) -> None:
-        if event != "call":
-            return
-        if in_highlighted_step:
-            called_when_highlighted.add(frame.f_code)
-        if frame.f_code not in module_of:
+        if event == "call" and frame.f_code not in module_of:
             module_of[frame.f_code] = frame.f_globals.get("__name__", "")
 
     previous_profiler = sys.getprofile()
@@ -221,18 +176,14 @@ def _trace_calls(performance: Performance, packages: tuple[str, ...]) -> dict[tu
     sys.setprofile(record_call)
     try:
         world = World.of(performance.scenario.cast)
-        for number, step in enumerate(performance.trace, 1):
-            in_highlighted_step = number == performance.highlighted
+        for step in performance.trace:
             world = world.take(step.choice, step.now)
     finally:
         sys.setprofile(previous_profiler)
         if gc_was_enabled:
             gc.enable()
-    return {
-        (module, code.co_qualname): code in called_when_highlighted
-        for code, module in module_of.items()
-        if module.startswith(packages)
-    }
+    called = [(module, code.co_qualname) for code, module in module_of.items() if module.startswith(packages)]
+    return list(dict.fromkeys(called))
 
 
 def _methods_of_processes(cast: Cast) -> Iterator[Editable]:

@@ -124,13 +124,10 @@ class LiveStory:
         """Whether something goes wrong in the story, which an edit might repair."""
         return shows_harm(self.story, has_faulty_rule=any(rule.faulty for rule in self._rules.values()))
 
-    def about(self, page_code: Sequence[Sequence[str]]) -> Json:
-        """Return what the panels offer: rules to edit, faults that a search may add, and ways to start a new run.
-
-        `page_code` lists the code that the page shows around the figure, which the menu of rules puts first.
-        """
+    def about(self) -> Json:
+        """Return what the panels offer: rules to edit, faults that a search may add, and ways to start a new run."""
         settings = settings_for(self.story.scenario.cast)
-        rules = listed(self._rules, page_code)
+        rules = listed(self._rules)
         # "kinds" has the faults that the panel for a search offers.
         return {"rules": rules, "kinds": usual_bound(self.story), "settings": settings, "harm": self.shows_harm}
 

@@ -166,7 +166,7 @@ def _open_on_todays_rules(question: Json, edition: Edition, on_progress: OnProgr
             run = story.try_repair(on_progress)
         else:
             run = story.follow(question, on_progress)
-        panels = story.about(question.get("taught", ()))  # "taught" lists the code that the page shows nearby.
+        panels = story.about()
     return story, run | panels | {"edition": edition.on_todays_rules()._asdict()}
 
 

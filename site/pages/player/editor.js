@@ -1,4 +1,4 @@
-// The editor of a figure that was taken over: one rule at a time, the most relevant first.
+// The editor of the playground: one rule at a time, the most relevant first.
 (function (lab) {
   "use strict";
 
@@ -11,7 +11,8 @@
         if (this.rule.lastChild?.label !== group) this.rule.append(Object.assign(lab.element("optgroup"), { label: group }));
         this.rule.lastChild.append(new Option(rule, rule));
       }
-      this.rule.value = Object.keys(laboratory.edits).find((name) => rules.some(({ rule }) => rule === name)) || this.rule.value;
+      const wanted = [...Object.keys(laboratory.edits), new URLSearchParams(location.search).get("rule")];
+      this.rule.value = wanted.find((name) => rules.some(({ rule }) => rule === name)) || this.rule.value;
       this.rule.addEventListener("change", () => this.show());
       this.text = Object.assign(lab.element("code-editor", "lab-text"), { label: lab.tr("Source of the rule") });
       this.text.addEventListener("run", () => this.play());
@@ -50,21 +51,5 @@
     select(line) { this.text.goToLine(line); }
   }
 
-  // The file and the name of each function whose code the page shows, the nearest to the figure first.
-  // Those that no heading separates from the figure are marked. Before them come the rules that the text names, such as
-  // Acceptor.accept, from the figure on to the next heading.
-  function taught(figure) {
-    const parts = [...document.querySelectorAll("figure.story, .highlight:has(.filename)")], here = parts.indexOf(figure);
-    const blocks = parts.map((part, index) => ({ part, far: Math.abs(index - here + 0.25) })).filter(({ part }) => !part.matches("figure"));
-    const headings = [...document.querySelectorAll("article :is(h2, h3)")];
-    const section = (part) => headings.findLast((heading) => heading.compareDocumentPosition(part) & Node.DOCUMENT_POSITION_FOLLOWING);
-    const mark = (part) => (section(part) === section(figure) ? ["here"] : []);
-    const named = [];
-    for (let part = figure.nextElementSibling; part && !part.matches("h2, h3"); part = part.nextElementSibling)
-      if (part.matches("p")) named.push(...[...part.querySelectorAll("code")].map((code) => ["", code.textContent]));
-    return named.concat(blocks.sort((one, other) => one.far - other.far).flatMap(({ part }) =>
-      [...part.querySelector("code").textContent.matchAll(/\bdef (\w+)/g)].map(([, name]) => [part.querySelector(".filename").textContent, name, ...mark(part)])));
-  }
-
-  Object.assign(lab, { Editor, taught });
+  Object.assign(lab, { Editor });
 })(window.ConsensusLab = window.ConsensusLab || {});

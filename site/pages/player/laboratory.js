@@ -11,9 +11,7 @@
       this.player = player;
       this.figure = player.closest("figure");
       this.story = player.dataset.story;
-      this.free = this.figure.classList.contains("playground");
-      // In a chapter with steps, the reader writes rules only in the steps, where the exercise's tests judge them.
-      this.editsRules = !document.querySelector("[data-has-steps]");
+      this.free = this.figure.classList.contains("playground"); // Only the playground edits rules.
       this.edits = {}; // the reader's rules: {"Acceptor.promise": source}
       this.edition = {}; // whose rules and story these are: `Edition` in consensus_lab/site/browser/links.py
       this.button = lab.action("lab-take", TAKE, () => this.take());
@@ -109,7 +107,7 @@
     // Takes the steps of a saved run, or the story's, by these rules.
     open(saved, edits, place, story = this.story, edition = this.edition, mayScroll = true) {
       return this.inTurn(async () => {
-        const answer = await this.send({ ...saved, ...edition, ask: "open", story, edits, taught: lab.taught(this.figure) });
+        const answer = await this.send({ ...saved, ...edition, ask: "open", story, edits });
         const { stopped, differs, verdict } = answer, edited = Object.keys(edits).length > 0;
         const other = story !== this.story || JSON.stringify(answer.edition) !== JSON.stringify(this.edition);
         const own = this.free ? lab.tr("first run") : saved.taken ? lab.tr("your run") : lab.tr("the story");

@@ -79,7 +79,7 @@
     return [...document.querySelectorAll("figure.story trace-player")].find((player) => player.dataset.story === story)?.closest("figure");
   }
 
-  // The page no longer has the link's figure, or has no editor for the link's rules. The playground can show any run.
+  // The page no longer has the link's figure, or the link has edited rules. The playground can show any run.
   function openInPlayground(text) {
     const address = new URL(`playground.html#board&run=${text}`, location.href).href;
     if (address !== location.href) location.replace(address);
@@ -99,7 +99,7 @@
     try {
       const run = await reading;
       const hasEdits = Object.keys(run.edits).length > 0;
-      if (hasEdits && !laboratory.editsRules) openInPlayground(text);
+      if (hasEdits && !laboratory.free) openInPlayground(text);
       else if (hasEdits) player.prepend(consent(laboratory, run));
       else if (await laboratory.take(run)) laboratory.panel.editor?.show();
     } catch (error) {
@@ -125,7 +125,7 @@
 
   followMoved();
   addEventListener("hashchange", followMoved);
-  Object.assign(lab, { linkTo, openLinked });
+  Object.assign(lab, { STORY, linkTo, openLinked });
   addEventListener("DOMContentLoaded", openLinked);
   addEventListener("DOMContentLoaded", openStep);
   addEventListener("hashchange", openLinked);

@@ -1,10 +1,7 @@
-// Around a figure that was taken over. Below the picture: what can be chosen, what happened, and the branches. Beside it,
-// or further below in a narrow window: a rule to edit, and the search of every schedule. The playground has the choices
-// beside the picture, and folds the rules away. A chapter with steps has only what is below the picture.
+// Around a figure that was taken over. Below the picture: what can be chosen, what happened, and the branches. The
+// playground has the choices beside the picture, and a fold with a rule to edit and the search of every schedule.
 (function (lab) {
   "use strict";
-
-  const MARGIN = 16, WIDEST = 1480; // pixels
 
   class Panel {
     constructor(laboratory) {
@@ -17,7 +14,7 @@
       this.requests = new lab.Requests(laboratory);
       this.undo = new lab.Undo(laboratory);
       this.split = new lab.Split(laboratory);
-      if (laboratory.editsRules) this.repair = new lab.Repair(laboratory);
+      if (laboratory.free) this.repair = new lab.Repair(laboratory);
       this.start = lab.element("div");
       this.runs = lab.element("div", "lab-row");
       this.runs.append(this.branches, lab.action("lab-link", lab.tr("Copy a link to this run"), () => laboratory.trying(() => this.copy())),
@@ -30,7 +27,9 @@
 
     aroundStory() {
       const { player, figure, handles } = this.laboratory, below = lab.element("div", "lab-panel");
-      this.runs.append(lab.action("lab-leave", lab.tr("Back to the story"), () => this.leave()));
+      const toPlayground = lab.element("a", "lab-playground", lab.tr("Change a rule in the playground"));
+      toPlayground.href = `playground.html?board=${this.laboratory.story}`;
+      this.runs.append(toPlayground, lab.action("lab-leave", lab.tr("Back to the story"), () => this.leave()));
       const more = lab.element("div", "lab-more-actions");
       more.append(this.requests.box, this.start);
       this.runs.prepend(this.undo.button);
@@ -39,12 +38,6 @@
       player.showAllControls(true);
       player.moreButton.hidden = true;
       figure.classList.add("lab-open");
-      if (!this.laboratory.editsRules) return;
-      this.rules = lab.element("div", "lab-panel lab-side");
-      below.prepend(this.repair.box);
-      below.after(this.rules);
-      addEventListener("resize", () => this.widen());
-      this.widen();
     }
 
     aroundPlayground() {
@@ -67,14 +60,12 @@
     // The parts that depend on the protocol.
     fill({ rules, kinds, settings }) {
       const { laboratory } = this, { figure, story } = laboratory;
-      if (laboratory.editsRules) {
-        this.editor = new lab.Editor(laboratory, rules);
-        this.schedules = new lab.Schedules(laboratory, kinds);
-        this.rules.replaceChildren(this.editor.box, this.schedules.box);
-      }
       this.anew = new lab.Anew(laboratory, settings);
       this.start.replaceChildren(this.anew.box);
       if (!laboratory.free) return;
+      this.editor = new lab.Editor(laboratory, rules);
+      this.schedules = new lab.Schedules(laboratory, kinds);
+      this.rules.replaceChildren(this.editor.box, this.schedules.box);
       const boards = figure.querySelector(".lab-boards"), command = figure.querySelector(".story-command");
       if (![...boards.options].some(({ value }) => value === story)) boards.add(new Option(story, story)); // a link has brought it
       boards.value = story;
@@ -95,16 +86,6 @@
     // In a narrow window the picture is out of sight when the buttons below it are pressed.
     reveal() { this.laboratory.figure.scrollIntoView({ block: "start" }); }
 
-    // The column of the text has no room for two things side by side, so the figure takes the width of the window.
-    widen() {
-      const { figure } = this.laboratory, window = document.documentElement.clientWidth;
-      const width = Math.min(window - 2 * MARGIN, WIDEST), column = figure.parentElement;
-      if (!column) return; // a lecture's "what if" is taken off the page when the slides go on
-      const left = column.getBoundingClientRect().left + parseFloat(getComputedStyle(column).paddingLeft);
-      figure.style.setProperty("--lab-width", `${width}px`);
-      figure.style.setProperty("--lab-shift", `${(window - width) / 2 - left}px`);
-    }
-
     tabs() {
       const { laboratory } = this, { branches, branch, on, player } = laboratory, { origin } = branch.saved;
       const open = (index) => { player.stop(); laboratory.put(Number(index), null); this.say(""); };
@@ -113,7 +94,7 @@
       player.dataset.branches = branches.length;
       this.repair?.show();
       const isTold = branch.isStory && !Object.keys(laboratory.edits).length; // a title often says how its story ends
-      this.heading.textContent = origin.fresh || origin.trial ? branch.title : isTold ? this.title : lab.tr("A branch of the story “{title}”", branch);
+      this.heading.textContent = origin.fresh || origin.trial ? branch.title : isTold ? this.title || branch.title : lab.tr("A branch of the story “{title}”", branch);
       // A free board's title names the variant that runs, unless it only repeats the choice of the protocol.
       // The title of a story that a link has brought to the playground need not be true of this run.
       const title = laboratory.story.includes("/") ? this.heading.textContent : branch.title;

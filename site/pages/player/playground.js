@@ -54,7 +54,7 @@
       const { branch, edits, edition } = laboratory;
       if (branch) left.set(laboratory.story, { ...branch.saved, edits, edition });
       const opened = await laboratory.take({ story, ...left.get(story) });
-      if (opened && matchMedia("(prefers-reduced-motion: no-preference)").matches) player.play();
+      if (opened && !story.includes("/") && matchMedia("(prefers-reduced-motion: no-preference)").matches) player.play();
     }
     player.goRound(0);
     boards.disabled = false;
@@ -63,8 +63,12 @@
       open(boards.value);
     });
     const asked = new URLSearchParams(location.search).get("board");
+    // A chapter sends its reader here with a story, to change a rule or to check every schedule.
+    const isStory = Boolean(asked?.includes("/") && lab.STORY.test(asked));
+    if (isStory) boards.add(new Option(asked, asked));
     if (hasBoard(figure, asked)) boards.value = asked;
     if (!location.hash.includes("&run=")) await open(boards.value);
+    if (isStory) figure.querySelector(".lab-rules")?.setAttribute("open", "");
   }
 
   function hasBoard(figure, name) { return [...figure.querySelectorAll(".lab-boards option")].some(({ value }) => value === name); }

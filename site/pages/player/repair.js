@@ -29,15 +29,6 @@
       this.storyShowsHarm = Boolean(answer.harm);
       this.verdict = answer.verdict ?? null;
       this.firstDifference = answer.differs ?? null;
-      if (!this.laboratory.free) this.moveIntoSight();
-    }
-
-    // After a replay, the top of the figure is in sight. A wide window has the editor there, and a narrow one does not.
-    moveIntoSight() {
-      const { panel, player } = this.laboratory;
-      const hasEditorBesidePicture = panel.rules.getBoundingClientRect().left > player.getBoundingClientRect().left + 1;
-      const neighbor = hasEditorBesidePicture ? panel.schedules.box : panel.status;
-      if (this.box.nextSibling !== neighbor) neighbor.before(this.box);
     }
 
     // The verdict is only about the judged run. Beside any other, a button offers to make that run.

@@ -1,4 +1,4 @@
-"""The editor offers the rules that its page teaches, and a changed rule runs in the place of the original."""
+"""The editor offers the rules of a story, and a changed rule runs in the place of the original."""
 
 from __future__ import annotations
 
@@ -54,16 +54,7 @@ def test_what_the_garbage_collector_calls_is_no_rule_of_the_story() -> None:
     assert "number" not in {each["rule"] for each in rules}
 
 
-def test_the_rules_on_the_page_come_first_and_a_recipe_replaces_the_simulators_own() -> None:
-    page = [
-        ["consensus_lab/protocols/zab/leader.py", "forget_acks"],
-        ["consensus_lab/protocols/zab/primary.py", "propose"],
-    ]
-    first = opened("zab/normal", 0, taught=page)["rules"][:2]
-    assert {(each["rule"], each["group"]) for each in first} == {
-        ("Leader.forget_acks", "Shown on this page"),
-        ("Primary.propose", "Shown on this page"),
-    }
+def test_the_rules_of_a_recipe_replace_the_simulators_own() -> None:
     rules = opened(LOCK, 0)["rules"]
     assert rules[0]["rule"] == "Lock.wait_for_turn"
     assert {each["group"] for each in rules} == {"The recipe"}
@@ -128,36 +119,21 @@ def test_a_rule_that_never_ends_is_ended() -> None:
     assert "a loop that never ends?" in told["stopped"]["why"]
 
 
-def test_of_the_rules_on_the_page_the_first_is_one_that_the_decisive_step_runs() -> None:
-    paxos = "consensus_lab/protocols/paxos"
-    page = [[f"{paxos}/learner.py", "count_vote"], [f"{paxos}/proposer.py", "choose_value"]]
-    first = opened("paxos/value-adopted", 0, taught=page)["rules"][:2]
-    assert [each["rule"] for each in first] == ["Proposer.choose_value", "Learner.count_vote"]
-    page[0].append("here")  # but a rule in the figure's own section comes before it
-    assert opened("paxos/value-adopted", 0, taught=page)["rules"][0]["rule"] == "Learner.count_vote"
-
-
 @pytest.mark.long
 def test_what_the_simulator_puts_around_a_server_is_no_rule():
-    homes = {rule.home for rule in as_written("raft/figure-8")[1].values()}
+    homes = {rule.module.removeprefix("consensus_lab.") for rule in as_written("raft/figure-8")[1].values()}
     assert homes == {"protocols.raft.server", "protocols.raft.variants"}
 
 
 @pytest.mark.long
-@pytest.mark.parametrize(("folder", "button"), [("pages", "Replay with this rule"), ("zh", "用这条规则重放")])
-def test_the_editor_opens_on_the_rule_that_an_invitation_names(folder, button):
-    """The page passes the code in the paragraphs between a figure and the next heading."""
+@pytest.mark.parametrize("folder", ["pages", "zh"])
+def test_the_editor_has_the_rule_that_an_invitation_names(folder):
     invited = []
     for chapter in chapters():
-        for section in (SOURCES / folder / f"{chapter.page}.md").read_text("utf-8").split("\n##"):
-            for paragraph in (each for each in section.split("\n\n") if button in " ".join(each.split())):
-                firsts = []
-                for figure in re.finditer(r"<!-- trace: (\S+)", section.partition(paragraph)[0]):
-                    taught = [["", code] for code in re.findall(r"`([^`\n]+)`", section[figure.end() :])]
-                    firsts.append(opened(figure[1], 0, taught=taught)["rules"][0]["rule"])
-                named = [rule for rule in firsts if f"`{rule}`" in paragraph]
-                assert named, f"{chapter.page}: no figure of its section opens on the rule in: {paragraph}"
-                invited += named
+        text = (SOURCES / folder / f"{chapter.page}.md").read_text("utf-8")
+        for story, rule in re.findall(r"playground\.md\?board=(\S+?)&rule=([\w.]+)", text):
+            assert rule in as_written(story)[1]
+            invited.append(rule)
     assert {"ConsistentCopy.refuse", "HastyCaller.give_up"} <= {*invited}
 
 

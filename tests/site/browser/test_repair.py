@@ -79,8 +79,7 @@ def test_the_list_has_every_figure_with_a_faulty_rule():
 
 @pytest.mark.parametrize(("story", "rule"), FAULTY_RULES.items())
 def test_the_editor_opens_on_the_faulty_rule_and_only_its_repair_removes_the_harm(story, rule):
-    innocent_rule = list(as_written(story)[1])[-1]
-    untouched = opened(story, taught=[["", innocent_rule]])
+    untouched = opened(story)
     assert untouched["rules"][0]["rule"] == rule
     assert untouched["harm"]
     assert "verdict" not in untouched

@@ -73,4 +73,4 @@ def board_answer(workbook: Workbook, number: int, question: Json) -> Any:
     story.rendition = question.get("rendition")
     questions.keep_story(figure, story)
     run = story.follow(question, on_progress=lambda progress: None)
-    return run | story.about(()) | {"data": questions.translated_in(run["data"]), "edition": {}}
+    return run | story.about() | {"data": questions.translated_in(run["data"]), "edition": {}}

@@ -100,7 +100,6 @@
       this.bench = bench;
       this.files = files;
       this.exerciseNumber = number;
-      this.editsRules = true; // The playground's panel needs its editor, even in a chapter with steps. lesson.css hides it.
     }
 
     /** @param {object} request */

@@ -82,9 +82,9 @@
       this.#serveFigures();
     }
 
-    /** Only in a chapter with steps can we be sure that no figure runs a rule from a stranger's link. */
+    /** A playground keeps its own Python, because it may run a rule from a stranger's link. */
     #serveFigures() {
-      if (!(lab.python instanceof lab.Python) || !document.querySelector("[data-has-steps]")) return;
+      if (!(lab.python instanceof lab.Python) || document.querySelector("figure#board")) return;
       lab.python.retire();
       lab.python = this.engine.grader.forFigures();
     }
