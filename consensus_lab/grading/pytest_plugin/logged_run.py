@@ -211,8 +211,13 @@ class LoggedRun:
             if call.excinfo and report.failed:
                 self._note_failure(item, call.excinfo.value)
         if call.excinfo and call.when == "call":
+            # Each of these has a time limit of its own. Together they could outlast the watchdog, and the real failure
+            # would then be reported as an endless loop.
+            self._watchdog.renew()
             self._store_case(item, call.excinfo.value)
+            self._watchdog.renew()
             self._draw_failure(item, call.excinfo.value)
+            self._watchdog.renew()
         return report
 
     def _note_failure(self, item: pytest.Item, error: BaseException) -> None:
