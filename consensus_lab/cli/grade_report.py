@@ -264,9 +264,12 @@ def failure_lines(result: Result, at_length: bool) -> Iterator[str]:
         yield from ("", *picture_lines(result.picture._replace(before=before, yours=yours), terminal_width()), "")
 
 
+NUMBERED_STEP = re.compile(r"\s*(\d+)\. ")
+
+
 def _step_number(line: str) -> str:
     """The number of a line such as "26. s2 restarts". Empty if the line is not a step."""
-    numbered = re.match(r"\s*(\d+)\. ", line)
+    numbered = NUMBERED_STEP.match(line)
     return numbered[1] if numbered else ""
 
 
@@ -651,7 +654,6 @@ def print_lines(*lines: str) -> None:
 # sentences. If a run is already told in sentences, we show its end, because at its beginning all is still well.
 
 INDENT = "  "
-NUMBERED_STEP = re.compile(r" *\d+\. ")
 
 
 def rows_of(lines: Sequence[str], width: int) -> list[str]:
@@ -691,7 +693,7 @@ def _shortened(details: list[str], width: int, height: int) -> list[str]:
     lines = [INDENT + line for line in details]
     end_of_steps = 0
     for index, line in enumerate(details):
-        if NUMBERED_STEP.match(line):
+        if _step_number(line):
             end_of_steps = index + 1
     step_lines = lines[:end_of_steps]
     rows_after_steps = rows_of(lines[end_of_steps:], width)

@@ -1,6 +1,8 @@
 """A failure is data, and what a student reads of it begins with a true sentence about the mistake."""
 
 import json
+import re
+from collections import defaultdict
 from pathlib import Path
 
 import pytest
@@ -8,7 +10,9 @@ import pytest
 from consensus_lab.grading.failure import Failure, SavedRun, failure_from_json
 from consensus_lab.grading.findings import Refuted, failure_of
 from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.grading.reports import Report, Result
 from consensus_lab.grading.rerun import graded_as
+from consensus_lab.language.catalogue import translations
 from consensus_lab.site.browser.grading.verdicts import _renumbered
 from consensus_lab.steps.methods import with_method
 from tests.grading.failures import first_failure_of
@@ -87,3 +91,21 @@ def test_a_case_of_an_earlier_release_still_leads_from_its_trace_to_its_exercise
 )
 def test_a_step_counts_lines_as_its_editor_does(sentence, shown, lines):
     assert _renumbered(sentence, {"first": 30, "last": 33, "next": 36, "top": 2}) == (shown, lines)
+
+
+def test_the_editor_finds_its_line_in_every_sentence_that_names_one():
+    """Otherwise a new translation could silently keep the editor from marking a mistake."""
+    catalog = translations("zh")
+    with_a_line = [sentence for sentence in catalog if re.search(r"\{file\}, line \{(number|line)\}", sentence)]
+    assert with_a_line
+    values = defaultdict(str, file="exercise.py", number=31, line=31)
+    for english in with_a_line:
+        for template in (english, catalog[english]):
+            _, lines = _renumbered(template.format_map(values), {"first": 30, "last": 33, "next": 36, "top": 2})
+            assert lines == [3], template
+
+
+@pytest.mark.parametrize(("status", "words"), [("unjudged", "not judged"), ("fail", "0 of 5 points")])
+def test_only_work_that_was_judged_gets_zero_points(status, words):
+    result = Result("id", "A test", "1.1", "Voter", "Vote", 5, 0, "safety", False, status, "a reason")
+    assert Report("lesson", "exercise.py", (result,)).points == words
