@@ -299,10 +299,18 @@ def _load_process_class(parameter: str, reference: str) -> type:
 RECIPE = "recipe"
 """The parameter that takes an `async def` function, in the cast of ZooKeeper's clients."""
 
-LOADERS: Mapping[str, Callable[[str], Any]] = {RECIPE: load_recipe, "part": load_class, "caller": load_class}
+PART = "part"
+"""The parameter for a class that replaces an object inside a node, such as a server's table of watches."""
+
+LOADERS: Mapping[str, Callable[[str], Any]] = {
+    RECIPE: load_recipe,
+    PART: load_class,
+    "caller": load_class,
+    "workload": load_class,
+}
 """The function that loads the value of each parameter which names code other than a process's class.
 
-`part` replaces a class inside ZooKeeper's server or client. `caller` is the program that calls a recipe's methods.
+`caller` is the program that calls a recipe's methods, and `workload` gives each client a job.
 """
 
 NO_REQUESTS = ("requests", "none")

@@ -11,10 +11,10 @@ from pathlib import Path
 from consensus_lab.board.deck import Deck, story_narration_of
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.kernel import Cast
-from consensus_lab.kernel.cast import protocol_reference, quoted
+from consensus_lab.kernel.cast import quoted
 from consensus_lab.kernel.trace import BadText, read_parameters
 from consensus_lab.language.sentences import translated
-from consensus_lab.scenarios.catalogue import recast, roles
+from consensus_lab.scenarios.catalogue import recast
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput
@@ -23,6 +23,7 @@ from consensus_lab.sim import Drop
 from consensus_lab.steps.files import Step
 from consensus_lab.steps.rerun import Rerun, first_violation, rerun
 from consensus_lab.turns.files import load_story
+from consensus_lab.turns.roles import role_of_class
 
 
 @dataclass(frozen=True)
@@ -106,15 +107,14 @@ def _story_beside(file: Path, lesson: Lesson, step: Step) -> str:
 def _cast_with(step: Step, cast: Cast, file: Path) -> Cast:
     """The story's cast, in which the class from `file` plays its role. It checks the story's invariants."""
     reference = f"{quoted(str(file.absolute()))}:{step.exercise}"
-    answer = load_class(reference)
-    fitting = [role for role, role_class in roles(protocol_reference(cast)) if issubclass(answer, role_class)]
-    if not fitting:
+    role = role_of_class(cast, load_class(reference))
+    if role is None:
         raise BadInput(f"{step.exercise} has no role in {step.replayed_story}")
     try:
         changes = dict(read_parameters(step.cast))
     except BadText as error:
         raise BadInput(f"the cast of the step {step.name}: {error}") from None
-    changes[fitting[0]] = reference
+    changes[role] = reference
     return replace(recast(cast, changes), invariants=cast.invariants, requests=cast.requests)
 
 

@@ -3,25 +3,35 @@
 from __future__ import annotations
 
 import re
+import typing
 from collections.abc import Sequence
 from dataclasses import dataclass, fields, replace
 from pathlib import Path
 
 from consensus_lab.kernel import Address, Cast
-from consensus_lab.kernel.cast import PACKAGE_PREFIX, protocol_reference, quoted
+from consensus_lab.kernel.cast import PACKAGE_PREFIX, quoted
 from consensus_lab.kernel.trace import BadText, read_parameters
-from consensus_lab.scenarios.catalogue import recast, roles
+from consensus_lab.scenarios.catalogue import recast
 from consensus_lab.scenarios.descriptor import Protocol, descriptor_of
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.script import claiming
 from consensus_lab.scenarios.script_runner import switched_on
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.scenarios.user_modules import located
+from consensus_lab.scenarios.user_modules import load_class, located
 from consensus_lab.sim import Choice, Deliver, Fire, Impossible, Recover, RuleFailed, Submit, World, WorldStep
 from consensus_lab.turns.files import Move, Turn, load_story
+from consensus_lab.turns.roles import inner_roles, role_of, role_of_class, usual_code
 
 OCCURRENCE = re.compile(r"(?P<beginning>.*?)(?: +#(?P<number>[1-9][0-9]{0,3}))?")
 """The key `before` of a turn, such as "deliver p1 -> coordinator Yes" or "fire p2 DecisionOverdue #2"."""
+
+
+@typing.runtime_checkable
+class RunsInnerCode(typing.Protocol):
+    """A node with inner roles. Its fields include the code that it runs, so they differ from move to move."""
+
+    def known_state(self) -> object:
+        """All that the node knows, without the code that it runs."""
 
 
 @dataclass(frozen=True)
@@ -34,7 +44,7 @@ class Moment:
     past: Sequence[WorldStep]  # the story's steps before the turn, taken with those rules
     choice: Choice  # the step in which the node moves
     node: Address
-    role: str  # the parameter of the cast that takes the node's class
+    role: str  # the parameter of the cast that takes the class of a move
 
     @property
     def world(self) -> World:
@@ -86,6 +96,8 @@ class Moment:
         other = world.processes.get(self.node)
         if process is None or other is None:  # the node is about to restart
             return process is other
+        if isinstance(process, RunsInnerCode) and isinstance(other, RunsInnerCode):
+            return process.known_state() == other.known_state()
         # The class of a move may add fields of its own, which do not count.
         return all(getattr(process, field.name) == getattr(other, field.name) for field in fields(process))
 
@@ -121,7 +133,7 @@ def moment_of(turn: Turn) -> Moment:
         for other in turn.heard:
             if other == node or other not in story.scenario.cast.processes:
                 raise BadInput(f"the key heard names {other!r}, which is none of the other nodes")
-        role = role_of(story.scenario.cast, node)
+        role = _role_in_turn(turn, story.scenario.cast, node)
         start = switched_on(_sound_cast(turn, story, role))
         past: list[WorldStep] = []
         world = start
@@ -137,12 +149,21 @@ def moment_of(turn: Turn) -> Moment:
     return Moment(turn, story, start, past, choice, node, role)
 
 
-def role_of(cast: Cast, node: Address) -> str:
-    """The parameter of a cast that takes the class of this node. Raises BadInput if it has none."""
-    for role, role_class in roles(protocol_reference(cast)):
-        if isinstance(cast.processes[node], role_class):
+def _role_in_turn(turn: Turn, cast: Cast, node: Address) -> str:
+    """The parameter of the cast that takes the classes of a turn's moves. Raises BadInput if it has none."""
+    possible = inner_roles(cast, node)
+    if not possible:
+        return role_of(cast, node)
+    references = [
+        _class_reference(move.rule, turn.path.parent, descriptor_of(cast)) for move in turn.moves if move.rule
+    ]
+    needed = {role_of_class(cast, load_class(reference)) for reference in references}
+    for role in possible:
+        if needed == {role}:
             return role
-    raise BadInput(f"the function 'cast' of {cast.protocol} has no parameter that takes another class for {node}")
+    raise BadInput(
+        f"the classes of all moves must have the same role in {node}, whose roles are: {', '.join(possible)}"
+    )
 
 
 def _index_of_move(turn: Turn, story: Performance) -> int:
@@ -161,6 +182,6 @@ def _index_of_move(turn: Turn, story: Performance) -> int:
 def _sound_cast(turn: Turn, story: Performance, role: str) -> Cast:
     """The story's cast without its faulty rule. It checks only the invariants that count as harm."""
     told = story.cast_with_requests
-    cast = recast(told, {role: None, **dict(read_parameters(turn.cast))})
+    cast = recast(told, {role: usual_code(told, role), **dict(read_parameters(turn.cast))})
     invariants = claiming(cast, ", ".join(turn.harm)).invariants if turn.harm else told.invariants
     return replace(cast, invariants=invariants, requests=told.requests)

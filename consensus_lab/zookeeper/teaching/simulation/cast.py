@@ -1,7 +1,7 @@
 """Makes the cast, which is the set of processes in a simulated run: the server `zk`, and the clients c1, c2 ...
 
-All clients run the same recipe, or else wait for commands. The docstring of `cast` explains its parameters, and is also
-shown in the book's reference.
+All clients run the same recipe, or wait for commands, unless a workload gives each its own job. The docstring of `cast`
+explains its parameters, and is also shown in the book's reference.
 """
 
 from __future__ import annotations
@@ -16,13 +16,19 @@ from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
 from consensus_lab.zookeeper.client.recipe_files import declared
 from consensus_lab.zookeeper.teaching.simulation.called import CalledZooKeeperClient, Caller, UnorderedZooKeeperServer
 from consensus_lab.zookeeper.teaching.simulation.client_process import LateClient, ZooKeeperClient
-from consensus_lab.zookeeper.teaching.simulation.invariants import EVENTUALLY, INVARIANTS, WITHOUT_CLOCKS
+from consensus_lab.zookeeper.teaching.simulation.invariants import EVENTUALLY, invariants_for, no_error
 from consensus_lab.zookeeper.teaching.simulation.live_client import LiveClient
 from consensus_lab.zookeeper.teaching.simulation.live_server import Detail, LiveServer
 from consensus_lab.zookeeper.teaching.simulation.messages import Tick
 from consensus_lab.zookeeper.teaching.simulation.replaced_parts import classes_in, server_parts
 from consensus_lab.zookeeper.teaching.simulation.server_process import ZooKeeperServer
 from consensus_lab.zookeeper.teaching.simulation.store_process import Store
+from consensus_lab.zookeeper.teaching.simulation.workloads import (
+    LateWorkloadClient,
+    Workload,
+    WorkloadClient,
+    WorkloadServer,
+)
 from consensus_lab.zookeeper.wire.paths import is_valid
 
 NAME = "zookeeper"
@@ -39,8 +45,9 @@ SEARCH = (("bare", "yes"),)
 """The parameters that the model checker adds to a cast, unless it is to try failures of connections or nodes."""
 
 
-# Two things that the docstring leaves out: `part` is a student's class that replaces its base class in the server or
+# Three things that the docstring leaves out: `part` is a student's class that replaces its base class in the server or
 # the client. And with a `caller`, the server lists children in no particular order, which a recipe must cope with.
+# A `workload` is a subclass of `Workload`, which sets up the tree, the clients' jobs and the harms of a story.
 def cast(
     clients: int = 2,
     *,
@@ -59,6 +66,7 @@ def cast(
     caller: type[Caller] | None = None,
     late: int = 0,
     servers: int = 0,
+    workload: type | None = None,
 ) -> Cast:
     """One server or an ensemble of `servers`, and clients that either all run `recipe` or wait for commands.
 
@@ -76,21 +84,19 @@ def cast(
     all_clients, early_clients = _client_addresses(clients, late)
     if servers:
         return _ensemble(servers, all_clients, early_clients, parameters)
-    if not nodes and caller is None:
-        nodes = declared(recipe, "NODES", ())
     store = store or _default_store(recipe, store_kind)
-    _check_parameters(recipe, caller, store, part, nodes)
+    settings = _ClientSettings(recipe, caller, part, bool(store), connected, bare, workload)
+    _check_workload(settings, all_clients, early_clients)
+    nodes = nodes or _default_nodes(settings)
+    _check_parameters(settings, store, nodes)
     detail = _checked_detail(Detail(buckets, slow_sync, snap_count), bare=bare)
     known = early_clients if connected else ()  # the clients whose sessions are open from the beginning
-    server_class = ZooKeeperServer if caller is None else UnorderedZooKeeperServer
-    server = server_class(
-        clients=known, nodes=tuple(nodes), expiries=expiries, bare=bare, part=part, port_first=port_first, detail=detail
-    )
-    settings = _ClientSettings(recipe, caller, part, has_store=bool(store), connected=connected, bare=bare)
+    make_server = _server_maker(settings)
+    server = make_server(clients=known, nodes=nodes, expiries=expiries, port_first=port_first, detail=detail)
     processes: dict[Address, Process] = {SERVER: server, **_client_processes(all_clients, early_clients, settings)}
     if store:
         processes[STORE] = (store_kind or Store)(fenced=(store == "fenced"))
-    return _cast_with_invariants(processes, parameters, bare=bare, has_recipe=recipe is not None)
+    return _cast_with_invariants(processes, parameters, settings)
 
 
 # -- the parts of a cast -----------------------------------------------------------------------------------------------
@@ -105,6 +111,26 @@ class _ClientSettings(NamedTuple):
     has_store: bool  # there is a store outside ZooKeeper, to which the holder of a lock writes
     connected: bool  # the sessions are open from the beginning
     bare: bool  # the run is for the model checker: it has no clocks, and its connections never break
+    workload: type[Workload] | None
+
+    @property
+    def has_jobs(self) -> bool:
+        return self.workload is not None and bool(self.workload.jobs)
+
+
+def _default_nodes(settings: _ClientSettings) -> tuple[str, ...]:
+    """The nodes that exist from the start when the user has not given the parameter `nodes`."""
+    if settings.workload and (settings.workload.nodes or settings.has_jobs):
+        return tuple(settings.workload.nodes)
+    return () if settings.caller else tuple(declared(settings.recipe, "NODES", ()))
+
+
+def _server_maker(settings: _ClientSettings) -> Callable[..., ZooKeeperServer]:
+    """The class of the server that suits these clients, with the parameters that it shares with them."""
+    if settings.workload:
+        return partial(WorkloadServer, bare=settings.bare, part=settings.part, workload=settings.workload)
+    server_class = ZooKeeperServer if settings.caller is None else UnorderedZooKeeperServer
+    return partial(server_class, bare=settings.bare, part=settings.part)
 
 
 def _client_addresses(clients: int, late: int) -> tuple[tuple[Address, ...], tuple[Address, ...]]:
@@ -121,7 +147,8 @@ def _client_processes(
 
     If sessions are open from the beginning, c1 has session 1, c2 has session 2, and so on.
     """
-    make_early_client: Callable[..., ZooKeeperClient] = ZooKeeperClient
+    make_early_client: Callable[..., ZooKeeperClient] = WorkloadClient if settings.workload else ZooKeeperClient
+    make_late_client = LateWorkloadClient if settings.workload else LateClient
     if settings.caller is not None:
         _check_caller(settings.caller, settings.recipe, bare=settings.bare)
         make_early_client = partial(CalledZooKeeperClient, caller=settings.caller)
@@ -129,16 +156,26 @@ def _client_processes(
     processes: dict[Address, Process] = {}
     for number, address in enumerate(addresses, 1):
         # A late client waits for the command `Connect`.
-        make_client = make_early_client if address in early else LateClient
+        make_client = make_early_client if address in early else make_late_client
         processes[address] = make_client(
             server=SERVER,
             store=STORE if settings.has_store else "",
-            recipe=settings.recipe,
             opened=number if settings.connected else 0,  # the number of its open session, or 0 for none
             bare=settings.bare,
             part=settings.part,  # a student's class that replaces a part of the client
+            **_code_of(address, settings),
         )
     return processes
+
+
+def _code_of(client: Address, settings: _ClientSettings) -> dict[str, Any]:
+    """The fields of a client's process that say what it runs."""
+    if settings.workload is None or not settings.has_jobs:
+        return {"recipe": settings.recipe}
+    job = settings.workload.jobs.get(client)
+    if job is None or settings.recipe is None:
+        return {"recipe": job}
+    return {"recipe": settings.recipe, "job": job}
 
 
 def _default_store(recipe: Callable[..., Any] | None, store_class: type[Store] | None) -> str:
@@ -153,17 +190,18 @@ def _default_store(recipe: Callable[..., Any] | None, store_class: type[Store] |
 
 
 def _cast_with_invariants(
-    processes: dict[Address, Process], parameters: dict[str, Any], *, bare: bool, has_recipe: bool
+    processes: dict[Address, Process], parameters: dict[str, Any], settings: _ClientSettings
 ) -> Cast:
     """Make the cast of these processes. A `bare` cast, which has no clocks, can also be checked for a deadlock."""
     # Clients with a recipe stop pinging at its end, and bare ones never ping. Such a cast needs a function with which
     # the board can switch the pings on. Any other cast has them already.
-    lacks_pings = has_recipe or bare
+    lacks_pings = settings.recipe is not None or settings.has_jobs or settings.bare
     switch_pings_on = _start_pings if lacks_pings else None
+    harms = settings.workload.harms if settings.workload else ()
     return Cast(
         NAME,
         processes,
-        invariants=WITHOUT_CLOCKS if bare else INVARIANTS,
+        invariants=(*harms, no_error) if harms else invariants_for(settings.recipe, bare=settings.bare),
         links=Links.FIFO,
         parameters=parameters,
         eventually=EVENTUALLY,
@@ -199,14 +237,24 @@ def _ensemble(servers: int, clients: Sequence[Address], early: Sequence[Address]
 # Each of these functions raises ValueError with a sentence for the user.
 
 
-def _check_parameters(
-    recipe: object, caller: type[Caller] | None, store: str, part: type | None, nodes: Iterable[str]
-) -> None:
-    if caller is None and isinstance(recipe, type):
-        refuse_unless(hasattr(recipe, "play"), "a class as the recipe needs an 'async def play(cls, zk)'")
+def _check_workload(settings: _ClientSettings, clients: Sequence[Address], early: Sequence[Address]) -> None:
+    workload = settings.workload
+    if workload is None:
+        return
+    refuse_unless(issubclass(workload, Workload), f"workload must inherit from {Workload.__module__}:Workload")
+    refuse_unless(settings.caller is None, "a cast takes either a workload or a caller")
+    for client in workload.jobs:
+        refuse_unless(client in clients, f"the workload has a job for {client}, which is not among the clients")
+    for path, owner in workload.owners.items():
+        refuse_unless(settings.connected and owner in early, f"{owner} owns {path}, so it must start with a session")
+
+
+def _check_parameters(settings: _ClientSettings, store: str, nodes: Iterable[str]) -> None:
+    if settings.caller is None and not settings.has_jobs and isinstance(settings.recipe, type):
+        refuse_unless(hasattr(settings.recipe, "play"), "a class as the recipe needs an 'async def play(cls, zk)'")
     refuse_unless(store in ("", *STORES), f"store must be one of {', '.join(STORES)}, not {store!r}")
-    if part is not None:
-        _check_part(part)
+    if settings.part is not None:
+        _check_part(settings.part)
     for path in nodes:
         refuse_unless(is_valid(path), f"nodes are paths such as /lock, not {path!r}")
 

@@ -15,7 +15,13 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation import recipe_errors
-from consensus_lab.zookeeper.teaching.simulation.live_client import ClientEntry, ClientOutcome, ClientView, LiveClient
+from consensus_lab.zookeeper.teaching.simulation.live_client import (
+    ClientEntry,
+    ClientOutcome,
+    ClientView,
+    LiveClient,
+    Recipe,
+)
 from consensus_lab.zookeeper.teaching.simulation.object_state import ObjectState
 
 PING_INTERVAL = 3.0
@@ -138,6 +144,10 @@ class ZooKeeperClient(Process):
             return tr("its recipe raised {error}", error=detail)
         return tr("its recipe is done")
 
+    def known_state(self) -> ClientView:
+        """What the client knows, whichever code it runs. A turn compares this between the runs of its moves."""
+        return self.view._replace(lines=(), watchers=0)
+
     def displays(self) -> dict[str, Outline | Listing]:
         """What the screen shows beside this client: the recipe's source, with a mark on the line where it waits."""
         if self.recipe is None:
@@ -192,7 +202,12 @@ class ZooKeeperClient(Process):
     def _maker(self, name: str, session: int) -> Callable[[], LiveClient]:
         """Return a function that creates the real client. `ObjectState` calls it again whenever it replays a run."""
         # In a bare run, connections are `lasting`: they never break. `part` is a student's replacement class, if any.
-        return partial(LiveClient, name, self.recipe, session, lasting=self.bare, part=self.part, crashes=self.lives)
+        program = self._program()
+        return partial(LiveClient, name, program, session, lasting=self.bare, part=self.part, crashes=self.lives)
+
+    def _program(self) -> Recipe | None:
+        """What the real client runs once it has a session."""
+        return self.recipe
 
     @upon((m.Connected, m.Reply, m.Refused, m.Event, m.HungUp, m.Pong, m.Slept, m.Turn, m.Written, *m.REQUESTS))
     def hear(self, received: Any, ctx: Context) -> None:
@@ -237,7 +252,9 @@ class ZooKeeperClient(Process):
             else:
                 ctx.set_timer(wake_up, seconds)
         for other_message in outcome.other_messages:
-            if not isinstance(other_message, m.Write):
+            if isinstance(other_message, m.Reported):
+                ctx.decide(other_message)
+            elif isinstance(other_message, m.Turn):
                 ctx.send(ctx.me, other_message)  # a `Turn`, which lets the recipe go on inside its critical section
             elif self.store:
                 ctx.send(self.store, other_message)

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from consensus_lab.kernel import Address, View, invariant
+from typing import NamedTuple
+
+from consensus_lab.kernel import Address, Invariant, View, invariant
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.teaching.simulation.client_process import ZooKeeperClient
 from consensus_lab.zookeeper.teaching.simulation.live_client import ClientView, split_watch
@@ -26,9 +28,16 @@ def sessions_that_live(view: View) -> set[int]:
     return open_sessions
 
 
-@invariant("ALONE", "no two clients with live sessions are in the same critical section at once", failure="Two holders")
-def alone(view: View) -> str | None:
-    """A client learns late that its session has expired, so no lock can promise this for clients without a session."""
+class _Clash(NamedTuple):
+    """Two clients that have entered the same name."""
+
+    first: Address
+    second: Address
+    name: str
+
+
+def _clash(view: View) -> _Clash | None:
+    """A client learns late that its session has expired, so no lock can promise anything for clients without one."""
     open_sessions = sessions_that_live(view)
     clients_by_section: dict[str, list[Address]] = {}
     for address, client in clients_of(view).items():
@@ -37,8 +46,47 @@ def alone(view: View) -> str | None:
                 clients_by_section.setdefault(name, []).append(address)
     for name, clients in clients_by_section.items():
         if len(clients) > 1:
-            return f"{clients[0]} and {clients[1]} both hold {name}"
+            return _Clash(clients[0], clients[1], name)
     return None
+
+
+@invariant("ALONE", "no two clients with live sessions are in the same critical section at once", failure="Two holders")
+def alone(view: View) -> str | None:
+    clash = _clash(view)
+    return f"{clash.first} and {clash.second} both hold {clash.name}" if clash else None
+
+
+# Numbers and queues also report with `enter` what they have handed out. The next two invariants are the same check as
+# `alone` in the words of those recipes. They share its name, which stories and stored traces use.
+
+
+@invariant("ALONE", "no two clients with live sessions get the same number", failure="Duplicate number")
+def own_number(view: View) -> str | None:
+    clash = _clash(view)
+    if clash is None:
+        return None
+    number = clash.name.rpartition(" ")[2]  # The name is "id 1" or "total 1".
+    return f"{clash.first} and {clash.second} both got the number {number}"
+
+
+@invariant("ALONE", "no two clients with live sessions have the same element at once", failure="Element taken twice")
+def own_element(view: View) -> str | None:
+    clash = _clash(view)
+    return f"{clash.first} and {clash.second} both took the element '{clash.name}'" if clash else None
+
+
+ALONE_BY_MODULE = {
+    "consensus_lab.zookeeper.recipes.naming": own_number,
+    "consensus_lab.zookeeper.recipes.queues": own_element,
+}
+
+
+def invariants_for(recipe: object, *, bare: bool) -> tuple[Invariant, ...]:
+    """The usual invariants of a cast. The module of the program that calls `enter` decides how ALONE is worded."""
+    program = getattr(recipe, "play", recipe)
+    worded = ALONE_BY_MODULE.get(getattr(program, "__module__", ""), alone)
+    usual = WITHOUT_CLOCKS if bare else INVARIANTS
+    return tuple(worded if claim is alone else claim for claim in usual)
 
 
 def waiting(view: View) -> str | None:

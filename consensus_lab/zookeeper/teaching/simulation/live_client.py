@@ -46,7 +46,7 @@ class ClientOutcome(NamedTuple):
     sent: list[m.Described]  # its messages to the server, in order
     answers: list[m.Reply | m.Refused | m.Event]  # what it shows to the user who gives it commands
     sleeps: list[tuple[m.Slept, float]]  # the timers to set, each with its seconds
-    other_messages: list[m.Turn | m.Write]  # a Turn goes to the client itself, and a Write to the store
+    other_messages: list[m.Turn | m.Write | m.Reported]  # for the client itself, the store, and the run's decisions
     xid: int = 0  # the xid of its latest request so far
     events: tuple[ClientEvent, ...] = ()
 
@@ -263,6 +263,10 @@ class LiveClient:
         self._store_answer = PendingAnswer()
         self._outcome.other_messages.append(m.Write(text, token))
         return bool(await self._store_answer)
+
+    def report(self, reported: m.Reported) -> None:
+        """Announce what the client's job has done."""
+        self._outcome.other_messages.append(reported)
 
     # -- handling a message ------------------------------------------------------------------------------------------
 

@@ -149,6 +149,7 @@ class LiveServer:
     """A real server that receives and sends the messages of the simulation.
 
     The `clients` have the sessions 1, 2 ... from the beginning, and the nodes at `paths` exist from the beginning.
+    A node with data or an owner is given as the request that creates it.
     `part` is a student's class that replaces a part of the server. `log` is the disk of a server that restarts.
 
     If the server is `exact`, its messages contain zxids. These matter only if connections can be lost, and they make
@@ -158,7 +159,7 @@ class LiveServer:
     def __init__(
         self,
         clients: tuple[Address, ...],
-        paths: tuple[str, ...],
+        paths: tuple[str | Received, ...],
         *,
         exact: bool,
         part: type | None = None,
@@ -197,14 +198,14 @@ class LiveServer:
         self.connections: dict[Address, Connection] = {}
         self.codecs: dict[Address, ConnectionCodec] = {}
 
-    def _create_initial_data(self, clients: tuple[Address, ...], paths: tuple[str, ...]) -> None:
+    def _create_initial_data(self, clients: tuple[Address, ...], paths: tuple[str | Received, ...]) -> None:
         """Open a session for each client, and create the nodes at `paths` in an extra session that no client owns."""
         for client in clients:
             self.tell(Received(client, m.Connect()))
         if paths:
             self.tell(Received(NOBODY, m.Connect()))
         for path in paths:
-            self.tell(Received(NOBODY, m.Create(path)))
+            self.tell(path if isinstance(path, Received) else Received(NOBODY, m.Create(path)))
 
     def _replay(self, log: tuple[m.Logged | m.Saved, ...]) -> None:
         """Load the newest snapshot, if there is one, and apply the transactions after it."""

@@ -615,6 +615,23 @@ class Ended:
 
 
 @message
+class Reported:
+    """The decision with which the job of a client tells what it has done; see `workloads.report`."""
+
+    sentence: str  # a template such as "{client} gets the number {value}"
+    value: Any = ""
+
+    def about(self, client: str) -> str:
+        """The sentence in the reader's language."""
+        value = self.value.decode("utf-8", "replace") if isinstance(self.value, bytes) else self.value
+        return tr(self.sentence, client=client, value=value)
+
+    def announcement(self) -> str:
+        """The sentence without its subject."""
+        return self.about("").strip()
+
+
+@message
 class Logged:
     """The server's record of one transaction, in the bytes of ZooKeeper's log."""
 

@@ -82,6 +82,10 @@ class ZooKeeperServer(Process):
         """Whether the server starts with sessions or nodes. These are in no log record, so they survive a lost disk."""
         return bool(self.clients or self.nodes)
 
+    def known_state(self) -> ServerView:
+        """What the server knows, whichever parts it runs. A turn compares this between the runs of its moves."""
+        return self.view
+
     def displays(self) -> dict[str, Outline | Listing]:
         return {"znodes": outline(self.view.without_dead_watches())}
 
@@ -94,9 +98,13 @@ class ZooKeeperServer(Process):
         """Start a new real server with sessions for these clients, and let it replay this log."""
         # An `exact` server puts zxids into its messages. The model checker's `bare` one does not, to have fewer states.
         make_server = partial(
-            self.live, clients, self.nodes, exact=not self.bare, part=self.part, log=log, detail=self.detail
+            self.live, clients, self._initial_nodes(), exact=not self.bare, part=self.part, log=log, detail=self.detail
         )
         self.life = ObjectState(make_server)  # an immutable stand-in for the real server, which a process can copy
+
+    def _initial_nodes(self) -> tuple[str | Received, ...]:
+        """The nodes that exist from the beginning, each as a path or as the request that creates it."""
+        return self.nodes
 
     def restore(self, record: m.Logged | m.Saved) -> None:
         self.log += (record,)

@@ -1,0 +1,76 @@
+"""The harms that ZooKeeper's failing stories show, with their workloads. There is one module for each topic.
+
+A harm is an invariant in the client's terms, such as "no update is lost". It holds only for a certain workload, so it
+is checked only in a cast that names that workload. This module has the functions with which a harm looks at a run.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from consensus_lab.kernel import Address, View
+from consensus_lab.zookeeper.teaching.simulation import messages as m
+from consensus_lab.zookeeper.teaching.simulation.calls import Call, Change, Conversation
+from consensus_lab.zookeeper.teaching.simulation.invariants import clients_of
+from consensus_lab.zookeeper.teaching.simulation.live_server import ServerView, Znode
+from consensus_lab.zookeeper.teaching.simulation.workloads import Workload, WorkloadClient, WorkloadServer, report
+
+__all__ = [
+    "Workload",
+    "calls_of",
+    "changes_of",
+    "clients_of",
+    "conversation_of",
+    "events_of",
+    "report",
+    "reports_of",
+    "server_of",
+    "tree_of",
+]
+
+
+def _server(view: View) -> WorkloadServer | None:
+    return next((process for process in view.processes.values() if isinstance(process, WorkloadServer)), None)
+
+
+def server_of(view: View) -> ServerView | None:
+    """The server's nodes, watches and sessions. None while it is down."""
+    server = _server(view)
+    return server.view if server else None
+
+
+def tree_of(view: View) -> dict[str, Znode] | None:
+    """The server's nodes by their paths. None while it is down, which must not be mistaken for an empty tree."""
+    server = server_of(view)
+    return {node.path: node for node in server.nodes} if server else None
+
+
+def changes_of(view: View) -> tuple[Change, ...]:
+    """The changes to the tree since the server last started, oldest first."""
+    server = _server(view)
+    return server.changes if server else ()
+
+
+def conversation_of(view: View, client: Address) -> Conversation:
+    """A client's calls and notifications since it last started, oldest first. Empty while it is down."""
+    process = view.processes.get(client)
+    return process.conversation if isinstance(process, WorkloadClient) else ()
+
+
+def calls_of(view: View, client: Address, kind: type | tuple[type, ...] = object) -> list[Call]:
+    """The calls in a client's conversation, or only those with one kind of request, such as `SetData`."""
+    return [item for item in conversation_of(view, client) if isinstance(item, Call) and isinstance(item.request, kind)]
+
+
+def events_of(view: View, client: Address) -> list[m.Event]:
+    """The notifications in a client's conversation."""
+    return [item for item in conversation_of(view, client) if isinstance(item, m.Event)]
+
+
+def reports_of(view: View, sentence: str) -> list[tuple[Address, Any]]:
+    """The client and the value of each `report` with this sentence, sorted by client, and then oldest first."""
+    reports = []
+    for client, decided in sorted(view.decisions, key=lambda decision: decision.node):
+        if isinstance(decided, m.Reported) and decided.sentence == sentence:
+            reports.append((client, decided.value))
+    return reports
