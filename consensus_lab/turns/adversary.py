@@ -8,8 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from random import Random
+from typing import NamedTuple
 
-from consensus_lab.kernel import Address, Disconnected, Links
+from consensus_lab.kernel import Address, Disconnected
 from consensus_lab.sim import (
     Choice,
     Crash,
@@ -33,9 +34,16 @@ SIMULTANEOUS = 100_000
 """Timers that are due within this many microseconds of each other may fire in either order. A step takes 1,000."""
 
 
-def violating_steps(start: World, node: Address, is_synchronous: bool) -> list[WorldStep] | None:
+class Faults(NamedTuple):
+    """The faults that a search may inject."""
+
+    victims: tuple[Address, ...]  # the nodes that may crash
+    breaks_connections: bool
+
+
+def violating_steps(start: World, node: Address, is_synchronous: bool, faults: Faults) -> list[WorldStep] | None:
     """Steps that lead from `start` to a violation, or None if the budget finds none. `node` has just moved."""
-    adversary = _Adversary(node, is_synchronous)
+    adversary = _Adversary(node, is_synchronous, faults)
     budget = BUDGET
     while budget > 0:
         budget -= 1
@@ -96,7 +104,8 @@ def _timely_moves(world: World) -> list[Choice]:
 
 
 class _Adversary:
-    def __init__(self, node: Address, is_synchronous: bool) -> None:
+    def __init__(self, node: Address, is_synchronous: bool, faults: Faults) -> None:
+        self._allowed = faults
         self._node = node
         self._is_synchronous = is_synchronous
         self._chance = Random(1)
@@ -130,8 +139,10 @@ class _Adversary:
         """Yield the faults and repairs with which an episode begins. Some of them may be impossible."""
         servers = world.cast.servers
         # On a synchronous network, harm needs a crash at just the right moment, so crashes are more frequent.
-        if self._chance.random() < (0.7 if self._is_synchronous else 0.4):
-            victim = self._node if self._chance.random() < 0.5 else self._chance.choice(servers)
+        victims = self._allowed.victims
+        if victims and self._chance.random() < (0.7 if self._is_synchronous else 0.4):
+            aims_at_mover = self._chance.random() < 0.5 and self._node in victims
+            victim = self._node if aims_at_mover else self._chance.choice(victims)
             yield Crash(victim)
             for envelope in world.network.flight:
                 if self._is_synchronous and envelope.sender == victim and self._chance.random() < 0.5:
@@ -141,7 +152,7 @@ class _Adversary:
             return
         inside = [server for server in servers if server not in left_out]
         yield from map(Recover, inside)
-        if world.cast.links is Links.FIFO:  # On a connection, silence is noticed as its loss.
+        if self._allowed.breaks_connections:  # On a connection, silence is noticed as its loss.
             yield from (Reset(server, other) for server in left_out for other in inside)
 
     def _timely_restarts(self, world: World) -> Iterator[Choice]:

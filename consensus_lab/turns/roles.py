@@ -1,6 +1,6 @@
 """Finds the parameter of a cast that takes a learner's class, or the class of a move.
 
-Most such classes are whole nodes. A protocol's descriptor may also list *inner roles*, for code that runs inside a node:
+Most such classes are whole nodes. A protocol's descriptor may also list *inner roles*, for code inside a node:
 the recipe of a client, or a part such as a server's table of watches.
 """
 
@@ -11,13 +11,13 @@ from inspect import getmembers, iscoroutinefunction
 from consensus_lab.kernel import Address, Cast, Process
 from consensus_lab.kernel.cast import PACKAGE_PREFIX, cast_words, protocol_reference
 from consensus_lab.scenarios.catalogue import PART, RECIPE, roles
-from consensus_lab.scenarios.descriptor import TEACHING, descriptor_of
+from consensus_lab.scenarios.descriptor import TEACHING
 from consensus_lab.scenarios.user_files import BadInput
 
 
 def inner_roles(cast: Cast, node: Address) -> tuple[str, ...]:
     """The parameters that take code which runs inside this node."""
-    return descriptor_of(cast).inner_roles.get(cast.processes[node].role, ())
+    return tuple(role for role in (RECIPE, PART) if hasattr(cast.processes[node], role))
 
 
 def role_of_class(cast: Cast, kind: type) -> str | None:

@@ -12,9 +12,11 @@ from itertools import islice
 from consensus_lab.check.explore import explore
 from consensus_lab.check.fuzz.shortening import Moves, Player, shortened, steps_of
 from consensus_lab.check.verdict import Falsified, NotProved
+from consensus_lab.kernel import Links
 from consensus_lab.scenarios.claims import read_claim
+from consensus_lab.scenarios.descriptor import descriptor_of
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.sim import Choice, Crash, Pick, RuleFailed, World, WorldStep
+from consensus_lab.sim import Choice, Crash, Pick, Reset, RuleFailed, World, WorldStep
 from consensus_lab.turns import adversary, stalls
 from consensus_lab.turns.causal_past import causal_past
 from consensus_lab.turns.files import Move
@@ -33,6 +35,7 @@ class Search:
     def __init__(self, moment: Moment, move: Move) -> None:
         self._moment = moment
         self._player = Player(moment.cast_for(move))
+        self._faults = _faults_for(moment)
         self._causes = causal_past(moment)
         self._choices = [*(moment.past[index].choice for index in self._causes), moment.choice]
         self._beginning = self._played(self._choices)  # the causal past, and the move
@@ -50,8 +53,7 @@ class Search:
 
     def stall(self) -> list[WorldStep] | None:
         """A run that misses the turn's goal, although it would reach it after the protocol's move. None if none."""
-        world = self._beginning[-1].world
-        crashes = [Crash(server) for server in world.cast.servers if server != self._moment.node]
+        crashes = [Crash(server) for server in self._faults.victims if server != self._moment.node]
         runs = [self._beginning, self._rest_of_story(), *(self._played([*self._choices, crash]) for crash in crashes)]
         for steps in runs:
             if self._is_possible(steps) and is_stall(self._moment, steps):
@@ -77,7 +79,7 @@ class Search:
         yield self._rest_of_story()
         if not moment.turn.synchronous:  # The checker lets timers fire at any moment.
             yield self._by_checker()
-        found = adversary.violating_steps(self._beginning[-1].world, moment.node, moment.turn.synchronous)
+        found = adversary.violating_steps(self._beginning[-1].world, moment.node, moment.turn.synchronous, self._faults)
         yield [*self._beginning, *(found or ())]
 
     def _rest_of_story(self) -> list[WorldStep]:
@@ -87,8 +89,10 @@ class Search:
         return steps_of(self._player.alike([Pick(choice) for choice in (*self._choices, *others)]))
 
     def _by_checker(self) -> list[WorldStep]:
+        cast = self._player.start.cast
+        crashes = 1 if self._faults.victims == cast.servers else 0  # The checker would crash any of them.
         try:
-            exploration = explore(self._player.start.cast, crashes=1, timeouts=2, states=MOST_STATES, engine="python")
+            exploration = explore(cast, crashes=crashes, timeouts=2, states=MOST_STATES, engine="python")
             exploration.after(self._beginning).always()
         except Falsified as refusal:
             story = refusal.verdict.story
@@ -122,6 +126,20 @@ class Search:
         # A script has no times, and with other times the shortest run may lose its violation.
         untimed = self._played([step.choice for step in shortest])
         return untimed if self._shows_violation(untimed) else list(steps)
+
+
+def _faults_for(moment: Moment) -> adversary.Faults:
+    """A protocol must survive any crash. A recipe or a part is tried only with the kinds of faults that its story has.
+
+    For example, a first version of compare-and-set makes no promise about lost replies, which a later step adds.
+    """
+    cast = moment.start.cast
+    if not descriptor_of(cast).recipes:
+        return adversary.Faults(cast.servers, breaks_connections=cast.links is Links.FIFO)
+    choices = [step.choice for step in moment.story.trace]
+    crashed = {choice.node for choice in choices if isinstance(choice, Crash)}
+    victims = tuple(node for node in cast.servers if node in crashed)
+    return adversary.Faults(victims, breaks_connections=any(isinstance(choice, Reset) for choice in choices))
 
 
 def is_stall(moment: Moment, steps: Sequence[WorldStep]) -> bool:

@@ -16,6 +16,7 @@ from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation import recipe_errors
 from consensus_lab.zookeeper.teaching.simulation.live_client import (
+    AFTER_GREETING,
     ClientEntry,
     ClientOutcome,
     ClientView,
@@ -209,7 +210,7 @@ class ZooKeeperClient(Process):
         """What the real client runs once it has a session."""
         return self.recipe
 
-    @upon((m.Connected, m.Reply, m.Refused, m.Event, m.HungUp, m.Pong, m.Slept, m.Turn, m.Written, *m.REQUESTS))
+    @upon((m.Connected, *AFTER_GREETING, m.Slept, m.Turn, m.Written, *m.REQUESTS))
     def hear(self, received: Any, ctx: Context) -> None:
         """Handle a message from the server, a timer, or a command from the screen."""
         assert self.life is not None

@@ -106,7 +106,7 @@ NOW = 0.0
 CONNECTIONS_PER_START = 1_000
 """After each crash, a client skips to the next multiple of this, so that no two of its connections share a number."""
 
-AFTER_GREETING = (m.Reply, m.Refused, m.Event, m.HungUp, m.Pong)
+AFTER_GREETING = (m.Reply, m.Refused, m.OutOfTurn, m.Event, m.HungUp, m.Pong)
 """The messages that the server sends on a connection only after it has answered the client's `Connect`."""
 
 # These messages describe typical mistakes in recipes. Each says what to write instead.
@@ -311,7 +311,7 @@ class LiveClient:
                 self._hear_notification(message)
             case m.Connected():
                 self._hear_greeting(message)
-            case m.HungUp() | Disconnected():
+            case m.HungUp() | m.OutOfTurn() | Disconnected():
                 self._lose_connection()
             case m.Slept() | m.Turn() | m.Written():
                 self._end_wait(message)
@@ -599,7 +599,7 @@ def _cause_of_change(message: object) -> events.Cause:
     """Why this message has changed the state of the connection."""
     if isinstance(message, m.Tick):
         return events.Cause.SILENCE
-    if isinstance(message, m.HungUp | Disconnected):
+    if isinstance(message, m.HungUp | m.OutOfTurn | Disconnected):
         return events.Cause.BROKEN_CONNECTION
     return events.Cause.OTHER
 

@@ -407,6 +407,19 @@ class Refused(Compact):
 
 
 @message
+class OutOfTurn(Described):
+    """An answer that has overtaken the answer to an earlier request. Only a faulty server sends one.
+
+    A client notices this by the xid, and drops the connection.
+    """
+
+    answer: Reply | Refused
+    overtaken: int  # the number of the client's earlier requests that are still open
+    does = "answers {to} out of order"
+    arrives = "{to} gets a reply out of order"
+
+
+@message
 class Event(Compact):
     """The notification of a watch: something has happened to a node that the client watches."""
 

@@ -78,7 +78,7 @@ class LateWorkloadClient(LateClient, WorkloadClient):
 
 @dataclass(kw_only=True)
 class WorkloadServer(ZooKeeperServer):
-    """A server that starts with the nodes of a workload, and that remembers the changes to its tree until it crashes."""
+    """A server that starts with the nodes of a workload, and remembers the changes to its tree until it crashes."""
 
     workload: type[Workload]
     changes: tuple[Change, ...] = ()

@@ -353,6 +353,12 @@ def event_speech(event: m.Event) -> str:
 shown(m.Connected, token=_connected_token, speech=_connected_speech, is_always_drawn=True)
 shown(m.Reply, token=reply_token, speech=_reply_speech, is_always_drawn=property(_tells_something))
 shown(m.Refused, token=_refusal_token, speech=_refusal_speech, is_always_drawn=True)
+shown(
+    m.OutOfTurn,
+    token=lambda _: Chip(tr("out of order"), "red"),
+    speech=lambda _: tr("I answer your later request first."),
+    is_always_drawn=True,
+)
 shown(m.Event, token=_event_token, speech=event_speech, is_always_drawn=True)
 shown(m.Pong, token=lambda _: Chip(tr("ok")), speech=lambda _: tr("I hear you."))
 shown(m.HungUp, token=lambda _: Chip(tr("bye")), speech=lambda _: tr("I am closing our connection."))
