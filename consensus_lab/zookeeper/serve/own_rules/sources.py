@@ -106,7 +106,6 @@ def load_classes(sources: Sequence[ClassSource]) -> list[type]:
 
 def _refuse_equal_helpers(exercises: Sequence[type]) -> None:
     """Raise BadInput if a helper that was tested in one exercise would replace another method in the whole server."""
-    sentence = "{first} and {second} both define {name}. Rename one, so that they can run together."
     for kind in filter(is_peer, exercises):
         for name in _own_members(kind):
             if hasattr(QuorumPeer, name) and not hasattr(_library_base(kind), name):
@@ -118,13 +117,18 @@ def _refuse_equal_helpers(exercises: Sequence[type]) -> None:
                     )
                 )
     for first, second in combinations(exercises, 2):
-        if not any(issubclass(first, part) and issubclass(second, part) for part in (Elector, *REPLACEABLE)):
-            continue
-        of_second = _own_members(second)
-        for name, member in _own_members(first).items():
-            is_helper = not hasattr(_library_base(first), name)
-            if is_helper and name in of_second and _meaning(member) != _meaning(of_second[name]):
-                raise BadInput(tr(sentence, first=first.__name__, second=second.__name__, name=name))
+        if any(issubclass(first, part) and issubclass(second, part) for part in (Elector, *REPLACEABLE)):
+            refuse_shared_helper(first, second)
+
+
+def refuse_shared_helper(first: type, second: type) -> None:
+    """Raise BadInput if two classes that are to be combined have different helpers of the same name."""
+    sentence = "{first} and {second} both define {name}. Rename one, so that they can run together."
+    of_second = _own_members(second)
+    for name, member in _own_members(first).items():
+        is_helper = not hasattr(_library_base(first), name)
+        if is_helper and name in of_second and _meaning(member) != _meaning(of_second[name]):
+            raise BadInput(tr(sentence, first=first.__name__, second=second.__name__, name=name))
 
 
 def _meaning(member: object) -> object:

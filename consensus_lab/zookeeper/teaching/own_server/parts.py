@@ -118,3 +118,19 @@ REPEATED = (ServerRule("succeeds", "16_ensemble", "MyPeer"), ServerRule("may_com
 
 LESSONS = tuple(sorted({rule.lesson for rule in RULES}))
 """The names of the lessons that have server rules."""
+
+LOCK_PARTS = (
+    ServerPart(
+        "joining", "Joining the line", "survives a lost reply", (ServerRule("stand_in_line", "12_locks", "SturdyLock"),)
+    ),
+    ServerPart(
+        "waiting",
+        "Waiting in line",
+        "lets one client in at a time",
+        (ServerRule("before", "12_locks", "ExclusiveLock"), ServerRule("wait_until_gone", "12_locks", "ExclusiveLock")),
+    ),
+    ServerPart("store", "The store", "rejects a former holder", (ServerRule("takes", "12_locks", "FencedStore"),)),
+)
+"""The parts of "Run my lock". They are described like a server's, but run in the clients and in their store."""
+
+LOCK_RULES = tuple(rule for part in LOCK_PARTS for rule in part.rules)

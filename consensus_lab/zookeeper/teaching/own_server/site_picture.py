@@ -3,7 +3,7 @@
 from typing import Any
 
 from consensus_lab.language.sentences import translated
-from consensus_lab.zookeeper.teaching.own_server.parts import PARTS, REPEATED, ServerRule
+from consensus_lab.zookeeper.teaching.own_server.parts import PARTS, REPEATED, ServerPart, ServerRule
 
 PLACES = {
     "sessions": (1, 1, ""),
@@ -19,13 +19,13 @@ PLACES = {
 
 def boxes() -> list[dict[str, Any]]:
     """Return the parts in the format of `player/step/system.js`, in the current language."""
-    described = []
-    for part in PARTS:
-        row, column, lines = PLACES[part.name]
-        words = {"title": translated(part.title), "job": translated(part.job)}
-        rules = [{"name": rule.name, "sources": _sources_of(rule)} for rule in part.rules]
-        described.append({**words, "row": row, "column": column, "lines": lines, "rules": rules})
-    return described
+    return [box_of(part, *PLACES[part.name]) for part in PARTS]
+
+
+def box_of(part: ServerPart, row: int, column: int, lines: str) -> dict[str, Any]:
+    words = {"title": translated(part.title), "job": translated(part.job)}
+    rules = [{"name": rule.name, "sources": _sources_of(rule)} for rule in part.rules]
+    return {**words, "row": row, "column": column, "lines": lines, "rules": rules}
 
 
 def _sources_of(rule: ServerRule) -> list[dict[str, str]]:

@@ -13,7 +13,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any, Literal, NamedTuple
+from typing import Any, ClassVar, Literal, NamedTuple
 
 from consensus_lab.grading.lessons import Lesson, find_lesson, recognized
 from consensus_lab.grading.workbook import Workbook
@@ -24,7 +24,7 @@ from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.methods import with_method
 from consensus_lab.zookeeper.serve.own_rules.sources import ClassSource, is_peer, is_server_class, load_classes
 from consensus_lab.zookeeper.teaching.own_server.exercise_code import ExerciseCode
-from consensus_lab.zookeeper.teaching.own_server.parts import LESSONS, PARTS, REPEATED, RULES, ServerPart, ServerRule
+from consensus_lab.zookeeper.teaching.own_server.parts import PARTS, REPEATED, RULES, ServerPart, ServerRule
 
 Verdict = Literal["passed", "failed", "untested"]
 EXERCISE_FILE = "exercise.py"
@@ -49,6 +49,8 @@ class WrittenRule(NamedTuple):
 @dataclass
 class OwnRules:
     """The learner's server rules. A server runs the library's version of all others."""
+
+    ASKED: ClassVar[tuple[ServerRule, ...]] = (*RULES, *REPEATED)  # the rules to look for in the lessons
 
     written: dict[str, WrittenRule] = field(default_factory=dict)  # by the rule's name
     sources: list[ClassSource] = field(default_factory=list)  # their classes, of which a later one takes precedence
@@ -120,11 +122,15 @@ class OwnRules:
 
     # -- collecting ----------------------------------------------------------------------------------------------------
 
+    @property
+    def _lessons(self) -> list[str]:
+        return sorted({rule.lesson for rule in self.ASKED})
+
     def add_path(self, place: str) -> None:
         """Add the rules in whatever ``--peer`` names. Raises BadInput."""
         path = Path(place)
         if os.path.isdir(path):
-            for file in _exercise_files(path):
+            for file in _exercise_files(path, self._lessons):
                 self._add_lesson_file(file)
         elif not os.path.isfile(path):
             if ":" not in path.name:
@@ -140,13 +146,13 @@ class OwnRules:
                 self._add_class(f"{place}:{name}")
 
     def add_workbook(self, book: Workbook) -> None:
-        if book.lesson.name in LESSONS:
+        if book.lesson.name in self._lessons:
             file = os.path.abspath(book.exercise)
             self._add_work(book.lesson, file, read_text(book.exercise), book.verdicts, helpers={})
 
     def add_records(self, records: Mapping[str, Any]) -> None:
         """Add the work that a browser has stored, which has one record for each lesson."""
-        for name in LESSONS:
+        for name in self._lessons:
             if name in records:
                 lesson = find_lesson(name)
                 helpers = dict(records[name]["files"])
@@ -157,7 +163,7 @@ class OwnRules:
     def _add_lesson_file(self, file: Path) -> bool:
         """Return False if the file belongs to no lesson."""
         name = recognized(file)
-        if name in LESSONS:
+        if name in self._lessons:
             self.add_workbook(Workbook(find_lesson(name), file))
         return bool(name)
 
@@ -174,7 +180,7 @@ class OwnRules:
         self, lesson: Lesson, file: str, text: str, verdicts: Mapping[str, Verdict], helpers: dict[str, str]
     ) -> None:
         code = ExerciseCode(lesson, text)
-        asked_rules = [rule for rule in (*RULES, *REPEATED) if rule.lesson == lesson.name]
+        asked_rules = [rule for rule in self.ASKED if rule.lesson == lesson.name]
         for exercise in dict.fromkeys(rule.exercise for rule in asked_rules):
             names = [rule.name for rule in asked_rules if rule.exercise == exercise]
             flaw = code.flaws.get(exercise)
@@ -258,7 +264,7 @@ def _short(file: str) -> str:
     return "/".join(Path(file).parts[-2:])
 
 
-def _exercise_files(folder: Path) -> list[Path]:
+def _exercise_files(folder: Path, lessons: list[str]) -> list[Path]:
     """The file of a lesson's folder, or those in a folder of lessons. Raises BadInput if there is none."""
     if os.path.isfile(folder / EXERCISE_FILE):
         return [folder / EXERCISE_FILE]
@@ -266,7 +272,7 @@ def _exercise_files(folder: Path) -> list[Path]:
     if not files:
         raise BadInput(f"{folder} has no {EXERCISE_FILE}, and neither has any folder in it")
     # A later file takes precedence, so 06_zab comes after a copy such as 06_zab-old.
-    return sorted(files, key=lambda file: (file.parent.name in LESSONS, file))
+    return sorted(files, key=lambda file: (file.parent.name in lessons, file))
 
 
 # -- the site's export of all progress ---------------------------------------------------------------------------------

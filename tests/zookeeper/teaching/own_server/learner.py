@@ -6,7 +6,7 @@ from pathlib import Path
 from consensus_lab.grading.lessons import SOLUTIONS, find_lesson
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.steps.methods import method_in, with_method
-from consensus_lab.zookeeper.teaching.own_server.parts import LESSONS, RULES
+from consensus_lab.zookeeper.teaching.own_server.parts import LESSONS, LOCK_RULES, RULES
 
 SOLUTION_FILES = [find_lesson(name).folder / SOLUTIONS for name in LESSONS]
 ON_ALL_SOLUTIONS = tuple(f"--peer={file}" for file in SOLUTION_FILES)
@@ -14,7 +14,7 @@ ON_ALL_SOLUTIONS = tuple(f"--peer={file}" for file in SOLUTION_FILES)
 
 def write(folder: Path, rule_name: str, method: str = "") -> Workbook:
     """Write a rule into its lesson in this folder of lessons. By default, its whole exercise is solved."""
-    rule = next(rule for rule in RULES if rule.name == rule_name)
+    rule = next(rule for rule in (*RULES, *LOCK_RULES) if rule.name == rule_name)
     lesson = find_lesson(rule.lesson)
     book = Workbook(lesson, folder / lesson.name / "exercise.py")
     if not book.exercise.exists():
