@@ -285,13 +285,19 @@ def _servers_and_command(servers: str | None, words: Sequence[str], *, has_lines
     "Run a recipe in several concurrent clients.",
     "zk run my_lock.py:recipe --clients 10",
     "zk run my_lock.py:recipe --server 127.0.0.1:2181",
+    "zk run --lock 12_locks",
 )
 @click.argument("recipe", metavar="FILE.py:RECIPE")
 @click.option("--clients", default=3, type=click.IntRange(1, 1000), help="Number of clients.")
 @click.option("--server", metavar="HOST:PORT", help="Use this server instead of starting one for the run.")
 @click.option("--seconds", default=60.0, type=click.FloatRange(0, min_open=True), help="Time limit in seconds.")
 @click.option("-q", "--quiet", is_flag=True, help="Print only the summary.")
-def run(recipe: str, clients: int, server: str | None, seconds: float, quiet: bool) -> None:
+@click.option(
+    "--lock",
+    is_flag=True,
+    help="Print the experiments of `zk show --lock`. In place of a recipe, name your work as for its option --peer.",
+)
+def run(recipe: str, clients: int, server: str | None, seconds: float, quiet: bool, lock: bool) -> None:
     """Run a recipe, written as 'async def recipe(zk)', in several concurrent clients against a real server.
 
     The command prints a line whenever a client enters or leaves a critical section (see 'enter' and 'leave' in
@@ -308,6 +314,9 @@ def run(recipe: str, clients: int, server: str | None, seconds: float, quiet: bo
     from consensus_lab.zookeeper.serve.background import serving
     from consensus_lab.zookeeper.teaching.lint import is_wrong_on_servers
 
+    if lock:
+        _run_lock(recipe)
+        return
     recipe_function = load_recipe(recipe, plays=True)  # `plays` rejects a class that cannot run by itself.
     if ".py:" in recipe:
         # `read_only` lints the source without running it. Some findings matter only in the simulator, such as reading
@@ -326,6 +335,23 @@ def run(recipe: str, clients: int, server: str | None, seconds: float, quiet: bo
         click.echo(line)
     if not result.succeeded:
         sys.exit(ExitCode.FAILED)
+
+
+def _run_lock(work: str) -> None:
+    from consensus_lab.zookeeper.teaching.own_server.own_lock import lock_in
+    from consensus_lab.zookeeper.teaching.visit.opening import print_lock_visit
+
+    for option in ("clients", "server", "seconds", "quiet"):
+        if _is_given(option):
+            raise BadInput(f"--lock has its own servers, clients and experiments: leave out --{option}")
+    with exit_on(ServeError):
+        has_survived = print_lock_visit(_own_rules([work]), lock_in([work]))
+    if not has_survived:
+        sys.exit(ExitCode.FAILED)
+
+
+def _is_given(option: str) -> bool:
+    return click.get_current_context().get_parameter_source(option) is not click.core.ParameterSource.DEFAULT
 
 
 @command.subcommand(
@@ -489,6 +515,7 @@ ensemble_options = together(
     "Start three servers with a live board, for teaching.",
     "zk show",
     "zk show --guided --peer 06_zab",
+    "zk show --lock --peer 12_locks",
     "zk show --peer 06_zab",
     "zk show --log multi-paxos",
 )
@@ -498,8 +525,13 @@ ensemble_options = together(
     is_flag=True,
     help="Show which rules are yours, and lead through a few experiments. Without --port, free ports are used.",
 )
+@click.option(
+    "--lock",
+    is_flag=True,
+    help="Like --guided, but real clients compete for your lock from lesson 12. Name your work with --peer.",
+)
 @click.option("--choice-file", type=PATH, hidden=True)  # The steps read from it which lesson to open afterwards.
-def show(peers: tuple[str, ...], guided: bool, choice_file: Path | None, **options: Any) -> None:
+def show(peers: tuple[str, ...], guided: bool, lock: bool, choice_file: Path | None, **options: Any) -> None:
     """Start real servers and watch them on the board, all in this terminal.
 
     At the prompt, you can type `zk shell` requests such as `create /pizza hot`, and `zk ensemble` faults such as `kill
@@ -514,8 +546,8 @@ def show(peers: tuple[str, ...], guided: bool, choice_file: Path | None, **optio
         fail("zk show needs a terminal; without one, use 'consensus-lab zk ensemble'", ExitCode.BAD_INPUT)
     if options["size"] + options["observers"] == 1:
         raise BadInput("a standalone server sends no messages for the board to show: use --size 2 or more")
-    if guided:
-        _show_guided(peers, choice_file, options)
+    if guided or lock:
+        _show_guided(peers, choice_file, options, with_lock=lock)
         return
     own = _own_rules(peers) if peers else None
     with _ensemble(own=own, **options) as local:
@@ -528,19 +560,22 @@ def show(peers: tuple[str, ...], guided: bool, choice_file: Path | None, **optio
             click.echo("shutting down all servers")
 
 
-def _show_guided(peers: tuple[str, ...], choice_file: Path | None, options: dict[str, Any]) -> None:
+def _show_guided(peers: tuple[str, ...], choice_file: Path | None, options: dict[str, Any], *, with_lock: bool) -> None:
+    from consensus_lab.zookeeper.teaching.own_server.own_lock import lock_in
     from consensus_lab.zookeeper.teaching.visit.opening import open_lesson, visit
 
     if options["size"] != 3 or options["observers"] or options["log"] is not None:
-        raise BadInput("--guided needs three servers that run ZAB: leave out --size, --observers and --log")
-    if click.get_current_context().get_parameter_source("port") is click.core.ParameterSource.DEFAULT:
+        option = "--lock" if with_lock else "--guided"
+        raise BadInput(f"{option} needs three servers that run ZAB: leave out --size, --observers and --log")
+    if not _is_given("port"):
         options["port"] = None  # any free ports
     own = _own_rules(peers)
+    lock = lock_in(peers) if with_lock else None
     with _ensemble(own=own, **options) as local, exit_on(ServeError):
-        local.follows_requests = True
+        local.follows_requests = not with_lock
         local.prepare()
         click.echo(tr("Your three servers are starting …"))
-        lesson, exercise = visit(local, own)
+        lesson, exercise = visit(local, own, lock)
     if lesson:
         open_lesson(lesson, exercise, choice_file)
 

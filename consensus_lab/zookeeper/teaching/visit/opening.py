@@ -2,38 +2,72 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 import sys
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, nullcontext
 from pathlib import Path
 
 import click
 
 from consensus_lab import tui
+from consensus_lab.language.escaping import one_line
 from consensus_lab.language.sentences import tr
 from consensus_lab.tui.preferences import Preferences
 from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble
+from consensus_lab.zookeeper.teaching.own_server.own_lock import OwnLock
 from consensus_lab.zookeeper.teaching.own_server.written import OwnRules
 from consensus_lab.zookeeper.teaching.recordings.live_screen import THREAD_TURN
-from consensus_lab.zookeeper.teaching.visit.servers import running
+from consensus_lab.zookeeper.teaching.visit.audience import Page
+from consensus_lab.zookeeper.teaching.visit.lock_contest import Contest
+from consensus_lab.zookeeper.teaching.visit.lock_script import LockVisit
+from consensus_lab.zookeeper.teaching.visit.servers import Servers, running, temporary_servers
 
 
-def visit(ensemble: LocalEnsemble, own: OwnRules) -> tuple[str, str]:
+def visit(ensemble: LocalEnsemble, own: OwnRules, lock: OwnLock | None = None) -> tuple[str, str]:
     """Run a prepared ensemble until the learner leaves. Return the lesson and the exercise to open next, if any.
 
-    Raises ServeError and BadInput, and SystemExit if the screen fails.
+    With a `lock`, the visit is about that. Raises ServeError and BadInput, and SystemExit if the screen fails.
     """
     os.environ.setdefault("TEXTUAL_FPS", "240")  # See `tui.follow`. It must come before Textual is imported.
     sys.setswitchinterval(THREAD_TURN)
     with tui.refusing_input(), running(ensemble, own) as servers, ThreadPoolExecutor(max_workers=1) as executor:
         from consensus_lab.zookeeper.teaching.visit.screen import VisitApp
 
-        app = VisitApp(servers, executor, Preferences.of_user())
-        app.run()
+        with closing(Contest(servers, lock)) if lock else nullcontext() as contest:
+            app = VisitApp(servers, executor, Preferences.of_user(), contest)
+            app.run()
         click.echo(tr("Your servers are shutting down."))
     if app.return_code:
         sys.exit(app.return_code)
     return app.chosen_lesson, app.chosen_exercise
+
+
+def print_lock_visit(own: OwnRules, lock: OwnLock) -> bool:
+    """Run the experiments on a lock without a screen, and return whether it has survived. Raises like `visit`."""
+    with temporary_servers(own) as servers, closing(Contest(servers, lock)) as contest:
+        return asyncio.run(LockVisit(contest, Transcript(contest)).run())
+
+
+class Transcript:
+    """An `Audience` that prints each page, with a line in place of its picture, and waits for no key."""
+
+    def __init__(self, contest: Contest) -> None:
+        self._contest = contest
+
+    def turn_to(self, servers: Servers, title: str) -> None:
+        click.secho(title, bold=True)
+
+    def announce(self, activity: str, command: str = "") -> None:
+        click.echo(f"  {activity}")
+
+    async def tell(self, page: Page) -> None:
+        from consensus_lab.zookeeper.teaching.visit.lock_picture import state_of  # It imports Textual: see `visit`.
+
+        states = [f"{client.name}: {state_of(self._contest, client).text}" for client in self._contest.clients]
+        for line in (" | ".join(states), page.sentence, *page.notes):
+            click.echo(f"  {one_line(line)}")
 
 
 def open_lesson(name: str, exercise: str, choice_file: Path | None) -> None:

@@ -146,14 +146,14 @@ def _picture(own: OwnRules, calls: Calls, chosen: ServerPart | None, width: int,
         top = 1 + spacing + row * (BOX_HEIGHT + spacing)
         box = Area(left + column * (box_width + BOX_GAP), top, box_width, BOX_HEIGHT)
         boxes[part.name] = box
-        _draw_frame(canvas, box, "blue" if part is chosen else _tone_of(part, own), is_heavy=part is chosen)
+        draw_frame(canvas, box, "blue" if part is chosen else _tone_of(part, own), is_heavy=part is chosen)
         _draw_contents(canvas, box, number, part, own, calls)
         canvas.spots.append(Spot(*box, Pressed(f"choose({number})")))
     for first, second in LINKS:
         _draw_link(canvas, boxes[first], boxes[second])
     entrance = boxes["request-path"]
     clients = entrance._replace(top=0, height=1)
-    _write_centered(canvas, clients, 0, [Span(tr("clients"), "grey")])
+    write_centered(canvas, clients, 0, [Span(tr("clients"), "grey")])
     _draw_link(canvas, clients, entrance)
     return Sheet(canvas.lines(), canvas.spots)
 
@@ -164,7 +164,7 @@ def _tone_of(part: ServerPart, own: OwnRules) -> str:
     return next(MARKS[status].tone for status in ("failed", "untested", "passed", "library") if status in statuses)
 
 
-def _draw_frame(canvas: Canvas, box: Area, tone: str, is_heavy: bool) -> None:
+def draw_frame(canvas: Canvas, box: Area, tone: str, is_heavy: bool) -> None:
     top, side, bottom = ("┏━┓", "┃ ┃", "┗━┛") if is_heavy else ("╭─╮", "│ │", "╰─╯")
     for y, signs in enumerate([top, *[side] * (box.height - 2), bottom], box.top):
         canvas.put(box.left, y, signs[0] + signs[1] * (box.width - 2) + signs[2], tone)
@@ -175,7 +175,7 @@ def _draw_contents(canvas: Canvas, box: Area, number: int, part: ServerPart, own
     tone = _tone_of(part, own)
     title = shortened(translated(part.title), box.width - 6)
     name = Span(f" {number} {title} ", tone if written else "ink", bold=True, filled=bool(written))
-    _write_centered(canvas, box, box.top + 1, [name])
+    write_centered(canvas, box, box.top + 1, [name])
     if not written:
         words = tr("the library's")
     elif calls is not None:
@@ -186,10 +186,10 @@ def _draw_contents(canvas: Canvas, box: Area, number: int, part: ServerPart, own
         words = tr("partly yours")
     marks = [MARKS[_status(own, rule.name)] for rule in part.rules]
     words = shortened(words, max(box.width - len(marks) - 3, 1))
-    _write_centered(canvas, box, box.top + 2, [*marks, Span(f" {words}", tone, bold=bool(written))])
+    write_centered(canvas, box, box.top + 2, [*marks, Span(f" {words}", tone, bold=bool(written))])
 
 
-def _write_centered(canvas: Canvas, box: Area, y: int, spans: Sequence[Span]) -> None:
+def write_centered(canvas: Canvas, box: Area, y: int, spans: Sequence[Span]) -> None:
     x = box.center - length_of(spans) // 2
     for span in spans:
         x = canvas.put(x, y, *span)

@@ -30,9 +30,13 @@ from consensus_lab.zookeeper.teaching.own_server.parts import REPEATED, RULES, S
 from consensus_lab.zookeeper.teaching.recordings.feed import Window
 from consensus_lab.zookeeper.teaching.recordings.following import lost
 from consensus_lab.zookeeper.teaching.recordings.live_screen import recent_requests
+from consensus_lab.zookeeper.teaching.visit.audience import Page
+from consensus_lab.zookeeper.teaching.visit.lock_contest import LOOK_EVERY, Contest
+from consensus_lab.zookeeper.teaching.visit.lock_picture import lock_picture
+from consensus_lab.zookeeper.teaching.visit.lock_script import LockVisit
 from consensus_lab.zookeeper.teaching.visit.parts_page import ROOMY_HEIGHT, SEATED_PARTS, Calls, parts_page
 from consensus_lab.zookeeper.teaching.visit.playback import Playback
-from consensus_lab.zookeeper.teaching.visit.script import Page, Visit
+from consensus_lab.zookeeper.teaching.visit.script import Visit
 from consensus_lab.zookeeper.teaching.visit.servers import Servers
 
 VISITED = "zookeeper_visited"
@@ -47,11 +51,16 @@ WORD_ROOM = WordRoom(usual=4, for_question=5)
 
 
 class VisitApp(LiveApp):
-    """The live board of a learner's own servers. `executor` has one thread, and is shut down after the app."""
+    """The live board of a learner's own servers. `executor` has one thread, and is shut down after the app.
+
+    With a `contest`, the visit is about the learner's lock, and the app ends with it.
+    """
 
     CSS_PATH = str(Path(tui.__file__).with_name("stepping.tcss"))  # Textual would look for it beside this module.
 
-    def __init__(self, servers: Servers, executor: ThreadPoolExecutor, preferences: Preferences) -> None:
+    def __init__(
+        self, servers: Servers, executor: ThreadPoolExecutor, preferences: Preferences, contest: Contest | None = None
+    ) -> None:
         title = tr("Your ZooKeeper at {address}", address=servers.client_address(1))
         window = Window(servers.feed, title)
         requests = recent_requests(servers.ensemble.folder)
@@ -60,6 +69,7 @@ class VisitApp(LiveApp):
         self.board_class = OwnBoard
         self.servers = servers
         self.executor = executor
+        self.contest = contest
         self.chosen_lesson = ""  # the lesson for which the learner has left
         self.chosen_exercise = ""  # the exercise in it, if any
         self.has_visited = False  # whether a visit has ended, in whatever way
@@ -67,7 +77,7 @@ class VisitApp(LiveApp):
 
     def on_mount(self) -> None:
         # Textual calls the base classes' `on_mount` after this one, and the board must be pushed first.
-        self.call_next(self.push_screen, PartsScreen(calls=None))
+        self.call_next(self.push_screen, VisitScreen() if self.contest else PartsScreen(calls=None))
 
     def look(self) -> None:
         if not isinstance(self.screen, GuideScreen):
@@ -84,7 +94,7 @@ class VisitApp(LiveApp):
 
     def action_prompt(self) -> None:
         """Leave the guide for the live board, at the present and with an empty prompt."""
-        if not (isinstance(self.screen, GuideScreen) and isinstance(self.board, OwnBoard)):
+        if self.contest or not (isinstance(self.screen, GuideScreen) and isinstance(self.board, OwnBoard)):
             return
         self.pop_screen()
         said = self.servers.show.said
@@ -244,6 +254,10 @@ class VisitScreen(GuideScreen):
         self._seconds_left = 0.0  # for the round in sight
 
     def on_mount(self) -> None:
+        if self.app.contest is not None:
+            self.set_interval(LOOK_EVERY, self._follow_contest)
+            self.run_worker(self._visit_lock(self.app.contest))
+            return
         self.set_interval(BEAT, self._play)
         self.run_worker(self._visit())  # Textual cancels it when this screen goes.
 
@@ -255,6 +269,14 @@ class VisitScreen(GuideScreen):
             self.app.preferences.remember(VISITED, True)
         if self.app.screen is self:  # The learner may just have left for the prompt.
             self.app.show_parts()
+
+    async def _visit_lock(self, contest: Contest) -> None:
+        visit = LockVisit(contest, self)
+        await visit.run()
+        if visit.suspect is not None:
+            self.app.chosen_lesson = visit.suspect.lesson
+            self.app.chosen_exercise = visit.suspect.exercise
+        self.app.exit()
 
     # -- what the script calls -----------------------------------------------------------------------------------------
 
@@ -270,8 +292,11 @@ class VisitScreen(GuideScreen):
 
     async def tell(self, page: Page) -> None:
         self.playback.until = time.time()
-        self._next_page = page
-        self._count_calls()
+        if self.app.contest is None:
+            self._next_page = page
+            self._count_calls()
+        else:
+            self.page = page  # The picture of the lock is never behind.
         self.draw()
         self._is_read.clear()
         await self._is_read.wait()
@@ -293,6 +318,10 @@ class VisitScreen(GuideScreen):
             self.page = None
             self.announce("")
             self._is_read.set()
+
+    def _follow_contest(self) -> None:
+        if self.page is None:
+            self.draw()
 
     def _play(self) -> None:
         playback = self.playback
@@ -324,6 +353,8 @@ class VisitScreen(GuideScreen):
         return min(motion_seconds(self.playback.model.slide), ROUND_SECONDS * MOVING_SHARE)
 
     def sheet(self, width: int, height: int) -> Sheet:
+        if self.app.contest is not None:
+            return self._sheet_of_lock(self.app.contest, width, height)
         if self.playback.servers is self.app.servers:
             head = heading(self._experiment, tr("Your ZooKeeper, on real servers"), width)
         else:
@@ -341,6 +372,13 @@ class VisitScreen(GuideScreen):
         slide = self.playback.slide
         return picture_page(head, slide, words, keys, width, height, progress=self.motion.progress, room=WORD_ROOM)
 
+    def _sheet_of_lock(self, contest: Contest, width: int, height: int) -> Sheet:
+        subject = tr("Your lock, on real servers") if contest.own.written else tr("The library's lock, on real servers")
+        sheet = heading(self._experiment, subject, width).to(3 if height >= ROOMY_HEIGHT else 1)
+        sheet.add(lock_picture(contest, width)).add(self._words(width))
+        keys = key_row((self.page.button if self.page else "…", "forward"), [(tr("q leave"), "app.quit")], width)
+        return sheet.above(keys, height)
+
     def _words(self, width: int) -> Sheet:
         page = self.page
         if page is not None and page.code:
@@ -355,6 +393,8 @@ class VisitScreen(GuideScreen):
             sheet.say(one_line(page.sentence), width, page.tone, bold=True)
         else:
             sheet.add(paragraph(page.sentence, width, page.tone, bold=True))
+        for note in page.notes:
+            sheet.say(one_line(note), width)
         free_rows = max(WORD_ROOM.usual - len(sheet.lines), 1)
         return sheet.say(_credits(self._new_calls, width, free_rows), width, "grey")
 

@@ -8,40 +8,23 @@ from __future__ import annotations
 
 import asyncio
 from concurrent.futures import ThreadPoolExecutor
-from itertools import count
-from typing import NamedTuple, Protocol
+from typing import NamedTuple
 
 from consensus_lab.board.slide import Arrow
 from consensus_lab.kernel.cast import CLIENT
-from consensus_lab.language.bad_input import BadInput
-from consensus_lab.language.sentences import tr, translated
+from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Chip, Tone
 from consensus_lab.protocols.zab.messages import address_of
-from consensus_lab.zookeeper.client import ConnectionLoss, NoNodeError, ZookeeperError
-from consensus_lab.zookeeper.connect import NoServer
+from consensus_lab.zookeeper.client import ConnectionLoss, NoNodeError
 from consensus_lab.zookeeper.connect.client import Client
-from consensus_lab.zookeeper.serve.errors import ServeError
-from consensus_lab.zookeeper.serve.local_ensemble import LOOK_EVERY
 from consensus_lab.zookeeper.shell.text import refusal
 from consensus_lab.zookeeper.teaching.recordings.znodes import short
-from consensus_lab.zookeeper.teaching.visit.servers import POLL_EVERY, Servers, Setback, spare_servers
+from consensus_lab.zookeeper.teaching.visit.audience import SETBACKS, Audience, Page, setback_sentence
+from consensus_lab.zookeeper.teaching.visit.servers import POLL_EVERY, Servers, spare_servers, unused_path
 
 RULE = "may_commit"
 """The rule whose work the visit shows."""
 DATA = b"hot"
-
-
-class Page(NamedTuple):
-    """What the learner reads before the next Enter."""
-
-    sentence: str
-    button: str  # what that Enter does
-    answer: str = ""  # what the client has got for its request
-    read: str = ""  # that request, if it is a read that followed the rounds
-    tone: Tone = "ink"
-    exchange: Arrow | None = None  # that answer, or the unanswered request, for the picture
-    code: str = ""  # lines to copy; the board stays live beside them, so that it shows their effect
-    is_setback: bool = False  # then the sentence is plain text, because it may quote a user's error
 
 
 class LoneWrite(NamedTuple):
@@ -50,19 +33,6 @@ class LoneWrite(NamedTuple):
     leader: int
     path: str
     was_confirmed: bool
-
-
-class Audience(Protocol):
-    """The screen, as the script sees it."""
-
-    def turn_to(self, servers: Servers, title: str) -> None:
-        """Draw these servers from now on, below the title of an experiment."""
-
-    def announce(self, activity: str, command: str = "") -> None:
-        """Say what is under way, and what one would type at the prompt to do the same."""
-
-    async def tell(self, page: Page) -> None:
-        """Play the board up to this moment, show the page, and return when the learner presses Enter."""
 
 
 class Visit:
@@ -77,8 +47,9 @@ class Visit:
         """Lead through the experiments, and return whether they have reached their end."""
         try:
             await self._experiments()
-        except (Setback, ZookeeperError, NoServer, ServeError, BadInput, OSError) as error:
-            await self._tell_of_setback(error)
+        except SETBACKS as error:
+            sentence = await setback_sentence(self._servers, error, self._servers.own.written.values())
+            await self._audience.tell(Page(sentence, tr("Enter: see what ran"), tone="red", is_setback=True))
             return False
         finally:
             await self._servers.close_client()
@@ -100,22 +71,6 @@ class Visit:
         await self._heal(write, truncations)
         await self._invite_clients()
 
-    async def _tell_of_setback(self, error: Exception) -> None:
-        sentence = translated(str(error))
-        if isinstance(error, ZookeeperError):
-            sentence = tr("The client's request failed: {error}.", error=refusal(error))
-        if isinstance(error, ZookeeperError) or self._servers.show.failure:
-            # A client notices before we do that its server has stopped, and the server's reason is the better one.
-            # The same rule may also be stopping a second server just now.
-            await self._servers.states()
-            await asyncio.sleep(2 * LOOK_EVERY)
-            sentence = self._servers.show.failure or sentence
-        suspects = [rule.name for rule in self._servers.own.written.values() if rule.verdict != "passed"]
-        if suspects and not self._servers.show.failure:
-            advice = "{sentence} Look first at your rules that have not passed their tests: {rules}."
-            sentence = tr(advice, sentence=sentence, rules=", ".join(suspects))
-        await self._audience.tell(Page(sentence, tr("Enter: see what ran"), tone="red", is_setback=True))
-
     # -- a write survives its leader -----------------------------------------------------------------------------------
 
     async def _elect(self) -> int:
@@ -136,7 +91,7 @@ class Visit:
         activity = tr("A client opens a session, which is a write of its own, and sends its request …")
         self._audience.announce(activity)
         client = await servers.client_at([leader])
-        path = await _unused_path(servers, client, "pizza")
+        path = await unused_path(servers, client, "pizza")
         self._audience.announce(activity, f"create {path} {DATA.decode()}")
         created = await servers.answer_to(client.create(path, DATA))
         await servers.wait_until_applied(client.last_zxid)
@@ -196,7 +151,7 @@ class Visit:
         self._audience.announce(activity)
         leader = await servers.leader_of(servers.numbers)
         client = await servers.client_at([leader])
-        path = await _unused_path(servers, client, "soup")
+        path = await unused_path(servers, client, "soup")
         await servers.wait_until_applied(client.last_zxid)
         command = f"create {path} {DATA.decode()}"
         self._audience.announce(activity, command)
@@ -326,13 +281,6 @@ class Visit:
             'zk.create("/tea", b"hot")',
         ]
         await self._audience.tell(Page(sentence, tr("Enter: see what ran"), code="\n".join(program)))
-
-
-async def _unused_path(servers: Servers, client: Client, name: str) -> str:
-    """Return a path such as /pizza, or /pizza2 if an earlier visit has created that one."""
-    taken = await servers.answer_to(client.get_children("/"))
-    candidates = (name if number == 1 else f"{name}{number}" for number in count(1))
-    return next(f"/{candidate}" for candidate in candidates if candidate not in taken)
 
 
 async def _is_confirmed(client: Client, path: str) -> bool:

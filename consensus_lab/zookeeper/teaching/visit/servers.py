@@ -12,6 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, asynccontextmanager, contextmanager, suppress
 from contextvars import copy_context
 from functools import partial
+from itertools import count
 from typing import TypeVar
 
 from consensus_lab.language.sentences import tr
@@ -176,6 +177,13 @@ class Servers:
             with suppress(TimeoutError):
                 async with asyncio.timeout(CLOSE_TIMEOUT):
                     await client.__aexit__()
+
+
+async def unused_path(servers: Servers, client: Client, name: str) -> str:
+    """Return a path such as /pizza, or /pizza2 if an earlier visit has created that one."""
+    taken = await servers.answer_to(client.get_children("/"))
+    candidates = (name if number == 1 else f"{name}{number}" for number in count(1))
+    return next(f"/{candidate}" for candidate in candidates if candidate not in taken)
 
 
 def _have_agreed(numbers: Collection[int], states: dict[int, State]) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Callable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, closing, nullcontext
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -13,7 +13,9 @@ import psutil
 from textual.pilot import Pilot
 
 from consensus_lab.tui.preferences import Preferences
+from consensus_lab.zookeeper.teaching.own_server.own_lock import OwnLock
 from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, rules_in
+from consensus_lab.zookeeper.teaching.visit.lock_contest import Contest
 from consensus_lab.zookeeper.teaching.visit.screen import PartsScreen, VisitApp
 from consensus_lab.zookeeper.teaching.visit.servers import temporary_servers
 from tests.conftest import REPO
@@ -74,13 +76,19 @@ class Visitor:
 
 
 @asynccontextmanager
-async def visiting(own: OwnRules, size: tuple[int, int] = (80, 24)) -> AsyncIterator[Visitor]:
+async def visiting(
+    own: OwnRules, size: tuple[int, int] = (80, 24), lock: OwnLock | None = None
+) -> AsyncIterator[Visitor]:
     """Leaving the block checks that no process is left."""
     children_before = set(psutil.Process().children())
-    with temporary_servers(own) as servers, ThreadPoolExecutor(max_workers=1) as executor:
-        app = VisitApp(servers, executor, Preferences())
+    with (
+        temporary_servers(own) as servers,
+        ThreadPoolExecutor(max_workers=1) as executor,
+        closing(Contest(servers, lock)) if lock else nullcontext() as contest,
+    ):
+        app = VisitApp(servers, executor, Preferences(), contest)
         async with app.run_test(size=size) as pilot:
             visitor = Visitor(app, pilot)
-            await visitor.until(lambda: isinstance(app.screen, PartsScreen))
+            await visitor.until(lambda: isinstance(app.screen, PartsScreen) or getattr(app.screen, "page", None))
             yield visitor
     assert set(psutil.Process().children()) <= children_before

@@ -1,0 +1,88 @@
+"""`zk show --lock` and `zk run --lock`, with real servers and clients, on right and wrong locks."""
+
+from __future__ import annotations
+
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from consensus_lab.zookeeper.teaching.own_server.own_lock import lock_in
+from consensus_lab.zookeeper.teaching.own_server.written import OwnRules
+from consensus_lab.zookeeper.teaching.visit import servers
+from tests.patience import PATIENCE
+from tests.tui.screens import on_screen
+from tests.zookeeper.teaching.own_server.learner import line_with, write
+from tests.zookeeper.teaching.visit.visitor import Visitor, solutions, visiting
+
+pytestmark = pytest.mark.long
+
+RUN_LOCK = [sys.executable, "-m", "consensus_lab", "zk", "run", "--lock"]
+
+
+@pytest.fixture(autouse=True)
+def patient_visit(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(servers, "PATIENCE", PATIENCE)
+
+
+@on_screen
+async def test_the_learners_lock_survives_four_faults_on_the_learners_servers(tmp_path: Path) -> None:
+    own = solutions(tmp_path, "07_znodes", "08_watches", "09_sessions", "12_locks")
+    async with visiting(own, lock=lock_in([tmp_path])) as visitor:
+        ensemble = visitor.app.servers.ensemble
+        await visitor.sees("run your rules: stand_in_line, before, wait_until_gone, takes")
+        leader = re.search(r"★ leader n(\d)", visitor.text)[1]
+        await visitor.enter("c1 holds the lock", "waits for c1", "waits for c2", "#0 c1 #1 c2 #2 c3")
+        text = await visitor.enter("✗ killed", "c2 now holds the lock", "/lock: #1 c2 #2 c3")
+        assert "needless" not in text
+        assert not visitor.app.contest.clients[0].runs
+        await visitor.enter(f"✗ n{leader} is down", "c2 still holds the lock", "✓ c2 #1 ✓ c2 #1")
+        await visitor.enter("your rule stand_in_line, c4 is in line exactly once", "waits for c3")
+        await visitor.enter("thinks it holds", "c3 holds the lock")
+        await visitor.enter("your rule takes rejected", "✓ c3 #2 ✗ c2 #1 rejected", "session expired")
+        await visitor.enter("c4 has it", "have not passed their tests")
+        assert all(ensemble.rule_calls()[rule] for rule in ("numbered", "close_session", "concerned", "missed"))
+        await leave(visitor)
+    assert visitor.app.chosen_lesson == ""
+
+
+async def leave(visitor: Visitor) -> None:
+    await visitor.pilot.press("enter")
+    await visitor.until(lambda: visitor.app.return_code == 0)
+
+
+CREATE = "(await again(self.zk.create, '/lock/a__lock__', ephemeral={}, sequence=True))[6:]"
+WRONG_RULES = {
+    "impatient": ("async def before(self):\n    print('first!')", "Two holders: c1 and c2"),
+    "looping": ("async def before(self):\n    while True: self = self", "c1 has stopped with TimeLimit"),
+    "twice": (f"async def stand_in_line(self):\n    return {CREATE.format(True)}", "waits for itself"),
+    "persistent": (f"async def stand_in_line(self):\n    return {CREATE.format(False)}", "node is not ephemeral"),
+    "strict": ("def takes(self, write):\n    return write.token > self.newest", "although c2 holds the lock"),
+    "lenient": ("def takes(self, write):\n    return write.token >= 0", "has accepted c2's late write"),
+    "raising": ("def takes(self, write):\n    return write.number", "The store has stopped with AttributeError"),
+}
+
+
+@pytest.mark.soak(in_ci=["impatient"], covering="two holders, and the way back to the rule")
+@pytest.mark.parametrize("kind", WRONG_RULES)
+@on_screen
+async def test_a_wrong_rule_shows_its_harm_and_enter_opens_it(kind: str, tmp_path: Path) -> None:
+    method, harm = WRONG_RULES[kind]
+    rule = re.search(r"def (\w+)", method)[1]
+    lock = lock_in([write(tmp_path, rule, method).exercise])
+    async with visiting(OwnRules(), lock=lock) as visitor:
+        while not visitor.app.screen.page.is_setback:
+            assert "have survived" not in await visitor.enter()
+        assert harm in visitor.text
+        await leave(visitor)
+    assert (visitor.app.chosen_lesson, visitor.app.chosen_exercise) == ("12_locks", lock.written[rule].exercise)
+
+
+def test_zk_run_names_the_line_of_an_exception(tmp_path: Path) -> None:
+    book = write(tmp_path, "wait_until_gone", "async def wait_until_gone(self, name):\n    await self.zk.exsts(name)\n")
+    result = subprocess.run([*RUN_LOCK, tmp_path], capture_output=True, encoding="utf-8", timeout=PATIENCE)
+    assert (result.returncode, result.stderr) == (1, "")
+    assert "c1: holds the lock | c2: ✗ exception" in result.stdout
+    assert f"(12_locks/exercise.py, line {line_with('exsts', book)})" in result.stdout
