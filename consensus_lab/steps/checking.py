@@ -12,12 +12,17 @@ from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import SOLUTIONS, STEPS, Lesson
 from consensus_lab.grading.reports import Report
 from consensus_lab.grading.workbook import start
+from consensus_lab.kernel import Address
+from consensus_lab.scenarios.catalogue import RECIPE
+from consensus_lab.scenarios.descriptor import descriptor_of
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.sim import Submit
 from consensus_lab.steps.files import Step
 from consensus_lab.steps.handed_out import missing_for_students
 from consensus_lab.steps.methods import starting_method, with_method
-from consensus_lab.steps.replay import Replay, replay, story_of
+from consensus_lab.steps.pacing import READ, WRITE, family_of
+from consensus_lab.steps.replay import Replay, cast_with, replay, story_of
 from consensus_lab.turns.checking import problems_of as problems_of_turn
 from consensus_lab.turns.files import load_turn
 from consensus_lab.turns.stalls import misses_goal
@@ -64,6 +69,10 @@ def _problems_of_exercise(lesson: Lesson, step: Step, folder: Path, grader: Call
         return
     book = start(lesson, folder)
     book.write(with_method(book.text, lesson, step.exercise, starting_method(lesson, step)))
+    if step.replayed_story and (mixed := _commanded_recipes(step, book.exercise)):
+        advice = "run the story on a faulty recipe, and give commands only to clients without a job in its workload"
+        yield f"the story gives commands to {', '.join(mixed)}, which would also run {step.exercise}; {advice}"
+        return
     results = grader(book, only=step.exercise, briefly=True).results
     if all(result.status == "pass" for result in results):
         yield f"the starting code passes the tests of {step.exercise}"
@@ -83,6 +92,20 @@ def _problems_of_exercise(lesson: Lesson, step: Step, folder: Path, grader: Call
         solved = replay(lesson, step, solution)
         if solved and (solved.error or _harm_in(solved, step)):
             yield f"the solution fails in the story: {solved.error or _harm_in(solved, step)}"
+
+
+def _commanded_recipes(step: Step, file: Path) -> list[Address]:
+    """The clients that would obey the story's commands while they run the recipe in `file`, so that the two mix."""
+    story = story_of(step.replayed_story)
+    if not descriptor_of(story.scenario.cast).inner_roles:
+        return []
+    cast = cast_with(step, story.scenario.cast, file)
+    if cast.parameters.get(RECIPE) is story.scenario.cast.parameters.get(RECIPE):
+        return []
+    commands = [taken.choice for taken in story.trace if isinstance(taken.choice, Submit)]
+    # Other commands only start a client, or call a method of its recipe.
+    clients = {command.to for command in commands if family_of(command.message) in (READ, WRITE)}
+    return sorted(client for client in clients if getattr(cast.processes[client], RECIPE, None))
 
 
 def _harm_in(run: Replay, step: Step) -> str:

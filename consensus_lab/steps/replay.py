@@ -8,22 +8,26 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from consensus_lab.board.deck import Deck, story_narration_of
+from consensus_lab.board.deck import Deck, StoryNarration, story_narration_of
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import quoted
 from consensus_lab.kernel.trace import BadText, read_parameters
-from consensus_lab.language.sentences import translated
+from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import recast
+from consensus_lab.scenarios.claims import read_claim
+from consensus_lab.scenarios.descriptor import descriptor_of
+from consensus_lab.scenarios.narration import AS_A_BRANCH, Fold
 from consensus_lab.scenarios.scenario import Performance
+from consensus_lab.scenarios.script_runner import CannotStart
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_class
-from consensus_lab.sim import Drop
+from consensus_lab.sim import Drop, World
 from consensus_lab.steps.files import Step
-from consensus_lab.steps.rerun import Rerun, first_violation, rerun
+from consensus_lab.steps.rerun import Rerun, first_violation, rerun, unmet_goals
 from consensus_lab.turns.files import load_story
-from consensus_lab.turns.roles import role_of_class
+from consensus_lab.turns.roles import RunsInnerCode, role_of_class
 
 
 @dataclass(frozen=True)
@@ -53,25 +57,64 @@ def replay(lesson: Lesson, step: Step, file: Path) -> Replay | None:
     if not step.exercise or not step.replayed_story:
         return None
     story = story_of(_story_beside(file, lesson, step))
-    with rule_limit():
-        run = rerun(story, _cast_with(step, story.scenario.cast, file))
-    violated = first_violation(run)
-    if violated is None:
-        harm = ""
-        error = translated(str(run.failure)) if run.failure else ""
-        if not error:
-            run = _without_last_losses(_until_last_decision(run))
-    else:
+    try:
+        with rule_limit():
+            cast = cast_with(step, story.scenario.cast, file)
+            run = rerun(story, cast)
+    except CannotStart as failure:  # A recipe runs up to its first request when its client starts.
+        narration = story_narration_of(story).for_other_rules(0, step.title)
+        return Replay(Deck(story.start, (), narration), 0, error=translated(str(failure.__cause__)))
+
+    harm = ""
+    error = ""
+    if violated := first_violation(run):
         step_count, violation = violated
         harm = violation.in_words
-        error = ""
         run = replace(run, steps=run.steps[:step_count])
+    elif run.failure:
+        error = translated(str(run.failure))
+    elif descriptor_of(cast).inner_roles:  # After one recipe's end, another may still be busy.
+        run = _without_last_losses(run)
+    else:
+        run = _without_last_losses(_until_last_decision(run))
 
     shared = _shared_steps(run, story)
-    narration = story_narration_of(story).for_other_rules(shared, step.title)
+    narration = _narration_of(run, story, shared, step.title)
+    if not (harm or error):
+        narration = narration._replace(captions={len(run.steps): _closing_lines(step, story, run.world)})
     deck = Deck(run.start, run.steps, narration)
     first = deck.round_of(shared + 1) if shared < min(len(run.steps), len(story.trace)) else 0
     return Replay(deck, first, harm, error)
+
+
+def _narration_of(run: Rerun, story: Performance, shared: int, title: str) -> StoryNarration:
+    """The story's narration without its author's words. A round still ends wherever one of those has stood."""
+    original = story_narration_of(story)
+    narration = original.for_other_rules(shared, title)
+    folds = dict(narration.folds)
+    has_programs = bool(descriptor_of(run.start.cast).inner_roles)
+    for cursor in sorted({*original.captions, *original.polls, *original.folds, original.highlighted or 0}):
+        if cursor < shared:
+            latest = max((start for start in folds if start <= cursor), default=0)
+            folds.setdefault(cursor, Fold(detail=folds.get(latest, Fold()).detail))
+        elif has_programs and cursor < len(run.cursors):
+            folds[run.cursors[cursor]] = Fold(detail=AS_A_BRANCH)
+    return narration._replace(folds=folds)
+
+
+def _closing_lines(step: Step, story: Performance, end: World) -> list[str]:
+    """Say how a run without a violation compares with the story's harm. These lines are only about this one run."""
+    unfinished = unmet_goals(end) if descriptor_of(end.cast).inner_roles else ()
+    goal = "" if step.replay else step.goal
+    if goal and read_claim(goal).holds(end):
+        return [] if story.violations or step.harmless else [tr("This time, the run has not stalled.")]
+    lines = []
+    if story.violations and not goal:
+        _, violation = story.violations[0]
+        lines.append(tr("In this run, {claim} has held.", claim=violation.invariant.in_words))
+    if unfinished:
+        lines.append(tr("The run ends here, and {waiting}.", waiting=unfinished[0].headline))
+    return lines
 
 
 def _until_last_decision(run: Rerun) -> Rerun:
@@ -104,7 +147,7 @@ def _story_beside(file: Path, lesson: Lesson, step: Step) -> str:
     return str(copy) if story.parent == lesson.folder and copy.is_file() else step.replayed_story
 
 
-def _cast_with(step: Step, cast: Cast, file: Path) -> Cast:
+def cast_with(step: Step, cast: Cast, file: Path) -> Cast:
     """The story's cast, in which the class from `file` plays its role. It checks the story's invariants."""
     reference = f"{quoted(str(file.absolute()))}:{step.exercise}"
     role = role_of_class(cast, load_class(reference))
@@ -124,5 +167,12 @@ def _shared_steps(run: Rerun, story: Performance) -> int:
     for step, original in zip(run.steps, story.trace, strict=False):
         if (step.choice, step.asked) != (original.choice, original.asked):
             break
+        if _inner_states(step.world) != _inner_states(original.world):
+            break
         count += 1
     return count
+
+
+def _inner_states(world: World) -> list[object]:
+    """A part can change its node without any effect outside, as when it keeps a znode that it should delete."""
+    return [process.known_state() for process in world.processes.values() if isinstance(process, RunsInnerCode)]

@@ -11,16 +11,22 @@ from dataclasses import dataclass, field, replace
 from consensus_lab.board.branches import next_round
 from consensus_lab.board.deck import Deck, StoryNarration
 from consensus_lab.kernel import Address, Cast, Violation
+from consensus_lab.scenarios.descriptor import descriptor_of
 from consensus_lab.scenarios.free.typed import picker_after
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.script_runner import switched_on
-from consensus_lab.sim import Choice, Fire, Pick, RuleFailed, World, WorldStep
+from consensus_lab.sim import Choice, Deliver, Fire, Pick, RuleFailed, World, WorldStep
 from consensus_lab.sim.faults import Crash, CrashWhileSending, Drop, receivers_of
 from consensus_lab.sim.invariant_checker import InvariantChecker
 from consensus_lab.sim.moves import OfEnvelope, Sync
+from consensus_lab.steps import pacing
 
 FURTHER_ROUNDS = 12
 """After the story's last step, the run goes on for at most this many rounds, in case the harm only comes later."""
+ROUNDS_FOR_WAITING = 24
+"""The same limit while a client still waits for an answer, or for the end of its recipe."""
+MOST_ADDITIONAL_STEPS = 30
+"""A recipe may poll forever, so it gets only this many steps of its own between two steps of the story."""
 
 
 @dataclass
@@ -30,6 +36,7 @@ class Rerun:
     start: World
     steps: list[WorldStep] = field(default_factory=list)
     guided_count: int = 0  # the number of steps at the beginning that follow the story
+    cursors: list[int] = field(default_factory=lambda: [0])  # its length after 0, 1, 2 ... of the story's steps
     fault_count: int = 0  # the number of the story's faults so far
     missed_faults: list[Choice] = field(default_factory=list)  # the story's faults that were not possible
     failure: RuleFailed | None = None  # the error that a rule has raised in the step after `steps`, if one did
@@ -47,9 +54,11 @@ def rerun(story: Performance, cast: Cast) -> Rerun:
     """Run a story with the rules that are in force. `cast` is the story's cast with those rules."""
     run = Rerun(switched_on(cast))
     story_world = story.start
+    repeat = _repeat_with_programs if descriptor_of(cast).inner_roles else _repeat
     try:
         for story_step in story.trace:
-            _repeat(story_step, story_world, run)
+            repeat(story_step, story_world, run)
+            run.cursors.append(len(run.steps))
             run.guided_count = len(run.steps)
             story_world = story_step.world
         has_shown_harm = first_violation(run) is not None
@@ -60,9 +69,45 @@ def rerun(story: Performance, cast: Cast) -> Rerun:
     return run
 
 
+def _repeat_with_programs(story_step: WorldStep, story_world: World, run: Rerun) -> None:
+    """The same as `_repeat`, for clients whose programs may make other requests than in the story."""
+    is_running_away = len(run.steps) > len(run.cursors) + 2 * MOST_ADDITIONAL_STEPS
+    # Even a program that never rests gets a few steps, or else it would seem to have lost its connection.
+    for _ in range(4 if is_running_away else MOST_ADDITIONAL_STEPS):
+        additional = next(pacing.additional_choices(story_world, run.world, story_step.now), None)
+        if additional is None:
+            break
+        run.steps.append(run.world.step(additional, additional.earliest(run.world)))
+
+    original = story_step.choice
+    if isinstance(original, Deliver):
+        for choice in pacing.way_to(original, story_world, run.world):
+            run.steps.append(run.world.step(choice, story_step.now))
+    elif not isinstance(original, Fire) or _is_due(original, story_step.now, story_world, run.world):
+        _repeat(story_step, story_world, run)
+
+
+def _is_due(fire: Fire, time: int, story_world: World, world: World) -> bool:
+    """Whether a timer of the story runs out in this world, too. A session that is still pinged must not expire."""
+    if world.refusal(fire) is not None:
+        return False
+    return fire.earliest(world) <= max(time, fire.earliest(story_world)) + pacing.SIMULTANEOUS
+
+
+def _deliver_new_answers(client: Address, story_world: World, run: Rerun) -> None:
+    """Before a client times out, let it have the answers that only the new rules have sent."""
+    for envelope in run.world.network.flight:
+        is_new = not list(story_world.network.on(envelope.link))
+        delivery = Deliver(envelope.sender, envelope.to, envelope.message)
+        if envelope.to == client and is_new and run.world.refusal(delivery) is None:
+            run.steps.append(run.world.step(delivery, story_world.now))
+
+
 def _repeat(story_step: WorldStep, story_world: World, run: Rerun) -> None:
     """Take the counterpart of a step that the story has taken in `story_world`, if the run has one."""
     original = story_step.choice
+    if isinstance(original, Fire) and run.start.cast.processes[original.node].role == "client":
+        _deliver_new_answers(original.node, story_world, run)
     choice = _counterpart(original, story_world, run.world)
     if choice is None and isinstance(original, OfEnvelope):
         # A repair often forces a record, so the message waits for a write to disk that the story does not have.
@@ -127,15 +172,29 @@ def _go_on(run: Rerun, story: Performance) -> None:
     """Let the run continue without faults, until nothing new happens or FURTHER_ROUNDS have passed."""
     narration = StoryNarration(picker=picker_after(story)).up_to(len(run.steps))
     deck = Deck(run.start, run.steps, narration)
-    for _ in range(FURTHER_ROUNDS):
+    has_programs = bool(descriptor_of(run.start.cast).inner_roles)
+    idle_steps: list[WorldStep] = []  # They are kept only if something happens after them.
+    for round_count in range(ROUNDS_FOR_WAITING):
+        is_waiting = bool(unmet_goals(run.world) if has_programs else run.world.requests)
+        if round_count >= FURTHER_ROUNDS and not is_waiting:
+            return
         steps = next_round(deck)
         if not steps:
             return
         deck.extend(steps)
         has_only_heartbeats = deck.rounds[-1].opener == "idle"
-        if has_only_heartbeats:
+        if not has_only_heartbeats:
+            run.steps += [*idle_steps, *steps]
+            idle_steps = []
+        elif has_programs and is_waiting and not idle_steps:  # A recipe may be asleep, or wait for a session's end.
+            idle_steps = steps
+        else:
             return
-        run.steps += steps
+
+
+def unmet_goals(world: World) -> tuple[Violation, ...]:
+    """What the cast should eventually achieve, but has not achieved in this world."""
+    return world.violations(world.cast.eventually) if world.cast.eventually else ()
 
 
 def first_violation(run: Rerun) -> tuple[int, Violation] | None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import typing
 from collections.abc import Sequence
 from dataclasses import dataclass, fields, replace
 from pathlib import Path
@@ -20,18 +19,10 @@ from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_class, located
 from consensus_lab.sim import Choice, Deliver, Fire, Impossible, Recover, RuleFailed, Submit, World, WorldStep
 from consensus_lab.turns.files import Move, Turn, load_story
-from consensus_lab.turns.roles import inner_roles, role_of, role_of_class, usual_code
+from consensus_lab.turns.roles import RunsInnerCode, inner_roles, role_of, role_of_class, usual_code
 
 OCCURRENCE = re.compile(r"(?P<beginning>.*?)(?: +#(?P<number>[1-9][0-9]{0,3}))?")
 """The key `before` of a turn, such as "deliver p1 -> coordinator Yes" or "fire p2 DecisionOverdue #2"."""
-
-
-@typing.runtime_checkable
-class RunsInnerCode(typing.Protocol):
-    """A node with inner roles. Its fields include the code that it runs, so they differ from move to move."""
-
-    def known_state(self) -> object:
-        """All that the node knows, without the code that it runs."""
 
 
 @dataclass(frozen=True)

@@ -7,17 +7,26 @@ the recipe of a client, or a part such as a server's table of watches.
 from __future__ import annotations
 
 from inspect import getmembers, iscoroutinefunction
+from typing import Protocol, runtime_checkable
 
 from consensus_lab.kernel import Address, Cast, Process
 from consensus_lab.kernel.cast import PACKAGE_PREFIX, cast_words, protocol_reference
 from consensus_lab.scenarios.catalogue import PART, RECIPE, roles
-from consensus_lab.scenarios.descriptor import TEACHING
+from consensus_lab.scenarios.descriptor import TEACHING, descriptor_of
 from consensus_lab.scenarios.user_files import BadInput
+
+
+@runtime_checkable
+class RunsInnerCode(Protocol):
+    """A node with inner roles. Its fields include the code that it runs, so they differ from class to class."""
+
+    def known_state(self) -> object:
+        """All that the node knows, without the code that it runs."""
 
 
 def inner_roles(cast: Cast, node: Address) -> tuple[str, ...]:
     """The parameters that take code which runs inside this node."""
-    return tuple(role for role in (RECIPE, PART) if hasattr(cast.processes[node], role))
+    return descriptor_of(cast).inner_roles.get(cast.processes[node].role, ())
 
 
 def role_of_class(cast: Cast, kind: type) -> str | None:

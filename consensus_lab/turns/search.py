@@ -134,7 +134,7 @@ def _faults_for(moment: Moment) -> adversary.Faults:
     For example, a first version of compare-and-set makes no promise about lost replies, which a later step adds.
     """
     cast = moment.start.cast
-    if not descriptor_of(cast).recipes:
+    if not descriptor_of(cast).inner_roles:
         return adversary.Faults(cast.servers, breaks_connections=cast.links is Links.FIFO)
     choices = [step.choice for step in moment.story.trace]
     crashed = {choice.node for choice in choices if isinstance(choice, Crash)}

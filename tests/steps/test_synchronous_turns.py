@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.turns.adversary import is_timely, violating_steps
+from consensus_lab.turns.adversary import Faults, is_timely, violating_steps
 from consensus_lab.turns.checking import problems_of, store_missing_runs
 from consensus_lab.turns.files import load_turn
 from consensus_lab.turns.moments import moment_of
@@ -66,6 +66,6 @@ def test_a_generated_run_is_timely(tmp_path):
 @pytest.mark.parametrize(("variant", "can_split"), [("skeen", True), ("termination", False)])
 def test_timely_faults_split_the_first_attempt_but_not_the_termination_protocol(tmp_path, variant, can_split):
     run = played(tmp_path, VOTE, variant)
-    steps = violating_steps(run.end, "coordinator", is_synchronous=True)
+    steps = violating_steps(run.end, "coordinator", True, Faults(run.end.cast.servers, breaks_connections=False))
     assert bool(steps) is can_split
     assert is_timely(run.start, [*run.trace, *(steps or ())])

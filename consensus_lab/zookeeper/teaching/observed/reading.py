@@ -22,7 +22,7 @@ from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from consensus_lab.zookeeper.teaching.simulation.client_process import ZooKeeperClient
 from consensus_lab.zookeeper.teaching.simulation.events import CloseRequested
 from consensus_lab.zookeeper.teaching.simulation.live_client import ClientEntry, ClientView
-from consensus_lab.zookeeper.teaching.simulation.live_server import LiveServer, ServerEntry, ServerView
+from consensus_lab.zookeeper.teaching.simulation.live_server import LiveServer, Received, ServerEntry, ServerView
 from consensus_lab.zookeeper.teaching.simulation.server_process import ZooKeeperServer
 from consensus_lab.zookeeper.wire.errors import Code
 from consensus_lab.zookeeper.wire.opcodes import OpCode
@@ -48,16 +48,23 @@ def configured_server(view: View) -> ZooKeeperServer:
 
 def saved_by_server(view: View, records: int | None = None) -> ServerView:
     """The state that the server would have after a restart from its disk, or from only its first `records`."""
+    return restarted_server(view, records).view()
+
+
+def restarted_server(view: View, records: int | None = None) -> LiveServer:
+    """A spare server that has replayed the disk, or only its first `records`. It is shared, so don't change it."""
     server = configured_server(view)
-    return _after_restart(server.clients, server.nodes, tuple(view.journal(SERVER))[:records])
+    return _after_restart(server.clients, server.initial_nodes(), server.part, tuple(view.journal(SERVER))[:records])
 
 
 @lru_cache(maxsize=16)  # most rounds leave the log as it is, and a story is drawn again for its still and each language
 def _after_restart(
-    clients: tuple[Address, ...], nodes: tuple[str, ...], log: tuple[m.Logged | m.Saved, ...]
-) -> ServerView:
-    """Start a spare server with these initial sessions and nodes, let it replay the log, and return its state."""
-    return LiveServer(clients, nodes, exact=True, log=log).view()  # an exact server does not leave out zxids
+    clients: tuple[Address, ...],
+    nodes: tuple[str | Received, ...],
+    part: type | None,
+    log: tuple[m.Logged | m.Saved, ...],
+) -> LiveServer:
+    return LiveServer(clients, nodes, exact=True, part=part, log=log)  # an exact server does not leave out zxids
 
 
 def client_names(view: View) -> list[Address]:

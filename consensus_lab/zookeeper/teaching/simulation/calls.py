@@ -18,6 +18,7 @@ class Call(NamedTuple):
     request: Any
     answer: m.Reply | m.Refused | None = None
     is_lost: bool = False  # the connection ended before an answer came
+    is_overtaken: bool = False  # a faulty server has answered a later call first
 
     @property
     def is_pending(self) -> bool:
@@ -52,6 +53,9 @@ def continued(conversation: Conversation, entry: ClientEntry) -> Conversation:
         elif isinstance(entry.received, m.Reply | m.Refused) and pending:
             index, oldest = pending.pop(0)
             items[index] = oldest._replace(answer=entry.received)
+        elif isinstance(entry.received, m.OutOfTurn) and pending:
+            index, oldest = pending.pop(0)
+            items[index] = oldest._replace(is_lost=True, is_overtaken=True)
     if entry.after.state not in SERVING:
         for index, call in pending:
             items[index] = call._replace(is_lost=True)

@@ -23,7 +23,7 @@ from consensus_lab.zookeeper.client.critical_section import OBSERVER
 from consensus_lab.zookeeper.client.errors import ZookeeperError
 from consensus_lab.zookeeper.client.host_provider import HostProvider
 from consensus_lab.zookeeper.client.packet import Packet
-from consensus_lab.zookeeper.client.send_thread import SendThread
+from consensus_lab.zookeeper.client.send_thread import Due, SendThread
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.client.watch_manager import WatchKind
 from consensus_lab.zookeeper.teaching.simulation import events, recipe_errors, wire
@@ -162,7 +162,8 @@ class LiveClient:
         self.commands: list[Packet] = []  # the requests for commands that have no answer yet
         self.answer: m.Reply | m.Refused | None = None  # the latest answer to a command
         self._restarts = 0  # the calls of `zk.restart()` so far
-        self._heard_since_ping = True  # whether the server has sent anything since the last ping
+        self._silent_ticks = 0  # the ticks since the server last sent anything
+        self._unpinged_ticks = 0  # the ticks since the last ping or greeting
         self._awaits_greeting = False  # whether the server has yet to answer the greeting on this connection
         # This collects the effects of the message that is being handled.
         self._outcome = ClientOutcome(sent=[], answers=[], sleeps=[], other_messages=[])
@@ -296,7 +297,7 @@ class LiveClient:
             if self._awaits_greeting:
                 # On a new connection, the server's first message is `Connected`. So this one is from an old connection.
                 return
-            self._heard_since_ping = True
+            self._silent_ticks = 0
         if not isinstance(message, m.Pong):
             self._act_on(message)
 
@@ -345,7 +346,8 @@ class LiveClient:
         if connected.connection != self.connection or self.cnxn.state is not KeeperState.CONNECTING:
             return  # it answers the greeting on an earlier connection
         self._awaits_greeting = False
-        self._heard_since_ping = True
+        self._silent_ticks = 0
+        self._unpinged_ticks = 0
         self.send_thread.receive(framed(encode(wire.connect_response(connected))), NOW)
         if self._new_session is not None:
             self._new_session.set_result(None)
@@ -386,14 +388,25 @@ class LiveClient:
     def _ping_or_connect(self) -> None:
         """Ping the server. If there is no connection, or the last ping has had no answer, open a new connection."""
         if self.cnxn.state in SERVING:
-            if self._heard_since_ping:
-                self._heard_since_ping = False
-                self._outcome.sent.append(m.Ping())
+            due = self._due_at_tick()
+            if due is not Due.ANOTHER_SERVER:
+                self._silent_ticks += 1
+                self._unpinged_ticks += 1
+                if due is Due.PING:
+                    self._unpinged_ticks = 0
+                    self._outcome.sent.append(m.Ping())
                 return
             # Like Apache's client, we give up within two thirds of the timeout, before the session can expire.
             self._disconnect()
         if self.cnxn.state not in ENDED:
             self._connect()
+
+    def _due_at_tick(self) -> Due:
+        """Ask the real client's rule what to do. Its clock stands still, so we move its last messages into the past."""
+        tick = self.send_thread.read_timeout / 2 + 0.001  # just over a third of the session's timeout
+        self.send_thread.last_heard = NOW - (self._silent_ticks + 1) * tick
+        self.send_thread.last_sent = NOW - (self._unpinged_ticks + 1) * tick
+        return self.send_thread.due(NOW)
 
     def _lose_connection(self) -> None:
         """The connection has ended. Open a new one, unless the recipe has finished."""
@@ -514,7 +527,7 @@ class LiveClient:
             freezer.freeze(self._stored_by_recipe()),
             tuple((login.scheme, login.credential) for login in cnxn.auth_infos),
         )
-        connection = (self.connection, self._awaits_greeting, self._heard_since_ping, cnxn.last_zxid)
+        connection = (self.connection, self._awaits_greeting, self._silent_ticks, self._unpinged_ticks, cnxn.last_zxid)
         return self.view(), (hidden, self.me, connection)
 
     def _frozen_packets(self, freezer: ValueFreezer) -> Hashable:

@@ -169,6 +169,7 @@ class LiveServer:
         self.exact = exact  # whether messages contain real zxids, at the price of more states for the model checker
         self.part = part  # a student's class that replaces a part of the server
         self.now = Now(wall=0, elapsed=0)
+        self._has_buckets = detail.buckets
         self.database = Database(DataTree(digests=False))
         self.sessions: list[int] = [0]  # the real ids of the sessions 1, 2 ...; index 0 means "no session"
         self.owners: dict[int, Address] = {}  # the client of each session, by its real id
@@ -294,6 +295,11 @@ class LiveServer:
             return self._handle_request(client, connection, message)
         return self._flush()
 
+    @property
+    def _arrival_time(self) -> Now:
+        """A message arrives just after the last tick, so every correct way of rounding up picks the same bucket."""
+        return Now(self.now.wall, self.now.elapsed + 1) if self._has_buckets else self.now
+
     def _connect(self, client: Address, greeting: m.Connect) -> None:
         """Give a client a new connection in place of its old one, and pass its greeting on to the real server."""
         if client in self.connections:
@@ -306,7 +312,7 @@ class LiveServer:
         # session has, so that the real server answers "expired".
         is_known = greeting.session < len(self.sessions)
         session_id = self.sessions[greeting.session] if is_known else -1
-        self.server.receive(connection, codec.encode_greeting(session_id, greeting.seen), self.now)
+        self.server.receive(connection, codec.encode_greeting(session_id, greeting.seen), self._arrival_time)
 
     def _handle_request(self, client: Address, connection: Connection, request: Any) -> _Output:
         """Pass a request on to the real server, and return its output.
@@ -317,7 +323,7 @@ class LiveServer:
             session = self._number_of(connection.session_id)
             self._asked_to_close.add(session)
             self._events.append(CloseRequested(session))
-        self.server.receive(connection, self.codecs[client].encode_request(request), self.now)
+        self.server.receive(connection, self.codecs[client].encode_request(request), self._arrival_time)
         output = self._flush()
 
         if isinstance(request, m.SetWatches):
@@ -348,7 +354,7 @@ class LiveServer:
         It is safe to say so early, because the simulator holds back a process's messages until its records are durable.
         """
         if not self.detail.slow_sync:
-            self.server.durable(record_count, self.now)
+            self.server.durable(record_count, self._arrival_time)
 
     def _take_messages(self) -> Iterator[tuple[Address, Any]]:
         """Empty the output buffers of the connections, and yield each message with its receiver."""

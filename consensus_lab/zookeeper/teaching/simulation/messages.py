@@ -86,7 +86,8 @@ class Compact(Described):
 
 # -- from a client -----------------------------------------------------------------------------------------------------
 # The method `action` says in words what the sender of a message does. A simple message only sets `does`, a template for
-# those words. `key_fields` are the fields that a short label shows.
+# those words. `key_fields` are the fields that a short label shows. When a story is replayed on another recipe, messages
+# of one `family` stand for each other; see steps/pacing.py.
 
 KINDS = {
     CreateMode.PERSISTENT: "",
@@ -115,6 +116,7 @@ class Connect(Compact):
 
 @message
 class Create(Compact):
+    family = "write"
     key_fields: ClassVar[tuple[str, ...]] = ("path",)
     path: str
     mode: CreateMode = CreateMode.PERSISTENT
@@ -128,6 +130,7 @@ class Create(Compact):
 
 @message
 class Delete(Compact):
+    family = "write"
     key_fields: ClassVar[tuple[str, ...]] = ("path",)  # the fields that its short label shows
     path: str
     version: int = ANY_VERSION
@@ -138,6 +141,7 @@ class Delete(Compact):
 
 @message
 class SetData(Compact):
+    family = "write"
     key_fields: ClassVar[tuple[str, ...]] = ("path",)
     path: str
     data: bytes = b""
@@ -153,6 +157,7 @@ class SetData(Compact):
 class Read(Compact):
     """The base class of the reads of one node. With `watch`, the read also sets a watch on that node."""
 
+    family = "read"
     key_fields: ClassVar[tuple[str, ...]] = ("path",)
     path: str
     watch: bool = False
@@ -182,6 +187,7 @@ class GetChildren(Read):
 class Sync(Compact):
     """Asks the server to catch up with its leader, so that the next read is not stale."""
 
+    family = "read"
     path: str
     does = "asks {to} to catch up with its leader"  # the caption for its sending; {to} is the receiver
 
@@ -199,6 +205,7 @@ class CheckVersion(Compact):
 class Multi(Compact):
     """Several writes that are done together or not at all."""
 
+    family = "write"
     writes: tuple[Any, ...]
 
     def action(self, to: str) -> str:
@@ -208,12 +215,14 @@ class Multi(Compact):
 
 @message
 class GetAcl(Compact):
+    family = "read"
     path: str
     does = "asks for the access control list of {path}"  # the caption for its sending
 
 
 @message
 class SetAcl(Compact):
+    family = "write"
     path: str
     acl: str
     version: int = ANY_VERSION
@@ -224,6 +233,7 @@ class SetAcl(Compact):
 class AddWatch(Compact):
     """Sets a persistent watch, which stays after it has fired."""
 
+    family = "read"
     path: str
     mode: AddWatchMode
 
@@ -369,6 +379,7 @@ class Stat(Compact):
 class Reply(Compact):
     """The answer to a client's oldest open request, if that has succeeded. `_describe_result` lists the values."""
 
+    family = "answer"
     key_fields: ClassVar[tuple[str, ...]] = ("value",)
     value: Any = None
     zxid: int = 0
@@ -400,6 +411,7 @@ def _describe_result(value: Any) -> str:
 class Refused(Compact):
     """The answer to a client's oldest open request, if that has failed. `error` is a name such as NONODE."""
 
+    family = "answer"
     error: str
     zxid: int = 0
     does = "rejects {to}: {error}"  # the caption for its sending; {to} is the receiver
@@ -413,6 +425,7 @@ class OutOfTurn(Described):
     A client notices this by the xid, and drops the connection.
     """
 
+    family = "answer"
     answer: Reply | Refused
     overtaken: int  # the number of the client's earlier requests that are still open
     does = "answers {to} out of order"

@@ -98,11 +98,11 @@ class ZooKeeperServer(Process):
         """Start a new real server with sessions for these clients, and let it replay this log."""
         # An `exact` server puts zxids into its messages. The model checker's `bare` one does not, to have fewer states.
         make_server = partial(
-            self.live, clients, self._initial_nodes(), exact=not self.bare, part=self.part, log=log, detail=self.detail
+            self.live, clients, self.initial_nodes(), exact=not self.bare, part=self.part, log=log, detail=self.detail
         )
         self.life = ObjectState(make_server)  # an immutable stand-in for the real server, which a process can copy
 
-    def _initial_nodes(self) -> tuple[str | Received, ...]:
+    def initial_nodes(self) -> tuple[str | Received, ...]:
         """The nodes that exist from the beginning, each as a path or as the request that creates it."""
         return self.nodes
 

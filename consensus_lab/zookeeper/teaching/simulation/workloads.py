@@ -83,7 +83,7 @@ class WorkloadServer(ZooKeeperServer):
     workload: type[Workload]
     changes: tuple[Change, ...] = ()
 
-    def _initial_nodes(self) -> tuple[Received, ...]:
+    def initial_nodes(self) -> tuple[Received, ...]:
         requests = []
         for path in self.nodes:
             owner = self.workload.owners.get(path, NOBODY)

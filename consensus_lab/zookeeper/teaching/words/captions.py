@@ -56,6 +56,7 @@ def say(event: Event) -> str | None:
     facts += _as_facts(round_, _store_clauses(round_))
     facts += _as_facts(round_, request_clauses(round_, calls))
     facts += _as_facts(round_, server_clauses(round_))
+    facts += _as_facts(round_, _report_clauses(round_), RESULT)
     # With `infers_locks`, a client's znodes also show that it holds a lock, even if its recipe has not said so.
     facts += _as_facts(round_, client_clauses(round_, served=served_clients, infers_locks=True), RESULT)
     facts += _as_facts(round_, failed_call_clauses(_events_of_all_clients(round_)))
@@ -76,6 +77,14 @@ def _as_facts(round_: Round, clauses: Iterable[str], weight: int = USUAL) -> lis
         sentence = clause if clause.startswith(names_and_paths) else clause[0].upper() + clause[1:]
         facts.append(fact("{happened}.", weight, happened=sentence))
     return facts
+
+
+def _report_clauses(round_: Round) -> Iterator[str]:
+    """Say what the jobs of a workload have reported in this round."""
+    earlier_count = len(round_.before.simulated.decisions)
+    for client, decided in list(round_.after.simulated.decisions)[earlier_count:]:
+        if isinstance(decided, m.Reported):
+            yield decided.about(client)
 
 
 def _events_of_all_clients(round_: Round) -> list[tuple[Address, ClientEvent]]:
