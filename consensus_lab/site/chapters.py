@@ -7,9 +7,10 @@ import re
 from functools import cache
 from typing import NamedTuple
 
-from consensus_lab.language.sentences import language, tr
+from consensus_lab.language.sentences import language, tr, translated
 from consensus_lab.site.sources import SOURCES, read_yaml
-from consensus_lab.steps.path import Stop
+from consensus_lab.steps.path import Destination, Stop
+from consensus_lab.steps.units import unit_named
 
 PATHS = ("Build consensus", "Use ZooKeeper")
 """The two paths through the course. Each is a tab of the menu, which is divided into parts that list the chapters."""
@@ -48,9 +49,27 @@ def chapters() -> tuple[Chapter, ...]:
 def title_of_stop(stop: Stop) -> str:
     """Return what the site calls a stop of the course's path, in the current language."""
     if stop.own_system is not None:
-        return tr("Your {system}", system=stop.own_system.name)
+        return tr("Your {system}", system=translated(stop.own_system.name))
+    if is_later_unit(stop):
+        return unit_named(stop.unit).title
     titles = {chapter.page: tr(chapter.title) for chapter in chapters()}
     return titles[stop.page] if stop.lesson else tr("The tour")
+
+
+def is_later_unit(destination: Destination) -> bool:
+    """Return whether the path returns to a chapter here, for a unit that begins in the middle of its page."""
+    return bool(destination.unit and destination.anchor)
+
+
+def anchor_of_unit(name: str) -> str:
+    return f"unit-{name}"
+
+
+def address_of(destination: Destination) -> str:
+    """Return the link to a stop or a side trip. A later unit begins at the heading that introduces its first step."""
+    if is_later_unit(destination):
+        return f"{destination.page}.html#{anchor_of_unit(destination.unit)}"
+    return destination.address()
 
 
 def with_numbers(config: str) -> str:

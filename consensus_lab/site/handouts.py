@@ -17,7 +17,8 @@ from consensus_lab.site.figures import anchor
 from consensus_lab.site.lectures import published_lectures, with_lectures
 from consensus_lab.site.page_frame import OPENING, minutes_of_exercises
 from consensus_lab.site.sources import SOURCES, BuildFailed, body_of, metadata_of, read_page, with_entry
-from consensus_lab.site.workbench.step_markers import STEP_MARKER, sections_with_steps, story_in_marker
+from consensus_lab.site.workbench.step_markers import STEP_MARKER, sections_with_steps, story_in_marker, units_on
+from consensus_lab.steps.units import Unit
 
 RUNS = SOURCES / "lessons"
 """The folder with what the site adds to each lesson's handout."""
@@ -128,9 +129,10 @@ def page(lesson: Lesson) -> str:
 
 
 def _steps(lesson: Lesson) -> str:
-    """Return the steps of a teacher's lesson. Those of our own lessons stand in the chapters."""
+    """Return the steps of a teacher's lesson. Ours stand in the chapters, unless their unit names this page."""
     try:
-        return sections_with_steps(lesson) if lesson.own else ""
+        units = [Unit(lesson.name, (lesson,))] if lesson.own else units_on(f"lesson-{lesson.short}")
+        return "\n\n".join(map(sections_with_steps, units))
     except BadInput as error:
         raise BuildFailed(str(error)) from error
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
 from functools import cache
 from html import escape
 from pathlib import Path
@@ -17,13 +18,22 @@ from consensus_lab.board.tour import Stop as TourStop
 from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.site.chapters import PATHS, Chapter, chapters, emblem, question_of, title_of_stop
+from consensus_lab.site.chapters import (
+    PATHS,
+    Chapter,
+    address_of,
+    chapters,
+    emblem,
+    is_later_unit,
+    question_of,
+    title_of_stop,
+)
 from consensus_lab.site.figures import FOLDER, poster_picture, rounds_script
 from consensus_lab.site.page_frame import lessons_in_steps, lessons_of
 from consensus_lab.site.sources import SOURCES, BuildFailed, cache_by_language, metadata_of, read_page, read_yaml
 from consensus_lab.site.workbench.escaping import json_attribute
-from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.path import SideTrip, Stop, stops
+from consensus_lab.steps.units import unit_named
 
 TOUR_FILE = f"{FOLDER}/{TOUR}"
 SHORT_PATH = re.compile(
@@ -107,8 +117,11 @@ def path_neighbors(home: str, page: str, titles: Mapping[str, str], skipped: set
     added = _side_trips_after(page)
     paths = {CORE: _route_through(page), USERS: _pages_in_tab(PATHS[-1]), **short_paths(home)}
     for name, pages in paths.items():
-        if page in pages:
-            added += _neighbors_element(name, _neighbors(page, ["index", *pages, "index"], skipped), titles)
+        for visit in pages:
+            visited_page, _, anchor = visit.partition("#")
+            if visited_page == page:
+                neighbors = _neighbors(visit, ["index", *pages, "index"], skipped)
+                added += _neighbors_element(name, neighbors, titles, anchor)
     menu = _menu()
     if page in menu[1:-1]:
         # The theme's own links follow the menu, so only those that lead to a skipped page need to be replaced.
@@ -162,14 +175,21 @@ def _neighbors(page: str, pages: Sequence[str], skipped: Collection[str]) -> dic
     return {"prev": visited[position - 1], "next": visited[position + 1]}
 
 
-def _neighbors_element(path: str, neighbors: Mapping[str, str], titles: Mapping[str, str]) -> str:
+def _neighbors_element(path: str, neighbors: Mapping[str, str], titles: Mapping[str, str], anchor: str = "") -> str:
+    """`anchor` is that of a later unit, if these are the neighbors on the path's second visit to the page."""
     attributes = f'data-on-path="{path}"'
-    for direction, neighbor in neighbors.items():
+    if anchor:
+        attributes += f' data-visit="{anchor}"'
+    for direction, visit in neighbors.items():
+        neighbor, sign, target = visit.partition("#")
+        address = f"{neighbor}.html{sign}{target}"
         title = tr("Home") if neighbor == "index" else titles[neighbor]
-        if neighbor.startswith("lesson-"):  # Its number alone would confuse, since the path has another order.
+        if target:
+            title = next(title_of_stop(stop) for stop in stops() if address_of(stop) == address)
+        elif neighbor.startswith("lesson-"):  # Its number alone would confuse, since the path has another order.
             lesson = find_lesson(neighbor.removeprefix("lesson-"))
             title = lesson.title if lesson.is_project else tr("Lesson: {title}", title=lesson.title)
-        attributes += f' data-{direction}="{neighbor}.html" data-{direction}-title="{escape(title)}"'
+        attributes += f' data-{direction}="{address}" data-{direction}-title="{escape(title)}"'
     return f"\n\n<div hidden {attributes}></div>\n"
 
 
@@ -178,13 +198,15 @@ def _side_trips_after(page: str) -> str:
     trips = [trip for stop in stops() if stop.page == page for trip in stop.side_trips]
     if not trips or page == "index":
         return ""
-    links = "\n".join(f"[{_title_of_trip(trip)}]({trip.page}.md)" for trip in trips)
+    links = "\n".join(f"[{_title_of_trip(trip)}]({trip.page}.md)" for trip in trips if trip.page != page)
     words = tr("**Side trips.** These pages fit here, but nothing on the path depends on them.")
     row = f'<div class="course-path map-projects" markdown>\n\n{links}\n\n</div>'
     return f'\n\n<div class="path-invitation screen" data-search-exclude markdown>\n\n{words}\n\n{row}\n\n</div>\n'
 
 
 def _title_of_trip(trip: SideTrip) -> str:
+    if is_later_unit(trip):
+        return unit_named(trip.unit).title
     titles = {chapter.page: tr(chapter.title) for chapter in chapters()}
     return titles.get(trip.page) or find_lesson(trip.lesson).title
 
@@ -203,6 +225,9 @@ def _route_through(page: str) -> list[str]:
 
 
 def _pages_of(place: Stop | SideTrip) -> list[str]:
+    """A second visit to a page is named like "tree#unit-tree-server"."""
+    if isinstance(place, Stop) and is_later_unit(place):
+        return [address_of(place).replace(".html", "")]
     return [place.page, _page_of_lesson(place.lesson)] if place.lesson else [place.page]
 
 
@@ -220,7 +245,7 @@ def path_row() -> str:
     for stop in stops():
         title = tr("{title} (optional)", title=title_of_stop(stop)) if stop.optional else title_of_stop(stop)
         classes = "path-both path-summit" if stop.system else style
-        links += f'<a class="{classes}" href="{stop.address()}">{escape(title)}</a>'
+        links += f'<a class="{classes}" href="{address_of(stop)}">{escape(title)}</a>'
         if stop.system:
             style = "path-use"
     return f'<div class="course-path map-projects" data-path="{CORE}" data-search-exclude><p>{links}</p></div>'
@@ -230,25 +255,26 @@ def course_outline() -> str:
     """Return a hidden element that tells `player/progress.js` what there is to do at each stop and side trip."""
     units = []
     for stop in stops():
-        units.append(_unit(stop.address(), title_of_stop(stop), "optional" if stop.optional else "stop", stop.lesson))
+        kind = "optional" if stop.optional else "stop"
+        units.append(_outline_of(stop, title_of_stop(stop), "entrance" if stop.entrance else kind))
         for trip in stop.side_trips:
-            if trip.lesson:
-                units.append(_unit(f"{trip.page}.html", _title_of_trip(trip), "side trip", trip.lesson))
+            if trip.lesson or trip.unit:
+                units.append(_outline_of(trip, _title_of_trip(trip), "side trip"))
     return f"\n\n<div hidden data-outline={json_attribute(units)}></div>\n"
 
 
-def _unit(address: str, title: str, kind: str, lesson_name: str) -> dict[str, object]:
-    unit: dict[str, object] = {"address": address, "title": title, "kind": kind, "lesson": lesson_name, "tasks": []}
-    if not lesson_name:
-        return unit
-    lesson = find_lesson(lesson_name)
-    try:
-        graded = [exercise.name for exercise in lesson.required]
-        steps = [{"step": step.name, "exercise": step.exercise} for step in steps_of(lesson).main]
-    except BadInput:  # The lesson's own pages report the mistake.
-        return unit | {"lesson": ""}
-    tasks = steps or [{"exercise": name} for name in graded]
-    return unit | {"lessonPage": f"{_page_of_lesson(lesson_name)}.html", "tasks": tasks, "graded": graded}
+def _outline_of(place: Stop | SideTrip, title: str, kind: str) -> dict[str, object]:
+    """Every page has the whole outline, so a task is only a list of its lesson, its step and its exercise."""
+    outline: dict[str, object] = {"address": address_of(place), "title": title, "kind": kind, "tasks": []}
+    with suppress(BadInput):  # The lesson's own pages report the mistake.
+        if place.lesson:
+            graded = [exercise.name for exercise in find_lesson(place.lesson).required]
+            outline |= {"lesson": place.lesson, "graded": graded}
+            outline["tasks"] = [(place.lesson, "", name) for name in graded]
+        if place.unit:
+            outline["name"] = place.unit
+            outline["tasks"] = [(lesson.name, step.name, step.exercise) for lesson, step in unit_named(place.unit).main]
+    return outline
 
 
 # -- the map -----------------------------------------------------------------------------------------------------------

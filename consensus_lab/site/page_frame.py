@@ -8,28 +8,27 @@ A page describes its frame in its front matter:
     summary: [A participant in doubt cannot decide alone.]
     lesson: two-phase-commit        # or a list of lessons
 
-A line such as ``<!-- exercise znodes Guard -->`` in its text becomes a link to that exercise of that lesson.
-
 The pages of lessons get their front matter from `handouts`.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
 from html import escape
 from itertools import pairwise
 from typing import Any
 
-from consensus_lab.grading.lessons import Lesson, find_lesson
+from consensus_lab.grading.lessons import Exercise, Lesson, find_lesson
 from consensus_lab.language.sentences import tr
 from consensus_lab.problems.catalogue import kinds_by_chapter
 from consensus_lab.scenarios.free.boards import free_boards
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.site.chapters import above_title, chapters
+from consensus_lab.site.chapters import above_title, anchor_of_unit, chapters
 from consensus_lab.site.lectures import slides_links
 from consensus_lab.site.sources import FRONT, BuildFailed, body_of, metadata_of
+from consensus_lab.site.workbench.step_markers import marker_of, units_on
 from consensus_lab.steps.path import stops
 
 KEYS = {"minutes", "before", "goals", "summary", "lesson"}
@@ -38,9 +37,10 @@ OPENING = "<!-- opening -->"
 """Marks the place for a page's goals. Without it, they go right below the title."""
 STEP = re.compile(r"^<!--\s*step:\s*(?P<lesson>\S+)", re.MULTILINE)
 """The marker of a step, in which the reader writes a rule of a lesson without leaving the chapter."""
-EXERCISE = re.compile(r"^<!-- exercise (?P<lesson>\S+) (?P<name>\w+) -->$", re.MULTILINE)
 MINUTES_PER_RULE = 15
 """The time for writing one rule, including reading its task."""
+MINUTES_PER_STEP = 5
+"""The time for a step's introduction, story and turn."""
 
 
 def framed(text: str, page: str, titles: Mapping[str, str]) -> str:
@@ -56,12 +56,12 @@ def framed(text: str, page: str, titles: Mapping[str, str]) -> str:
     earlier_pages = (*metadata.get("before", ()), *metadata.get("instead", ()))
     problems += [f"there is no page {other} to read before it" for other in earlier_pages if other not in titles]
     front_matter = FRONT.match(text)
-    body = EXERCISE.sub(lambda marker: link_to_exercise(marker["lesson"], marker["name"], page), body_of(text))
+    name = page.rpartition("/")[2].removesuffix(".md")
+    body = _with_anchors_of_units(body_of(text), name)
     title = re.search(r"^# .*\n", body, re.MULTILINE)
     if problems or title is None or front_matter is None:
         raise BuildFailed(f"{page}: {'; '.join(problems) or 'there is no title'}")
 
-    name = page.rpartition("/")[2].removesuffix(".md")
     through_title = body[: title.end()]
     after_title = body[title.end() :].rstrip("\n")
     before_goals, _, after_goals = after_title.rpartition(OPENING)  # Without the marker, `before_goals` is empty.
@@ -70,6 +70,22 @@ def framed(text: str, page: str, titles: Mapping[str, str]) -> str:
     in_steps = lessons_in_steps(text)
     ending = closing(metadata, name, in_steps)
     return f"{front_matter[0]}{above_title(name)}{content}\n\n{ending}"
+
+
+def _with_anchors_of_units(body: str, page_name: str) -> str:
+    """Mark the heading at which a unit begins, unless it has the page's first step."""
+    for unit in units_on(page_name):
+        start = body.find(marker_of(unit.all[0])) if unit.all else -1
+        previous_step = body.rfind("\n<!-- step", 0, max(start - 1, 0))
+        if previous_step < 0:
+            continue
+        for heading in ("\n## ", "\n### "):
+            if heading in body[previous_step:start]:
+                start = body.rindex(heading, previous_step, start)
+                break
+        anchor = f'<div class="unit-start screen" id="{anchor_of_unit(unit.name)}"></div>'
+        body = f"{body[:start]}\n{anchor}\n\n{body[start:]}"
+    return body
 
 
 def forwarding_links(moved: Mapping[str, str]) -> str:
@@ -125,15 +141,42 @@ def pages_before(page_name: str, metadata: Mapping[str, Any]) -> list[str]:
 
 
 def minutes_of_exercises(lesson: Lesson) -> int:
-    """Estimate a lesson's time. An exercise that names no rule, such as a stage of a project, counts as four rules."""
-    return MINUTES_PER_RULE * sum(len(exercise.rules) or 4 for exercise in lesson.exercises)
+    return _minutes_of(lesson.exercises)
+
+
+def _minutes_of(exercises: Iterable[Exercise]) -> int:
+    """An exercise that names no rule, such as a stage of a project, counts as four rules."""
+    return MINUTES_PER_RULE * sum(len(exercise.rules) or 4 for exercise in exercises)
+
+
+def _exercises_of_chapter(metadata: Mapping[str, Any], page_name: str) -> list[Exercise]:
+    """Return the exercises of a chapter's units, or else those of its first lesson."""
+    if not any(chapter.page == page_name for chapter in chapters()):
+        return []
+    if units := units_on(page_name):
+        return [placed.exercise for unit in units for placed in unit.all if placed.exercise]
+    return [exercise for name in lessons_of(metadata)[:1] for exercise in find_lesson(name).exercises]
+
+
+def _time_of_first_part(page_name: str) -> str:
+    """Return a sentence for a chapter that the path leaves after its first unit, or else ""."""
+    units = {unit.name: unit for unit in units_on(page_name)}
+    on_path = [units[stop.unit] for stop in stops() if stop.unit in units] if len(units) > 1 else []
+    if not on_path:
+        return ""
+    exercises = [placed.exercise for placed in on_path[0].main if placed.exercise]
+    minutes = MINUTES_PER_STEP * len(on_path[0].main) + _minutes_of(exercises)
+    return tr("**Time**: {count} minutes for the first part, after which the path leads on.", count=minutes)
 
 
 def _study_time(metadata: Mapping[str, Any], page_name: str) -> str:
-    """Return the sentence on a page's time. That of a chapter includes the exercises of its first lesson."""
+    """Return the sentence on a page's time. That of a chapter includes its exercises."""
     minutes = metadata["minutes"]
-    if lessons_of(metadata) and any(chapter.page == page_name for chapter in chapters()):
-        exercises = minutes_of_exercises(find_lesson(lessons_of(metadata)[0]))
+    exercises = _minutes_of(_exercises_of_chapter(metadata, page_name))
+    if first_part := _time_of_first_part(page_name):
+        whole = tr("The whole chapter takes {count}, with all its exercises.", count=minutes + exercises)
+        return f"{first_part} {whole}"
+    if exercises:
         sentence = "**Time**: {count} minutes, including {exercises} for the exercises."
         return tr(sentence, count=minutes + exercises, exercises=exercises)
     hours, extra_minutes = divmod(minutes, 60)
@@ -164,7 +207,7 @@ def closing(metadata: Mapping[str, Any], page_name: str, in_steps: Collection[st
     if page_name in kinds_by_chapter():
         parts.append(f"## {tr('Practice')} {{#practise}}\n\n{tr('Each problem is generated from a new run.')}\n\n")
         parts.append(f'<div class="practise" data-chapter="{page_name}"></div>\n\n')
-    for lesson in lessons_of(metadata):
+    for lesson in dict.fromkeys([*lessons_of(metadata), *sorted(in_steps)]):
         parts.append(link_to_whole_lesson(lesson) if lesson in in_steps else exercises(lesson))
     checkbox = f'<input type="checkbox" data-page="{escape(page_name)}">'
     parts.append(f'<label class="course-done">{checkbox} {tr("I have worked through this page")}</label>\n')
@@ -177,25 +220,11 @@ def lessons_of(metadata: Mapping[str, Any]) -> list[str]:
     return [names] if isinstance(names, str) else list(names)
 
 
-def link_to_exercise(lesson_name: str, class_name: str, page: str) -> str:
-    """Return a paragraph that opens an exercise in its lesson's editor. The book leaves it out. Raises BuildFailed."""
-    try:
-        lesson = find_lesson(lesson_name)
-    except BadInput as error:
-        raise BuildFailed(f"{page}: {error}") from None
-    exercise = next((exercise for exercise in lesson.exercises if exercise.name == class_name), None)
-    if exercise is None:
-        raise BuildFailed(f"{page}: the lesson {lesson_name} has no exercise {class_name}")
-    label = tr("Lesson {lesson}, exercise {number}", lesson=int(lesson.name[:2]), number=exercise.number)
-    link = f'<a href="lesson-{lesson.short}.html#do&amp;exercise={exercise.number}">✎ {label}</a>'
-    return f'<p class="course-exercise screen" data-search-exclude>{link} {escape(exercise.question)}</p>'
-
-
 def link_to_whole_lesson(name: str) -> str:
     """Return a sentence that says what a lesson's page adds to its steps."""
     lesson = find_lesson(name)
     sentence = tr(
-        "The rules that you write in this chapter belong to [Lesson {number}, {title}]({page}). "
+        "This chapter has exercises of [Lesson {number}, {title}]({page}). "
         "There you can see your whole file, grade all its exercises and hand it in.",
         number=int(lesson.name[:2]),
         title=lesson.title,

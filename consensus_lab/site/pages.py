@@ -24,7 +24,7 @@ from consensus_lab.site.statechart import statechart, transition_table
 from consensus_lab.site.tables import contrast_table, history_figure, invariant_list, judged_history, problem_table
 from consensus_lab.site.widgets.figures import widget_figure, widget_files
 from consensus_lab.site.workbench.step_html import ending_html, step_html
-from consensus_lab.site.workbench.step_markers import STEP, STEPS_END, lesson_in_marker, story_in_marker
+from consensus_lab.site.workbench.step_markers import STEP, STEPS_END, lesson_in_marker, story_in_marker, unit_in_marker
 from consensus_lab.site.workbench.step_runs import step_files
 
 MARKER = re.compile(r"^<!--\s*(?P<kind>[\w-]+):\s*(?P<arguments>.*?)\s*-->$", re.MULTILINE)
@@ -35,7 +35,7 @@ FIGURE_ID = re.compile(r'<figure [^>]*\bid="([^"]+)"')
 KINDS: Mapping[str, Callable[..., str]] = {
     "trace": figure,  # PROTOCOL/SCENARIO, perhaps a FIELD that marks a node while it is set, and perhaps "no-quiz"
     STEP: step_html,  # a LESSON, and the NAME of one of its steps
-    STEPS_END: ending_html,  # LESSON
+    STEPS_END: ending_html,  # a UNIT, or a LESSON that is one
     "widget": widget_figure,  # the NAME of a function in `widgets`
     "dial": widget_figure,  # its name in version 0.4.0
     "scenarios": scenario_list,  # PROTOCOL
@@ -202,10 +202,10 @@ def _file_parts(kind: str, arguments: tuple[str, ...]) -> list[Part]:
 def _file_parts_of_steps(kind: str, arguments: tuple[str, ...]) -> list[Part]:
     """Return the parts with the files of a step's story, of its lesson, and of its other runs."""
     try:
-        lesson = lesson_in_marker(arguments[0])
+        its_lessons = [lesson_in_marker(arguments[0])] if kind == STEP else unit_in_marker(arguments[0]).lessons
     except (BadInput, IndexError):  # The text of the marker reports this mistake, together with its line.
         return []
-    parts = [lesson_data(lesson)]
+    parts = [lesson_data(lesson) for lesson in its_lessons]
     if shown_story := _story_in(kind, arguments):
         parts.insert(0, story_files(shown_story))
     if kind == STEP and len(arguments) == 2:

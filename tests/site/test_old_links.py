@@ -32,15 +32,18 @@ def the_picture_follows_the_window(figure: Figure) -> None:
     assert wait_for_picture(figure.player, "wide") != narrow
 
 
+def a_figure_takes_only_faults(figure: Figure) -> None:
+    assert figure.choose("[data-node=p2]", "crash it") == "crash p2"
+    assert figure.root.find_elements(By.CSS_SELECTOR, ".lab-editor, .lab-check") == []
+    assert figure.find(".lab-playground").get_dom_attribute("href") == f"playground.html?board={COMMITS}"
+
+
 def test_an_old_link_with_an_edited_rule_moves_to_the_playground_and_runs_on_the_simulator_of_its_release(
     browser, address
 ):
     look(browser, width=1440)
     open_figures(browser, address, COMMITS)
-    plain = Figure(browser, "commits").take_over()
-    assert plain.choose("[data-node=p2]", "crash it") == "crash p2"
-    assert plain.root.find_elements(By.CSS_SELECTOR, ".lab-editor, .lab-check") == []
-    assert plain.find(".lab-playground").get_dom_attribute("href") == f"playground.html?board={COMMITS}"
+    a_figure_takes_only_faults(Figure(browser, "commits").take_over())
     assert archives_fetched(browser) == []
 
     go_to(browser, "story-commits", packed(**link(2, TIMEOUT, HASTY)))

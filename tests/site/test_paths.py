@@ -1,22 +1,18 @@
-"""The ways through the course: the path, the lessons that "Next" skips, and the links to exercises."""
+"""The ways through the course: the path, its second visit to a chapter, and the lessons that "Next" skips."""
 
 import re
 
 import pytest
 
-from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.site import home
-from consensus_lab.site.chapters import chapters
-from consensus_lab.site.handouts import needs_servers
-from consensus_lab.site.page_frame import EXERCISE, framed, link_to_exercise
-from consensus_lab.site.sources import SOURCES, BuildFailed
+from consensus_lab.site.chapters import address_of, chapters, is_later_unit
+from consensus_lab.site.page_frame import framed
+from consensus_lab.site.sources import SOURCES
 from consensus_lab.steps.path import stops
 
 FOLDERS = ("pages", "zh")
 STEP = "<!-- step: three-phase-commit first -->"
 CHAPTER = "---\nminutes: 5\ngoals: [a]\nsummary: [b]\nlesson: three-phase-commit\n---\n\n# Title\n\n{text}\n"
-HEADING = re.compile(r"^(#{2,3} .*)$", re.MULTILINE)
-SOURCE = re.compile(r"<!-- source: \S+ \S*\.(\w+) -->")
 
 
 class Titles(dict):
@@ -40,7 +36,7 @@ def test_the_home_page_draws_the_path_and_a_chapter_offers_its_side_trips(folder
     index = text_of("index", folder)
     assert home.short_paths(index) == home.short_paths(text_of("index"))
     assert "<!-- path: -->" in index
-    assert re.findall(r'href="(.*?)"', home.path_row()) == [stop.address() for stop in stops()]
+    assert re.findall(r'href="(.*?)"', home.path_row()) == [address_of(stop) for stop in stops()]
     assert "](multi-paxos.md)" in home.path_neighbors(index, "paxos", Titles(), skipped=set())
 
     # An anchor would skip the introduction, which explains the transfer and the words commit and abort.
@@ -54,7 +50,7 @@ def test_the_home_page_draws_the_path_and_a_chapter_offers_its_side_trips(folder
         ("lesson-paxos", "election"),
         ("raft", "election"),
         ("zab", "tree"),
-        ("tree", "lesson-znodes"),
+        ("tree", "sessions"),
         ("lesson-watches", "locks"),
     ],
 )
@@ -83,41 +79,20 @@ def test_a_chapter_with_steps_does_not_ask_for_its_rules_again():
     assert "(lesson-three-phase-commit.md)" in with_steps
 
 
-def sections(folder: str) -> list[str]:
-    """The text of each section of each chapter that links to an exercise."""
-    texts = [text for chapter in chapters() for text in HEADING.split(text_of(chapter.page, folder))]
-    return [text for text in texts if EXERCISE.search(text)]
+@pytest.mark.parametrize("folder", FOLDERS)
+def test_the_path_returns_to_a_chapter_at_a_heading(folder):
+    later = [place for stop in stops() for place in (stop, *stop.side_trips) if is_later_unit(place)]
+    assert later
+    for place in later:
+        text = framed(text_of(place.page, folder), f"{place.page}.md", {chapter.page: "" for chapter in chapters()})
+        anchor = address_of(place).partition("#")[2]
+        assert re.search(rf'id="{anchor}"></div>\s+##', text), anchor
 
 
-@pytest.mark.long
-def test_each_exercise_on_zookeeper_is_linked_once_in_both_languages():
-    on_zookeeper = [lesson for lesson in lessons() if "07" <= lesson.name[:2] <= "16"]
-    wanted = [(lesson.short, exercise.name) for lesson in on_zookeeper for exercise in lesson.exercises]
-    english, chinese = ([EXERCISE.findall(text) for text in sections(folder)] for folder in FOLDERS)
-    assert english == chinese
-    assert sorted(link for section in english for link in section) == sorted(wanted)
-    assert not any(map(needs_servers, on_zookeeper)), "such a lesson has no editor that a link could open"
+def test_next_leads_from_the_lock_through_the_parts_on_the_server():
+    def links_on(page: str) -> str:
+        return home.path_neighbors(text_of("index"), page, Titles(), home.pages_of_lessons_in_steps())
 
-
-@pytest.mark.long
-def test_a_section_that_prints_the_rule_of_an_exercise_is_the_one_that_links_to_it():
-    compared = 0
-    for chapter in chapters():
-        text = text_of(chapter.page)
-        for section in HEADING.split(text):
-            for lesson, name in EXERCISE.findall(section):
-                [rules] = [set(exercise.rules) for exercise in find_lesson(lesson).exercises if exercise.name == name]
-                if rules.intersection(SOURCE.findall(text)):
-                    assert rules.intersection(SOURCE.findall(section)), name
-                    compared += 1
-    assert compared > 10
-
-
-def test_a_link_has_the_number_of_its_exercise_and_is_not_for_paper():
-    link = link_to_exercise("znodes", "Guard", "tree.md")
-    assert 'href="lesson-znodes.html#do&amp;exercise=5"' in link
-    assert link.startswith('<p class="course-exercise screen"')
-    with pytest.raises(BuildFailed, match=r"tree\.md: the lesson znodes has no exercise Gard"):
-        link_to_exercise("znodes", "Gard", "tree.md")
-    with pytest.raises(BuildFailed, match=r"tree\.md: there is no lesson"):
-        link_to_exercise("znods", "Guard", "tree.md")
+    assert 'data-next="tree.html#unit-tree-server"' in links_on("locks")
+    second_visit = links_on("tree").partition('data-visit="unit-tree-server"')[2].partition(">")[0]
+    assert 'data-next="sessions.html#unit-sessions-server"' in second_visit

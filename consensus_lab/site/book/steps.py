@@ -20,9 +20,10 @@ def unfold_steps(text: Tag) -> None:
     The answers to a turn are in a fold, so they move to the appendix like all other answers.
     """
     listings = [_listing_of(step) for step in text.select("lesson-step")]
-    for element in text.select(".step-exercise"):
+    # A system's card is printed only at its own stop.
+    for element in text.select(".step-exercise, .step-shell, .step[id*='-after-']:has(own-system)"):
         element.extract()
-    wrappers = ".step, lesson-step, .step-story, lesson-ending, .step-ending, own-system, .system-real"
+    wrappers = ".step, lesson-step, .step-story, .step-commands, lesson-ending, .step-ending, own-system, .system-real"
     for wrapper in text.select(wrappers):
         wrapper.unwrap()
     if not any(listings):
@@ -42,6 +43,6 @@ def _listing_of(step: Tag) -> str:
         return ""
     lesson = find_lesson(facts["lesson"])
     exercise = lesson.exercise_named(facts["exercise"]["name"])
-    title = f"{exercise.base}.{exercise.rule}"
+    title = f"{exercise.base}.{exercise.rule}" if len(exercise.rules) == 1 else exercise.base
     block = f'```python title="{title}"\n{lesson.solution(exercise).rule}\n```'
     return str(markdown(block, extensions=[*HIGHLIGHTING, "pymdownx.superfences"], extension_configs=HIGHLIGHTING))

@@ -18,6 +18,7 @@ from consensus_lab.site.lectures import lecture_page
 from consensus_lab.site.pages import KINDS, marker_files, marker_text, subject_markers
 from consensus_lab.site.workbench.data import lesson_files
 from consensus_lab.site.workbench.step_markers import STEP, STEPS_END
+from consensus_lab.steps.units import listed_units
 
 
 def make(part: Part) -> Made:
@@ -84,6 +85,8 @@ def is_cacheable(part: Part) -> bool:
         return part.arguments[0] in lecture_files()
     if part.product is Product.LESSON:
         return _built_in_lesson(part.arguments[0]) is not None
+    if part.kind == STEPS_END and any(unit.name in part.arguments for unit in listed_units()):
+        return True
     if part.kind in (STEP, STEPS_END):
         return any(name in part.arguments[:1] for lesson in lessons() for name in (lesson.short, lesson.name))
     if part.product is not Product.SEARCH and part.kind not in KINDS:  # A subject has added this kind of marker.

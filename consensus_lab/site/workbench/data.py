@@ -16,16 +16,16 @@ from typing import Any
 from consensus_lab.grading.exercise_text import class_block
 from consensus_lab.grading.lessons import SOLUTIONS, Exercise, Lesson
 from consensus_lab.grading.tasks import available_calls, task_of
-from consensus_lab.language.sentences import tr
+from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.site.browser.completions import members_of
 from consensus_lab.site.handouts import CHAPTERS, convert_markdown, whole_handout
 from consensus_lab.steps.earlier_work import filler_of
-from consensus_lab.steps.files import Step, steps_of
+from consensus_lab.steps.files import Step
 from consensus_lab.steps.own_rules import own_boards
-from consensus_lab.steps.path import stops, system_for
+from consensus_lab.steps.path import destination_of, stops, system_for, units_with
 
 FOLDER = "work"
 CLICKABLE_KINDS = {"Prediction": "prediction", "Adversary": "game"}
@@ -62,7 +62,8 @@ def described(lesson: Lesson) -> dict[str, Any]:
         # The buttons that end the lesson, such as "Run my Raft". A browser cannot run a project's own command.
         "own_boards": [] if lesson.command else [[board.offer, board.number] for board in own_boards(lesson)],
         "system": _link_to_system(lesson),
-        "main_rules": [step.exercise for step in steps_of(lesson).main if asks_for_a_rule(lesson, step)],
+        "chapter": _chapter_of(lesson),
+        "steps": addresses_of_steps(lesson),
         "can_be_filled_in": filler_of(lesson) is not None,
         "uses": lesson.uses,
         "shipped": shipped_code,
@@ -72,13 +73,30 @@ def described(lesson: Lesson) -> dict[str, Any]:
     }
 
 
+def _chapter_of(lesson: Lesson) -> str:
+    """Return the address of a lesson's chapter, or "" if it has none."""
+    destination = destination_of(lesson)
+    return f"{destination.page}.html" if destination else ""
+
+
+def addresses_of_steps(lesson: Lesson) -> dict[str, str]:
+    """Return the address of the step in which each exercise is written, by the exercise's name."""
+    addresses = {}
+    for unit in units_with(lesson):
+        page = f"{unit.file.page}.html" if unit.file else _chapter_of(lesson)
+        for home, step in unit.all:
+            if home == lesson and step.exercise and page:
+                addresses[step.exercise] = f"{page}#step-{step.name}"
+    return addresses
+
+
 def _link_to_system(lesson: Lesson) -> dict[str, str] | None:
     """Return the link to the real system that runs on the learner's rules, if this lesson offers one."""
     system = system_for(lesson)
     if system is None:
         return None
     stop = next(stop for stop in stops() if stop.own_system == system)
-    return {"address": stop.address(), "label": tr("Run my {protocol}", protocol=system.name)}
+    return {"address": stop.address(), "label": tr("Run my {protocol}", protocol=translated(system.name))}
 
 
 def _described_exercise(lesson: Lesson, exercise: Exercise, handout: str) -> dict[str, Any]:

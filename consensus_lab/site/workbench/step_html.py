@@ -1,4 +1,4 @@
-"""Makes the HTML of a step, and of the ending of a lesson's steps.
+"""Makes the HTML of a step, and of the ending of a unit.
 
 The HTML is complete without scripts, and the book is made from it. The scripts in `player/step/` rearrange it, and load
 the runs that `step_runs.py` makes.
@@ -14,18 +14,26 @@ from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.language.sentences import in_paragraphs, tr, translated
 from consensus_lab.presentation.facts import called
-from consensus_lab.scenarios.descriptor import descriptor
+from consensus_lab.scenarios.descriptor import descriptor, descriptors
 from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.site.chapters import title_of_stop
+from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.site.chapters import address_of, title_of_stop
 from consensus_lab.site.figures import figure, performed, poster_picture
-from consensus_lab.site.workbench.data import as_html, asks_for_a_rule, withholds_solution
+from consensus_lab.site.workbench.data import addresses_of_steps, as_html, asks_for_a_rule, withholds_solution
 from consensus_lab.site.workbench.escaping import json_attribute, without_html
-from consensus_lab.site.workbench.step_markers import has_figure, lesson_in_marker, step_in_marker
+from consensus_lab.site.workbench.step_markers import (
+    has_figure,
+    lesson_in_marker,
+    step_in_marker,
+    unit_in_marker,
+    units_on,
+)
 from consensus_lab.site.workbench.step_runs import has_run_of_solution, round_of_harm, stem_of
 from consensus_lab.steps.files import Step, steps_of
-from consensus_lab.steps.own_rules import own_boards
-from consensus_lab.steps.path import Stop, stop_of, stops_after
+from consensus_lab.steps.own_rules import PART, OwnBoard, own_boards
+from consensus_lab.steps.path import Stop, stops_after, system_stop_for
 from consensus_lab.steps.replay import story_of
+from consensus_lab.steps.units import LessonStep, Unit, unit_of
 from consensus_lab.turns.files import load_turn
 from consensus_lab.turns.moments import moment_of
 from consensus_lab.turns.outcomes import outcome_of
@@ -39,6 +47,9 @@ def step_html(lesson_argument: str, name: str, *, on_page: Sequence[str] = ()) -
     facts: Json = {"lesson": lesson.name, "name": step.name, "files": stem_of(lesson, step)}
     facts |= _place_of(lesson, step)
     parts = []
+    if step.shell:
+        facts["shell"] = {"title": translated(step.title), "commands": step.shell}
+        parts.append(_shell(step))
     if step.story:
         html, facts["story"] = _story(lesson, step, on_page)
         parts.append(f'<div class="step-story">{html}</div>')
@@ -56,16 +67,31 @@ def step_html(lesson_argument: str, name: str, *, on_page: Sequence[str] = ()) -
 
 
 def _place_of(lesson: Lesson, step: Step) -> Json:
-    """Return the words that say which step this is, and for the last main step also the anchor of the ending."""
-    main = steps_of(lesson).main
+    """Return where a step stands in its unit, and for the last main step also the anchor of the ending."""
+    unit = unit_of(lesson, step.name)
+    facts = {"unit": unit.name, "side": step.side_in_words}
     if step.further:
-        return {"place": tr("Going further")}
-    place = tr("Step {number} of {count}", number=main.index(step) + 1, count=len(main))
-    return {"place": place, "ending": _anchor_of_ending(lesson) if step == main[-1] else None}
+        return facts | {"place": tr("Going further"), "further": True}
+    number = unit.main.index(LessonStep(lesson, step)) + 1
+    place = tr("Step {number} of {count}", number=number, count=len(unit.main))
+    # The last step of a protocol leads to the board that runs its rules. Elsewhere, the reader just reads on.
+    leads_to_ending = unit.whole_lesson and number == len(unit.main)
+    return facts | {"place": place, "ending": _anchor_of_ending(unit) if leads_to_ending else None}
 
 
-def _anchor_of_ending(lesson: Lesson) -> str:
-    return f"run-my-{lesson.short}"
+def _anchor_of_ending(unit: Unit) -> str:
+    return f"run-my-{unit.whole_lesson.short if unit.whole_lesson else unit.name}"
+
+
+def _shell(step: Step) -> str:
+    """Return the figure of the subject that has a shell. Without scripts and on paper, the commands are listed."""
+    for subject in descriptors():
+        if subject.shell and "shell" in subject.markers:
+            shell = subject.function(subject.markers["shell"].text)()
+            commands = escape("\n".join(step.shell))
+            listing = f'<div class="step-commands"><pre><code>{commands}</code></pre></div>'
+            return f'<div class="step-shell">{shell}</div>{listing}'
+    raise BadInput(f"no subject has a shell for the step {step.name}")
 
 
 def _element(tag: str, anchor: str, facts: Json, html: str) -> str:
@@ -139,6 +165,7 @@ def _exercise(lesson: Lesson, step: Step, exercise: Exercise) -> tuple[str, Json
     facts = {
         "name": exercise.name,
         "rule": exercise.rule,
+        "methodCount": len(exercise.rules),
         "isRule": asks_for_a_rule(lesson, step),
         "start": step.start,
         "replays": bool(step.replayed_story),
@@ -149,52 +176,84 @@ def _exercise(lesson: Lesson, step: Step, exercise: Exercise) -> tuple[str, Json
     return f"<p>{sentence}</p>", facts
 
 
-def ending_html(lesson_argument: str) -> str:
-    """Return the text after a lesson's main steps, and the offer to run the learner's protocol. Raises BadInput."""
-    lesson = lesson_in_marker(lesson_argument)
-    steps = steps_of(lesson)
-    boards = own_boards(lesson)
-    on_board = [part.exercise.name for part in boards[0].parts] if boards else []
+def ending_html(unit_argument: str) -> str:
+    """Return the text after a unit's main steps, and the offer to run the learner's rules. Raises BadInput."""
+    unit = unit_in_marker(unit_argument)
+    home, board = _board_of(unit)
+    on_board = [part.exercise for part in board.parts] if board else []
     rules = []
-    for step in steps.all:
+    for lesson, step in unit.all:
         exercise = step.exercise_in(lesson)
         if exercise and asks_for_a_rule(lesson, step):
-            names = {"step": step.name, "name": exercise.name, "rule": exercise.rule}
-            rules.append(names | {"further": step.further, "isOnBoard": exercise.name in on_board})
-    text = f'<div class="step-ending">{_paragraphs(in_paragraphs(steps.ending))}</div>'
-    ahead = stops_after(lesson)
-    graded = [exercise.name for exercise in lesson.required]
-    facts = {"lesson": lesson.name, "rules": rules, "graded": graded, "onward": _links_onward(ahead)}
-    leads_to_system = bool(stop_of(lesson) and ahead and ahead[0].system)
-    ending = _element("lesson-ending", _anchor_of_ending(lesson), {**facts, "leadsToSystem": leads_to_system}, text)
-    return f"{ending}\n\n{_system_html(lesson, ahead)}" if leads_to_system else ending
+            rule = exercise.rule if unit.whole_lesson else tr(", ").join(exercise.rules)
+            names = {"lesson": lesson.name, "step": step.name, "name": exercise.name, "rule": rule}
+            rules.append(names | {"further": step.further, "isOnBoard": exercise in on_board})
+    graded = _graded_exercises(unit)
+    lesson_names = sorted({each["lesson"] for each in (*rules, *graded)})
+    facts: Json = {"lesson": home.name, "lessons": lesson_names, "rules": rules, "graded": graded}
+
+    ahead = stops_after(unit)
+    system_stop = system_stop_for(unit)
+    if board:
+        # An offer such as "Run my ZAB" must not be taken for the real servers of the next card.
+        is_ambiguous = system_stop in ahead
+        offer = tr("{offer}, in the simulator", offer=board.offer) if is_ambiguous else board.offer
+        facts["board"] = {"offer": offer, "number": board.number}
+    facts["onward"] = [] if system_stop else _links_onward(ahead)  # The system's card follows, and leads on.
+    text = f'<div class="step-ending">{_paragraphs(in_paragraphs(unit.ending))}</div>'
+    ending = _element("lesson-ending", _anchor_of_ending(unit), facts, text)
+    return f"{ending}\n\n{_system_html(unit, system_stop, ahead)}" if system_stop else ending
+
+
+def _board_of(unit: Unit) -> tuple[Lesson, OwnBoard | None]:
+    """Return the free board that an ending offers, with its lesson. A recipe has already run in its own step."""
+    if lesson := unit.whole_lesson:
+        return lesson, None if lesson.command else next(iter(own_boards(lesson)), None)
+    for placed in unit.main:
+        for board in own_boards(placed.lesson):
+            if any(part.exercise == placed.exercise and part.role == PART for part in board.parts):
+                return placed.lesson, board
+    return unit.lessons[0], None
+
+
+def _graded_exercises(unit: Unit) -> list[Json]:
+    """Return the exercises whose rest an ending counts: those of its whole lesson, or else of its chapter's steps."""
+    if unit.file is None:
+        return [{"lesson": unit.name, "name": exercise.name} for exercise in unit.lessons[0].required]
+    others = [other for other in units_on(unit.file.page) if other.name != unit.name]
+    steps = [placed for each in (unit, *others) for placed in each.all if placed.exercise in placed.lesson.required]
+    return [{"lesson": lesson.name, "name": step.exercise, "step": step.name} for lesson, step in steps]
 
 
 def _links_onward(ahead: Sequence[Stop]) -> list[Json]:
     """Return the link to the next stop of the path, and to the one after it if the next one may be skipped."""
     if not ahead:
         return []
-    links = [{"address": ahead[0].address(), "label": tr("Next: {title}", title=title_of_stop(ahead[0]))}]
+    links = [{"address": address_of(ahead[0]), "label": tr("Next: {title}", title=title_of_stop(ahead[0]))}]
     if ahead[0].optional and len(ahead) > 1:
-        links.append({"address": ahead[1].address(), "label": tr("Skip to {title}", title=title_of_stop(ahead[1]))})
+        links.append({"address": address_of(ahead[1]), "label": tr("Skip to {title}", title=title_of_stop(ahead[1]))})
     return links
 
 
-def _system_html(lesson: Lesson, ahead: Sequence[Stop]) -> str:
-    """Return the card of the real system that is the next stop after this lesson."""
-    stop, *later_stops = ahead
+def _system_html(unit: Unit, stop: Stop, ahead: Sequence[Stop]) -> str:
+    """Return the card of a real system. If the path has passed its stop, the card returns without the simulation."""
     system = stop.own_system
     assert system is not None
-    parts = descriptor(stop.system).function(system.parts)()
-    for part in parts:
-        for rule in part["rules"]:
-            rule["sources"] = [source | _where_to_write(**source) for source in rule["sources"]]
+    subject = descriptor(stop.system)
+    parts = subject.function(system.parts)()
+    _add_where_to_write([source for part in parts for rule in part["rules"] for source in rule["sources"]])
     command = " ".join(["consensus-lab", *system.command, system.work_option])
-    title = translated(load_scenario(system.story).title)
-    facts = {"lesson": lesson.name, "parts": parts, "story": system.story, "title": title, "command": command}
-    facts |= {"heading": title_of_stop(stop), "onward": _links_onward(later_stops)}
+    facts: Json = {"lesson": unit.lessons[0].name, "parts": parts, "command": command, "isServer": not stop.program}
+    facts |= {"heading": title_of_stop(stop), "onward": _links_onward([later for later in ahead if later != stop])}
+    anchor = stop.anchor
+    if stop not in ahead:
+        anchor = f"{stop.anchor}-after-{unit.name}"
+    elif system.simulation:
+        facts["simulation"] = subject.absolute(system.simulation)
+    else:
+        facts |= {"story": system.story, "title": translated(load_scenario(system.story).title)}
 
-    heading = tr("Run my {protocol}", protocol=system.name)
+    heading = tr("Run my {protocol}", protocol=translated(system.name))
     why = tr("A browser cannot start real servers, so they need [the installed program](install.md#install).")
     export = tr("In the editor of any lesson, press **More** and then **Export all progress**.")
     start = tr("Run this command in the folder of the download. It starts the servers, and guides your first visit.")
@@ -203,14 +262,16 @@ def _system_html(lesson: Lesson, ahead: Sequence[Stop]) -> str:
         f"<ol><li>{_inline(export)}</li>"
         f"<li>{_inline(start)}<pre><code>{escape(command)} consensus-lab-progress.json</code></pre></li></ol></div>"
     )
-    return _element("own-system", stop.anchor, facts, html)
+    return _element("own-system", anchor, facts, html)
 
 
-def _where_to_write(lesson: str, exercise: str) -> Json:
-    """Return the address at which an exercise is written, and the faulty rule with which its step begins."""
-    home = lesson_in_marker(lesson)
-    stop = stop_of(home)
-    for step in steps_of(home).all:
-        if step.exercise == exercise and stop is not None:
-            return {"address": f"{stop.page}.html#step-{step.name}", "start": step.start}
-    return {"address": f"lesson-{home.short}.html", "start": ""}
+def _add_where_to_write(sources: Sequence[Json]) -> None:
+    """Add to each exercise the address at which it is written, and the faulty rule with which its step begins."""
+    for name in {source["lesson"] for source in sources}:
+        lesson = lesson_in_marker(name)
+        addresses = addresses_of_steps(lesson)
+        starts = {step.exercise: step.start for step in steps_of(lesson).all}
+        for source in sources:
+            if source["lesson"] == name:
+                source["address"] = addresses.get(source["exercise"], f"lesson-{lesson.short}.html")
+                source["start"] = starts.get(source["exercise"], "")

@@ -1,4 +1,4 @@
-"""Reads and writes the markers ``<!-- step: LESSON NAME -->`` and ``<!-- steps-end: LESSON -->``."""
+"""Reads and writes the markers ``<!-- step: LESSON NAME -->`` and ``<!-- steps-end: UNIT -->``."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.workbench.escaping import quoted, without_html
 from consensus_lab.steps.files import Step, steps_of
+from consensus_lab.steps.units import LessonStep, Unit, listed_units
 
 STEP = "step"
 STEPS_END = "steps-end"
@@ -35,6 +36,20 @@ def step_in_marker(lesson_argument: str, name: str) -> tuple[Lesson, Step]:
     """Return the step that a marker names, with its lesson. Raises BadInput."""
     lesson = lesson_in_marker(lesson_argument)
     return lesson, steps_of(lesson).named(name)
+
+
+def unit_in_marker(argument: str) -> Unit:
+    """Return the unit that the marker of an ending names, which may be a whole lesson. Raises BadInput."""
+    for unit in listed_units():
+        if unit.name == argument:
+            return unit
+    lesson = lesson_in_marker(argument)
+    return Unit(lesson.name, (lesson,))
+
+
+def units_on(page: str) -> list[Unit]:
+    """Return the units whose files name this page."""
+    return [unit for unit in listed_units() if unit.file and unit.file.page == page]
 
 
 def has_figure(step: Step) -> bool:
@@ -64,20 +79,28 @@ def with_rules(page: str) -> str:
     return STEP_MARKER.sub(rule_of, page)
 
 
-def sections_with_steps(lesson: Lesson) -> str:
-    """Return a section of Markdown for each step of a teacher's lesson, which has no chapter. Raises BadInput."""
-    steps = steps_of(lesson)
-    argument = OWN + quote(str(lesson.folder.resolve()))
+def _argument_for(lesson: Lesson) -> str:
+    return OWN + quote(str(lesson.folder.resolve())) if lesson.own else lesson.short
 
-    def section(step: Step) -> str:
+
+def marker_of(placed: LessonStep) -> str:
+    return f"<!-- {STEP}: {_argument_for(placed.lesson)} {placed.step.name} -->"
+
+
+def sections_with_steps(unit: Unit) -> str:
+    """Return a section of Markdown for each step of a unit that has no chapter. Raises BadInput."""
+
+    def section(placed: LessonStep) -> str:
+        step = placed.step
         heading = f"## {quoted(translated(step.title))} {{#about-{step.name}}}"
         situation = without_html(in_paragraphs(step.situation))
-        return f"{heading}\n\n{situation}\n\n<!-- {STEP}: {argument} {step.name} -->"
+        return f"{heading}\n\n{situation}\n\n{marker_of(placed)}"
 
-    sections = [section(step) for step in steps.main]
-    if steps.ending or any(step.exercise for step in steps.main):
+    sections = [section(placed) for placed in unit.main]
+    if unit.ending or any(step.exercise for _, step in unit.main):
+        argument = _argument_for(unit.whole_lesson) if unit.whole_lesson else unit.name
         sections.append(f"<!-- {STEPS_END}: {argument} -->")
-    further = [section(step) for step in steps.all if step.further]
+    further = [section(placed) for placed in unit.all if placed.step.further]
     if further:
         sections.append(f"## {tr('Going further')} {{#steps-going-further}}")
         sections += [f"#{text}" for text in further]  # Their headings move down by one level.

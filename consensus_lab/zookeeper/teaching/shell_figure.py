@@ -4,8 +4,8 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.site.sources import BuildFailed
 
 
-def shell_figure(name: str) -> str:
-    """The HTML for ``<!-- shell: tree -->``. Without JavaScript it says how to get the same shell in a terminal."""
+def shell_figure(name: str = "tree") -> str:
+    """The HTML of a step's shell, and of ``<!-- shell: tree -->``. Without JavaScript it points to the terminal."""
     if name != "tree":
         raise BuildFailed(f"the only shell is 'tree', not {name!r}")
     fallback_text = tr("With JavaScript you can type commands here. In a terminal, use {command}.", command="zk shell")

@@ -59,9 +59,25 @@
   }
 
   // Ticks a stop of the path that is only a part of a page, by its anchor.
-  const reach = (anchor) => tick(done().add(anchor));
+  function reach(anchor) {
+    noteWork({ tick: anchor });
+    tick(done().add(anchor));
+  }
 
-  lab.course = { done, tick, reach };
+  // Where the reader has last worked: {unit}, {lesson, exercise} or {tick}. "Continue" and "Next" start from there.
+  const LAST_KEY = KEY.replace(/done$/, "last");
+
+  function lastWork() {
+    try { return JSON.parse(localStorage.getItem(LAST_KEY)) ?? {}; } catch { return {}; }
+  }
+
+  function noteWork(place) {
+    if (JSON.stringify(place) === JSON.stringify(lastWork())) return;
+    try { localStorage.setItem(LAST_KEY, JSON.stringify(place)); } catch { /* full or forbidden */ }
+    dispatchEvent(new Event("course-worked"));
+  }
+
+  lab.course = { done, tick, reach, lastWork, noteWork };
   for (const type of ["pageshow", "storage", "hashchange"]) addEventListener(type, showPoints);
 
   document.addEventListener("change", ({ target }) => {

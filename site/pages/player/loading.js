@@ -70,5 +70,10 @@
     return () => { removeEventListener("python-progress", show); removeEventListener("python-arriving", wait); holder.replaceChildren(); };
   }
 
-  Object.assign(lab, { showLoading, fetchStory, fetchRounds, withPictures, receive, whenNear });
+  const isPhone = () => matchMedia("(max-width: 40em), (pointer: coarse) and (max-height: 30em)").matches;
+
+  // Python is a large download. Where that may cost money, it waits until the reader asks for something that needs it.
+  const mayPrefetch = () => !isPhone() && !navigator.connection?.saveData;
+
+  Object.assign(lab, { isPhone, mayPrefetch, showLoading, fetchStory, fetchRounds, withPictures, receive, whenNear });
 })(window.ConsensusLab = window.ConsensusLab || {});

@@ -13,6 +13,7 @@
   /** @param {MouseEvent} event */
   function rememberChoice(event) {
     const link = event.target instanceof Element ? event.target.closest("a") : null;
+    const onPath = neighborsOnPath();
     if (link?.matches(LINKS_THAT_CHOOSE)) choose(link.closest("[data-path]")?.getAttribute("data-path") ?? CORE);
     // A reader who follows a short path must not be led off it where it crosses the course's path.
     else if (link?.matches(".md-footer__link--next") && onPath) choose(onPath.getAttribute("data-on-path") ?? CORE);
@@ -37,7 +38,10 @@
 
   /** @param {string} path */
   function neighborsOn(path) {
-    return document.querySelector(`[data-on-path="${CSS.escape(path)}"]`);
+    // The path visits some chapters twice. The address, or else the reader's last work, tells which visit this is.
+    const visits = [...document.querySelectorAll(`[data-on-path="${CSS.escape(path)}"]`)];
+    const anchors = [location.hash.slice(1), `unit-${lab.course.lastWork().unit}`];
+    return visits.find((visit) => anchors.includes(visit.getAttribute("data-visit") ?? "#")) ?? visits.at(0);
   }
 
   /**
@@ -61,13 +65,22 @@
   document.addEventListener("click", rememberChoice);
   document.addEventListener("auxclick", rememberChoice); // the middle button, which opens a new tab
 
-  const onPath = neighborsOn(chosenPath() || CORE) ?? neighborsOn(CORE) ?? document.querySelector('[data-on-path]:not([data-on-path=""])');
-  const inMenu = neighborsOn(MENU);
-  if (onPath) {
-    redirect(onPath, "prev", lab.tr("Back on your path"));
-    redirect(onPath, "next", lab.tr("Next on your path"));
-  } else if (inMenu) {
-    redirect(inMenu, "prev", lab.tr("Previous page"));
-    redirect(inMenu, "next", lab.tr("Next page"));
+  function neighborsOnPath() {
+    return neighborsOn(chosenPath() || CORE) ?? neighborsOn(CORE) ?? document.querySelector('[data-on-path]:not([data-on-path=""])');
   }
+
+  function redirectBoth() {
+    const onPath = neighborsOnPath();
+    const inMenu = neighborsOn(MENU);
+    if (onPath) {
+      redirect(onPath, "prev", lab.tr("Back on your path"));
+      redirect(onPath, "next", lab.tr("Next on your path"));
+    } else if (inMenu) {
+      redirect(inMenu, "prev", lab.tr("Previous page"));
+      redirect(inMenu, "next", lab.tr("Next page"));
+    }
+  }
+
+  for (const type of ["hashchange", "course-worked"]) addEventListener(type, redirectBoth);
+  redirectBoth();
 })(window.ConsensusLab);

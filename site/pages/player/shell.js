@@ -6,6 +6,8 @@
   const COLUMNS = 2; // a command changes a node and its parent
 
   class TreeShell extends HTMLElement {
+    suggestion = ""; // what an empty line runs
+
     connectedCallback() {
       this.output = lab.focusable("shell-output");
       this.output.setAttribute("role", "log");
@@ -18,8 +20,8 @@
       terminal.append(this.output, form);
       state.append(this.tree = lab.element("div", "shell-tree"), this.stat = lab.element("div", "shell-stat"));
       this.replaceChildren(terminal, state);
-      form.onsubmit = (event) => { event.preventDefault(); this.enter([this.input.value]); };
-      this.input.onfocus = () => lab.python.start().catch(() => {}); // a failure is reported with the first command
+      form.onsubmit = (event) => { event.preventDefault(); this.enter([this.input.value || this.suggestion]); };
+      this.input.onfocus = () => lab.mayPrefetch() && lab.python.start().catch(() => {}); // a failure is reported with the first command
       this.input.onkeydown = (event) => this.recall(event);
       this.input.onpaste = (event) => this.paste(event);
       this.turn = Promise.resolve();
@@ -30,6 +32,13 @@
       Object.assign(this, { lines: [], place: 0, wall: Date.now() });
       this.output.replaceChildren(lab.element("div", "shell-note", lab.tr("Type a command, or paste several. help lists them.")));
       this.show({ nodes: { "/": { data: "", kind: "", stat: {} } } }, []);
+      if (!lab.mayPrefetch()) this.print("shell-note", lab.tr("Runs the simulator in your browser. The first use downloads 7 MB."));
+      this.dispatchEvent(new Event("rewound"));
+    }
+
+    suggest(line) {
+      this.suggestion = line;
+      this.input.placeholder = line;
     }
 
     recall(event) {
@@ -49,7 +58,10 @@
 
     enter(lines) {
       this.input.value = "";
-      for (const line of lines.filter((each) => each.trim())) this.turn = this.turn.then(() => this.run(line));
+      for (const line of lines.filter((each) => each.trim())) {
+        this.turn = this.turn.then(() => this.run(line));
+        this.dispatchEvent(new CustomEvent("entered", { detail: line }));
+      }
     }
 
     async run(line) {
@@ -67,6 +79,7 @@
         this.show(answer, line.split(/\s+/));
       } catch (error) {
         this.print("shell-refused", error.message);
+        this.dispatchEvent(new Event("rewound"));
       } finally {
         removeEventListener("python-arriving", explain);
         waiting.remove();

@@ -32,6 +32,11 @@ def isolated(workbook: Workbook, exercise: str) -> dict[str, Any]:
     return answer
 
 
+def broken_classes(workbook: Workbook, text: str) -> list[str]:
+    """Return the names that Python cannot load from a file of any lesson. This runs none of its code."""
+    return list(set_aside_broken(text).lost)
+
+
 def replayed(workbook: Workbook, step: str, rendition: Rendition | None = None) -> dict[str, Any] | None:
     """Return the run from the round in which the rule first makes a difference. None if the step has no story."""
     lesson = workbook.lesson

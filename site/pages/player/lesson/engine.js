@@ -13,6 +13,12 @@
         else this.say(lab.tr("Starting Python …"), 1);
       });
       addEventListener("python-arriving", ({ detail: { sentence } }) => { if (!this.started) fill(bench.state, sentence); });
+      if (lab.mayPrefetch()) this.start();
+      else addEventListener("python-progress", () => this.start(), { once: true }); // when something has asked for it
+    }
+
+    start() {
+      const { bench } = this;
       this.say(lab.tr("Starting Python …"));
       this.grader.start().then(() => { this.started = true; }, (error) => error.name === "AbortError" || bench.tell(error.message))
         .then(() => bench.running || this.say(null));

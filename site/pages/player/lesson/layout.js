@@ -27,7 +27,7 @@
     const { lesson } = bench, { files } = lab.lesson, back = lab.tr("Back to the course");
     bench.steps = lesson.exercises.map((exercise) => button("work-step", "", () => bench.choose(exercise)));
     return make("header.work-head",
-      make("div.work-row", make("a.work-quiet", { href: "#", title: back, "aria-label": back }, "←"), bench.title = make("h1", { tabindex: -1 }, lesson.title)),
+      make("div.work-row", bench.back = make("a.work-quiet", { href: "#", title: back, "aria-label": back }, "←"), bench.title = make("h1", { tabindex: -1 }, lesson.title)),
       make("nav.work-steps", { "aria-label": bench.lesson.project ? lab.tr("Stages") : lab.tr("Exercises") }, bench.steps), bench.points = make("span.work-points"),
       make("div.work-row", button("work-open.work-quiet", lab.tr("Open"), () => files.offerOpen(bench)),
         button("work-download.work-plain", lab.tr("Download"), () => files.offerDownload(bench)), menu(bench)));

@@ -44,7 +44,7 @@
       }
       const knowsPoints = work.record.worth && work.record.edition === lesson.edition;
       await this.trying(() => lab.lesson.files.update(this));
-      const offered = !knowsPoints && !work.linked && await this.engine.grader.offered().catch(() => null); // Run reports a failure
+      const offered = !knowsPoints && !work.linked && lab.mayPrefetch() && await this.engine.grader.offered().catch(() => null); // Run reports a failure
       if (offered) work.change((record) => marks.rememberPoints(lesson, record, offered));
     }
 
@@ -169,11 +169,15 @@
       const changed = this.lesson.exercises.filter(({ name }) => lab.classIn(after[MAIN], name) && this.stamp(name, before) !== this.stamp(name, after));
       this.work.edit(this.file, text);
       if (!this.lesson.project && changed.length && !changed.includes(this.exercise)) this.select(changed[0]);
+      this.noteWork();
     }
+
+    noteWork() { if (!this.work.linked) lab.course.noteWork({ lesson: this.lesson.name, exercise: this.exercise?.name }); }
 
     // The cursor stays where it is.
     select(exercise) {
       this.exercise = exercise;
+      this.back.href = this.lesson.steps[exercise.name] || this.lesson.chapter || "#";
       this.task = new lab.lesson.Task(this);
       this.work.change((record) => { record.at = exercise.name; });
       this.verdict.clear();
@@ -192,6 +196,7 @@
       if (this.running) return;
       const { files } = this, graded = all ? this.lesson.exercises : [this.exercise];
       this.running = true;
+      this.noteWork();
       this.showButtons();
       this.verdict.clear();
       try {

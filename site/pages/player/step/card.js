@@ -1,12 +1,12 @@
 // The card of a step. It shows one of the step's parts at a time, and keeps its rule folded until the turn is answered.
 //
-// A part (story.js, turn.js, writing.js) has a `name`, a `title`, a `subtitle`, `isDone`, its element `box`, and `open`.
+// A part (shell.js, story.js, turn.js, writing.js) has a `name`, a `title`, a `subtitle`, `isDone`, its element `box`, and `open`.
 // If it has `update`, that is called whenever the stored work changes.
 (function (lab) {
   "use strict";
 
   const { make, button } = lab.lesson;
-  const { StoryPart, TurnPart, WritingPart, ClickingPart, bringIntoView } = lab.step;
+  const { ShellPart, StoryPart, TurnPart, WritingPart, ClickingPart, bringIntoView } = lab.step;
 
   /** Whether a link or a search has led the reader to the section that has this element. @param {Element} element */
   function isInLinkedSection(element) {
@@ -27,10 +27,11 @@
 
       this.writing = facts.exercise && (facts.exercise.isRule ? new WritingPart(this) : new ClickingPart(this));
       /** @type {any[]} */
-      this.parts = [facts.story && new StoryPart(this), facts.turn && new TurnPart(this), this.writing].filter(Boolean);
+      this.parts = [facts.shell && new ShellPart(this), facts.story && new StoryPart(this), facts.turn && new TurnPart(this), this.writing].filter(Boolean);
       this.tabs = this.parts.map((part) => this.#tabFor(part));
       const tabs = make("div.step-tabs", { role: "group", "aria-label": lab.tr("The parts of this step") }, this.tabs);
-      element.prepend(make("div.step-head", make("span.step-place", facts.place), tabs));
+      const label = make("div.step-label", make("span.step-place", facts.place), facts.side && make("span.step-side", facts.side));
+      element.prepend(make("div.step-head", label, tabs));
       for (const part of this.parts) {
         Object.assign(part.box, { tabIndex: -1, role: "group", ariaLabel: part.title });
         part.box.classList.add("step-part");
@@ -50,11 +51,16 @@
     get progress() { return this.desk.progressOf(this.facts.name); }
 
     /** @param {object} news */
-    note(news) { this.desk.note(this.facts.name, news); }
+    note(news) {
+      this.desk.note(this.facts.name, news);
+      if (!("part" in news)) this.noteWork(); // A look at another tab is not work.
+    }
+
+    noteWork() { lab.course.noteWork({ unit: this.facts.unit }); }
 
     get #isLinkedToStory() {
       const [anchor] = location.hash.slice(1).split("&");
-      return Boolean(anchor) && [...this.element.querySelectorAll(".step-story [id]")].some(({ id }) => id === anchor);
+      return Boolean(anchor) && [...this.element.querySelectorAll(":is(.step-story, .step-shell) [id]")].some(({ id }) => id === anchor);
     }
 
     // -- the parts -------------------------------------------------------------------------------------------------------

@@ -6,13 +6,16 @@
   const { marks, workOn, graderOf } = lab.lesson;
   const { methods } = lab.step;
   const MAIN = "exercise.py";
-  const PHONE = "(max-width: 40em), (pointer: coarse) and (max-height: 30em)";
+  const BROKEN_CLASSES = "consensus_lab.site.browser.grading.step_replay:broken_classes";
+  /** @type {Map<string, {text: string, names: string[]}>} For each lesson, the classes that Python cannot load from this text. */
+  const syntaxChecks = new Map();
 
   /**
    * @typedef {object} Progress
    * @property {string} [part] the part that the reader has opened last
    * @property {string[]} [moves] the moves whose verdicts the reader has seen
    * @property {boolean} [uncovered] whether the turn, or the story's own question, was answered or skipped
+   * @property {number} [commands] how many of a shell's suggested commands the reader has run
    * @property {boolean} [read] whether the reader has pressed "Show the solution"
    */
 
@@ -31,6 +34,7 @@
       this.engine = { grader: graderOf(lesson), foreign: false };
       this.work.addEventListener("conflict", () => this.tell(conflictNotice()));
       this.work.addEventListener("damaged", () => this.tell(lab.tr("The stored work on this lesson is damaged. What is left of it is kept.")));
+      this.onChange(() => dispatchEvent(new Event("lesson-changed")));
       addEventListener("beforeunload", (event) => { if (this.work.unsaved) event.preventDefault(); });
       // Someone who only reads leaves no record.
       const beginIfStored = () => { if (lab.storage.read(lesson.name).record) this.begin(); };
@@ -49,7 +53,7 @@
 
     get text() { return this.files[MAIN]; }
 
-    get isPhone() { return matchMedia(PHONE).matches; }
+    get isPhone() { return lab.isPhone(); }
 
     /** @param {string} sentence */
     tell(sentence) { this.notice = sentence; }
@@ -67,8 +71,7 @@
 
     /** Downloads Python while the reader goes on, unless that may cost money. */
     prefetchPython() {
-      const savesData = /** @type {any} */ (navigator).connection?.saveData;
-      if (!this.isPhone && !savesData && document.querySelector("lesson-step .step-exercise")) this.warmUp();
+      if (lab.mayPrefetch() && document.querySelector("lesson-step .step-exercise")) this.warmUp();
     }
 
     /** A failure is reported when the reader runs a rule. */
@@ -87,6 +90,24 @@
       if (!(lab.python instanceof lab.Python) || document.querySelector("figure#board")) return;
       lab.python.retire();
       lab.python = this.engine.grader.forFigures();
+    }
+
+    /**
+     * Lets Python find the classes of a file that it cannot load. Promises whether there is a new answer.
+     * @param {string} lesson the name of this lesson or another one @param {string} text
+     */
+    async checkSyntax(lesson = this.lesson.name, text = this.text) {
+      if (syntaxChecks.get(lesson)?.text === text || !(this.hasPython || lab.mayPrefetch())) return false;
+      await this.warmUp();
+      const names = this.hasPython && await this.engine.grader.call(BROKEN_CLASSES, { text }).catch(() => null);
+      if (names) syntaxChecks.set(lesson, { text, names });
+      return Boolean(names);
+    }
+
+    /** The classes that Python cannot load, or null if it has not seen this text. @param {string} lesson @param {string} text */
+    brokenClasses(lesson = this.lesson.name, text = this.text) {
+      const check = syntaxChecks.get(lesson);
+      return check?.text === text ? check.names : null;
     }
 
     // -- progress --------------------------------------------------------------------------------------------------------
@@ -194,6 +215,7 @@
 
   /** @type {Map<string, Desk>} */
   const desks = new Map();
+  lab.step.desks = desks;
 
   /** @param {any} lesson */
   lab.step.deskFor = (lesson) => {

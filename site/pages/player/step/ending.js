@@ -1,14 +1,38 @@
-// The end of a lesson's steps. It says whose each rule is, and opens a free board on which those rules run together.
+// The end of a unit. It says whose each rule is, and opens a free board on which those rules run together.
 // It then leads to the next stop of the course's path.
 (function (lab) {
   "use strict";
 
   const { make, button, fill } = lab.lesson;
-  const { Bar } = lab.step;
+  const { Bar, desks } = lab.step;
   /** @type {Record<string, string>} */
-  const SIGNS = { passed: "✓", failed: "✗", untested: "?", unwritten: "" };
+  const SIGNS = { passed: "✓", failed: "✗", untested: "?", broken: "!", unwritten: "" };
 
-  /** @typedef {{step: string, name: string, rule: string, further: boolean, isOnBoard: boolean}} Rule */
+  const PAUSE = 700; // milliseconds after the last key
+
+  /** @typedef {{lesson: string, name: string, step?: string}} Exercise */
+  /** @typedef {Exercise & {rule: string, further: boolean, isOnBoard: boolean}} Rule */
+
+  /** @param {string} state */
+  const isOwn = (state) => state !== "unwritten" && state !== "broken";
+  /** @param {string} state */
+  const isDoubtful = (state) => state === "failed" || state === "untested";
+
+  /** @param {Exercise} exercise @returns {string} */
+  function stateOf({ lesson, name }) {
+    const desk = desks.get(lesson);
+    const state = desk.stateOf(name);
+    return isDoubtful(state) && desk.brokenClasses()?.includes(name) ? "broken" : state;
+  }
+
+  /** Returns a function that calls `act` once the reader has stopped typing, and the element is near. @param {Element} element @param {() => void} act */
+  function whenCalmAndNear(element, act) {
+    let clock = 0;
+    return () => {
+      clearTimeout(clock);
+      clock = window.setTimeout(() => lab.whenNear(element, act), PAUSE);
+    };
+  }
 
   /**
    * A free board grows with its run. The page scrolls along, so that a button stays under the pointer that has pressed it.
@@ -36,6 +60,7 @@
       passed: lab.tr("Yours, and it passes its tests"),
       failed: lab.tr("Yours, but it fails a test"),
       untested: lab.tr("Yours, but not tested yet"),
+      broken: lab.tr("The library's, because Python cannot run yours"),
       unwritten: lab.tr("The library's"),
     };
     return words[state];
@@ -47,6 +72,7 @@
    */
   function wayOnward([usual, ...others], words) {
     const bar = new Bar();
+    if (!usual && !words) return bar.box;
     const skips = others.map(({ address, label }) => make("a.step-link", { href: address }, label));
     const next = usual && make("a.step-next.step-plain", { href: usual.address }, usual.label, make("span", { "aria-hidden": "true" }, " →"));
     bar.show("plain", [words], [...skips, next]);
@@ -61,29 +87,40 @@
     board = make("div.step-own");
     #shownState = "";
 
-    /** @param {HTMLElement} element @param {{rules: Rule[], graded: string[], leadsToSystem: boolean, onward: any[]}} facts @param {any} desk */
+    /** @param {HTMLElement} element @param {{rules: Rule[], graded: Exercise[], lessons: string[], board?: any, onward: any[]}} facts @param {any} desk */
     constructor(element, facts, desk) {
       this.desk = desk;
       this.rules = facts.rules;
-      const [offer, boardNumber] = desk.lesson.own_boards[0] ?? [];
-      // An offer such as "Run my ZAB" must not be taken for the real servers of the next card.
-      this.offer = offer && facts.leadsToSystem ? lab.tr("{offer}, in the simulator", { offer }) : offer;
-      this.boardNumber = boardNumber;
+      this.offer = facts.board?.offer;
+      this.boardNumber = facts.board?.number;
+      this.checkSyntaxSoon = whenCalmAndNear(element, () => this.#checkSyntax());
       this.graded = facts.graded;
       const ownRules = this.rules.length > 0 && [this.list, this.bar.box, this.board];
       element.append(make("div.step-tally", ownRules, wayOnward(facts.onward, make("div", this.remaining, this.elsewhere))));
       keepPressedButtonInPlace(this.board);
-      desk.onChange(() => this.#update());
+      for (const lesson of facts.lessons) desks.get(lesson).onChange(() => this.#update());
       this.#update();
     }
 
     /** The board runs every rule that the reader has begun, so a further one is listed as soon as it is begun. */
-    get #listed() { return this.rules.filter(({ name, further }) => !further || this.desk.stateOf(name) !== "unwritten"); }
+    get #listed() { return this.rules.filter((rule) => !rule.further || stateOf(rule) !== "unwritten"); }
+
+    async #checkSyntax() {
+      for (const rule of this.rules) {
+        if (isDoubtful(stateOf(rule))) await desks.get(rule.lesson).checkSyntax();
+      }
+      this.#show();
+    }
 
     #update() {
-      const states = this.#listed.map(({ name }) => this.desk.stateOf(name));
-      const open = this.graded.filter((name) => this.desk.stateOf(name) !== "passed");
-      const state = JSON.stringify([states, open, this.#listed.map(({ step }) => this.desk.progressOf(step).read)]);
+      this.#show();
+      this.checkSyntaxSoon();
+    }
+
+    #show() {
+      const states = this.#listed.map(stateOf);
+      const open = this.graded.filter((exercise) => stateOf(exercise) !== "passed");
+      const state = JSON.stringify([states, open, this.#listed.map(({ lesson, step }) => desks.get(lesson).progressOf(step).read)]);
       if (this.desk.text !== this.textOnBoard) fill(this.board); // It would show rules that the reader no longer has.
       if (state === this.#shownState) return;
       this.#shownState = state;
@@ -92,32 +129,37 @@
       if (!this.offer) return;
 
       const statesOnBoard = states.filter((_, index) => this.#listed[index].isOnBoard);
-      const isBegun = statesOnBoard.some((each) => each !== "unwritten");
+      const isBegun = statesOnBoard.some(isOwn);
       const isComplete = isBegun && states.every((each) => each === "passed");
-      const isDoubtful = statesOnBoard.some((each) => each === "failed" || each === "untested");
+      const mayDoHarm = statesOnBoard.some(isDoubtful);
       let sentence = lab.tr("Write at least one of these rules, and you can run it here with the library's other rules.");
       if (isComplete) sentence = lab.tr("All of these rules are yours, and they pass their tests.");
-      else if (isDoubtful) sentence = lab.tr("Not all of your rules have passed their tests. They run here as they are, and may do harm.");
+      else if (mayDoHarm) sentence = lab.tr("Not all of your rules have passed their tests. They run here as they are, and may do harm.");
       else if (isBegun) sentence = lab.tr("Your rules run here, and the library supplies the others.");
-      const run = button(`step-run-mine.${isDoubtful ? "step-plain" : "step-primary"}`, this.offer, () => this.#run());
+      const run = button(`step-run-mine.${mayDoHarm ? "step-plain" : "step-primary"}`, this.offer, () => this.#run());
       this.bar.show(isComplete ? "good" : "plain", [make("p", sentence)], [isBegun && run]);
     }
 
-    /** @param {string[]} open the graded exercises that have not passed */
+    /** @param {Exercise[]} open the graded exercises that have not passed */
     #showRemaining(open) {
-      const words = open.length === 1 ? lab.tr("One graded exercise remains.") : lab.tr("{count} graded exercises remain.", { count: open.length });
-      fill(this.remaining, open.length ? make("a", { href: this.desk.addressOf(open[0]) }, words) : lab.tr("No graded exercise remains."));
+      const count = open.length;
+      const isOfChapter = this.graded.some(({ step }) => step);
+      const [none, one, several] = isOfChapter
+        ? [lab.tr("No graded exercise remains in this chapter."), lab.tr("One graded exercise remains in this chapter."), lab.tr("{count} graded exercises remain in this chapter.", { count })]
+        : [lab.tr("No graded exercise remains."), lab.tr("One graded exercise remains."), lab.tr("{count} graded exercises remain.", { count })];
+      const href = count && (isOfChapter ? `#step-${open[0].step}` : this.desk.addressOf(open[0].name));
+      fill(this.remaining, count ? make("a", { href }, count === 1 ? one : several) : none);
       const unlisted = this.rules.filter((rule) => !this.#listed.includes(rule));
       const links = unlisted.flatMap(({ step, rule }) => [" ", make("a", { href: `#step-${step}` }, make("code", rule))]);
       fill(this.elsewhere,
-        open.length > 0 && lab.tr("The lesson's page has all the exercises."),
+        count > 0 && !isOfChapter && lab.tr("The lesson's page has all the exercises."),
         links.length > 0 && make("span", " ", lab.tr("Still to write under Going further:"), links));
     }
 
     /** @param {Rule} rule */
-    #row({ step, name, rule, isOnBoard }) {
-      const state = this.desk.stateOf(name);
-      const isRead = state === "unwritten" && this.desk.progressOf(step).read;
+    #row({ lesson, step, name, rule, isOnBoard }) {
+      const state = stateOf({ lesson, name });
+      const isRead = state === "unwritten" && desks.get(lesson).progressOf(step).read;
       const words = isRead ? lab.tr("The library's, which you have read") : whoseRule(state);
       const card = () => /** @type {any} */ (document.querySelector(`#step-${step} > lesson-step`))?.view;
       const link = make("a", { href: `#step-${step}` }, make("code", rule));
@@ -137,5 +179,5 @@
     }
   }
 
-  Object.assign(lab.step, { Ending, SIGNS, whoseRule, wayOnward });
+  Object.assign(lab.step, { Ending, SIGNS, isOwn, isDoubtful, whenCalmAndNear, whoseRule, wayOnward });
 })(window.ConsensusLab);

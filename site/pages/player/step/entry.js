@@ -6,7 +6,7 @@
   const SCRIPTS = [
     "code/source.js",
     ...["parts", "work", "marks", "files", "versions", "drawing", "clicks", "own-runs"].map((name) => `lesson/${name}.js`),
-    ...["methods", "desk", "runs", "story", "turn", "report", "writing", "clicking", "card", "ending", "system"].map((name) => `step/${name}.js`),
+    ...["methods", "desk", "runs", "shell", "story", "turn", "report", "writing", "clicking", "card", "ending", "trial", "system"].map((name) => `step/${name}.js`),
   ];
   lab.step = {};
 
@@ -24,8 +24,11 @@
         const facts = JSON.parse(this.dataset.facts ?? "");
         this.dataset.state = "loading";
         try {
-          const [lesson] = await Promise.all([lab.fetchStory(facts.lesson, `work/${facts.lesson}.js`), ...SCRIPTS.map(lab.loadScript)]);
-          this.view = new lab.step[viewName](this, facts, lab.step.deskFor(lesson));
+          // An ending also reports on the chapter's other lessons.
+          const fetching = [facts.lesson, ...(facts.lessons ?? [])].map((name) => lab.fetchStory(name, `work/${name}.js`));
+          const [lessons] = await Promise.all([Promise.all(fetching), ...SCRIPTS.map(lab.loadScript)]);
+          const [desk] = lessons.map(lab.step.deskFor);
+          this.view = new lab.step[viewName](this, facts, desk);
           this.dataset.state = "ready";
         } catch (error) {
           delete this.dataset.state;

@@ -86,21 +86,30 @@
     return { words, line };
   }
 
+  /** The facts of a unit's main steps that ask for a rule. @param {string} unit */
+  function mainRulesOf(unit) {
+    const steps = [...document.querySelectorAll("lesson-step")].map((step) => JSON.parse(step.getAttribute("data-facts") ?? ""));
+    return steps.filter((step) => step.unit === unit && !step.further && step.exercise?.isRule);
+  }
+
   /**
    * What the bar says when an exercise has passed. After a reload, there is no report any more.
    * @param {any} writing @param {any} [report]
    */
-  function success({ desk, facts }, report) {
+  function success({ card, desk, facts }, report) {
     if (!facts.isRule) return [make("p.step-heading", `✓ ${lab.tr("Passed")}`)];
     /** @type {any[]} */
     const tests = report?.tests ?? [];
+    const hasUnjudgedTests = desk.work.record.worth?.[facts.name]?.[1] > 0 || tests.some(({ status }) => status === "skip");
     const hasRunAll = tests.length > 1 && tests.every(({ status }) => status === "pass");
-    const heading = hasRunAll ? lab.tr("Your rule passes all {count} tests.", { count: tests.length }) : lab.tr("Your rule passes its tests.");
-    const rules = desk.lesson.main_rules;
-    const count = rules.filter((/** @type {string} */ name) => desk.stateOf(name) === "passed").length;
-    const tally = rules.length > 1 && rules.includes(facts.name)
+    let heading = hasRunAll ? lab.tr("Your rule passes all {count} tests.", { count: tests.length }) : lab.tr("Your rule passes its tests.");
+    if (hasUnjudgedTests) heading = lab.tr("Your rule passes the tests that a browser can run.");
+    const unjudged = hasUnjudgedTests && make("p.step-aside", lab.tr("Its tests on real servers were not run, because they need the installed program."));
+    const rules = mainRulesOf(card.facts.unit);
+    const count = rules.filter(({ lesson, exercise }) => lab.step.desks.get(lesson)?.stateOf(exercise.name) === "passed").length;
+    const tally = rules.length > 1 && !card.facts.further
       && make("p", lab.tr("You have written {count} of {total} rules.", { count, total: rules.length }));
-    return [make("p.step-heading", `✓ ${heading}`), tally, ...(report ? [...warnings(report), prints(report.printed)] : [])];
+    return [make("p.step-heading", `✓ ${heading}`), unjudged, tally, ...(report ? [...warnings(report), prints(report.printed)] : [])];
   }
 
   lab.step.report = { Lines, failure, success, unfinished };

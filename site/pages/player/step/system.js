@@ -1,29 +1,32 @@
 // The card of a real system on the learner's rules, such as "Run my ZooKeeper". It shows whose rules each part runs, plays
-// one story as a simulation, and offers the download for the command that starts the real servers.
+// a simulation, and offers the download for the command that starts the real servers.
 // The learner carries that file to a terminal. A page never sends code to the server that it came from.
 (function (lab) {
   "use strict";
 
   const { make, button, fill, marks, shapesOf } = lab.lesson;
-  const { Bar, SIGNS, methods, showRun, play, bringIntoView, reasonOf } = lab.step;
+  const { Bar, SIGNS, Trial, isOwn, isDoubtful, whenCalmAndNear, methods, showRun, play, bringIntoView, reasonOf } = lab.step;
   const MAIN = "exercise.py";
   const SIMULATE = "consensus_lab.site.browser.grading.step_replay:simulated";
 
   /** @typedef {{lesson: string, exercise: string, address: string, start: string}} Source An exercise that asks for a rule. */
   /** @typedef {{name: string, sources: Source[]}} Rule */
   /** @typedef {{title: string, job: string, row: number, column: number, lines: string, rules: Rule[]}} Part */
-  /** @typedef {Map<string, {lesson: any, record: any}>} Works The stored work, by the name of its lesson. */
+  /** @typedef {Map<string, {lesson: any, record: any, broken: string[] | null}>} Works The stored work, by the name of its lesson. */
 
   /** Neither a blank nor an untouched faulty rule is the learner's. @param {Rule} rule @param {Works} works @returns {string} */
   function stateOf({ name, sources }, works) {
+    let state = "unwritten";
     for (const source of sources) {
-      const { lesson, record } = works.get(source.lesson) ?? {};
+      const { lesson, record, broken } = works.get(source.lesson) ?? {};
       if (!record) continue;
       const codeIn = (/** @type {string} */ file) => methods.codeOfRule(methods.methodIn(file, source.exercise) ?? "", name);
       const given = ["", codeIn(lesson.shipped), methods.codeOfRule(source.start, name)];
-      if (!given.includes(codeIn(record.files[MAIN]))) return marks.verdictOf(lesson, record, source.exercise);
+      if (given.includes(codeIn(record.files[MAIN]))) continue;
+      if (!broken?.includes(source.exercise)) return marks.verdictOf(lesson, record, source.exercise);
+      state = "broken";
     }
-    return "unwritten";
+    return state;
   }
 
   /** @param {string} state @param {string} label */
@@ -33,7 +36,7 @@
 
   /** A part links to the lesson of its first rule that is still the library's, or has not passed. @param {Part} part @param {string[]} states */
   function boxOf({ title, job, row, column, lines, rules }, states) {
-    const count = states.filter((state) => state !== "unwritten").length;
+    const count = states.filter(isOwn).length;
     const next = rules[states.indexOf("unwritten")] ?? rules.find((_, index) => states[index] !== "passed") ?? rules[0];
     const whose = count ? lab.tr("{count} of {total} yours", { count, total: rules.length }) : lab.tr("The library's");
     const ticks = rules.map(({ name }, index) => tick(states[index], `${name}: ${lab.step.whoseRule(states[index])}`));
@@ -46,8 +49,10 @@
     simulation = new Bar();
     board = make("div.step-result");
     fileName = "";
+    /** @type {string[]} The lessons with a rule that may have a syntax error. */
+    #unchecked = [];
 
-    /** @param {HTMLElement} element @param {{heading: string, parts: Part[], story: string, title: string, command: string, onward: any[]}} facts @param {any} desk */
+    /** @param {HTMLElement} element @param {{heading: string, parts: Part[], isServer: boolean, simulation?: string, story?: string, title?: string, command: string, onward: any[]}} facts @param {any} desk */
     constructor(element, facts, desk) {
       this.facts = facts;
       this.desk = desk;
@@ -55,9 +60,10 @@
       const instructions = /** @type {HTMLElement} */ (element.querySelector(".system-real"));
       this.command = /** @type {HTMLElement} */ (instructions.querySelector("pre code"));
       instructions.querySelector("li")?.replaceChildren(button("system-download.step-primary", lab.tr("Export all progress"), () => this.#download()));
-      element.append(make("div.step-tally", this.picture, this.simulation.box, this.board, instructions, lab.step.wayOnward(facts.onward)));
-      desk.onChange(() => this.#update());
-      for (const type of ["storage", "pageshow"]) addEventListener(type, () => this.#update());
+      const trial = facts.simulation && new Trial(desk, facts.simulation, () => this.#reach());
+      this.checkSyntaxSoon = whenCalmAndNear(element, () => this.#checkSyntax());
+      element.append(make("div.step-tally", this.picture, trial?.box, this.simulation.box, this.board, instructions, lab.step.wayOnward(facts.onward)));
+      for (const type of ["storage", "pageshow", "lesson-changed"]) addEventListener(type, () => this.#update());
       this.#update();
     }
 
@@ -66,7 +72,7 @@
 
     /** This is called after every key, so the work waits until the card is in sight. */
     #update() {
-      if (this.desk.text !== this.simulatedText) {
+      if (this.facts.story && this.desk.text !== this.simulatedText) {
         this.simulatedText = this.desk.text;
         fill(this.board);
         this.#offerSimulation("plain", lab.tr("It runs here, on the rules that you have written in this chapter."));
@@ -77,31 +83,47 @@
       });
     }
 
+    /** A card that returns at a later ending is no stop of the path. */
+    #reach() { if (this.facts.story || this.facts.simulation) lab.course.reach(this.anchor); }
+
     // -- the picture -----------------------------------------------------------------------------------------------------
 
+    /** @param {any} lesson @param {any} record */
+    #workOn(lesson, record) { return { lesson, record, broken: this.desk.brokenClasses(lesson.name, record.files[MAIN]) }; }
+
+    async #checkSyntax() {
+      const records = this.#records;
+      await Promise.all(this.#unchecked.map((name) => this.desk.checkSyntax(name, records[name].files[MAIN])));
+      if (this.#unchecked.some((name) => this.desk.brokenClasses(name, records[name].files[MAIN]))) this.#update();
+    }
+
     async #draw() {
-      const { parts } = this.facts;
+      const { parts, isServer } = this.facts;
       const sources = parts.flatMap(({ rules }) => rules).flatMap((rule) => rule.sources);
       const begun = Object.keys(this.#records).filter((name) => sources.some(({ lesson }) => lesson === name));
       const lessons = await Promise.all(begun.map((name) => lab.fetchStory(name, `work/${name}.js`)));
       const records = this.#records;
-      const works = new Map(lessons.map((lesson) => [lesson.name, { lesson, record: records[lesson.name] }]));
+      const works = new Map(lessons.map((lesson) => [lesson.name, this.#workOn(lesson, records[lesson.name])]));
 
       const states = parts.map(({ rules }) => rules.map((rule) => stateOf(rule, works)));
       const all = states.flat();
-      const count = all.filter((state) => state !== "unwritten").length;
+      const count = all.filter(isOwn).length;
       const legend = Object.keys(SIGNS).filter((state) => all.includes(state)).map((state) => {
         const words = lab.step.whoseRule(state);
         return make("span", tick(state, words), " ", words);
       });
-      const mayBeBroken = all.includes("untested") || all.includes("failed");
+      this.#unchecked = all.some(isDoubtful) ? begun.filter((name) => !works.get(name)?.broken) : [];
+      const mayBeBroken = this.#unchecked.length > 0;
+      if (mayBeBroken) this.checkSyntaxSoon();
+      const numbers = { count, total: all.length };
+      const tally = isServer ? lab.tr("You have written {count} of the {total} rules in this server.", numbers) : lab.tr("You have written {count} of its {total} methods.", numbers);
       const caveat = lab.tr("The servers leave out a rule that has a syntax error, and run the library's instead.");
       fill(this.picture,
         make("p.system-title", this.facts.heading),
-        make("p.system-count", lab.tr("You have written {count} of the {total} rules in this server.", { count, total: all.length })),
-        make("p.system-clients", lab.tr("Clients")),
+        make("p.system-count", tally),
+        isServer && make("p.system-clients", lab.tr("Clients")),
         make("div.system-parts", parts.map((part, index) => boxOf(part, states[index]))),
-        make("p.system-legend.step-aside", legend, make("span", lab.tr("Choose a part to open its lesson."))),
+        make("p.system-legend.step-aside", legend, make("span", lab.tr("Choose a part to write its rules."))),
         mayBeBroken && make("p.system-legend.step-aside", caveat));
     }
 
@@ -128,7 +150,7 @@
         this.#offerSimulation(run.trouble ? "bad" : "plain", run.whose, run.trouble);
         play(await showRun(this.board, run));
         bringIntoView(this.simulation.box, "start");
-        lab.course.reach(this.anchor);
+        this.#reach();
       } catch (error) {
         this.#offerSimulation("plain", reasonOf(error));
       } finally {
@@ -148,7 +170,7 @@
     }
 
     #download() {
-      lab.course.reach(this.anchor);
+      this.#reach();
       this.#nameFile();
       lab.lesson.files.exportAll(this.desk, this.fileName);
     }

@@ -55,6 +55,7 @@
       this.desk = card.desk;
       this.engine = card.desk.engine;
       this.facts = card.facts.exercise;
+      if (this.facts.methodCount > 1) this.labels.unwritten = lab.tr("{count} methods in Python", { count: this.facts.methodCount });
       this.exercise = this.desk.lesson.exercises.find((/** @type {any} */ { name }) => name === this.facts.name);
       const calls = this.exercise.calls
         && make("details.step-fold.step-calls", make("summary", lab.tr("What you can use")), this.#fromHandout(this.exercise.calls));
@@ -77,7 +78,11 @@
     get isOpen() { return Boolean(this.editor); }
 
     /** A phone first offers to show the rule, because typing there is hard and Python is a large download. */
-    get opensByItself() { return !this.desk.isPhone || this.state !== "unwritten"; }
+    get opensByItself() {
+      const { isPhone, lesson, work } = this.desk;
+      const isUpToDate = work.record.edition === lesson.edition; // Updating older work may need Python, too.
+      return !isPhone || (this.state !== "unwritten" && isUpToDate);
+    }
 
     get subtitle() {
       const unwritten = this.card.progress.read ? lab.tr("Read, but not written") : this.labels.unwritten;
@@ -125,7 +130,7 @@
       editor.open(this.#textForEditor());
       editor.addEventListener("edited", () => this.#save());
       editor.addEventListener("run", () => this.run());
-      editor.addEventListener("focusin", () => this.desk.warmUp(), { once: true });
+      editor.addEventListener("focusin", () => this.desk.prefetchPython(), { once: true });
       this.#seen = this.desk.methodOf(name);
       this.caption = make("p.step-caption", start && lab.tr("The editor starts with a faulty rule. Repair it."));
       fill(this.desktop, this.caption, editor);
@@ -149,6 +154,7 @@
       const why = erasesLines(this.#seen ?? "", this.editor.value) ? "erased" : undefined;
       this.desk.write(this.facts.name, this.editor.value, this.#seen, why);
       this.#isSaving = false;
+      this.card.noteWork();
       this.#seen = this.desk.methodOf(this.facts.name);
     }
 

@@ -1,0 +1,63 @@
+// The part of a step that is a shell (player/shell.js). It suggests the step's commands in order, and accepts any other.
+(function (lab) {
+  "use strict";
+
+  const { make } = lab.lesson;
+
+  /** A line counts as a suggested one even if the reader has chosen other data. @param {string} line */
+  const gistOf = (line) => line.trim().replace(/\s+/g, " ").replace(/( \/\S*).*/, "$1");
+
+  class ShellPart {
+    name = "shell";
+    title = lab.tr("Try it");
+    bar = new lab.step.Bar();
+    #count = 0; // of the suggested commands that this shell has been given
+
+    /** @param {any} card */
+    constructor(card) {
+      this.card = card;
+      this.subtitle = card.facts.shell.title;
+      /** @type {string[]} */
+      this.commands = card.facts.shell.commands;
+      this.box = card.element.querySelector(".step-shell");
+      this.box.append(this.bar.box);
+      this.shell = this.box.querySelector("tree-shell");
+      this.shell.addEventListener("entered", (/** @type {CustomEvent} */ { detail }) => {
+        this.#countLine(detail);
+        card.note({ commands: Math.max(this.#count, card.progress.commands ?? 0) });
+        this.#suggest();
+      });
+      // The reader has started again, or Python could not run a line.
+      this.shell.addEventListener("rewound", () => {
+        this.#count = 0;
+        for (const line of this.shell.lines) this.#countLine(line);
+        this.#suggest();
+      });
+    }
+
+    get isDone() { return this.card.progress.commands >= this.commands.length; }
+
+    /** A reader whom a link has brought here can type at once. */
+    open() {
+      this.#suggest();
+      if (location.hash === `#${this.card.frame.id}` && !lab.isPhone()) this.shell.input.focus({ preventScroll: true });
+    }
+
+    /** @param {string} line */
+    #countLine(line) {
+      if (gistOf(line) === gistOf(this.commands[this.#count] ?? "")) this.#count += 1;
+    }
+
+    #suggest() {
+      const command = this.commands[this.#count] ?? "";
+      this.shell.suggest(command);
+      const place = lab.tr("Command {number} of {count}:", { number: this.#count + 1, count: this.commands.length });
+      const words = command
+        ? [make("p", place, " ", make("code", command)), make("p.step-aside", lab.tr("Type it, or just press Enter."))]
+        : [make("p", lab.tr("Try commands of your own, or read on."))];
+      this.bar.show("plain", words, [this.card.onwardButton(this, !command)]);
+    }
+  }
+
+  lab.step.ShellPart = ShellPart;
+})(window.ConsensusLab);
