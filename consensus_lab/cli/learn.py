@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import subprocess
 import sys
 from pathlib import Path
@@ -21,19 +22,21 @@ from consensus_lab.cli.grade_report import (
 from consensus_lab.cli.learn_session import LearnSession, how_to_begin, run_dialogue
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.failure import LOOK
-from consensus_lab.grading.lessons import course, find_lesson, names_of
+from consensus_lab.grading.lessons import course, find_lesson, lessons, names_of
 from consensus_lab.grading.packs import name_of_pack, pack
 from consensus_lab.grading.projects.used_files import used_files
 from consensus_lab.grading.workbook import Workbook, open_workbook, start, workbook_of, writing
 from consensus_lab.language.line_breaks import padded
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.debugging import breakpoints
-from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.scenarios.user_files import BadInput, nearest
 from consensus_lab.sim.trace_files import command as play_command
 from consensus_lab.sim.trace_files import write_whole
 from consensus_lab.steps.earlier_work import fill_in
+from consensus_lab.steps.first_attempts import give_attempt
 from consensus_lab.steps.own_rules import own_board, own_command
-from consensus_lab.steps.path import lesson_after, path_lessons
+from consensus_lab.steps.path import lesson_after, path_lessons, stops
+from consensus_lab.steps.units import Unit, listed_units
 from consensus_lab.tui.preferences import Preferences
 from consensus_lab.tui.steps.folders import Folders
 
@@ -74,26 +77,48 @@ def command(ctx: click.Context) -> None:
 
 @command.subcommand("Continue a lesson.", "learn continue two-phase-commit")
 @click.argument("lesson")
-def continue_command(lesson: str) -> None:
+@click.option("--returns", is_flag=True, hidden=True)  # The screen passes it, because q leads back there.
+def continue_command(lesson: str, returns: bool) -> None:
     """Continue LESSON one exercise at a time. Your answer is graded whenever you save the file."""
-    work_on(open_workbook(lesson))
+    work_on(open_workbook(lesson), returns=returns)
 
 
-@command.subcommand("Learn by doing, in steps.", "learn steps", "learn steps paxos", "learn steps .")
+@command.subcommand(
+    "Learn by doing, in steps.", "learn steps", "learn steps paxos", "learn steps tree", "learn steps ."
+)
 @click.argument("lesson", required=False)
 def steps_command(lesson: str | None) -> None:
     """Open the steps of LESSON: see a run fail, take the place of one node, and write the missing rule.
 
-    LESSON is the name of a lesson, or a folder. Without it, you continue where you left off. Your rules are saved in
-    the lesson's exercise.py, so the other commands and your own editor see them, too.
+    LESSON is the name of a lesson or of a unit, such as tree or tree-server, or a folder. Without it, you continue
+    where you left off. Each rule is saved in its lesson's exercise.py, so the other commands and your own editor see
+    it, too.
     """
     from consensus_lab import tui
     from consensus_lab.cli.play import require_screen
 
-    book = open_workbook(lesson) if lesson else None
+    work = unit_or_workbook(lesson) if lesson else None
     with breakpoints():  # No debugger can run while the screen has the terminal.
         require_screen()
-        tui.learn(book)
+        tui.learn(work)
+
+
+def unit_or_workbook(name: str) -> Unit | Workbook:
+    """A user's folder or lesson keeps its name, but a unit comes before a built-in lesson. Raises BadInput."""
+    by_name = {unit.name: unit for unit in listed_units()}
+    by_name |= {stop.entrance.lower(): by_name[stop.unit] for stop in stops() if stop.entrance and stop.unit in by_name}
+    unit = by_name.get(name.lower())
+    try:
+        book = open_workbook(name)
+    except BadInput as error:
+        if unit is not None:
+            return unit
+        similar = nearest(name, list(by_name))
+        if similar and not os.path.exists(name):
+            raise BadInput(f"there is no lesson or unit {name!r}; did you mean {similar[0]}?") from error
+        raise
+    is_users = os.path.exists(name) or book.lesson not in lessons()
+    return book if unit is None or is_users else unit
 
 
 def present_workbook() -> Workbook:
@@ -115,7 +140,7 @@ def present_workbook() -> Workbook:
     return next(map(workbook_of, path_lessons()), books[0])
 
 
-def work_on(book: Workbook) -> None:
+def work_on(book: Workbook, *, returns: bool = False) -> None:
     """Go through the exercises of a lesson, after starting it if necessary. Without a terminal, grade only one."""
     has_terminal = is_terminal(sys.stdin) and is_terminal(sys.stdout)
     if not book.started:
@@ -125,6 +150,7 @@ def work_on(book: Workbook) -> None:
         book = ask_to_start(book)
 
     session = LearnSession.of(book)
+    session.returns = returns
     if has_terminal:
         run_dialogue(session)
         return
@@ -248,6 +274,20 @@ def fill_command(lesson: str) -> None:
     book = open_workbook(lesson)
     require_started(book)
     print_lines(fill_in(book, LearnSession.of(book).all_work()))
+
+
+@command.subcommand("Begin an exercise from a faulty first attempt.", "learn attempt locks 1", "learn attempt .")
+@click.argument("lesson")
+@click.argument("named", metavar="[EXERCISE]", default="")
+def attempt_command(lesson: str, named: str) -> None:
+    """Put the faulty rule with which the step of EXERCISE begins into your file, so that you can repair it.
+
+    If you have already written something there, the rule is only printed. EXERCISE defaults to the first exercise that
+    has not passed.
+    """
+    book = open_workbook(lesson)
+    require_started(book)
+    click.echo("\n".join(give_attempt(book, book.lesson.exercise_named(named) if named else book.next)))
 
 
 @command.subcommand("Show the next hint for an exercise.", "learn hint two-phase-commit", "learn hint . 3")

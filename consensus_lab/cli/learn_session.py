@@ -8,17 +8,13 @@ from __future__ import annotations
 
 import os
 import shutil
-import signal
 import subprocess
 import sys
 import time
-from collections import deque
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack
 from dataclasses import dataclass, field
-from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
 
@@ -39,16 +35,15 @@ from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.comparison import Comparison
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.steps.earlier_work import fill_in, filled_in, filler_of
+from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.first_attempts import can_take_attempt, give_attempt
 from consensus_lab.steps.own_rules import board_for, offer_of_name, own_boards
-from consensus_lab.steps.path import has_steps, is_optional, lesson_after, side_lessons, system_for
+from consensus_lab.steps.path import is_optional, lesson_after, side_lessons, system_for
 from consensus_lab.tui.preferences import Preferences
-from consensus_lab.tui.screens import again
 from consensus_lab.tui.screens.again import in_terminal
+from consensus_lab.tui.screens.single_keys import ReadKey, single_keys
 from consensus_lab.tui.steps.child_commands import run_own_system, workbooks_beside
 from consensus_lab.tui.steps.folders import Folders
-
-if TYPE_CHECKING:
-    from prompt_toolkit.input import Input
 
 PAUSE = 0.1
 """The seconds between two checks whether the file has changed."""
@@ -75,6 +70,7 @@ class LearnSession:
     is_judged: bool = True  # false if the grader or the machine was at fault in the last grading
     presses_of_v: int = 0  # in a row; each gives the whole screen to the next page of the failure's picture
     grades_all_next: bool = False  # whether the next grading covers all stages of a project
+    returns: bool = False  # whether the steps or the start page have opened it, so that q leads back to them
 
     @classmethod
     def of(cls, book: Workbook) -> LearnSession:
@@ -185,9 +181,8 @@ class LearnSession:
             return self._reset(ask)
         if key == "a":
             return self._add_absent_exercises()
-        if key == "f" and filler_of(self.book.lesson):
-            self.news = [fill_in(self.book, self.all_work())]
-            return self.is_saved
+        if key == "f":
+            return self._fill_in()
         if key == "z":
             return self._run_own_system()
         if key in ("\n", "\r"):
@@ -273,6 +268,17 @@ class LearnSession:
             return False
         return any(rule.startswith(f"{self.exercise.name}.") for rule in rules)
 
+    def _fill_in(self) -> bool:
+        """Fill in earlier work, or else the exercise's first attempt. Return whether the file has changed."""
+        has_attempt = can_take_attempt(self.book, self.exercise)
+        if self._can_be_filled_in() or (filler_of(self.book.lesson) and not has_attempt):
+            self.news = [fill_in(self.book, self.all_work())]
+        elif has_attempt:
+            self.news = give_attempt(self.book, self.exercise)
+        else:
+            self.below = give_attempt(self.book, self.exercise)
+        return self.is_saved
+
     def _workbook_beside(self, lesson: Lesson) -> Workbook:
         """Return the student's copy of a lesson beside this one, and start it if necessary. Raises BadInput."""
         folder = Path(os.path.normpath(self.book.exercise.parent / os.pardir / lesson.name))
@@ -284,15 +290,11 @@ class LearnSession:
         """Run real servers on all of the student's lessons. Return whether the student has picked a lesson there."""
         system = system_for(self.book.lesson)
         place = run_own_system(system, self._folders()) if system else None
-        picked = place.lesson if place else None
-        if picked is None or picked == self.book.lesson:
+        if place is None:
             return False
-        book = self._folders().find(picked) or self._workbook_beside(picked)
-        if has_steps(picked):
-            again.open_screen(["learn", "steps", str(book.exercise)])
-        else:
-            self.book = book
-            self._go_to(book.next)
+        self.book = self._folders().find(place.lesson) or self._workbook_beside(place.lesson)
+        exercises = {step.name: step.exercise_in(place.lesson) for step in steps_of(place.lesson).all}
+        self._go_to(exercises.get(place.step) or self.book.next)
         return True
 
     def _has_stale_stages(self) -> bool:
@@ -519,7 +521,7 @@ class LearnSession:
         """Offer the free board on which the current exercise runs, and say how to reach the lesson's other boards."""
         system = system_for(self.book.lesson)
         if system is not None:
-            yield click.style(tr("{offer}: press z.", offer=offer_of_name(system.name)), bold=True)
+            yield click.style(tr("{offer}: press z.", offer=offer_of_name(translated(system.name))), bold=True)
         current = board_for(self.book.lesson, self.exercise)
         if current is None:
             return
@@ -538,6 +540,17 @@ class LearnSession:
             yield tr("save the file: grade")
         yield tr("n next")
         yield tr("h hint")
+        if can_take_attempt(self.book, self.exercise) and not self._can_be_filled_in():
+            yield tr("f first attempt")
+        yield from self._keys_for_a_failure()
+        if self.has_passed and (self.book.is_finished or not self.book.lesson.is_project):
+            yield tr("s solution")
+        system = system_for(self.book.lesson)
+        if system is not None:
+            yield tr("z run my {system}", system=translated(system.name))
+        yield from (tr("l list"), tr("r reset"), tr("q go back") if self.returns else tr("q quit"))
+
+    def _keys_for_a_failure(self) -> Iterator[str]:
         if self._play_command():
             yield tr("o open the screen where it fails")
         if self._picture:
@@ -549,12 +562,6 @@ class LearnSession:
         written_rule_fails = self._failure and self._failure.written  # An unwritten rule has nothing to debug.
         if written_rule_fails and self.questions is None:
             yield tr("d debug")
-        if self.has_passed and (self.book.is_finished or not self.book.lesson.is_project):
-            yield tr("s solution")
-        system = system_for(self.book.lesson)
-        if system is not None:
-            yield tr("z run my {system}", system=system.name)
-        yield from (tr("l list"), tr("r reset"), tr("q quit"))
 
     # -- keys that show something ------------------------------------------------------------------------------------
 
@@ -929,71 +936,3 @@ def rounds_worth_playing(deck: Deck, first_round: int) -> list[int]:
     if len(rounds) <= MOST_ROUNDS_IN_FULL:
         return list(rounds)
     return [number for number in rounds if number == deck.last or has_news(deck, number)]
-
-
-# -- single keys -------------------------------------------------------------------------------------------------------
-# Keys are read with a time limit, so that the dialogue can watch the file in between.
-
-ReadKey = Callable[[float], str]
-"""Waits for a key for at most this number of seconds. Returns an empty text if no key was pressed."""
-
-CTRL_C = "\x03"
-CTRL_Z = "\x1a"
-ESCAPE = "\x1b"
-
-_typed_ahead: deque[str] = deque()
-"""Keys that were read but not handled yet. The terminal delivers all waiting keys at once, but we take only one."""
-
-
-@contextmanager
-def single_keys() -> Iterator[ReadKey]:
-    """Let the terminal pass on each key at once, without Enter. The block gets a function that reads one key."""
-    from prompt_toolkit.input import create_input
-
-    terminal = create_input()
-    with terminal.raw_mode():
-        yield partial(_read_key, terminal)
-
-
-def _read_key(terminal: Input, seconds: float) -> str:
-    """Return the next key, or an empty text if none is pressed in time. Raises EOFError after a hang-up."""
-    if not _typed_ahead:
-        _wait_for_input(terminal, seconds)
-        _typed_ahead.extend(_waiting_keys(terminal))
-    if terminal.closed:
-        raise EOFError
-    key = _typed_ahead.popleft() if _typed_ahead else ""
-    # In raw mode these two arrive as keys, so we do what the terminal's signals would have done.
-    if key == CTRL_C:
-        raise KeyboardInterrupt
-    if key == CTRL_Z and hasattr(signal, "SIGTSTP"):
-        with terminal.cooked_mode():
-            os.kill(0, signal.SIGTSTP)  # the whole process group, as the terminal does
-    return key
-
-
-def _wait_for_input(terminal: Input, seconds: float) -> None:
-    """Wait until a key is pressed or the time is up. Only an event loop can wait for this input on every system."""
-    import asyncio
-
-    async def wait() -> None:
-        ready = asyncio.Event()
-        with terminal.attach(ready.set), suppress(TimeoutError):
-            await asyncio.wait_for(ready.wait(), seconds)
-
-    asyncio.run(wait())
-
-
-def _waiting_keys(terminal: Input) -> list[str]:
-    """Return the text that each waiting key has sent.
-
-    prompt_toolkit divides Alt-Q, and any sequence that it does not know, into Escape and plain characters. We join
-    those again, or the characters would act as if they had been typed.
-    """
-    presses = terminal.read_keys() + terminal.flush_keys()
-    keys = [press.data for press in presses if press.data]
-    if ESCAPE not in keys:
-        return keys
-    escape_index = keys.index(ESCAPE)
-    escape_sequence = "".join(keys[escape_index:])
-    return [*keys[:escape_index], escape_sequence]

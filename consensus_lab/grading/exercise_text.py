@@ -359,8 +359,13 @@ def with_exercise_of(text: str, original: str, name: str) -> str:
     A missing class is added at the end. The text also gets the imports, constants and helpers that the class needs from
     the original. New imports go above the student's own, so if both bind the same name, the student's import wins.
     """
-    imports = _missing_imports(original, text)
     text, class_start = _with_class_of(text, original, name)
+    return with_needs_of(text, original, name, class_start)
+
+
+def with_needs_of(text: str, original: str, name: str, class_start: int) -> str:
+    """Add the imports and helpers of the `original` that `text` lacks, for its class `name` at this offset."""
+    imports = _missing_imports(original, text)
     helpers = "".join(f"{source}\n\n\n" for source in _missing_helpers(original, name, text))
     imports_start = _place_for_imports(text, class_start)
     if imports_start is None:

@@ -121,6 +121,7 @@ class OwnSystem:
     about: str = ""  # a sentence for the start page, which says what happens there
     parts: str = ""  # a reference to a function that describes its parts for the site's picture
     story: str = ""  # the story that the site plays on the learner's rules, since a browser cannot start the system
+    simulation: str = ""  # or a reference to a function that plays the learner's actions: see player/step/trial.js
     # For each lesson that repeats earlier work, a reference to its `Filler`: see steps/earlier_work.py.
     fill_in: Mapping[str, str] = field(default_factory=dict)
 

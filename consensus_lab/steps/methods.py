@@ -29,10 +29,12 @@ from consensus_lab.grading.exercise_text import (
     syntax_error_in,
     tokens_of,
     with_exercise_of,
+    with_needs_of,
     with_plain_line_ends,
 )
 from consensus_lab.grading.lessons import SOLUTIONS, Lesson
 from consensus_lab.language.sentences import tr
+from consensus_lab.old_versions.blanks import is_released_blank
 from consensus_lab.steps.files import Step
 
 INDENT = "    "
@@ -113,10 +115,14 @@ def body_of(text: str, exercise: str) -> Body | None:
 
 
 def body_for_writing(text: str, lesson: Lesson, exercise: str) -> Body:
-    """Like `body_of`, but a missing class is added first."""
+    """Like `body_of`, but a missing class is added first. An older blank gets the imports that today's rule needs."""
+    text = with_plain_line_ends(text)
+    block = class_block(text, exercise)
+    if block is None:
+        text = with_exercise_of(text, lesson.read("exercise.py"), exercise)
+    elif is_unwritten(text, lesson, exercise):
+        text = with_needs_of(text, lesson.read("exercise.py"), exercise, class_start=block[0])
     body = body_of(text, exercise)
-    if body is None:
-        body = body_of(with_exercise_of(with_plain_line_ends(text), lesson.read("exercise.py"), exercise), exercise)
     assert body is not None
     return body
 
@@ -244,7 +250,10 @@ def is_unwritten(text: str, lesson: Lesson, exercise: str) -> bool:
     if lesson.own and not (lesson.folder / SOLUTIONS).is_file() and not _only_asks(body.method):
         return False
     # The blank of an earlier release may ask its question in other words.
-    return QUESTION.sub("", body.method) == QUESTION.sub("", reindented(blank.method, blank.indent, body.indent))
+    without_question = QUESTION.sub("", body.method)
+    if without_question == QUESTION.sub("", reindented(blank.method, blank.indent, body.indent)):
+        return True
+    return not lesson.own and is_released_blank(exercise, without_question)
 
 
 def _only_asks(method: str) -> bool:

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from consensus_lab.grading.workbook import Workbook
     from consensus_lab.presentation.journey import Journeys
+    from consensus_lab.steps.units import Unit
     from consensus_lab.tui.app import SteppingApp
     from consensus_lab.tui.board.lecture import Talk
     from consensus_lab.tui.live import Servers
@@ -59,8 +60,8 @@ def show(session: Session, *, view: str = "board", talk: Talk | None = None) -> 
     _run(app)
 
 
-def learn(book: Workbook | None = None) -> None:
-    """Open the steps of a workbook's lesson, or else the place where the learner has stopped.
+def learn(book: Workbook | Unit | None = None) -> None:
+    """Open the steps of a unit or of a workbook's lesson, or else the place where the learner has stopped.
 
     Raises BadInput if there are no such steps, and SystemExit if the screen fails.
     """

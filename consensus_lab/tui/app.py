@@ -25,7 +25,7 @@ from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.claims import BadClaim
-from consensus_lab.scenarios.descriptor import OwnSystem, descriptor
+from consensus_lab.scenarios.descriptor import OwnSystem
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Choice
 from consensus_lab.tui.board.lecture import SlideScreen, Talk
@@ -61,7 +61,7 @@ from consensus_lab.tui.screens.reports import SIGNS, coverage_dialog, help_dialo
 from consensus_lab.tui.screens.settings import PartitionEditor, fields_dialog, hide_dialog, links
 from consensus_lab.tui.screens.stepping import SteppingScreen
 from consensus_lab.tui.session import Branch, LiveSession, Session
-from consensus_lab.tui.steps import CONTINUE, PREFIX, SYSTEM
+from consensus_lab.tui.steps import CONTINUE, PREFIX
 from consensus_lab.tui.stops import Stop, offered_stops, read_stop
 from consensus_lab.tui.textual_fixes import KeysInOrder, with_wide_characters
 from consensus_lab.tui.view_model import Hidden, ViewModel
@@ -324,10 +324,10 @@ class SteppingApp(KeysInOrder):
 
     def _open_steps(self, name: str) -> None:
         """Open the lesson or the real system to which a row of the start page leads."""
-        from consensus_lab.tui.steps.entries import place_named
+        from consensus_lab.tui.steps.entries import place_named, system_named
 
         try:
-            system = descriptor(name.removeprefix(SYSTEM)).own_system if name.startswith(SYSTEM) else None
+            system = system_named(name)
             place = self.run_own_system(system) if system else place_named(name, self.progress)
             walk = self.enter_lesson(place) if place else None
         except BadInput as error:
@@ -340,7 +340,7 @@ class SteppingApp(KeysInOrder):
 
     def enter_lesson(self, place: Place) -> Walk | None:
         """Return the walk that begins at a place. A lesson without steps runs in `learn` instead. Raises BadInput."""
-        from consensus_lab.steps.path import has_steps
+        from consensus_lab.steps.units import has_steps
         from consensus_lab.tui.steps.walk import Walk
 
         if has_steps(place.lesson):

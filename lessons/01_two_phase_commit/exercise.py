@@ -62,12 +62,6 @@ class RecoveringCoordinator(Coordinator):
 
     def resume(self, recovered: Recovered, ctx: Context) -> None:
         assert self.verdict is not None  # this rule runs only with a verdict on disk
-        # This code was tested with only one case: a commit that no participant
-        # had received. Repair it:
-        #
-        #     if isinstance(self.verdict, Commit):
-        #         ctx.broadcast(self.participants, self.verdict)
-        #
         raise NotImplementedError(
             "Your disk holds the verdict, "
             "but it does not say who knows it. What do you do?"

@@ -77,9 +77,6 @@ class RepairedCoordinator(Coordinator):
     """
 
     def proceed(self, overdue: PreAcksOverdue, ctx: Context) -> None:
-        # Many courses teach this rule, but it is wrong
-        # (play three-phase-commit/course-splits):
-        #     self.conclude(Abort(overdue.tx), ctx)
         raise NotImplementedError(
             "One participant has not acknowledged PreCommit. What will the others do?"
         )

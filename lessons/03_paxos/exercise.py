@@ -82,10 +82,6 @@ class RestartedProposer(Proposer):
     """Exercise 6: this proposer works until its first crash. What is missing?"""
 
     def next_ballot(self, ctx: Context) -> Ballot:
-        # This code passes every test in which no proposer crashes. Repair it:
-        #
-        #     return max(self.ballot, self.seen).next(ctx.me)
-        #
         raise NotImplementedError(
             "You crash and restart. "
             "How do you know which ballots you have already used?"

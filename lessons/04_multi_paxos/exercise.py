@@ -86,10 +86,6 @@ class SnapshottingReplica(Server):
     """Exercise 6: this snapshot restores the store. What is missing?"""
 
     def make_snapshot(self) -> Snapshot:
-        # This code passes every test in which no client retries. Repair it:
-        #
-        #     return Snapshot(self.applied, tuple(sorted(self.store.items())), ())
-        #
         raise NotImplementedError(
             "The log is deleted after this. What else must you keep, besides the store?"
         )

@@ -59,9 +59,6 @@ class CheckingPeer(Peer):
     def check_leader(
         self, heard: Notification, votes: Mapping[Address, Notification], ctx: Context
     ) -> bool:
-        # ZooKeeper once had this rule, and elected dead servers (ZOOKEEPER-159).
-        # Repair it:
-        #     return True
         raise NotImplementedError(
             "Followers may not have noticed a crash yet. "
             "Which server knows if the leader leads?"

@@ -88,14 +88,6 @@ class EnteringFollower(Peer):
     """
 
     def enter_epoch(self, newleader: NEWLEADER, ctx: Context) -> None:
-        # ZooKeeper once did this, and lost committed transactions
-        # (ZOOKEEPER-4643, 4646). Repair it:
-        #
-        #     self.persist_epoch(newleader.zxid.epoch, ctx)
-        #     ctx.reply(ACK(newleader.zxid))
-        #     self.persist_history(ctx)
-        #     self.await_leader(self.settings.sync_limit, ctx)
-        #
         raise NotImplementedError(
             "The power may fail after each of these lines. "
             "What is on the disk then, and what do others believe?"

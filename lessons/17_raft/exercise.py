@@ -75,29 +75,6 @@ class Follower(Server):
     """
 
     def append_entries(self, request: AppendEntries, ctx: Context) -> None:
-        # This works as long as messages arrive in order and the leader doesn't change.
-        # It has four mistakes. Repair it:
-        #
-        #     self.update_term(request.term, ctx)
-        #     self.reset_election_timer(ctx)
-        #     previous = request.prev_log_index
-        #     if request.term < self.current_term:
-        #         ctx.reply(AppendEntriesReply(self.current_term, False, 0))
-        #         return
-        #     self.step_down(ctx)
-        #     if request.entries:
-        #         if (
-        #             previous > self.last_log_index
-        #             or self.term_at(previous) != request.prev_log_term
-        #         ):
-        #             reply = AppendEntriesReply(self.current_term, False, previous - 1)
-        #             ctx.reply(reply)
-        #             return
-        #         self.save_entries(previous + 1, request.entries, ctx)
-        #     self.commit(min(request.leader_commit, self.last_log_index), ctx)
-        #     last_new = previous + len(request.entries)
-        #     ctx.reply(AppendEntriesReply(self.current_term, True, last_new))
-        #
         raise NotImplementedError(
             "What does the leader conclude from a success? "
             "What if this request is an old one?"

@@ -16,7 +16,7 @@ from consensus_lab.board.tour import tour_stops
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.site.sources import SOURCES
 from consensus_lab.steps.files import Step, steps_of
-from consensus_lab.steps.path import has_steps, path_lessons
+from consensus_lab.steps.path import path_units
 from consensus_lab.tui.steps.panels import Handout
 from consensus_lab.tui.steps.walk import OpenStep
 
@@ -97,8 +97,9 @@ def on_the_site(lesson: Lesson) -> Iterator[Passage]:
 def main() -> None:
     stops = tour_stops()
     print(f"the tour: {sum(word_count(stop.slide.sentence) for stop in stops)} words in {len(stops)} pictures")
+    protocols = [unit.whole_lesson for unit in path_units() if unit.whole_lesson]
     for name, passages_of in (("terminal", in_the_terminal), ("site", on_the_site)):
-        passages = [passage for lesson in filter(has_steps, path_lessons()) for passage in passages_of(lesson)]
+        passages = [passage for lesson in protocols for passage in passages_of(lesson)]
         first_rule = [passage.action for passage in passages].index("rule")
         words = sum(word_count(passage.text) for passage in passages[: first_rule + 1])
         clicks = sum(passage.clicks for passage in passages[:first_rule])

@@ -15,6 +15,7 @@ from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.steps.checking import problems_of
 from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.units import LessonStep
 from consensus_lab.tui.preferences import Preferences
 from consensus_lab.tui.steps.draft import Draft
 from consensus_lab.tui.steps.progress import Place, Progress
@@ -94,8 +95,8 @@ def progress(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Progress:
 
 def test_the_terminal_knows_what_was_read_and_written_and_where_to_continue(progress: Progress):
     names = ("just-tell-them", "count-the-votes", "a-vote-is-missing", "in-doubt")
-    steps = tuple(steps_of(LESSON).named(name) for name in names)
-    assert progress.statuses(LESSON, steps) == ["read", "written", "read", "new"]
+    steps = [LessonStep(LESSON, steps_of(LESSON).named(name)) for name in names]
+    assert progress.statuses(steps) == ["read", "written", "read", "new"]
     assert progress.next_place() == Place(LESSON, "in-doubt", is_writing=True)
 
 

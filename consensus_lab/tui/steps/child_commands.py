@@ -32,18 +32,19 @@ def run_own_system(system: OwnSystem, folders: Folders) -> Place | None:
 
 
 def _place_of(exercise: str, lesson: Lesson, folders: Folders) -> Place:
-    """The editor of a rule that is begun, or the start of its step. A lesson that is new opens at its list of steps."""
+    """The editor of a rule that is begun, or the start of its step. Without such a step, the list of steps."""
     book = folders.find(lesson)
     step = next((step for step in steps_of(lesson).all if exercise and step.exercise == exercise), None)
-    if book is None or step is None:
+    if step is None:
         return Place(lesson)
-    return Place(lesson, step.name, is_writing=not is_unwritten(book.text, lesson, exercise))
+    is_begun = book is not None and not is_unwritten(book.text, lesson, exercise)
+    return Place(lesson, step.name, is_writing=is_begun)
 
 
 def run_learn(book: Workbook, folders: Folders) -> None:
     """Let `learn` grade a lesson, and remember the folders of the further lessons that the learner begins there."""
     known = [lesson for lesson in lessons() if folders.find(lesson)]
-    again.open_screen(["learn", "continue", str(book.exercise)])
+    again.open_screen(["learn", "continue", str(book.exercise), "--returns"])
     for neighbor in workbooks_beside(book):
         if neighbor.lesson not in known:
             folders.choose(neighbor)

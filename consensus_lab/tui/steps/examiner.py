@@ -121,6 +121,8 @@ def _failure_sheet(failure: Result, book: Workbook, width: int) -> Sheet:
     parts = failure.shown.beside_board()
     if failure.picture is not None and not failure.picture.is_whole_run:
         parts = parts._replace(case="")  # The picture's first panel says the same.
+    elif failure.picture is not None and parts.account:
+        parts = parts._replace(setting="", account=())  # The picture tells the same run, and marks the mistake.
     sheet = Sheet().say(without_folder(parts.headline, book), width, bold=True)
     if failure.status != "error":  # A file that cannot be loaded fails before any test.
         sheet.say(tr("Test: {name}", name=failure.name), width, "grey")

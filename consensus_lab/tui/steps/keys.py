@@ -33,6 +33,7 @@ def step_keys() -> Groups:
         Key("left,pageup,backspace,p", "back", "←", tr("go back")),
         Key("", "", "1 2 3", tr("choose a move, an answer or a step")),
         Key("n", "skip", "n", tr("skip the rest of this run, or this question")),
+        Key("e", "typing(True)", "e", tr("type in the step's shell")),
         Key("escape,l", "contents", "esc", tr("list the steps of this lesson")),
         *_common_keys(),
         *of_app("^z"),

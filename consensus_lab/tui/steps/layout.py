@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from consensus_lab.board.slide import Slide
 from consensus_lab.board.terminal import Span, draw_picture
+from consensus_lab.board.terminal.canvas import length_of
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.sheet import GAP, MARGIN, Sheet
@@ -80,3 +81,13 @@ def picture_page(
         # The picture scrolls, so that the words can be read without scrolling.
         return page.above(words.to(words.written()).add(keys), height)
     return page.add(words).above(keys, height)
+
+
+def side_by_side(left: Sheet, right: Sheet, left_width: int, height: int) -> Sheet:
+    """Two sheets with a line between them, which takes the last column of the left one."""
+    right = right.to(height)
+    sheet = Sheet(places=[*left.places, *right.indented(left_width).places])
+    for left_line, right_line in zip(left.to(height).lines, right.lines, strict=True):
+        padding = " " * (left_width - 1 - length_of(left_line))
+        sheet.lines.append([*left_line, Span(padding), Span("│", "faint"), *right_line])
+    return sheet

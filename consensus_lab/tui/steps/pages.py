@@ -1,4 +1,4 @@
-"""Draws the pages of a lesson's steps, except the editor's. The button at the bottom left is always the next key."""
+"""Draws the pages of a unit's steps, except the editor's. The button at the bottom left is always the next key."""
 
 from __future__ import annotations
 
@@ -20,19 +20,27 @@ from consensus_lab.tui.steps.layout import (
     picture_page,
     words_of,
 )
-from consensus_lab.tui.steps.progress import MARKS, Status, has_rule, legend
+from consensus_lab.tui.steps.progress import MARKS, Status, ending_title, has_rule, legend
 from consensus_lab.tui.steps.prose import paragraph, prose
+from consensus_lab.tui.steps.shell import Shell
 from consensus_lab.tui.steps.turn import choices_sheet, question_sheet, verdict_sheet
 from consensus_lab.tui.steps.walk import Page, Part, Walk
 
 
 def step_heading(walk: Walk, width: int) -> Sheet:
+    """If room is short, the side on which the learner works matters more than the unit's title."""
+    title = translated(walk.step.title)
+    side = walk.step.side_in_words
+    if not side:
+        return heading(title, _position(walk, walk.unit.title), width)
+    whole = heading(title, _position(walk, f"{side} · {walk.unit.title}"), width)
+    return whole if len(whole.lines) == 1 else heading(title, _position(walk, side), width)
+
+
+def _position(walk: Walk, where: str) -> str:
     if walk.step.further:
-        position = tr("{lesson}, going further", lesson=walk.lesson.title)
-    else:
-        sentence = "{lesson}, step {number} of {steps}"
-        position = tr(sentence, lesson=walk.lesson.title, number=walk.index + 1, steps=len(walk.steps.main))
-    return heading(translated(walk.step.title), position, width)
+        return tr("{lesson}, going further", lesson=where)
+    return tr("{lesson}, step {number} of {steps}", lesson=where, number=walk.index + 1, steps=len(walk.unit.main))
 
 
 def step_page(walk: Walk, width: int, height: int, progress: float = 1) -> Sheet:
@@ -41,6 +49,8 @@ def step_page(walk: Walk, width: int, height: int, progress: float = 1) -> Sheet
         return _run_page(walk, walk.page, width, height, progress)
     if walk.part is Part.TURN:
         return _turn_page(walk, width, height)
+    if walk.shell is not None:
+        return _shell_page(walk, walk.shell, width, height)
     if walk.part is Part.SITUATION:
         return _situation_page(walk, width, height)
     sheet = _spaced(step_heading(walk, width), 2).say(tr("The rule"), width, "green", bold=True)
@@ -65,6 +75,7 @@ def _keys(main: Offer, width: int, *more: Offer) -> Sheet:
 def _way_on(walk: Walk) -> Offer:
     """The key that leaves the part in sight, with what it leads to."""
     words = {
+        Part.SHELL: tr("Enter: open the shell"),
         Part.STORY: tr("Enter: watch the run"),
         Part.TURN: tr("Enter: your turn"),
         Part.RULE: tr("Enter: the rule"),
@@ -83,6 +94,19 @@ def _situation_page(walk: Walk, width: int, height: int) -> Sheet:
         if len(picture.lines) <= rows and not picture.overflow:
             sheet = _spaced(sheet).add(Sheet(list(picture.lines)))
     return sheet.above(keys, height)
+
+
+def _shell_page(walk: Walk, shell: Shell, width: int, height: int) -> Sheet:
+    if walk.is_typing:
+        main = (tr("Enter: run it"), "forward") if shell.command else _way_on(walk)
+        others = [(tr("Tab edit it"), "")] if shell.suggestion and not shell.line else []
+        others += [(tr("↑ earlier commands"), ""), (tr("Esc: skip, and more"), "typing(False)")]
+        keys = key_row(main, others, width)
+    else:
+        keys = _keys(_way_on(walk), width, (tr("e type"), "typing(True)"))
+    head = _spaced(step_heading(walk, width))
+    rows = height - len(head.lines) - len(keys.lines)
+    return head.add(shell.sheet(width, rows, has_cursor=walk.is_typing)).above(keys, height)
 
 
 def _turn_page(walk: Walk, width: int, height: int) -> Sheet:
@@ -134,7 +158,7 @@ def _run_keys(walk: Walk, page: Page, width: int) -> Sheet:
     if walk.awaits_answer and page.slide.question is not None:
         return _keys((tr("1-{last}: choose an answer", last=len(page.slide.question.answers)), ""), width, skip)
     if walk.at + 1 < len(walk.pages):
-        return _keys((tr("Enter: next"), "forward"), width, skip)
+        return _keys((tr("Enter: next"), "forward"), width, skip, (tr("? what the marks mean"), "help"))
     if not walk.shows_verdict:
         return _keys(_way_on(walk), width)
     moves = walk.current.turn.moves
@@ -147,15 +171,15 @@ def _run_keys(walk: Walk, page: Page, width: int) -> Sheet:
 
 
 def contents_page(walk: Walk, statuses: Sequence[Status], width: int, height: int) -> Sheet:
-    sheet = _spaced(heading(walk.lesson.title, legend(), width))
-    for index, (each, status) in enumerate(zip(walk.order, statuses, strict=True)):
-        if index == len(walk.steps.main):
+    sheet = _spaced(heading(walk.unit.title, legend(), width))
+    for index, (each, status) in enumerate(zip(walk.unit.all, statuses, strict=True)):
+        if index == len(walk.unit.main):
             sheet = _spaced(sheet).say(tr("Going further"), width, "grey")
         is_chosen = index == walk.index
         label = f"{'▸' if is_chosen else ' '}{index + 1:>2}  "
         row = paragraph(translated(each.step.title), width - 2, "blue" if is_chosen else "ink", label=label)
         row.lines[0][2:2] = [MARKS[status], Span(" ")]  # after the margin and the label
-        if has_rule(each.step, walk.lesson):
+        if has_rule(each.step, each.lesson):
             row.lines[-1].append(Span(f"  {tr('(with a rule to write)')}", "grey"))
         row.places.append(Spot(0, 0, width, len(row.lines), Pressed(f"step({index})")))
         sheet.add(row)
@@ -171,11 +195,11 @@ def contents_page(walk: Walk, statuses: Sequence[Status], width: int, height: in
 def ending_page(walk: Walk, ending: Ending, notice: str, width: int, height: int) -> Sheet:
     foot = choices_sheet(tr("What next?"), [choice.text for choice in ending.choices], width)
     foot.add(_keys((tr("Enter: {choice}", choice=ending.default.text), "forward"), width))
-    head = heading(tr("Your own protocol"), walk.lesson.title, width)
+    head = heading(ending_title(walk.unit), walk.unit.title, width)
     rules = Sheet()
     for line in (*ending.rule_lines(), Span(notice or ending.trouble, "amber")):
         rules.say(line.text, width, line.tone)
-    text = in_paragraphs(walk.steps.ending)
+    text = in_paragraphs(walk.unit.ending)
     words = _spaced(_spaced(Sheet()).add(prose(text, width)))
     if sum(len(part.lines) for part in (head, words, rules, foot)) <= height:
         return head.add(words).add(rules).above(foot, height)

@@ -6,7 +6,6 @@ import re
 from dataclasses import dataclass
 
 from consensus_lab.board.terminal import Span, draw_picture
-from consensus_lab.board.terminal.canvas import length_of
 from consensus_lab.grading.exercise_text import Flaw, Solution, solution_in
 from consensus_lab.grading.lessons import SOLUTIONS, Exercise, Lesson
 from consensus_lab.grading.tasks import available_calls, task_of
@@ -154,13 +153,3 @@ def scrolled_part(sheet: Sheet, first: int, rows: int, advice: str) -> Sheet:
     sign = tr("↓ more lines: {count}", count=below) if below > 0 else tr("↑ more lines: {count}", count=first)
     part.lines.append([Span(" " * MARGIN), Span(f"{sign}  ({advice})", "amber")])
     return part
-
-
-def side_by_side(left: Sheet, right: Sheet, left_width: int, height: int) -> Sheet:
-    """Two sheets with a line between them, which takes the last column of the left one."""
-    right = right.to(height)
-    sheet = Sheet(places=[*left.places, *right.indented(left_width).places])
-    for left_line, right_line in zip(left.to(height).lines, right.lines, strict=True):
-        padding = " " * (left_width - 1 - length_of(left_line))
-        sheet.lines.append([*left_line, Span(padding), Span("│", "faint"), *right_line])
-    return sheet

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Literal, NamedTuple
 
@@ -11,13 +11,14 @@ from consensus_lab.grading.lessons import Lesson, course, lesson_in
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.steps.files import Step, steps_of
-from consensus_lab.steps.path import has_steps, lesson_after, path_lessons
+from consensus_lab.steps.path import lesson_after, path_units, stops, units_with
+from consensus_lab.steps.units import LessonStep, Unit, has_steps, unit_of, units
 from consensus_lab.tui.preferences import Preferences
 from consensus_lab.tui.steps.folders import Folders, for_learner
 
 ENDING = "(ending)"
 CONTENTS = "(contents)"
-"""The two places of a lesson that are no step. No step can have these names."""
+"""The two places of a unit that are no step. No step can have these names."""
 Status = Literal["new", "read", "written"]
 MARKS: dict[Status, Span] = {"new": Span("·", "grey"), "read": Span("○", "blue"), "written": Span("✓", "green")}
 
@@ -28,6 +29,19 @@ class Place(NamedTuple):
     lesson: Lesson
     step: str = CONTENTS  # the name of a step, ENDING or CONTENTS
     is_writing: bool = False  # whether the step's editor is open
+    unit_name: str = ""  # for ENDING and CONTENTS, if several units share the lesson; by default, the first of them
+
+    @classmethod
+    def of_unit(cls, unit: Unit, page: str = CONTENTS) -> Place:
+        return cls(unit.lessons[0], page, unit_name=unit.name if unit.file else "")
+
+    @property
+    def unit(self) -> Unit:
+        """The lesson must have steps."""
+        if self.step not in (ENDING, CONTENTS):
+            return unit_of(self.lesson, self.step)
+        candidates = units_with(self.lesson)
+        return next((unit for unit in candidates if unit.name == self.unit_name), candidates[0])
 
 
 class Progress:
@@ -44,28 +58,19 @@ class Progress:
             return frozenset()
         return frozenset(name for name, verdict in book.verdicts.items() if verdict == "passed")
 
-    def statuses(self, lesson: Lesson, steps: tuple[Step, ...]) -> list[Status]:
-        written = self.passed(lesson)
+    def statuses(self, steps: Sequence[LessonStep]) -> list[Status]:
+        written = {lesson: self.passed(lesson) for lesson in {each.lesson for each in steps}}
         read = self._read
         statuses: list[Status] = []
-        for step in steps:
-            if step.exercise in written:
+        for each in steps:
+            if each.step.exercise in written[each.lesson]:
                 statuses.append("written")
             else:
-                statuses.append("read" if _key(lesson, step) in read else "new")
+                statuses.append("read" if each.key in read else "new")
         return statuses
 
-    def summary(self, lesson: Lesson, steps: tuple[Step, ...]) -> str:
-        statuses = self.statuses(lesson, steps)
-        read = len(steps) - statuses.count("new")
-        rules = [status for step, status in zip(steps, statuses, strict=True) if has_rule(step, lesson)]
-        if not rules:
-            return tr("steps read: {read} of {steps}", read=read, steps=len(steps))
-        sentence = "steps read: {read} of {steps}, rules written: {written} of {rules}"
-        return tr(sentence, read=read, steps=len(steps), written=rules.count("written"), rules=len(rules))
-
     def mark_read(self, lesson: Lesson, step: Step) -> None:
-        self._preferences.remember("read", sorted(self._read | {_key(lesson, step)}))
+        self._preferences.remember("read", sorted(self._read | {LessonStep(lesson, step).key}))
 
     @property
     def _read(self) -> set[str]:
@@ -76,6 +81,8 @@ class Progress:
         """Remember this as the place at which to continue."""
         folder = str(place.lesson.folder) if place.lesson.own else ""
         stored = {"lesson": place.lesson.name, "folder": folder, "step": place.step, "writing": place.is_writing}
+        if place.unit_name:
+            stored["unit"] = place.unit_name
         self._preferences.remember("place", stored)
 
     @property
@@ -87,7 +94,7 @@ class Progress:
         lesson = _stored_lesson(stored.get("lesson"), stored.get("folder"))
         if lesson is None:
             return None
-        if not has_steps(lesson):
+        if not has_steps(lesson) or stored.get("step") == CONTENTS:  # The learner has worked on it in `learn`.
             return Place(lesson)
         try:
             names = [step.name for step in steps_of(lesson).all]
@@ -96,28 +103,55 @@ class Progress:
         step = str(stored.get("step"))
         if not names or step not in (*names, ENDING):
             return None
-        return Place(lesson, step, stored.get("writing") is True)
+        return Place(lesson, step, stored.get("writing") is True, str(stored.get("unit", "")))
 
-    def place_in(self, lesson: Lesson) -> Place:
-        """Where to continue a lesson: where the learner has left it, or at its first open step. Raises BadInput."""
-        last = self.last_place
-        if last is not None and last.lesson.folder == lesson.folder:
-            return last
-        steps = steps_of(lesson).main
-        for step, status in zip(steps, self.statuses(lesson, steps), strict=True):
+    def _first_open(self, steps: Sequence[LessonStep]) -> Place | None:
+        for (lesson, step), status in zip(steps, self.statuses(steps), strict=True):
             if status == "new" or (step.exercise and status != "written"):
                 return Place(lesson, step.name)
-        return Place(lesson, ENDING)
+        return None
+
+    def place_in(self, unit: Unit) -> Place:
+        """Where to continue a unit: where the learner has left it, or at its first open step. Raises BadInput."""
+        last = self.last_place
+        if last is not None and last.step != CONTENTS and last.unit == unit:
+            return last
+        return self._first_open(unit.main) or Place.of_unit(unit, ENDING)
+
+    def place_in_lesson(self, lesson: Lesson) -> Place:
+        """The same for a lesson, whose steps may be in several units. Raises BadInput."""
+        last = self.last_place
+        if last is not None and last.step != CONTENTS and last.lesson.folder == lesson.folder:
+            return last
+        its_units = units_with(lesson)
+        if not its_units:
+            return Place(lesson)
+        steps = [each for unit in its_units for each in unit.main if each.lesson == lesson]
+        return self._first_open(steps) or Place.of_unit(its_units[-1], ENDING)
 
     def next_place(self) -> Place | None:
         """Where to continue: at the last place, or on the path. None if there is no lesson. Raises BadInput."""
         last = self.last_place
         if last is not None:
-            return last if has_steps(last.lesson) else self.place_in(self._first_unfinished(last.lesson))
-        with_steps = list(filter(has_steps, path_lessons())) or list(lessons_with_steps())[:1]
-        places = [self.place_in(lesson) for lesson in with_steps]
-        unfinished = [place for place in places if place.step != ENDING]
-        return next(iter(unfinished or places[-1:]), None)
+            return last if last.step != CONTENTS else self.place_in_lesson(self._first_unfinished(last.lesson))
+        place = None
+        for unit in self._own_path() or learners_units()[:1]:
+            place = self.place_in(unit)
+            if place.step != ENDING:
+                break
+        return place
+
+    def _own_path(self) -> list[Unit]:
+        """The path from its second entrance on, if all of the learner's work is there. Otherwise the whole path."""
+        path = path_units()
+        entrances = [stop.unit for stop in stops() if stop.entrance]
+        start = 0
+        for index, unit in enumerate(path):
+            if unit.name in entrances:
+                start = index
+            if self.folders.find(unit.lessons[0]):
+                return path[start:]
+        return path
 
     def _first_unfinished(self, lesson: Lesson) -> Lesson:
         """This lesson, or the one to which `learn` has led on from it."""
@@ -128,9 +162,9 @@ class Progress:
         return self._first_unfinished(for_learner(following))
 
 
-def lessons_with_steps() -> Iterator[Lesson]:
-    """The built-in lessons that have steps, and those of other packages and of the working folder."""
-    return (for_learner(lesson) for lesson in course() if has_steps(lesson))
+def learners_units() -> list[Unit]:
+    """All units, with their lessons as `for_learner` gives them."""
+    return [Unit(unit.name, tuple(map(for_learner, unit.lessons)), unit.file) for unit in units()]
 
 
 def has_rule(step: Step, lesson: Lesson) -> bool:
@@ -143,18 +177,17 @@ def place_in_words(place: Place) -> str:
     """Such as "Paxos: Is it enough to ask?". Raises BadInput."""
     if not has_steps(place.lesson):
         return place.lesson.title
-    if place.step == ENDING:
-        return tr("{lesson}: {step}", lesson=place.lesson.title, step=tr("Your own protocol"))
-    step = steps_of(place.lesson).named(place.step)
-    return tr("{lesson}: {step}", lesson=place.lesson.title, step=translated(step.title))
+    unit = place.unit
+    title = ending_title(unit) if place.step == ENDING else translated(steps_of(place.lesson).named(place.step).title)
+    return tr("{lesson}: {step}", lesson=unit.title, step=title)
+
+
+def ending_title(unit: Unit) -> str:
+    return tr("Your own protocol") if unit.whole_lesson else tr("Looking back")
 
 
 def legend() -> str:
     return tr("· not begun   ○ read   ✓ written, and its tests pass")
-
-
-def _key(lesson: Lesson, step: Step) -> str:
-    return f"{lesson.name}/{step.name}"
 
 
 def _stored_lesson(name: object, folder: object) -> Lesson | None:

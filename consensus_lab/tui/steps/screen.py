@@ -1,4 +1,4 @@
-"""The screen that leads through the steps of a lesson. The editor is a screen of its own, which lies on this one."""
+"""The screen that leads through the steps of a unit. The editor is a screen of its own, which lies on this one."""
 
 from __future__ import annotations
 
@@ -9,17 +9,22 @@ from contextvars import copy_context
 from functools import partial
 from typing import TYPE_CHECKING
 
+from rich.text import Text
+from textual import events
+
+from consensus_lab.board.legend import explained
 from consensus_lab.board.terminal import motion_seconds
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.time_limit import time_limit
 from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.own_rules import own_board
-from consensus_lab.steps.path import system_for
 from consensus_lab.steps.story_board import board_of_story, written_step
+from consensus_lab.steps.units import unit_named
 from consensus_lab.tui.board.menus import Pressed
-from consensus_lab.tui.board.sheet import STAGE, Canvas, Sheet, SheetScreen
+from consensus_lab.tui.board.sheet import STAGE, Canvas, Sheet, SheetScreen, tone_style
 from consensus_lab.tui.opening import free_session
 from consensus_lab.tui.screens.reports import help_dialog
 from consensus_lab.tui.steps.ending import LOADING_SECONDS, Ending
@@ -51,7 +56,7 @@ class StepsScreen(SheetScreen):
         self._typed_number = 0  # with which the learner has chosen a step in the list
         self._statuses: list[Status] = []  # of the steps, for the list of them
         self._ending: Ending | None = None
-        self._examiner: Examiner | None = None  # only while the ending tests the learner's rules
+        self._examiners: list[Examiner] = []  # one for each lesson, and only while the ending tests the learner's rules
 
     def on_mount(self) -> None:
         self._go(lambda: None)
@@ -70,7 +75,7 @@ class StepsScreen(SheetScreen):
 
                 self.app.ask(exercise_screen(walk), self._after_writing)
             elif walk.part is Part.CONTENTS:
-                self._statuses = walk.progress.statuses(walk.lesson, tuple(each.step for each in walk.order))
+                self._statuses = walk.progress.statuses(walk.unit.all)
             elif walk.part is Part.ENDING:
                 self._ending = Ending(walk)
         except FAILURES as error:
@@ -99,7 +104,7 @@ class StepsScreen(SheetScreen):
     def sheet(self, width: int, height: int) -> Sheet:
         walk = self.walk
         if walk.part is Part.ENDING and self._ending:
-            notice = tr("Testing your rules …") if self._examiner else self.trouble
+            notice = tr("Testing your rules …") if self._examiners else self.trouble
             return ending_page(walk, self._ending, notice, width, height)
         if self.trouble:
             return broken_page(walk, self.trouble, width, height)
@@ -113,6 +118,26 @@ class StepsScreen(SheetScreen):
             return broken_page(walk, str(error), width, height)
 
     # -- keys ----------------------------------------------------------------------------------------------------------
+
+    async def take_key(self, event: events.Key | events.Paste) -> bool:
+        shell = self.walk.shell
+        if shell is None or not self.walk.is_typing:
+            return False
+        if isinstance(event, events.Paste):
+            shell.type(event.text)
+        elif event.key in ("enter", "ctrl+q"):
+            return False
+        elif event.key == "escape" or (event.key in ("ctrl+c", "ctrl+d") and not shell.line):
+            self.action_typing(False)
+        elif event.is_printable and event.character:
+            shell.type(event.character)
+        else:
+            shell.press(event.key)
+        self.draw()
+        return True
+
+    def action_typing(self, is_typing: bool) -> None:
+        self.walk.is_typing = is_typing
 
     async def action_forward(self) -> None:
         if self.walk.part is Part.ENDING and self._ending:
@@ -147,6 +172,8 @@ class StepsScreen(SheetScreen):
         if self.walk.part is Part.CONTENTS:
             self.walk.index = max(0, min(self.walk.index + by, len(self.walk.order) - 1))
             self.canvas.scrolled = self.walk.index - self.size.height // 2  # The chosen step stays in sight.
+        elif self.walk.shell is not None:
+            self.walk.shell.scroll(by)
         else:
             super().action_scroll(by)
 
@@ -168,7 +195,12 @@ class StepsScreen(SheetScreen):
         self.dismiss(True)
 
     def action_help(self) -> None:
-        self.app.push_screen(help_dialog(step_keys()))
+        page = self.walk.page
+        signs = []
+        for mark in explained(page.slide.frame) if page else ():
+            style = tone_style(self.app.colours, mark.tone, bold=True, filled=False)
+            signs.append((Text(mark.sign, style), mark.meaning))
+        self.app.push_screen(help_dialog(step_keys(), signs))
 
     def on_canvas_picked(self, event: Canvas.Picked) -> None:
         if isinstance(event.what, Pressed):
@@ -179,11 +211,15 @@ class StepsScreen(SheetScreen):
     def action_step(self, index: int) -> None:
         self._go(partial(self.walk.open_step, index))
 
-    def action_repair(self, step: str) -> None:
-        self._go(partial(self._enter, Place(self.walk.lesson, step, is_writing=True)))
+    def action_repair(self, index: int) -> None:
+        lesson, step = self.walk.unit.all[index]
+        self._go(partial(self._enter, Place(lesson, step.name, is_writing=True)))
+
+    def action_unit(self, name: str) -> None:
+        self._go(lambda: self._enter(self.walk.progress.place_in(unit_named(name))))
 
     def action_lesson(self, name: str) -> None:
-        self._go(lambda: self._enter(self.walk.progress.place_in(for_learner(find_lesson(name)))))
+        self._go(lambda: self._enter(self.walk.progress.place_in_lesson(for_learner(find_lesson(name)))))
 
     def _enter(self, place: Place) -> None:
         walk = self.app.enter_lesson(place)
@@ -197,7 +233,7 @@ class StepsScreen(SheetScreen):
 
     def action_run_own_system(self) -> None:
         def run() -> None:
-            system = system_for(self.walk.lesson)
+            system = self._ending.system if self._ending else None
             assert system is not None
             picked = self.app.run_own_system(system)
             self.walk.has_run_own_protocol = True
@@ -210,37 +246,40 @@ class StepsScreen(SheetScreen):
         """Test the rules that have not passed. The keys keep working meanwhile, and leaving the page ends the tests."""
         from consensus_lab.tui.steps.examiner import Examiner
 
-        if self._examiner is not None or self._ending is None or self._ending.book is None:
+        if self._examiners or self._ending is None:
             return
-        book = self._ending.book
+        books = self._ending.books
         steps = self._ending.steps_with("untested", "failed")
         try:
-            runnable = book.runnable()
+            runnable = {lesson: books[lesson].runnable() for lesson, _ in steps}
         except BadInput as error:
             self.trouble = str(error)
             return
-        examiner = Examiner(book.lesson)
-        self._examiner = examiner
+        by_lesson = {lesson: Examiner(lesson) for lesson in runnable}
+        examiners = list(by_lesson.values())
+        self._examiners = examiners
 
         def judge() -> None:
-            verdicts = [examiner.judge(runnable, step.exercise) for step in steps]
+            verdicts = []
+            for lesson, step in steps:
+                verdicts.append((books[lesson], by_lesson[lesson].judge(runnable[lesson], step.exercise)))
             with suppress(RuntimeError):  # The program has ended meanwhile.
-                self.call_later(self._take_verdicts, examiner, book, verdicts)
+                self.call_later(self._take_verdicts, examiners, verdicts)
 
         threading.Thread(target=copy_context().run, args=(judge,), daemon=True).start()
 
-    def _take_verdicts(self, examiner: Examiner, book: Workbook, verdicts: list[Verdict]) -> None:
-        if examiner is not self._examiner:
+    def _take_verdicts(self, examiners: list[Examiner], verdicts: list[tuple[Workbook, Verdict]]) -> None:
+        if examiners is not self._examiners:
             return
-        troubles = [verdict.store_in(book) or verdict.trouble for verdict in verdicts]
+        troubles = [verdict.store_in(book) or verdict.trouble for book, verdict in verdicts]
         self._go(lambda: None)
         self.trouble = next(filter(None, troubles), "")
         self.draw()
 
     def _end_tests(self) -> None:
-        if self._examiner is not None:
-            self._examiner.close()
-            self._examiner = None
+        for examiner in self._examiners:
+            examiner.close()
+        self._examiners = []
 
     def on_unmount(self) -> None:
         self._end_tests()
@@ -248,11 +287,11 @@ class StepsScreen(SheetScreen):
     def action_run_own_protocol(self, uses_story: bool) -> None:
         """Open the free board. `uses_story` is for a lesson that brings its own protocol."""
         walk = self.walk
-        if system_for(walk.lesson) is None:  # Otherwise Enter goes on offering the real servers.
+        if self._ending and self._ending.system is None:  # Otherwise Enter goes on offering the real servers.
             walk.has_run_own_protocol = True
         try:
             book = walk.progress.folders.open(walk.lesson).runnable()
-            step = written_step(book, walk.steps) if uses_story else None
+            step = written_step(book, steps_of(walk.lesson)) if uses_story else None
             with time_limit(LOADING_SECONDS):
                 board = board_of_story(book, step) if step else own_board(book, may_be_unwritten=True)
                 session = free_session(board)

@@ -1,4 +1,4 @@
-"""A learner's way through the steps of one lesson: which page is in sight, and which comes next. It needs no screen."""
+"""A learner's way through the steps of one unit: which page is in sight, and which comes next. It needs no screen."""
 
 from __future__ import annotations
 
@@ -9,9 +9,10 @@ from typing import Literal, NamedTuple
 from consensus_lab.board.deck import deck_of
 from consensus_lab.board.slide import Slide
 from consensus_lab.grading.lessons import Lesson
-from consensus_lab.steps.files import Step, steps_of
+from consensus_lab.steps.files import Step
 from consensus_lab.steps.replay import story_of
 from consensus_lab.tui.steps.progress import CONTENTS, ENDING, Place, Progress
+from consensus_lab.tui.steps.shell import Shell
 from consensus_lab.tui.steps.turn import PlayedTurn
 from consensus_lab.turns.files import load_turn
 
@@ -21,6 +22,7 @@ class Part(Enum):
 
     CONTENTS = auto()
     SITUATION = auto()
+    SHELL = auto()
     STORY = auto()
     TURN = auto()
     MOVE = auto()  # the run of the move that the learner has chosen
@@ -45,12 +47,17 @@ class OpenStep:
         self.answers: dict[int, int] = {}  # the index of the learner's answer, by the round of the story's question
         keys = {
             Part.SITUATION: step.situation,
+            Part.SHELL: step.shell,
             Part.STORY: step.story,
             Part.TURN: step.turn,
             Part.RULE: step.rule,
             Part.WRITING: step.exercise,
         }
         self.parts = [part for part, value in keys.items() if value]
+
+    @cached_property
+    def shell(self) -> Shell:
+        return Shell(self.step.shell)
 
     @cached_property
     def turn(self) -> PlayedTurn:
@@ -86,32 +93,39 @@ class OpenStep:
 
 
 class Walk:
-    """Raises BadInput if the lesson's steps cannot be read. So may any method, if a step's runs cannot be played."""
+    """Raises BadInput if the unit's steps cannot be read. So may any method, if a step's runs cannot be played."""
 
     def __init__(self, place: Place, progress: Progress) -> None:
-        self.lesson: Lesson = place.lesson
-        self.steps = steps_of(self.lesson)
+        self.unit = place.unit
         self.progress = progress
-        # The steps under "Going further" come after the ending, wherever the file lists them.
-        further = [step for step in self.steps.all if step.further]
-        self.order = [OpenStep(step) for step in (*self.steps.main, *further)]
+        self.order = [OpenStep(step) for _, step in self.unit.all]
         self.index = 0  # of the step in `order`
         self.part = Part.CONTENTS
         self.pages: list[Page] = []  # of the run in sight
         self.at = 0  # the index of the page in sight
         self.move = 0  # the index of the move that was chosen last
+        self.shell: Shell | None = None  # while it is in sight
+        self.is_typing = False  # whether that shell has the keys
         self.has_run_own_protocol = False
         if place.step == CONTENTS:
-            self.index = self._index_of(progress.place_in(self.lesson).step)
+            self.index = self._index_of(progress.place_in(self.unit))
         elif place.step == ENDING:
             self.open_ending()
         else:
-            self.index = self._index_of(place.step)
+            self.index = self._index_of(place)
             is_writing = place.is_writing and Part.WRITING in self.current.parts
             self._enter(Part.WRITING if is_writing else self.current.parts[0])
 
-    def _index_of(self, name: str) -> int:
-        return next((index for index, each in enumerate(self.order) if each.step.name == name), 0)
+    def _index_of(self, place: Place) -> int:
+        for index, (lesson, step) in enumerate(self.unit.all):
+            if (lesson.name, step.name) == (place.lesson.name, place.step):
+                return index
+        return 0
+
+    @property
+    def lesson(self) -> Lesson:
+        """The lesson of the present step."""
+        return self.unit.whole_lesson or self.unit.all[self.index].lesson
 
     @property
     def current(self) -> OpenStep:
@@ -140,9 +154,9 @@ class Walk:
         return next((part for part in self.current.parts if part.value > self.part.value), None)
 
     @property
-    def ends_lesson(self) -> bool:
+    def ends_unit(self) -> bool:
         """Whether the ending follows this step."""
-        return self.index + 1 in (len(self.steps.main), len(self.order))
+        return self.index + 1 in (len(self.unit.main), len(self.order))
 
     # -- moving --------------------------------------------------------------------------------------------------------
 
@@ -152,6 +166,8 @@ class Walk:
             self.open_step(self.index)
         elif self.part in (Part.TURN, Part.ENDING) or self.awaits_answer:
             return
+        elif self.shell and self.is_typing and self.shell.command:
+            self.shell.run()
         elif self.at + 1 < len(self.pages):
             self._turn_to(self.at + 1)
         elif self.part is Part.MOVE and not self.current.turn.moves[self.move].is_protocols:
@@ -170,12 +186,12 @@ class Walk:
         if self.at > 0:
             self._turn_to(self.at - 1)
         elif self.part is Part.ENDING:
-            self._back_to_step(len(self.steps.main) - 1)
+            self._back_to_step(len(self.unit.main) - 1)
         elif self.part is not Part.CONTENTS:
             earlier = [part for part in self.current.parts if part.value < self.part.value]
             if earlier:
                 self._enter(earlier[-1], at_end=True)
-            elif self.index == len(self.steps.main):
+            elif self.index == len(self.unit.main):
                 self.open_ending()
             else:
                 self._back_to_step(self.index - 1)
@@ -198,7 +214,7 @@ class Walk:
 
     def open_ending(self) -> None:
         self._show(Part.ENDING)
-        self.progress.visit(Place(self.lesson, ENDING))
+        self.progress.visit(Place.of_unit(self.unit, ENDING))
 
     def _back_to_step(self, index: int) -> None:
         """Go to the end of a step, but not into its editor, where the arrow keys would mean something else."""
@@ -214,7 +230,7 @@ class Walk:
             self._enter(self.next_part)
             return
         self.progress.mark_read(self.lesson, self.step)
-        if self.ends_lesson:
+        if self.ends_unit:
             self.open_ending()
         else:
             self.open_step(self.index + 1)
@@ -224,6 +240,9 @@ class Walk:
         self.progress.visit(Place(self.lesson, self.step.name, is_writing=part is Part.WRITING))
         if part in (Part.RULE, Part.WRITING):
             self.progress.mark_read(self.lesson, self.step)
+        elif part is Part.SHELL:
+            self.shell = self.current.shell
+            self.is_typing = not at_end  # On the way back, the arrow key must keep its meaning.
         elif part is Part.STORY:
             self.pages = self.current.story_pages
         elif part is Part.MOVE:
@@ -233,6 +252,8 @@ class Walk:
 
     def _show(self, part: Part) -> None:
         self.part = part
+        self.shell = None
+        self.is_typing = False
         self.pages = []
         self.at = 0
 

@@ -33,7 +33,7 @@ from consensus_lab.tui.steps.draft import Draft
 from consensus_lab.tui.steps.editor import CodeEditor
 from consensus_lab.tui.steps.examiner import Examiner, Verdict, report_sheet, without_folder
 from consensus_lab.tui.steps.keys import bindings_of, writing_keys
-from consensus_lab.tui.steps.layout import Offer, key_row
+from consensus_lab.tui.steps.layout import Offer, key_row, side_by_side
 from consensus_lab.tui.steps.pages import step_heading
 from consensus_lab.tui.steps.panels import (
     Handout,
@@ -42,7 +42,6 @@ from consensus_lab.tui.steps.panels import (
     flaw_sheet,
     hints_sheet,
     scrolled_part,
-    side_by_side,
     solution_sheet,
     versions_sheet,
 )
@@ -147,7 +146,7 @@ class WritingScreen(ExerciseScreen):
         self.handout = Handout(walk.lesson, self.exercise)
         self.draft = Draft(walk.lesson, walk.step, walk.progress.folders)
         self.editor = CodeEditor(self.draft.text, self.draft.indent)
-        self._was_written = walk.progress.statuses(walk.lesson, (walk.step,)) == ["written"]  # in an earlier visit
+        self._was_written = self.exercise.name in walk.progress.passed(walk.lesson)  # in an earlier visit
         self.is_editing = not (self.draft.has_conflict or self._was_written)
         self.panel = "task"
         self.panel_top = 0  # the first line of the panel that is in sight

@@ -1,7 +1,7 @@
 """The shell that a page shows beside a live tree. It runs the commands of `zk shell` on a server inside the page.
 
-It keeps no state between two commands: each answer is computed by running all lines so far on a new server. So
-nothing is lost when the page has to start Python again.
+A page keeps no state between two commands: each answer is computed by running all lines so far on a new server. So
+nothing is lost when the page has to start Python again. A step in the terminal keeps one `TreeShell` instead.
 """
 
 from __future__ import annotations
@@ -112,6 +112,16 @@ class TreeShell:
         # Sorting whole paths would put /a-b between /a and /a/b, so we compare them name by name.
         paths = sorted(nodes_by_path, key=lambda path: path.split("/"))
         return {path: self._describe_node(path, nodes_by_path[path]) for path in paths}
+
+    def outline(self) -> dict[str, str]:
+        """The tree as the terminal shows it, with a line for each path."""
+        lines = {}
+        for path, node in self.nodes().items():
+            name = "  " * path.rstrip("/").count("/") + path
+            data = f'"{node["data"]}"' if node["data"] else ""
+            version = tr("version {version}", version=node["stat"]["version"]) if path != "/" else ""
+            lines[path] = "  ".join(filter(None, [name, data, version, node["kind"]]))
+        return lines
 
     def _describe_node(self, path: str, node: DataNode) -> dict[str, Any]:
         """What the page shows of a node: its data, its kind unless it is simply persistent, and its Stat."""

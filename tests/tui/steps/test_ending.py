@@ -24,7 +24,7 @@ from consensus_lab.tui.steps.ending import Ending
 from consensus_lab.tui.steps.entries import entries
 from consensus_lab.tui.steps.pages import ending_page
 from consensus_lab.tui.steps.panels import Handout
-from consensus_lab.tui.steps.progress import ENDING, Place, Progress, lessons_with_steps
+from consensus_lab.tui.steps.progress import ENDING, Place, Progress, learners_units
 from consensus_lab.tui.steps.walk import Walk
 from tests.patience import PATIENCE
 from tests.steps.own_lesson import invoke
@@ -70,26 +70,27 @@ def children(monkeypatch: pytest.MonkeyPatch) -> Children:
         ("01", "Run my two-phase commit", "02_three_phase_commit", "Skip that lesson, and go on to “Paxos”"),
         ("03", "Run my Paxos", "05_election", "Side trip: Raft"),
         ("04", "Run my Multi-Paxos", "05_election", "Do the graded exercises that remain (8 of 8), in your own editor"),
-        ("06", "Run my ZooKeeper", "07_znodes", "Run my ZAB, in the simulator"),
+        ("06", "Run my ZooKeeper", "tree", "Run my ZAB, in the simulator"),
     ],
 )
 def test_enter_runs_the_rules_and_then_follows_the_path(name: str, run: str, following: str, other: str):
     walk = at_the_end_of(find_lesson(name))
     assert Ending(walk).default.text == run
     walk.has_run_own_protocol = True
-    assert Ending(walk).default.action == f"lesson({following!r})"
+    assert Ending(walk).default.action == f"unit({following!r})"
     assert other in [choice.text for choice in Ending(walk).choices]
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("language", ["en", "zh"])
 def test_every_ending_fits_a_small_window_and_has_a_digit_for_each_choice(language: str):
-    for lesson in lessons_with_steps():
+    for lesson in {lesson for unit in learners_units() for lesson in unit.lessons}:
         book = begun(lesson.name)
         book.write(lesson.read("solution.py"))
         book.remember(passed=[lesson.exercises[0].name], versions=book.versions)
+    for unit in learners_units():
         with speaking(language):
-            walk = at_the_end_of(lesson)
+            walk = Walk(Place.of_unit(unit, ENDING), Progress(Preferences()))
             ending = Ending(walk)
             page = ending_page(walk, ending, "", 80, 24)
         assert len(ending.choices) <= 9
@@ -137,14 +138,12 @@ async def test_my_zookeeper_gets_all_the_work_and_returns_or_opens_the_picked_le
         app.show_steps(Walk(Place(zab, ENDING), app.progress))
         await typed(app, pilot, "enter")
         assert children.folders_in(0) == ["05_election", "06_zab"]
-        assert "Enter: Go on to “Znodes" in screen_text(app)
-        children.picked = "08_watches"
+        assert "Enter: Go on to “The tree" in screen_text(app)
+        children.picked = "08_watches\nWatchTable"
         await typed(app, pilot, "1")
-        assert children.commands[-1][:2] == ["learn", "continue"]
-        assert "Continue with Watches" in screen_text(app)
+        assert (app.screen.walk.unit.name, app.screen.walk.step.exercise) == ("watches-server", "WatchTable")
         children.picked = "05_election"
-        await typed(app, pilot, "8", "enter")
-        assert children.folders_in(-1) == ["05_election", "06_zab", "08_watches"]
+        await typed(app, pilot, "o", "9", "enter")
         assert app.screen.walk.lesson.short == "election"
 
 
@@ -164,7 +163,7 @@ def test_the_start_page_follows_the_path_and_continues_after_a_finished_lesson()
     progress.visit(Place(book.lesson))
     book.remember(passed=[exercise.name for exercise in book.lesson.exercises])
     rows = entries(progress)
-    assert rows[CONTINUE].title == "Continue with Sessions"
+    assert rows[CONTINUE].title.startswith("Continue with Sessions: ")
     assert list(rows)[5:8] == [PREFIX + "06_zab", SYSTEM + "zookeeper", PREFIX + "07_znodes"]
     assert rows[PREFIX + "02_three_phase_commit"].title == "Three-phase commit (optional)"
 

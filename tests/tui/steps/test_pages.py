@@ -16,6 +16,7 @@ from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import in_paragraphs, tr, translated
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.path import path_lessons
+from consensus_lab.steps.units import LessonStep, Unit
 from consensus_lab.tui.board.sheet import Sheet
 from consensus_lab.tui.board.start import StartPage
 from consensus_lab.tui.preferences import Preferences
@@ -23,7 +24,7 @@ from consensus_lab.tui.steps import PREFIX
 from consensus_lab.tui.steps.entries import entries
 from consensus_lab.tui.steps.pages import step_page
 from consensus_lab.tui.steps.panels import Handout
-from consensus_lab.tui.steps.progress import Place, Progress, lessons_with_steps
+from consensus_lab.tui.steps.progress import Place, Progress, learners_units
 from consensus_lab.tui.steps.prose import prose
 from consensus_lab.tui.steps.walk import Part, Walk
 
@@ -61,11 +62,14 @@ def texts_of(walk: Walk) -> list[str]:
     page = walk.page
     if walk.part is Part.TURN:
         return [walk.current.turn.slide.sentence, *(translated(move.text) for move in walk.current.turn.moves)]
+    if walk.shell:
+        return [walk.shell.suggestion]
     if walk.shows_verdict:
         outcome = walk.current.turn.outcome(walk.move)
         return [outcome.verdict, outcome.why]
     if page is None:
-        return [in_paragraphs(walk.step.situation if walk.part is Part.SITUATION else walk.step.rule)]
+        text = in_paragraphs(walk.step.situation if walk.part is Part.SITUATION else walk.step.rule)
+        return re.split(r"(?m)^- |^```.*", text)
     if page.words == "question":
         return [page.slide.question.question, *page.slide.question.answers]
     return (
@@ -79,7 +83,7 @@ def all_that_can_be_seen(sheet: Sheet) -> str:
     assert len(window.split("\n")) == 24
     assert max(map(columns, sheet.plain().split("\n"))) <= 80, window
     assert len(sheet.lines) == 24 or "↑ ↓" in window, window
-    assert tr("q leave") in window, "the keys never scroll away"
+    assert tr("q leave") in window or tr("Esc: skip, and more") in window, "the keys never scroll away"
     return sheet.plain()
 
 
@@ -87,11 +91,11 @@ def all_that_can_be_seen(sheet: Sheet) -> str:
     in_ci=["en-03_paxos", "zh-01_two_phase_commit"],
     covering="a commit protocol, a consensus protocol and both languages",
 )
-@pytest.mark.parametrize("lesson", list(lessons_with_steps()), ids=lambda lesson: lesson.name)
+@pytest.mark.parametrize("unit", learners_units(), ids=lambda unit: unit.name)
 @pytest.mark.parametrize("language", ["en", "zh"])
-def test_every_page_fits_80_by_24_or_says_that_it_scrolls(language: str, lesson: Lesson):
+def test_every_page_fits_80_by_24_or_says_that_it_scrolls(language: str, unit: Unit):
     with speaking(language):
-        for step in steps_of(lesson).all:
+        for lesson, step in unit.all:
             walk = walk_at(step.name, lesson)
             for _ in every_page(walk):
                 shown = all_that_can_be_seen(step_page(walk, 80, 24))
@@ -107,10 +111,10 @@ def test_the_rule_and_the_verdicts_stay_covered_until_the_turn_is_answered_or_sk
     walk.forward()
     assert walk.part is Part.TURN
     assert not {"✓", "✗"} & set(step_page(walk, 80, 24).plain().rpartition(" 1  ")[2])
-    assert walk.progress.statuses(LESSON, (walk.step,)) == ["new"]
+    assert walk.progress.statuses([LessonStep(LESSON, walk.step)]) == ["new"]
     walk.skip()
     assert "A yes vote is a promise." in step_page(walk, 80, 24).plain()
-    assert walk.progress.statuses(LESSON, (walk.step,)) == ["read"]
+    assert walk.progress.statuses([LessonStep(LESSON, walk.step)]) == ["read"]
 
 
 def test_a_step_without_a_turn_waits_for_the_answer_to_the_question_of_its_story():
@@ -127,7 +131,7 @@ def test_everything_can_be_skipped_and_the_way_back_reaches_every_step():
     walk = walk_at(main[0].name)
     while walk.part is not Part.ENDING:
         walk.skip()
-    assert set(walk.progress.statuses(LESSON, main)) == {"read"}
+    assert set(walk.progress.statuses(walk.unit.main)) == {"read"}
     visited = []
     while walk.part is not Part.CONTENTS:
         walk.back()
@@ -146,7 +150,7 @@ def test_a_rule_counts_as_written_only_while_it_is_the_one_that_has_passed():
     assert "✓ Ask first" in page
     assert "rules written: 1 of" in page
     book.write(book.text.replace("Commit(yes.tx)", "Abort(yes.tx)"))
-    assert progress.statuses(LESSON, (step,)) == ["read"]
+    assert progress.statuses([LessonStep(LESSON, step)]) == ["read"]
 
 
 @pytest.mark.parametrize("place", [3, {"lesson": LESSON.name, "step": "gone"}, {"lesson": [], "folder": "/nowhere"}])

@@ -23,7 +23,7 @@ from consensus_lab.steps.methods import method_in, with_method
 from consensus_lab.tui import refusing_input
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.steps.entries import walk_for
-from consensus_lab.tui.steps.progress import ENDING, Place, lessons_with_steps
+from consensus_lab.tui.steps.progress import ENDING, Place, learners_units
 from consensus_lab.tui.steps.walk import Walk
 from consensus_lab.tui.steps.writing import WritingScreen
 from tests.patience import PATIENCE
@@ -200,7 +200,7 @@ async def test_a_rule_that_waits_for_input_fails_on_the_own_board_which_leads_ba
 async def test_a_teachers_lesson_with_its_own_protocol_runs_on_the_learners_rule() -> None:
     assert invoke("new", "lesson", "mine").exit_code == 0
     async with running(open_session(), (80, 24), view="board") as (app, pilot):
-        (name,) = [lesson.name for lesson in lessons_with_steps() if lesson.own]
+        (name,) = [unit.name for unit in learners_units() if unit.lessons[0].own]
         app.show_steps(walk_for(open_workbook(name), app.progress))
         while not isinstance(app.screen, WritingScreen):
             await typed(app, pilot, "n")
