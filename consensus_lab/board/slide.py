@@ -9,7 +9,7 @@ from itertools import accumulate
 from typing import Any, Literal, NamedTuple
 
 from consensus_lab.kernel import Address
-from consensus_lab.language.sentences import tr, translated
+from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import COLOUR_WORD, Board, Chip, Grid, Path, Standing, Tone, Tree
 from consensus_lab.scenarios.narration import Poll
 
@@ -84,6 +84,7 @@ class Card(NamedTuple):
     is_bystander: bool = False  # it takes no part in this round and no sentence names it, so it may fade
     event: str = ""  # what has happened to it in this round without any message, such as "just restarted"
     event_kind: EventKind = "other"
+    is_client: bool = False
 
     @property
     def has_just_stopped(self) -> bool:
@@ -175,7 +176,7 @@ class Scene:
         """The cut links that get a line. Beside other news, only those that stop a message do."""
         if self.details or not (self.has_news_of_nodes or self.event or (self.bubble and self.has_old_cuts)):
             return sorted(self.cuts - self.idle_cuts)
-        clients = {card.name for card in self.cards if card.role == translated("client")}
+        clients = {card.name for card in self.cards if card.is_client}
         if self.bubble and self.bubble.speaker in clients and not (self.arrows or self.has_news_of_nodes):
             # A client that gives up waiting does so because of its own cut link.
             return [link for link in sorted(self.cuts - self.idle_cuts) if self.bubble.speaker in link]

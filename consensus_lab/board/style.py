@@ -72,6 +72,8 @@ class Style(NamedTuple):
     plain_witness: Callable[[View, str], str | None] = lambda view, name: None
     reaction: Callable[[Arrival], str | None] = lambda step: None  # see `board.focus.reactions`
     reason_for_decision: Callable[[Arrival], str | None] = lambda step: None  # likewise
+    # Adapts a board to what one node knows when a message or timer reaches it; see `turns.viewpoint`.
+    known_board: Callable[[Board, View, Address, Any], Board] | None = None
 
     def board(self, name: str, view: View) -> Board:
         """Draw the board of this name. If its function fails, draw the default board with a note that says why."""
@@ -97,7 +99,8 @@ def style_of(cast: Cast) -> Style:
     plain_witness = partial(text_of, _first_function(modules, "plain_witness"))
     reaction = partial(text_of, _first_function(modules, "reaction"))
     reason_for_decision = partial(text_of, _first_function(modules, "reason_for_decision"))
-    return Style(_first_boards(modules), phase, say, wording, plain_witness, reaction, reason_for_decision)
+    known_board = _first_function(modules, "known_board")
+    return Style(_first_boards(modules), phase, say, wording, plain_witness, reaction, reason_for_decision, known_board)
 
 
 def _style_with_stand_ins(cast: Cast) -> Style:

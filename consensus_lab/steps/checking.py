@@ -104,7 +104,7 @@ def _commanded_recipes(step: Step, file: Path) -> list[Address]:
         return []
     commands = [taken.choice for taken in story.trace if isinstance(taken.choice, Submit)]
     # Other commands only start a client, or call a method of its recipe.
-    clients = {command.to for command in commands if family_of(command.message) in (READ, WRITE)}
+    clients = {command.to for command in commands if family_of(command.request) in (READ, WRITE)}
     return sorted(client for client in clients if getattr(cast.processes[client], RECIPE, None))
 
 

@@ -12,6 +12,7 @@ from consensus_lab.board.topics import Topics
 from consensus_lab.kernel import CLIENT, Address
 from consensus_lab.kernel.node import Node
 from consensus_lab.language.sentences import in_paragraphs, tr, translated
+from consensus_lab.narrator.events import content_of
 from consensus_lab.presentation.facts import called
 from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Standing, restored, tone_of
 from consensus_lab.sim import Deliver, Fire, Recover, World
@@ -42,7 +43,10 @@ def _scene_of(moment: Moment) -> Scene:
     world = _known_world(moment)
     style = style_of(world.cast)
     board_name = moment.story.scenario.board or next(iter(style.boards))
-    board = _without_others(style.board(board_name, world), moment.node)
+    board = style.board(board_name, world)
+    if style.known_board:  # Only the protocol can tell whose knowledge a tree or a diagram shows.
+        board = style.known_board(board, world, moment.node, content_of(moment.choice))
+    board = _without_others(board, moment.node)
     heard = {node: Chip(translated(text), tone_of(text)) for node, text in moment.turn.heard.items()}
     board = board._replace(badges={**board.badges, **heard})
     scene = scenes.whole_scene(board, world, _incoming(moment))

@@ -69,13 +69,14 @@ def whole_scene(board: Board, world: World, arrows: tuple[Arrow, ...], alarm: st
     standings = board.standings or _standings_of_leaders(board, world)
     cards = []
     if CLIENT in board.badges and CLIENT not in world.machines:  # the outside world, from which requests come
-        cards.append(Card(CLIENT, tr("client"), board.badges[CLIENT], standing=standings.get(CLIENT, Standing())))
+        standing = standings.get(CLIENT, Standing())
+        cards.append(Card(CLIENT, tr("client"), board.badges[CLIENT], standing=standing, is_client=True))
     for node in world.cast.addresses:
         if node in board.badges or node in rows:
             card = _card(world, node, board.badges.get(node, Chip()), standings.get(node, Standing()))
             if node in reasons_for_doubt and card.status == "up":
                 card = card._replace(badge=Chip(tr("? lost track"), "red", "dashed"), standing=Standing())
-            cards.append(card)
+            cards.append(card._replace(is_client=role_of(world.cast.processes[node]) == "client"))
     if reasons_for_doubt:
         board = board._replace(note=Chip(" ".join(reasons_for_doubt.values()), "red"))
         alarm = ""

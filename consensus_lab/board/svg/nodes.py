@@ -12,7 +12,7 @@ from consensus_lab.board.svg.parts import UNLIMITED, Canvas, Piece, centered, co
 from consensus_lab.board.svg.seats import Seat, guest_name, is_outside
 from consensus_lab.board.svg.shapes import Size, around, path, rectangle
 from consensus_lab.board.svg.symbols import fact, icon, marked, tally_line
-from consensus_lab.language.sentences import language, tr
+from consensus_lab.language.sentences import language
 from consensus_lab.presentation.picture import Chip, Standing, Tally
 
 WORD_GAP = 9
@@ -24,7 +24,7 @@ NEARLY_OVER = 0.35
 
 
 def is_person(card: Card) -> bool:
-    return is_outside(card.name) or card.role == tr("client")
+    return is_outside(card.name) or card.is_client
 
 
 def shows_name(card: Card, size: Size) -> bool:
@@ -77,7 +77,8 @@ def only_looks_of(card: Card) -> Card:
     """The card without its words. What remains decides how its node is drawn, and seldom changes."""
     timers = tuple(chip for chip in card.standing.facts if chip.gauge is not None)
     standing = Standing(card.standing.rank, card.standing.tone, timers)
-    return Card(card.name, card.role, Chip(), card.status, standing=standing, is_bystander=bool(fading(card)))
+    bare = Card(card.name, card.role, Chip(), card.status, standing=standing, is_client=card.is_client)
+    return bare._replace(is_bystander=bool(fading(card)))
 
 
 def shape_of(card: Card, radius: float, size: Size, *, is_square: bool = False) -> str:

@@ -12,6 +12,7 @@ from consensus_lab.zookeeper.teaching.board.packet_bytes import packet_board
 from consensus_lab.zookeeper.teaching.board.server import processors_board
 from consensus_lab.zookeeper.teaching.board.stakes import plain_witness
 from consensus_lab.zookeeper.teaching.board.tree import tree_board
+from consensus_lab.zookeeper.teaching.board.viewpoints import known_board
 from consensus_lab.zookeeper.teaching.board.watches import watches_board
 from consensus_lab.zookeeper.teaching.words import messages
 from consensus_lab.zookeeper.teaching.words.captions import WORDING, phase, say
@@ -26,4 +27,4 @@ BOARDS = {
     "watches": watches_board,
 }
 
-__all__ = ["BOARDS", "WORDING", "messages", "phase", "plain_witness", "say"]
+__all__ = ["BOARDS", "WORDING", "known_board", "messages", "phase", "plain_witness", "say"]

@@ -1,9 +1,9 @@
 """The board of sessions: what each client believes, and how long the server will keep its session.
 
-A client's row shows what the server knows. What the client itself believes stands beside it::
+What a client believes stands beside it. What the server knows is on the right, as on the board of the tree::
 
-                     session    time left    owns
-    c1 connecting    [alive]    4 s          [/mine]
+    c1 connecting  ┃ [c1's session] 4 s left
+                   ┃  ╰─[/mine]
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from math import ceil
 
 from consensus_lab.kernel import View
 from consensus_lab.language.sentences import counted, tr
-from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Standing, Thought, not_on_disk
+from consensus_lab.presentation.picture import Board, Chip, Item, Path, Standing, Thought, Tree, not_on_disk
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.teaching.board.stakes import stake
 from consensus_lab.zookeeper.teaching.observed.reading import Client, ZooKeeperWorld, connection_chip, saved_by_server
@@ -21,27 +21,25 @@ from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from consensus_lab.zookeeper.teaching.simulation.events import Cause, StateChanged
 from consensus_lab.zookeeper.teaching.simulation.live_server import NOBODY
 from consensus_lab.zookeeper.teaching.words.conversations import words_in_context
+from consensus_lab.zookeeper.teaching.words.messages import spoken_path
 
-# The keys of the columns, from left to right.
-SESSION, DEADLINE, OWNS = range(3)
-LONGEST_PATH = 12
-"""A session's only ephemeral node is named if its path is no longer than this."""
+MOST_OWNED = 2
+"""If a session has more ephemeral nodes than this, they are only counted."""
 
 Deadlines = dict[int, float]
 """The time in seconds at which each open session will expire without another ping, by the number of the session."""
 
 
 def sessions_board(view: View) -> Board:
-    """Draw a row for each client, with its newest session."""
+    """Draw the server's clock, and the newest session of each client."""
     world = ZooKeeperWorld(view)
     deadlines = deadlines_of(world)
-    cells = {}
+    items: dict[Path, Item] = {("",): Item(Chip(tr("clock"), "grey"), tr("{seconds} s", seconds=f"{world.now:.1f}"))}
     standings = {}
     for client in world.clients:
         sessions = world.sessions_of(client.name)
         newest_session = sessions[-1] if sessions else 0
-        for column, chip in _row(world, newest_session, deadlines).items():
-            cells[client.name, column] = chip
+        items |= _session_items(client, newest_session, deadlines)
         # A session that the client has left behind in a restart lives on until it expires.
         if any(session in deadlines for session in sessions[:-1]):
             standings[client.name] = Standing(facts=(Chip(tr("old session is alive"), "amber"),))
@@ -50,19 +48,14 @@ def sessions_board(view: View) -> Board:
         elif _is_unaware_of_cut(client):
             standings[client.name] = Standing(facts=(stake(tr("has not noticed")),))
 
-    headings = {
-        SESSION: tr("session"),
-        DEADLINE: tr("time left"),
-        OWNS: tr("owns"),
-    }
-    columns = {column: Column(Chip(headings[column])) for _, column in cells}
     badges = {client.name: _badge(client) for client in world.clients}
-    badges[SERVER] = Chip(tr("at {seconds} s", seconds=f"{world.now:.1f}"))
-    grid = Grid(tuple(client.name for client in world.clients), columns, cells)
+    if not world.is_running(SERVER):
+        badges[SERVER] = Chip()
+    tree = Tree(items, title="ZooKeeper")
     thoughts = [*map(_thought_about_expiry, world.clients), *map(thought_about_silence, world.clients)]
     thought = next(filter(None, thoughts), None)
     note = _note(world, deadlines)
-    return Board(badges, grid, note, standings=standings, thought=thought, arrivals=words_in_context(world))
+    return Board(badges, tree, note, standings=standings, thought=thought, arrivals=words_in_context(world))
 
 
 def _badge(client: Client) -> Chip:
@@ -126,23 +119,32 @@ def _is_unaware_of_expiry(client: Client) -> bool:
     return has_expired and client.state in (KeeperState.CONNECTED, KeeperState.CONNECTING)
 
 
-# -- the rows ----------------------------------------------------------------------------------------------------------
+# -- what the server knows ---------------------------------------------------------------------------------------------
 
 
-def _row(world: ZooKeeperWorld, session: int, deadlines: Deadlines) -> dict[int, Chip]:
-    """What the server knows about a session, by column. `session` is 0 for none."""
+def _session_items(client: Client, session: int, deadlines: Deadlines) -> dict[Path, Item]:
+    """A client's session, and below it the nodes that it owns. `session` is 0 for none."""
+    world = client.world
+    key = client.name.rjust(4)  # so that c10 comes after c9
+    name = tr("{node}'s session", node=client.name)
     if not session:
-        return {SESSION: Chip(tr("none yet"), "grey", "dashed")}
-    row = {SESSION: _session_chip(world, session)}
+        return {(key,): Item(Chip(name, "grey", "dashed"), tr("none yet"))}
+
+    is_open = world.server.is_open(session)
+    chip = Chip(name, "green" if is_open else "red", "solid")
+    state = tr("alive") if is_open else tr("ended")
     if session in deadlines:
-        row[DEADLINE] = Chip(tr("{seconds} s", seconds=ceil(deadlines[session] - world.now)))
-    paths = _ephemeral_paths(world, session)
-    if paths:
-        is_named = len(paths) == 1 and len(paths[0]) <= LONGEST_PATH
-        text = paths[0] if is_named else counted(len(paths), "node")
-        is_deleted = world.server.has_ended(session)
-        row[OWNS] = Chip(text, "teal", "gone", label=tr("deleted")) if is_deleted else Chip(text, "teal", "hollow")
-    return row
+        state = tr("{seconds} s left", seconds=ceil(deadlines[session] - world.now))
+    items: dict[Path, Item] = {(key,): Item(chip if _is_on_disk(world, session) else not_on_disk(chip), state)}
+
+    # A faulty server may keep the nodes of a session that has ended.
+    existing = [node.path for node in world.server.nodes if node.owner == session]
+    paths = existing or _ephemeral_paths(world, session)
+    labels = list(map(spoken_path, paths)) if len(paths) <= MOST_OWNED else [counted(len(paths), "node")]
+    for label in labels:
+        owned = Chip(label, "teal", "hollow", fleeting=len(paths) >= MOST_OWNED)
+        items[key, label] = Item(owned) if existing else Item(owned._replace(look="gone"), tr("deleted"))
+    return items
 
 
 def _ephemeral_paths(world: ZooKeeperWorld, session: int) -> list[str]:
@@ -152,12 +154,6 @@ def _ephemeral_paths(world: ZooKeeperWorld, session: int) -> list[str]:
         earlier = (entry.before for entry in reversed(world.server_history()))
         server = next((state for state in earlier if state.is_open(session)), server)
     return [node.path for node in server.nodes if node.owner == session]
-
-
-def _session_chip(world: ZooKeeperWorld, session: int) -> Chip:
-    is_open = world.server.is_open(session)
-    chip = Chip(tr("alive"), "green", "solid") if is_open else Chip(tr("ended"), "red", "solid")
-    return chip if _is_on_disk(world, session) else not_on_disk(chip)
 
 
 def _is_on_disk(world: ZooKeeperWorld, session: int) -> bool:

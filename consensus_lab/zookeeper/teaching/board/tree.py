@@ -67,15 +67,15 @@ LONGEST_LIST = 12
 def tree_board(view: View) -> Board:
     """Draw the server's tree. While the server is down, this is the tree on its disk."""
     world = ZooKeeperWorld(view)
-    items = {_key(node.path): _item(world, node) for node in world.server.nodes[:MOST_NODES]}
+    items = {key_of(node.path): _item(world, node) for node in world.server.nodes[:MOST_NODES]}
     if world.unwritten_records():
         _mark_unsaved_changes(items, world, saved_by_server(view))
     _add_other_watched_paths(items, world)
 
     # A client with both a data watch and a child watch on one node gets a single arrow, which is marked as doubled.
     watch_counts = Counter((*world.server.data_watches, *world.server.child_watches))
-    watches = tuple(Watch(client, _key(path)) for path, client in watch_counts)
-    doubled = tuple(Watch(client, _key(path)) for (path, client), count in watch_counts.items() if count > 1)
+    watches = tuple(Watch(client, key_of(path)) for path, client in watch_counts)
+    doubled = tuple(Watch(client, key_of(path)) for (path, client), count in watch_counts.items() if count > 1)
     tree = Tree(items, watches, _notification_counts(world), doubled, title="ZooKeeper")
 
     # The arrow of a write to the store usually shows its fencing token: "Write no. 3". If the store ignores tokens, we
@@ -126,7 +126,7 @@ def _legend(world: ZooKeeperWorld, items: Mapping[Path, Item]) -> tuple[Chip, ..
 # -- the nodes ---------------------------------------------------------------------------------------------------------
 
 
-def _key(path: str) -> Path:
+def key_of(path: str) -> Path:
     """The key by which the renderers sort a node among its siblings. It has one part for each name in the path.
 
     Sequential nodes must appear in the order of their numbers, whatever their names begin with. So their number goes in
@@ -247,7 +247,7 @@ def _mark_unsaved_changes(items: dict[Path, Item], world: ZooKeeperWorld, on_dis
     contents = {node.path: (node.data, node.version) for node in world.server.nodes}
     saved_contents = {node.path: (node.data, node.version) for node in on_disk.nodes}
     for path in sorted(contents.keys() | saved_contents.keys()):
-        key = _key(path)
+        key = key_of(path)
         is_deleted_only_in_memory = path not in contents
         if is_deleted_only_in_memory:
             items[key] = Item(not_on_disk(Chip(_name(world, path), look="hollow")), tr("removed"))
@@ -263,7 +263,7 @@ def _add_other_watched_paths(items: dict[Path, Item], world: ZooKeeperWorld) -> 
     watched_paths = {path for path, _ in (*server.data_watches, *server.child_watches)}
     shown_paths = {node.path for node in server.nodes[:MOST_NODES]}
     for path in watched_paths - shown_paths:
-        key = _key(path)
+        key = key_of(path)
         is_parent_shown = key[:-1] in items
         label = _name(world, path) if is_parent_shown else path
         # A node can exist without being drawn: it is one of ZooKeeper's own, or comes after the first MOST_NODES.
@@ -372,9 +372,10 @@ def _fate_of_silent_session(client: Client) -> list[Chip]:
 
 def _reason_of_refusal(client: Client) -> list[Chip]:
     """Why the last request of a client was refused, as long as its badge says that it was."""
-    if _client_badge(client).text != tr("rejected"):
+    calls = answered_calls(client)
+    if client.has_recipe or _urgent_badge(client) or not calls or not _is_rejection(calls[-1]):
         return []
-    error = answered_calls(client)[-1].error
+    error = calls[-1].error
     brief_reasons = {
         "NODEEXISTS": tr("node already exists"),
         "BADVERSION": tr("wrong version"),
@@ -385,6 +386,12 @@ def _reason_of_refusal(client: Client) -> list[Chip]:
         "INVALIDACL": tr("invalid request"),
     }
     return [Chip(brief_reasons.get(error, reason(error)), "red")]
+
+
+def _is_rejection(call: AnsweredCall) -> bool:
+    """Whether a call has failed. That a node is not found is an ordinary answer."""
+    is_not_found = isinstance(call.answer, m.Refused) and call.answer.error == "NONODE"
+    return bool(call.error) and not is_not_found
 
 
 def _place_in_line(client: Client) -> int:
@@ -403,7 +410,12 @@ def _place_in_words(place: int) -> str:
 
 
 def _client_badge(client: Client) -> Chip:
-    """The status label of a client that is up. If several cases apply, the first is the most important."""
+    """The status label of a client that is up."""
+    return _urgent_badge(client) or (_waiting_badge(client) if client.has_recipe else _last_answer_badge(client))
+
+
+def _urgent_badge(client: Client) -> Chip | None:
+    """A label that matters more than a client's wait or its last answer. The first case is the most important."""
     is_well = client.state is KeeperState.CONNECTED and not client.ended.startswith("raised")
     if is_well and (progress := recipes.progress_of(client)):
         return progress
@@ -424,7 +436,7 @@ def _client_badge(client: Client) -> Chip:
         return Chip(tr("earlier reply missing"), "amber")
     if _is_just_woken(client):
         return Chip(tr("woken"), "amber")
-    return _waiting_badge(client) if client.has_recipe else _last_answer_badge(client)
+    return None
 
 
 def _is_just_woken(client: Client) -> bool:
@@ -515,10 +527,8 @@ def _last_answer_badge(client: Client) -> Chip:
     if not calls:
         return Chip()
     request, answer = calls[-1]
-    if isinstance(answer, m.Refused) and answer.error == "NONODE":
-        return Chip(tr("not found"), "grey")
     if calls[-1].error:
-        return Chip(tr("rejected"), "red")
+        return Chip(tr("rejected"), "red") if _is_rejection(calls[-1]) else Chip(tr("not found"), "grey")
     if isinstance(answer, m.Reply) and is_list(answer):
         return _list_badge(answer.value)
     if summary := recipes.values_read(client) or _nodes_created(calls):
@@ -608,7 +618,8 @@ def _thought_about_expiry(world: ZooKeeperWorld) -> Thought | None:
             if not isinstance(event, SessionExpired) or event.client == world.graders_client():
                 continue
             owned = [node.path for node in entry.before.nodes if node.owner == event.session]
-            if not owned:
+            is_any_kept = any(node.owner == event.session for node in entry.after.nodes)  # by a faulty server
+            if not owned or is_any_kept:
                 continue
             is_old = event.session != max(world.sessions_of(event.client), default=event.session)
             is_ticket = len(owned) == 1 and _is_drawn_as_ticket(world, owned[0])

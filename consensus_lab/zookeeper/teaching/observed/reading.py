@@ -27,6 +27,7 @@ from consensus_lab.zookeeper.teaching.simulation.server_process import ZooKeeper
 from consensus_lab.zookeeper.wire.errors import Code
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 
+RECIPES_PACKAGE = "consensus_lab.zookeeper.recipes."
 RECENT = 80
 """A board that shows the latest requests of a node looks through this number of entries in its history."""
 
@@ -79,6 +80,14 @@ def client_names(view: View) -> list[Address]:
     return started_names or all_names  # some boards need at least one client
 
 
+def _library_recipe(cast: Cast) -> object:
+    """The cast's recipe. A faulty or a learner's class counts as the library's recipe whose nodes it uses."""
+    recipe = cast.parameters.get("recipe")
+    if not isinstance(recipe, type) or cast.parameters.get("caller"):  # The grader chooses paths of its own.
+        return recipe
+    return next((base for base in recipe.__mro__ if base.__module__.startswith(RECIPES_PACKAGE)), recipe)
+
+
 class InFlight(NamedTuple):
     """A message that is on its way."""
 
@@ -100,7 +109,7 @@ class ZooKeeperWorld:
     def __init__(self, world: Any) -> None:
         self.simulated = world  # the simulator's `World`
         self.cast: Cast = world.cast
-        self.recipe: object = self.cast.parameters.get("recipe")  # None if the clients only obey commands
+        self.recipe: object = _library_recipe(self.cast)  # None if the clients only obey commands
         self.up: Mapping[Address, Process] = world.processes  # the processes that are not down
         self.now: float = world.now / MICROSECOND  # in seconds
         server = self.up.get(SERVER)

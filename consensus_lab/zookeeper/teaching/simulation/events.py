@@ -91,6 +91,10 @@ class CallsLost:
     """The connection has ended while calls were waiting for their answers, so they fail with ConnectionLoss."""
 
 
+class CallsKept:
+    """The connection has ended, but a faulty library has not told the callers of its pending calls."""
+
+
 class CallQueued:
     """A command has arrived while the client is not connected. Its request waits in the outgoing queue."""
 
@@ -115,4 +119,6 @@ class RecipeCalledAgain:
     """A recipe that had ended is running again, because a `Call` command has called another of its methods."""
 
 
-ClientEvent = StateChanged | CallsLost | CallQueued | CallNeverSent | CloseNotSent | RecipeEnded | RecipeCalledAgain
+ClientEvent = (
+    StateChanged | CallsLost | CallsKept | CallQueued | CallNeverSent | CloseNotSent | RecipeEnded | RecipeCalledAgain
+)

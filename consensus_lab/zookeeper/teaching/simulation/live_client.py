@@ -275,7 +275,7 @@ class LiveClient:
         """Handle a message from the server, a timer, or a command. Then let the recipe run as far as it can."""
         cnxn = self.cnxn
         # `_events` compares these facts with those after the message, to report what has changed.
-        before = _Before(cnxn.state, bool(cnxn.pending_queue), bool(cnxn.outgoing_queue), bool(self.ended))
+        before = _Before(cnxn.state, tuple(cnxn.pending_queue), bool(cnxn.outgoing_queue), bool(self.ended))
         self.heard.append(message)
         self._outcome = ClientOutcome([], [], [], [])  # empty lists for this message's effects
         self._calls_after_end = 0
@@ -490,8 +490,13 @@ class LiveClient:
         if state is not before.state:
             reported.append(events.StateChanged(state, _cause_of_change(message)))
 
+        has_lost_calls = bool(before.pending_calls) and KeeperState.CONNECTING in (before.state, state)
+        keeps_calls = has_lost_calls and not any(call.reply.done() for call in before.pending_calls)
+        if keeps_calls:
+            reported.append(events.CallsKept())
+
         if state is KeeperState.CONNECTING:
-            if before.had_pending_calls:
+            if has_lost_calls and not keeps_calls:
                 reported.append(events.CallsLost())
             if isinstance(message, m.REQUESTS):
                 reported.append(events.CallQueued())
@@ -603,7 +608,7 @@ class _Before(NamedTuple):
     """What a client notes before it handles a message, so that it can report events afterward."""
 
     state: KeeperState
-    had_pending_calls: bool
+    pending_calls: tuple[Packet, ...]
     had_unsent_calls: bool
     had_ended: bool  # whether its recipe had ended
 

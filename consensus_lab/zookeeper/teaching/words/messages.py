@@ -274,6 +274,11 @@ def _failure_in(reply: m.Reply) -> str:
 
 
 def reply_token(reply: m.Reply) -> Chip:
+    return _telling_token(reply) or Chip(tr("ok"), "green")
+
+
+def _telling_token(reply: m.Reply) -> Chip | None:
+    """The token of a reply that says more than "done". None for any other."""
     match reply.value:
         case (bytes() as data, m.Stat()) if len(data) > LONGEST_DATA:
             return Chip(tr("the data"), "green")
@@ -284,7 +289,7 @@ def reply_token(reply: m.Reply) -> Chip:
             return Chip(tr("number {number}", number=int(path[-DIGITS:])), "green")
     if _failure_in(reply):
         return Chip(tr("rejected"), "red")
-    return Chip(_gist_of_list(reply.value) if is_list(reply) else tr("ok"), "green")
+    return Chip(_gist_of_list(reply.value), "green") if is_list(reply) else None
 
 
 def _gist_of_list(names: Sequence[str]) -> str:
@@ -293,7 +298,7 @@ def _gist_of_list(names: Sequence[str]) -> str:
     if first := first_in_line(names):
         return tr("{node} is first", node=first)
     listed = tr(", ").join(names)
-    return listed if len(listed) <= LONGEST_NAME and listed != tr("ok") else tr("the list")
+    return listed if len(listed) <= LONGEST_NAME else tr("the list")
 
 
 def is_list(reply: m.Reply) -> bool:
@@ -305,7 +310,7 @@ def is_list(reply: m.Reply) -> bool:
 
 def _tells_something(reply: m.Reply) -> bool:
     """Whether a reply says more than "done", so that a picture without it would be incomplete."""
-    return reply_token(reply).text != tr("ok")
+    return _telling_token(reply) is not None
 
 
 def _refusal_speech(refusal: m.Refused) -> str:

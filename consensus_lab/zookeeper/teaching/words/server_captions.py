@@ -59,6 +59,9 @@ def _sessions_expired(round_: Round, expiries: Sequence[SessionExpired]) -> str:
     clause = str(Names(parts))  # this joins them with commas and "and"
 
     expired_sessions = {expiry.session for expiry in expiries}
+    kept_paths = [node.path for node in round_.after.server.nodes if node.owner in expired_sessions]
+    if kept_paths:  # The server has a faulty part.
+        return tr("{told}, but {paths} {paths:stays|stay} in the tree", told=clause, paths=Names(kept_paths))
     deleted_nodes = [node for node in round_.before.server.nodes if node.owner in expired_sessions]
     if len(deleted_nodes) > 1:
         return tr("{told}, so ephemeral nodes are deleted", told=clause)
