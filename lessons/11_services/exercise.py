@@ -55,11 +55,6 @@ class LastingInstance(Instance):
     """
 
     async def stay_registered(self) -> None:
-        # With these lines, the server drops off the list when its session expires.
-        # Repair them:
-        #     await self.register()
-        #     while True:
-        #         await self.zk.state_change()
         raise NotImplementedError(
             "How does the server notice that its session has expired? "
             "What must it do then?"
@@ -93,9 +88,6 @@ class CarefulReader(Reader):
     """
 
     async def recent(self) -> bytes:
-        # With these lines, a paid order can look unpaid. Repair them:
-        #     data, _ = await again(self.zk.get, self.path)
-        #     return data
         raise NotImplementedError(
             "Your server answers reads from its own copy. What makes it catch up?"
         )

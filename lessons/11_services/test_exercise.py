@@ -20,6 +20,7 @@ from consensus_lab.grading.promises.judge import keeps
 from consensus_lab.zookeeper.teaching.exercises.recipe_checks import clients
 from consensus_lab.zookeeper.teaching.exercises.recipes.adversary import withstands
 from consensus_lab.zookeeper.teaching.exercises.recipes.numbers import (
+    DifferentNumbers,
     TakesTheLowest,
     UniqueNumbers,
 )
@@ -56,6 +57,7 @@ class TestOrderNumbers:
 
     @points(2, rubric="safety")
     def test_each_number_is_unique_and_costs_one_request(self, exercise):
+        withstands(exercise.OrderNumbers, DifferentNumbers, faults=False, runs=10)
         withstands(exercise.OrderNumbers, UniqueNumbers, faults=False)
 
     @points(1, rubric="safety")

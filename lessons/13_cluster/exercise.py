@@ -60,11 +60,6 @@ class DiligentWorker(Worker):
         )
 
     async def do_next(self, do: Do) -> None:
-        # With these lines, some commands are never executed. Repair them:
-        #     name = await self.next_command()
-        #     await self.note(number(name))
-        #     text, _ = await again(self.zk.get, f"{self.commands}/{name}")
-        #     await do(number(name), text)
         raise NotImplementedError(
             "Which is worse: to do a command twice, or to leave it out?"
         )
@@ -76,12 +71,6 @@ class RelievedWorker(ReplacedWorker):
     """
 
     async def note(self, done: int) -> None:
-        # With these lines, an old worker can undo its successor's progress.
-        # Repair them:
-        #     try:
-        #         await again(self.zk.create, self.mine, str(done).encode())
-        #     except NodeExistsError:
-        #         await again(self.zk.set, self.mine, str(done).encode())
         raise NotImplementedError(
             "The node has a higher number than yours. Who has written it?"
         )

@@ -47,10 +47,6 @@ class SafeQueue(LockingQueue):
     """
 
     async def work(self, do: Do) -> None:
-        # With these lines, some work is never done. Repair them:
-        #     element = await self.get()
-        #     await self.consume()
-        #     await do(element)
         raise NotImplementedError("When may you delete the element?")
 
 

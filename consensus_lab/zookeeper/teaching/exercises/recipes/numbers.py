@@ -185,8 +185,8 @@ class CountsOnce(Requirement):
             )
 
 
-class UniqueNumbers(Requirement):
-    """`next()` returns a number that no other call returns. It may send one request, and one more for each loss."""
+class DifferentNumbers(Requirement):
+    """`next()` returns a number that no other call returns."""
 
     usual_path = "/ids"
 
@@ -213,15 +213,6 @@ class UniqueNumbers(Requirement):
         # `age` raises the node's versions, and so its next sequence number, as if it had had that many children.
         return run.age(self.path, count, tr("other clients take {count} numbers", count=count))
 
-    def goes_on(self, run: RecipeRun, call: RecipeCall) -> None:
-        """Check after every move that the call has sent at most one request, plus one for each fault it suffered."""
-        if call.requests > 1 + call.losses:
-            call.fail(
-                "{client} sends a second request for one number. One request is enough, and each one makes the caller "
-                "wait.",
-                must="{client} needs only one request for each number",
-            )
-
     def returned(self, run: RecipeRun, call: RecipeCall) -> None:
         """Check a call of `next` that has returned: it must have asked the server, and its number must be new."""
         must_return(call, int)
@@ -241,6 +232,19 @@ class UniqueNumbers(Requirement):
                     other=other_call.client,
                     plainly=tr("Your client returned a number that was already taken."),
                 )
+
+
+class UniqueNumbers(DifferentNumbers):
+    """In addition, `next()` may send only one request, and one more for each loss."""
+
+    def goes_on(self, run: RecipeRun, call: RecipeCall) -> None:
+        """Check after every move that the call has sent at most one request, plus one for each fault it suffered."""
+        if call.requests > 1 + call.losses:
+            call.fail(
+                "{client} sends a second request for one number. One request is enough, and each one makes the caller "
+                "wait.",
+                must="{client} needs only one request for each number",
+            )
 
 
 class TakesTheLowest(Requirement):

@@ -607,6 +607,7 @@ class MeetsTheOthers(Requirement):
                 "{client} has started, but there is no persistent node named ready. A slow client may wait forever.",
                 demands.is_persistent(f"{self.path}/ready"),
                 must="{client} returns from enter only when the node ready exists",
+                plainly=tr("Your client left no lasting sign that everyone had arrived."),
             )
         if not run.owned(call.client, self.path):
             call.fail(
