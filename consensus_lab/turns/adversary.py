@@ -109,13 +109,23 @@ class _Adversary:
         self._node = node
         self._is_synchronous = is_synchronous
         self._chance = Random(1)
+        self._known_steps: dict[int, list[WorldStep]] = {}  # by the `id` of the world in which they were taken
+
+    def _step(self, world: World, choice: Choice) -> WorldStep:
+        """Take a step, or reuse it, because many continuations begin alike. Keeping it also keeps its `id` unique."""
+        known = self._known_steps.setdefault(id(world), [])
+        for step in known:
+            if step.choice == choice:
+                return step
+        known.append(world.step(choice))
+        return known[-1]
 
     def continuation(self, world: World) -> Iterator[WorldStep]:
         for _ in range(self._chance.randint(1, MOST_EPISODES)):
             left_out = self._left_out(world)
             for fault in self._faults(world, left_out):
                 if world.refusal(fault) is None:
-                    step = world.step(fault)
+                    step = self._step(world, fault)
                     yield step
                     world = step.world
             for step in self._calm_stretch(world, left_out):
@@ -176,7 +186,7 @@ class _Adversary:
                 impulses -= 1
                 if impulses < 0 or not moves:
                     return
-            step = world.step(self._chance.choice(urgent or moves))
+            step = self._step(world, self._chance.choice(urgent or moves))
             yield step
             world = step.world
 

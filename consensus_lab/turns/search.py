@@ -78,7 +78,10 @@ class Search:
         moment = self._moment
         yield self._rest_of_story()
         if not moment.turn.synchronous:  # The checker lets timers fire at any moment.
-            yield self._by_checker()
+            counterexample = self._by_checker()
+            if counterexample is None and self._has_only_messages():
+                return  # Random runs could only repeat schedules that the checker has covered.
+            yield counterexample or []
         found = adversary.violating_steps(self._beginning[-1].world, moment.node, moment.turn.synchronous, self._faults)
         yield [*self._beginning, *(found or ())]
 
@@ -88,7 +91,15 @@ class Search:
         others = [step.choice for index, step in enumerate(self._moment.story.trace) if index not in taken]
         return steps_of(self._player.alike([Pick(choice) for choice in (*self._choices, *others)]))
 
-    def _by_checker(self) -> list[WorldStep]:
+    def _has_only_messages(self) -> bool:
+        """Whether the runs after the move differ only in the order of their steps, without faults or running timers."""
+        has_faults = bool(self._faults.victims) or self._faults.breaks_connections
+        worlds = [step.world for step in (*self._beginning, *self._moment.story.trace)]
+        has_timers = any(machine.timers for world in worlds for machine in world.machines.values())
+        return not has_faults and not has_timers
+
+    def _by_checker(self) -> list[WorldStep] | None:
+        """A run with a violation. It is empty if the checker gives up, and None if there is none within its bound."""
         cast = self._player.start.cast
         crashes = 1 if self._faults.victims == cast.servers else 0  # The checker would crash any of them.
         try:
@@ -98,8 +109,8 @@ class Search:
             story = refusal.verdict.story
             return self._played([step.choice for step in story.trace]) if story else []
         except (NotProved, RuleFailed, ValueError):
-            pass  # The budget is spent, a rule has noticed the wrong move, or a node is paused.
-        return []
+            return []  # The budget is spent, a rule has noticed the wrong move, or a node is paused.
+        return None
 
     def _played(self, choices: Sequence[Choice]) -> list[WorldStep]:
         """Take these choices at the times at which a script would. Impossible ones are skipped."""

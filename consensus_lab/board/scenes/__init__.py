@@ -17,7 +17,7 @@ from consensus_lab.board.verdicts import verdicts_of
 from consensus_lab.kernel import CLIENT, Address
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.narrator.stuck import split_of
-from consensus_lab.presentation.picture import Arrival, Board, Chip, Grid, Meaning, Standing, Thought, Tree
+from consensus_lab.presentation.picture import Arrival, Board, Chip, Diagram, Grid, Meaning, Standing, Thought, Tree
 from consensus_lab.scenarios.progress import waits
 from consensus_lab.sim import World
 from consensus_lab.sim.machine import Armed
@@ -77,6 +77,8 @@ def whole_scene(board: Board, world: World, arrows: tuple[Arrow, ...], alarm: st
             if node in reasons_for_doubt and card.status == "up":
                 card = card._replace(badge=Chip(tr("? lost track"), "red", "dashed"), standing=Standing())
             cards.append(card._replace(is_client=role_of(world.cast.processes[node]) == "client"))
+    if isinstance(board.body, Diagram):  # The clients stand at the left, as they do beside a tree.
+        cards.sort(key=lambda card: not card.is_client)
     if reasons_for_doubt:
         board = board._replace(note=Chip(" ".join(reasons_for_doubt.values()), "red"))
         alarm = ""

@@ -490,14 +490,8 @@ class LiveClient:
         if state is not before.state:
             reported.append(events.StateChanged(state, _cause_of_change(message)))
 
-        has_lost_calls = bool(before.pending_calls) and KeeperState.CONNECTING in (before.state, state)
-        keeps_calls = has_lost_calls and not any(call.reply.done() for call in before.pending_calls)
-        if keeps_calls:
-            reported.append(events.CallsKept())
-
+        reported += _fate_of_pending_calls(before, state)
         if state is KeeperState.CONNECTING:
-            if has_lost_calls and not keeps_calls:
-                reported.append(events.CallsLost())
             if isinstance(message, m.REQUESTS):
                 reported.append(events.CallQueued())
         elif state in ENDED:
@@ -611,6 +605,15 @@ class _Before(NamedTuple):
     pending_calls: tuple[Packet, ...]
     had_unsent_calls: bool
     had_ended: bool  # whether its recipe had ended
+
+
+def _fate_of_pending_calls(before: _Before, state: KeeperState) -> list[ClientEvent]:
+    """What has become of the calls that were waiting for an answer on a connection that has ended."""
+    if not before.pending_calls or KeeperState.CONNECTING not in (before.state, state):
+        return []
+    if not any(call.reply.done() for call in before.pending_calls):
+        return [events.CallsKept()]
+    return [events.CallsLost()] if state is KeeperState.CONNECTING else []
 
 
 def _cause_of_change(message: object) -> events.Cause:

@@ -184,7 +184,7 @@ def _arrival_clauses(round_: Round) -> Iterator[str]:
         yield tr("{who} {who:is|are} working", who=at_work)
 
     if round_.receivers_of(m.OnDisk):
-        yield tr("the server finishes a write, but has nobody to answer")
+        yield tr("the disk finishes a write, and the server answers nobody")
     if round_.receivers_of(m.LogRead):
         yield tr("the server has read its log")
 
