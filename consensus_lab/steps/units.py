@@ -5,8 +5,6 @@ several chapters. The files in lessons/units/ therefore list steps in a chapter'
 files mentions is a unit of its own.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import cached_property
 from typing import NamedTuple
