@@ -37,7 +37,7 @@ from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.steps.earlier_work import fill_in, filled_in, filler_of
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.first_attempts import can_take_attempt, give_attempt
-from consensus_lab.steps.own_rules import board_for, offer_of_name, own_boards
+from consensus_lab.steps.own_rules import board_for, own_boards
 from consensus_lab.steps.path import is_optional, lesson_after, side_lessons, system_for
 from consensus_lab.tui.preferences import Preferences
 from consensus_lab.tui.screens.again import in_terminal
@@ -521,7 +521,7 @@ class LearnSession:
         """Offer the free board on which the current exercise runs, and say how to reach the lesson's other boards."""
         system = system_for(self.book.lesson)
         if system is not None:
-            yield click.style(tr("{offer}: press z.", offer=offer_of_name(translated(system.name))), bold=True)
+            yield click.style(tr("{offer}: press z.", offer=translated(system.offer)), bold=True)
         current = board_for(self.book.lesson, self.exercise)
         if current is None:
             return
@@ -547,7 +547,8 @@ class LearnSession:
             yield tr("s solution")
         system = system_for(self.book.lesson)
         if system is not None:
-            yield tr("z run my {system}", system=translated(system.name))
+            offer = translated(system.offer)
+            yield f"z {offer[0].lower()}{offer[1:]}"
         yield from (tr("l list"), tr("r reset"), tr("q go back") if self.returns else tr("q quit"))
 
     def _keys_for_a_failure(self) -> Iterator[str]:

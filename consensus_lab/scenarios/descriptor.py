@@ -125,6 +125,11 @@ class OwnSystem:
     # For each lesson that repeats earlier work, a reference to its `Filler`: see steps/earlier_work.py.
     fill_in: Mapping[str, str] = field(default_factory=dict)
 
+    @property
+    def offer(self) -> str:
+        """In English. It is translated as a whole, because the name may be a common noun."""
+        return f"Run my {self.name}"
+
 
 @dataclass(frozen=True)
 class Subcommand:

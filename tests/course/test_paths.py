@@ -15,7 +15,9 @@ from consensus_lab.site.chapters import PATHS, chapters, map_entries, title_of_s
 from consensus_lab.site.handouts import number_of, with_menu
 from consensus_lab.site.page_frame import lessons_of, opening, pages_before
 from consensus_lab.site.sources import metadata_of
-from consensus_lab.steps.path import lesson_after, stops
+from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.path import lesson_after, stops, unit_after
+from consensus_lab.steps.units import listed_units, unit_named, units
 from tests.site.menu import pages_in
 
 AFTER_BOTH = "lesson-own-zookeeper"
@@ -125,8 +127,30 @@ def test_a_kit_with_some_of_the_lessons_leads_through_those(monkeypatch):
     kit = tuple(map(find_lesson, ["01", "03", "04", "13"]))
     for name in ("lessons", "course"):
         monkeypatch.setattr(f"consensus_lab.steps.path.{name}", lambda: kit)
+        monkeypatch.setattr(f"consensus_lab.steps.units.{name}", lambda: kit)
     assert [lesson_after(lesson) for lesson in kit] == [*kit[1:], None]
     assert not any(stop.system for stop in stops())
+
+
+def test_every_step_is_in_one_unit_and_every_unit_is_a_stop_or_a_side_trip():
+    keys = [f"{lesson.name}/{step.name}" for lesson in lessons() for step in steps_of(lesson).all]
+    assert sorted(each.key for unit in units() for each in unit.all) == sorted(keys)
+    pages = {place.unit: place.page for stop in stops() for place in (stop, *stop.side_trips) if place.unit}
+    assert set(pages) == {unit.name for unit in units()}
+    for unit in listed_units():
+        assert tuple(each.key for each in unit.all) == unit.file.steps
+        assert unit.main
+        assert pages[unit.name] == unit.file.page
+
+
+def test_the_second_entrance_leads_through_the_clients_and_then_through_the_server():
+    visited = [unit_named(stop.unit) for stop in stops() if stop.entrance]
+    while following := unit_after(visited[-1]):
+        assert following not in visited
+        visited.append(following)
+    is_server = [any(step.side == "server" and step.exercise for _, step in unit.main) for unit in visited]
+    assert is_server[:7] == [False] * 4 + [True] * 3
+    assert (visited[3].name, visited[-1].name) == ("locks", "ensemble")
 
 
 def test_nothing_on_the_path_asks_for_what_is_off_it_or_may_be_skipped():
@@ -147,7 +171,7 @@ def test_nothing_on_the_path_asks_for_what_is_off_it_or_may_be_skipped():
 def test_one_paragraph_of_an_introduction_names_the_stops_in_their_order(file, language):
     with speaking(language):
         # Prose may name a chapter such as "Locks and masters" by its first subject.
-        titles = [re.split(" and |与|、", title_of_stop(stop))[0] for stop in stops()[1:]]
+        titles = [re.split(" and |与|、", title_of_stop(stop))[0] for stop in stops() if stop.lesson or stop.system]
     in_order = re.compile(".*".join(map(re.escape, titles)), re.IGNORECASE | re.DOTALL)
     assert any(map(in_order.search, (SOURCES / file).read_text("utf-8").split("\n\n"))), titles
 

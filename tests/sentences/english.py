@@ -312,8 +312,10 @@ def of_steps(subject: str) -> Iterator[Sentence]:
         if unit.lessons[0].folder in lesson_folders(subject):
             yield from _paragraphs([unit.file.title, unit.ending], f"the unit {unit.name}")
     described = built_in().get(subject)
+    if described and described.own_system:
+        yield Sentence(described.own_system.offer, "the learner's system")
     for program in described.own_programs.values() if described else ():
-        yield from _paragraphs([program.name, program.about], "a program on the learner's system")
+        yield from _paragraphs([program.name, program.offer, program.about], "a program on the learner's system")
 
 
 def of_turns(protocol: str) -> Iterator[Sentence]:

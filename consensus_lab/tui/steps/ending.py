@@ -145,7 +145,7 @@ class Ending:
 
     def _runs(self) -> Iterator[Choice]:
         if self.system is not None:
-            yield Choice(offer_of_name(translated(self.system.name)), "run_own_system")
+            yield Choice(translated(self.system.offer), "run_own_system")
         lesson = self._unit.whole_lesson
         if lesson is None:  # Only a whole lesson adds up to a protocol.
             return

@@ -13,7 +13,6 @@ from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.descriptor import OwnSystem
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.own_rules import offer_of_name
 from consensus_lab.steps.path import Destination, Stop, stops
 from consensus_lab.steps.units import LessonStep, Unit, has_steps, unit_named
 from consensus_lab.tui.steps import CONTINUE, ENTRANCE, PREFIX, SYSTEM
@@ -110,7 +109,7 @@ def _ways_in(progress: Progress) -> Iterator[tuple[str, StartRow]]:
 
 def _row_of_system(system: OwnSystem) -> StartRow:
     usual = tr("Real servers run the rules that you have written so far, and the library supplies the rest.")
-    return StartRow(offer_of_name(translated(system.name)), "", [Span(translated(system.about) or usual)])
+    return StartRow(translated(system.offer), "", [Span(translated(system.about) or usual)])
 
 
 def _how_it_works(lesson: Lesson) -> Span:

@@ -130,7 +130,7 @@ class Shell:
             values = {"number": self._followed + 1, "count": len(self._suggestions), "command": self.suggestion}
             advice = tr("Try this ({number} of {count}): {command}", **values)
         else:
-            advice = tr("Now try your own commands, which help lists, or go on.")
+            advice = tr("Now try your own commands, or go on. For a list, type help.")
         foot = Sheet().say("─" * (width - 2 * MARGIN), width, "faint").say(advice, width, "amber")
         foot.add(self._prompt(width, has_cursor))
         rows = max(height - len(foot.lines), 3)

@@ -1,6 +1,7 @@
 """Walks the path in a real terminal: from an empty profile, through the tour, to the end of the visit to real servers.
+A second walk begins at ZooKeeper, and ends with the learner's lock.
 
-The lessons' steps drive the walk, and it takes the default choice at every ending. A thorough learner reads every page,
+The units' steps drive a walk, and it takes the default choice at every ending. A thorough learner reads every page,
 makes a wrong move at every turn, and runs a wrong rule in every exercise. Once, the program is killed in mid-line.
 """
 
@@ -25,7 +26,8 @@ from consensus_lab.grading.workbook import workbook_of
 from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.methods import method_in
 from consensus_lab.steps.own_rules import board_for
-from consensus_lab.steps.path import has_steps, path_lessons
+from consensus_lab.steps.path import path_lessons, path_units
+from consensus_lab.steps.units import unit_named, unit_of
 from consensus_lab.tui.steps.progress import has_rule
 from consensus_lab.tui.steps.turn import PlayedTurn
 from consensus_lab.tui.steps.walk import OpenStep
@@ -99,6 +101,17 @@ def watch(learner: Learner, page_count: int) -> None:
             learner.terminal.keys("1", "Enter")  # The digit means nothing unless the page has a question.
 
 
+def try_the_shell(learner: Learner, step: Step) -> None:
+    learner.sees("On the server")
+    learner.terminal.keys("-l", "get /quiet")  # Outside the shell, several of these letters are commands.
+    learner.press("Enter", "Node does not exist")
+    for number, command in enumerate(step.shell, 1):
+        learner.sees(f"Try this ({number} of {len(step.shell)}): {command}")
+        learner.terminal.keys("Enter")
+    learner.sees("Now try your own commands", "version 1")
+    learner.terminal.keys("Enter")
+
+
 def take_the_turn(learner: Learner, step: Step) -> None:
     turn = PlayedTurn(load_turn(step.turn))
     indexes = range(len(turn.moves))
@@ -129,7 +142,7 @@ def write_the_rule(learner: Learner, lesson: Lesson, step: Step, is_thorough: bo
         learner.sees(HALF_A_LINE)
         learner.kill()
         learner.start()
-        learner.sees(f"▸ 2 Continue with {lesson.title}: {step.title}")
+        learner.sees(f"▸ 2 Continue with {unit_of(lesson, step.name).title}: {step.title}")
         learner.press("Enter", HALF_A_LINE, "Ctrl-R: run your rule")
     learner.terminal.keys("F7")
     learner.paste(method_in(lesson.read("solution.py"), step.exercise))
@@ -138,10 +151,12 @@ def write_the_rule(learner: Learner, lesson: Lesson, step: Step, is_thorough: bo
 
 
 def take_the_step(learner: Learner, lesson: Lesson, step: Step, is_thorough: bool) -> None:
-    steps = steps_of(lesson).main
+    steps = [each.step for each in unit_of(lesson, step.name).main]
     learner.sees(step.title, f"step {steps.index(step) + 1} of {len(steps)}")
     if step.situation:
         learner.terminal.keys("Enter")
+    if step.shell:
+        try_the_shell(learner, step)
     if step.story:
         page_count = len(OpenStep(step).story_pages)
         if is_thorough or page_count == 1:
@@ -208,7 +223,7 @@ def button_of(glass: str) -> str:
 @pytest.mark.soak(in_ci=["brisk"], covering="every ending, all of the first lesson, and the rules of the last one")
 @pytest.mark.parametrize("pace", ["brisk", "thorough"])
 def test_a_beginner_gets_from_an_empty_profile_to_the_own_zookeeper(learner: Learner, pace: str):
-    lessons = list(filter(has_steps, path_lessons()))
+    lessons = [unit.whole_lesson for unit in path_units() if unit.whole_lesson]
     take_the_tour(learner)
     written = set()
     for lesson in lessons:
@@ -226,6 +241,21 @@ def test_a_beginner_gets_from_an_empty_profile_to_the_own_zookeeper(learner: Lea
     for result in ("has survived the death of its leader", "thanks to your may_commit", "has lost a confirmed write"):
         assert result in visit
 
-    learner.press("Enter", "Enter: Go on to “Znodes")
-    learner.press("Enter", "z run my ZooKeeper")
-    learner.press("q", "▸ 2 Continue with Znodes")
+    learner.press("Enter", "Enter: Go on to “The tree")
+    learner.press("Enter", "step 1 of")
+
+
+def test_a_programmer_gets_from_the_start_page_to_the_own_lock(learner: Learner):
+    learner.sees("3 Or begin with ZooKeeper")
+    learner.terminal.keys("3")
+    for unit in map(unit_named, ("tree", "sessions", "watches", "locks")):
+        learner.terminal.keys("Enter")
+        for lesson, step in unit.main:
+            take_the_step(learner, lesson, step, is_thorough=True)
+        learner.sees("What next?", "Enter: Run my lock" if unit.name == "locks" else "Enter: Go on to")
+        assert all(step.exercise in workbook_of(lesson).passed for lesson, step in unit.main if step.exercise)
+
+    learner.press("Enter", "Enter: let three clients ask for the lock")
+    print(learner.terminal.glass())
+    learner.press("Enter", "c1 holds the lock", "Enter: kill the holder")
+    learner.press("q", f"Enter: Go on to “{unit_named('tree-server').title}”")
