@@ -9,13 +9,15 @@ A class of messages may name its `family`, such as "read" or "write". Those of o
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 
 from consensus_lab.kernel import Address
-from consensus_lab.sim import Choice, Deliver, Fire, RuleFailed, Sync, World
+from consensus_lab.sim import Choice, Deliver, Fire, RuleFailed, Sync, World, WorldStep
 from consensus_lab.sim.network import Link
 
+Pause = tuple[Link, str]
+"""The link and the family of a message that a node sends to itself, as a client does while it works."""
 READ = "read"
 WRITE = "write"
 LONGEST_DETOUR = 16
@@ -75,12 +77,23 @@ def _detour(original: Deliver, story_world: World, world: World) -> Choice | Non
     return delivery
 
 
-def additional_choices(story_world: World, world: World, until: int) -> Iterator[Choice]:
-    """Yield what can happen only in `world`, and should happen before the story's next step at the time `until`."""
+def pauses_in(steps: Iterable[WorldStep]) -> set[Pause]:
+    """The pauses that nodes make in these steps."""
+    envelopes = (envelope for step in steps for envelope in step.world.network.flight)
+    return {(envelope.link, family_of(envelope.message)) for envelope in envelopes if envelope.sender == envelope.to}
+
+
+def additional_choices(story_world: World, world: World, until: int, later_pauses: set[Pause]) -> Iterator[Choice]:
+    """Yield what can happen only in `world`, and should happen before the story's next step at the time `until`.
+
+    A program that begins its work earlier than the story's does not also finish it earlier, or it would escape a crash.
+    """
     for node in world.machines:
         if sync := _additional_sync(node, story_world, world):
             yield sync
     for envelope in world.network.flight:
+        if (envelope.link, family_of(envelope.message)) in later_pauses:
+            continue
         if _is_idle(envelope.link, story_world) and (delivery := _next_delivery(envelope.link, world)):
             yield delivery
     timers = [move for move in world.moves() if isinstance(move, Fire)]

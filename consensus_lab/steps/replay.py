@@ -91,14 +91,19 @@ def _narration_of(run: Rerun, story: Performance, shared: int, title: str) -> St
     """The story's narration without its author's words. A round still ends wherever one of those has stood."""
     original = story_narration_of(story)
     narration = original.for_other_rules(shared, title)
+    boundaries = {*original.captions, *original.polls, *original.folds, original.highlighted or 0}
     folds = dict(narration.folds)
-    has_programs = bool(descriptor_of(run.start.cast).inner_roles)
-    for cursor in sorted({*original.captions, *original.polls, *original.folds, original.highlighted or 0}):
-        if cursor < shared:
-            latest = max((start for start in folds if start <= cursor), default=0)
-            folds.setdefault(cursor, Fold(detail=folds.get(latest, Fold()).detail))
-        elif has_programs and cursor < len(run.cursors):
-            folds[run.cursors[cursor]] = Fold(detail=AS_A_BRANCH)
+    if descriptor_of(run.start.cast).inner_roles:
+        # Programs keep in step with the story, so its rounds fit to the end. They mostly begin to differ at an answer,
+        # which must stay in the round of its request.
+        del folds[shared]
+        folds[run.guided_count] = Fold(detail=AS_A_BRANCH)
+        boundaries = {run.cursors[cursor] for cursor in boundaries if cursor < len(run.cursors)}
+    else:
+        boundaries = {cursor for cursor in boundaries if cursor < shared}
+    for cursor in sorted(boundaries):
+        latest = max((start for start in folds if start <= cursor), default=0)
+        folds.setdefault(cursor, Fold(detail=folds.get(latest, Fold()).detail))
     return narration._replace(folds=folds)
 
 
@@ -113,7 +118,8 @@ def _closing_lines(step: Step, story: Performance, end: World) -> list[str]:
         _, violation = story.violations[0]
         lines.append(tr("In this run, {claim} has held.", claim=violation.invariant.in_words))
     if unfinished:
-        lines.append(tr("The run ends here, and {waiting}.", waiting=unfinished[0].headline))
+        waiting, _, _ = unfinished[0].witness.partition(" (line ")  # The step's editor does not show the whole file.
+        lines.append(tr("At the end, {waiting}.", waiting=translated(waiting)))
     return lines
 
 

@@ -25,7 +25,7 @@ FURTHER_ROUNDS = 12
 """After the story's last step, the run goes on for at most this many rounds, in case the harm only comes later."""
 ROUNDS_FOR_WAITING = 24
 """The same limit while a client still waits for an answer, or for the end of its recipe."""
-MOST_ADDITIONAL_STEPS = 30
+MOST_ADDITIONAL_STEPS = 40
 """A recipe may poll forever, so it gets only this many steps of its own between two steps of the story."""
 
 
@@ -54,10 +54,13 @@ def rerun(story: Performance, cast: Cast) -> Rerun:
     """Run a story with the rules that are in force. `cast` is the story's cast with those rules."""
     run = Rerun(switched_on(cast))
     story_world = story.start
-    repeat = _repeat_with_programs if descriptor_of(cast).inner_roles else _repeat
+    has_programs = bool(descriptor_of(cast).inner_roles)
     try:
-        for story_step in story.trace:
-            repeat(story_step, story_world, run)
+        for index, story_step in enumerate(story.trace):
+            if has_programs:
+                _repeat_with_programs(story_step, story_world, run, pacing.pauses_in(story.trace[index:]))
+            else:
+                _repeat(story_step, story_world, run)
             run.cursors.append(len(run.steps))
             run.guided_count = len(run.steps)
             story_world = story_step.world
@@ -69,22 +72,26 @@ def rerun(story: Performance, cast: Cast) -> Rerun:
     return run
 
 
-def _repeat_with_programs(story_step: WorldStep, story_world: World, run: Rerun) -> None:
+def _repeat_with_programs(story_step: WorldStep, story_world: World, run: Rerun, pauses: set[pacing.Pause]) -> None:
     """The same as `_repeat`, for clients whose programs may make other requests than in the story."""
-    is_running_away = len(run.steps) > len(run.cursors) + 2 * MOST_ADDITIONAL_STEPS
-    # Even a program that never rests gets a few steps, or else it would seem to have lost its connection.
-    for _ in range(4 if is_running_away else MOST_ADDITIONAL_STEPS):
-        additional = next(pacing.additional_choices(story_world, run.world, story_step.now), None)
-        if additional is None:
-            break
-        run.steps.append(run.world.step(additional, additional.earliest(run.world)))
-
     original = story_step.choice
+    _take_additional_steps(story_world, story_step.now, run, pauses)
     if isinstance(original, Deliver):
         for choice in pacing.way_to(original, story_world, run.world):
             run.steps.append(run.world.step(choice, story_step.now))
     elif not isinstance(original, Fire) or _is_due(original, story_step.now, story_world, run.world):
         _repeat(story_step, story_world, run)
+    _take_additional_steps(story_step.world, story_step.now, run, pauses)
+
+
+def _take_additional_steps(story_world: World, until: int, run: Rerun, pauses: set[pacing.Pause]) -> None:
+    """Take the steps that only the new programs have. One that never rests soon gets just one at a time."""
+    is_running_away = len(run.steps) > len(run.cursors) + MOST_ADDITIONAL_STEPS
+    for _ in range(1 if is_running_away else MOST_ADDITIONAL_STEPS):
+        additional = next(pacing.additional_choices(story_world, run.world, until, pauses), None)
+        if additional is None:
+            return
+        run.steps.append(run.world.step(additional, additional.earliest(run.world)))
 
 
 def _is_due(fire: Fire, time: int, story_world: World, world: World) -> bool:

@@ -63,7 +63,8 @@ def progress_of(client: Client) -> Chip | None:
     if recipe is Barrier and client.ended:
         return Chip(tr("opened the barrier") if client.deleted_paths(most=None) else tr("has passed"), "green")
     is_idle = not (client.view.pending or client.view.holds or client.ended)
-    if recipe is DoubleBarrier and client.view.watches and is_idle and not _has_worked(client):
+    is_at_barrier = recipe is DoubleBarrier and bool(client.view.watches and client.ephemeral_paths())
+    if is_at_barrier and is_idle and not (_has_worked(client) or client.reports()):
         return Chip(tr("waits to start"), "amber")
     if recipe is each_has_its_own:
         for call in answered_calls(client):

@@ -2,13 +2,11 @@
 
 What a client believes stands beside it. What the server knows is on the right, as on the board of the tree::
 
-    c1 connecting  ┃ [c1's session] 4 s left
+    c1 connecting  ┃ [c1's session] alive until 14 s
                    ┃  ╰─[/mine]
 """
 
 from __future__ import annotations
-
-from math import ceil
 
 from consensus_lab.kernel import View
 from consensus_lab.language.sentences import counted, tr
@@ -134,7 +132,7 @@ def _session_items(client: Client, session: int, deadlines: Deadlines) -> dict[P
     chip = Chip(name, "green" if is_open else "red", "solid")
     state = tr("alive") if is_open else tr("ended")
     if session in deadlines:
-        state = tr("{seconds} s left", seconds=ceil(deadlines[session] - world.now))
+        state = tr("alive until {seconds} s", seconds=f"{deadlines[session]:.0f}")
     items: dict[Path, Item] = {(key,): Item(chip if _is_on_disk(world, session) else not_on_disk(chip), state)}
 
     # A faulty server may keep the nodes of a session that has ended.
@@ -143,7 +141,7 @@ def _session_items(client: Client, session: int, deadlines: Deadlines) -> dict[P
     labels = list(map(spoken_path, paths)) if len(paths) <= MOST_OWNED else [counted(len(paths), "node")]
     for label in labels:
         owned = Chip(label, "teal", "hollow", fleeting=len(paths) >= MOST_OWNED)
-        items[key, label] = Item(owned) if existing else Item(owned._replace(look="gone"), tr("deleted"))
+        items[key, label] = Item(owned if existing else owned._replace(look="gone"))
     return items
 
 

@@ -288,6 +288,11 @@ class Client:
                 messages.append(entry.received)
         return messages
 
+    def reports(self) -> list[m.Reported]:
+        """What the client's job has reported since the client started."""
+        messages = (message for entry in self.history(most=None) for message in entry.outcome.other_messages)
+        return [message for message in messages if isinstance(message, m.Reported)]
+
     def incoming(self) -> list[Any]:
         """The messages that are on their way to the client."""
         return [flying.message for flying in self.world.in_flight if flying.to == self.name]

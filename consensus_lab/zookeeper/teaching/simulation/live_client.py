@@ -275,7 +275,9 @@ class LiveClient:
         """Handle a message from the server, a timer, or a command. Then let the recipe run as far as it can."""
         cnxn = self.cnxn
         # `_events` compares these facts with those after the message, to report what has changed.
-        before = _Before(cnxn.state, tuple(cnxn.pending_queue), bool(cnxn.outgoing_queue), bool(self.ended))
+        before = _Before(
+            cnxn.state, tuple(cnxn.pending_queue), bool(cnxn.outgoing_queue), bool(self.ended), self._restarts
+        )
         self.heard.append(message)
         self._outcome = ClientOutcome([], [], [], [])  # empty lists for this message's effects
         self._calls_after_end = 0
@@ -489,6 +491,9 @@ class LiveClient:
         state = self.cnxn.state
         if state is not before.state:
             reported.append(events.StateChanged(state, _cause_of_change(message)))
+        elif isinstance(message, m.Connected) and not message.session and self._restarts > before.restarts:
+            # The recipe has asked for a new session at once, so the client is connecting again.
+            reported.append(events.StateChanged(KeeperState.EXPIRED_SESSION, events.Cause.OTHER))
 
         reported += _fate_of_pending_calls(before, state)
         if state is KeeperState.CONNECTING:
@@ -605,6 +610,7 @@ class _Before(NamedTuple):
     pending_calls: tuple[Packet, ...]
     had_unsent_calls: bool
     had_ended: bool  # whether its recipe had ended
+    restarts: int
 
 
 def _fate_of_pending_calls(before: _Before, state: KeeperState) -> list[ClientEvent]:
