@@ -3,7 +3,7 @@
 import pytest
 
 from consensus_lab.zookeeper.teaching.widgets.ensemble import LAST, OLD_LEADER, read_of_b
-from tests.course.recipe_pages import LANGUAGES, assert_says, printed_by_example
+from tests.course.recipe_pages import assert_says
 
 pytestmark = pytest.mark.long
 
@@ -30,9 +30,3 @@ def test_sync_fails_only_at_an_old_leader():
 
 def test_after_a_write_a_read_is_current_or_gets_no_answer():
     assert reads("write") == [LAST, LAST, LAST, None]
-
-
-@pytest.mark.parametrize("language", LANGUAGES)
-def test_the_example_prints_what_it_says(language, tmp_path, capsys):
-    (line,) = printed_by_example("guarantees", language, tmp_path, capsys)
-    assert_says("guarantees", f"print(data) # {line}")

@@ -36,7 +36,7 @@ consistency | Try to put the four operations | each_history_of_the_page_is_one_s
 disk | lose a write that it has acknowledged | recovery_loses_only_a_half_written_entry
 disk | Choose how many of the other two | a_member_serves_only_with_a_majority_and_after_it_has_caught_up
 distribution | Try all six cases | four_fates_look_the_same_and_two_of_them_book_the_seat
-distribution | In each of the two figures | only_the_copies_that_refuse_are_proved
+distribution | You can test the theorem yourself | only_the_copies_that_refuse_are_proved
 distribution | change `ConsistentCopy.refuse` so that it answers | there_is_no_third_way
 ensemble | Type `kill leader` | each_word_of_the_pages_table_reaches_a_client_and_the_board_and_the_trace_follow
 ensemble | Then type `create /pizza hot` | a_class_writes_breaks_real_servers_and_finds_its_data_the_next_time
@@ -74,8 +74,6 @@ zookeeper-inside | kill both followers | a_write_that_only_a_fallen_leader_had_i
 NOTHING_TO_RUN = """
 in-practice | Choose a timeout well above | advice
 inside-the-client | Now try these three cases | the text tells them
-queues-and-barriers | Try it with two clients | the text tells the run
-services | Choose the server with the lowest load | a step of an algorithm
 zookeeper | Choose a password | advice
 """
 
