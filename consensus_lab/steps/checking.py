@@ -28,27 +28,34 @@ from consensus_lab.turns.files import load_turn
 from consensus_lab.turns.stalls import misses_goal
 
 
-def problems_of(lesson: Lesson, step: Step, grader: Callable[..., Report] = grade) -> Iterator[str]:
-    """Yield a sentence for each way in which a step would mislead a learner."""
+def problems_of(
+    lesson: Lesson, step: Step, grader: Callable[..., Report] = grade, *, only_runs: bool = False
+) -> Iterator[str]:
+    """Yield a sentence for each way in which a step would mislead a learner.
+
+    `only_runs` leaves out the two costly parts: the search after a turn's moves, and grading the starting code.
+    """
     try:
         with rule_limit():
-            problems = list(_problems_of_runs(lesson, step))
+            problems = list(_problems_of_runs(lesson, step, searches=not only_runs))
         yield from problems
         if step.exercise:
             with tempfile.TemporaryDirectory() as folder:
-                yield from _problems_of_exercise(lesson, step, Path(folder) / lesson.name, grader)
+                yield from _problems_of_exercise(
+                    lesson, step, Path(folder) / lesson.name, None if only_runs else grader
+                )
     except BadInput as error:
         yield str(error)
 
 
-def _problems_of_runs(lesson: Lesson, step: Step) -> Iterator[str]:
+def _problems_of_runs(lesson: Lesson, step: Step, *, searches: bool) -> Iterator[str]:
     for file in missing_for_students(lesson, step):
         advice = "keep a step's files in the lesson's folder itself, and apart from its solutions and wrong answers"
         yield f"the step needs {file}, which students do not get; {advice}"
     if step.story:
         yield from _problems_of_story(step)
     if step.turn:
-        yield from problems_of_turn(load_turn(step.turn))
+        yield from problems_of_turn(load_turn(step.turn), searches=searches)
 
 
 def _problems_of_story(step: Step) -> Iterator[str]:
@@ -61,7 +68,9 @@ def _problems_of_story(step: Step) -> Iterator[str]:
         yield f"the story {step.story} does no harm; {advice}"
 
 
-def _problems_of_exercise(lesson: Lesson, step: Step, folder: Path, grader: Callable[..., Report]) -> Iterator[str]:
+def _problems_of_exercise(
+    lesson: Lesson, step: Step, folder: Path, grader: Callable[..., Report] | None
+) -> Iterator[str]:
     try:
         ast.parse(step.start)
     except SyntaxError as error:
@@ -73,8 +82,7 @@ def _problems_of_exercise(lesson: Lesson, step: Step, folder: Path, grader: Call
         advice = "run the story on a faulty recipe, and give commands only to clients without a job in its workload"
         yield f"the story gives commands to {', '.join(mixed)}, which would also run {step.exercise}; {advice}"
         return
-    results = grader(book, only=step.exercise, briefly=True).results
-    if all(result.status == "pass" for result in results):
+    if grader and all(result.status == "pass" for result in grader(book, only=step.exercise, briefly=True).results):
         yield f"the starting code passes the tests of {step.exercise}"
 
     is_same_story = step.story and not step.replay

@@ -29,13 +29,18 @@ def store_missing_runs(turn: Turn) -> list[Path]:
     return written
 
 
-def problems_of(turn: Turn) -> Iterator[str]:
-    """Yield a sentence for each way in which a turn would mislead a learner."""
+def problems_of(turn: Turn, *, searches: bool = True) -> Iterator[str]:
+    """Yield a sentence for each way in which a turn would mislead a learner.
+
+    Without `searches`, only the stored runs are checked, so harm after a move that seems harmless is not looked for.
+    """
     try:
         moment = moment_of(turn)
         outcomes = [outcome_of(moment, move) for move in turn.moves]
         for outcome in outcomes:
             problem = _problem_of_move(moment, outcome)
+            if searches and not problem and not outcome.is_harmful:
+                problem = _overlooked_harm(moment, outcome)
             if problem:
                 yield f"{turn.run_file(outcome.move)}: {problem}"
     except BadInput as error:
@@ -58,7 +63,10 @@ def _problem_of_move(moment: Moment, outcome: Outcome) -> str:
         return "an invariant is violated even before the move" if first_violation < outcome.index else ""
     if outcome.result == "stall":
         return "" if is_stall(moment, steps) else "the protocol's own move would not reach the goal in this run either"
+    return ""
 
+
+def _overlooked_harm(moment: Moment, outcome: Outcome) -> str:
     search = Search(moment, outcome.move)
     if outcome.result == "protocol":
         harm = search.violation()

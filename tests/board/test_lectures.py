@@ -61,7 +61,7 @@ def test_a_message_that_waits_on_a_repaired_link_has_a_green_line_that_stops_sho
         ("zab/snapshot-that-cannot-be-cut", 3, ["✎ epoch 3", "snapshot 2.4"], "enters"),
         ("zab/session-expires", 9, ["closed"], "4000"),
         ("zab/isolated-leader", 5, ["old leader", "★ n2"], "looking"),
-        ("zookeeper/session-created", 1, ["✎ alive"], "▐"),
+        ("zookeeper/session-created", 1, ["✎ c1's session"], "▐"),
         ("zookeeper/storm", 1, ["✎ c1's ticket"], "★"),
         ("zookeeper/come-and-gone", 5, ["not connected"], "‖"),
         ("zookeeper/one-node-as-a-lock", 1, ["holds the lock"], "thinks"),

@@ -37,8 +37,8 @@ def held(board, station):
     return [occupant.chip.text for occupant in board.body.stations[station].occupants]
 
 
-def row(board, name):
-    return [chip.text for (at, _), chip in sorted(board.body.cells.items()) if at == name]
+def session_of(board, name):
+    return [item.detail or item.chip.text for path, item in sorted(board.body.items.items()) if path[0].strip() == name]
 
 
 def test_each_waiter_of_a_lock_watches_the_node_before_its_own():
@@ -101,14 +101,14 @@ def test_only_a_node_with_an_access_control_list_is_restricted():
 
 def test_a_paused_client_believes_in_a_session_that_is_over():
     board = after("holder-paused", 23, "sessions")
-    assert (board.badges["c1"].text, row(board, "c1")) == ("connected", ["ended", "1 node"])
+    assert (board.badges["c1"].text, session_of(board, "c1")) == ("connected", ["ended", "c1's ticket 0"])
 
 
 def test_an_ephemeral_node_is_struck_out_when_its_session_ends():
     deck = deck_of(performed("cut-and-expired"))
-    rows = [row(BOARDS["sessions"](deck.world(at)), "c1") for at in (0, 6, 7)]
-    assert rows == [["alive", "10 s"], ["alive", "5 s", "/mine"], ["ended", "/mine"]]
-    assert [chip.text for chip in deck.scene(8).board.body.cells.values() if chip.look == "gone"] == ["/mine"]
+    rows = [session_of(BOARDS["sessions"](deck.world(at)), "c1") for at in (0, 6, 7)]
+    assert rows == [["alive until 10 s"], ["alive until 10 s", "/mine"], ["ended", "/mine"]]
+    assert [item.chip.text for item in deck.scene(8).board.body.items.values() if item.chip.look == "gone"] == ["/mine"]
 
 
 def test_the_sessions_of_one_bucket_expire_together_at_its_tick():

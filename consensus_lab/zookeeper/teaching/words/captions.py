@@ -51,12 +51,14 @@ def say(event: Event) -> str | None:
     round_ = Round(event.before, event.after, event.deliveries, event.steps)
     calls = CallsOfRound(round_)
     served_clients = {call.client for call in calls.received}
+    earlier_reports, later_reports = _report_clauses(round_, calls)
 
     facts = _as_facts(round_, timeout_clauses(round_), RESULT)
+    facts += _as_facts(round_, earlier_reports, RESULT)
     facts += _as_facts(round_, _store_clauses(round_))
     facts += _as_facts(round_, request_clauses(round_, calls))
     facts += _as_facts(round_, server_clauses(round_))
-    facts += _as_facts(round_, _report_clauses(round_), RESULT)
+    facts += _as_facts(round_, later_reports, RESULT)
     # With `infers_locks`, a client's znodes also show that it holds a lock, even if its recipe has not said so.
     facts += _as_facts(round_, client_clauses(round_, served=served_clients, infers_locks=True), RESULT)
     facts += _as_facts(round_, failed_call_clauses(_events_of_all_clients(round_)))
@@ -79,12 +81,19 @@ def _as_facts(round_: Round, clauses: Iterable[str], weight: int = USUAL) -> lis
     return facts
 
 
-def _report_clauses(round_: Round) -> Iterator[str]:
-    """Say what the jobs of a workload have reported in this round."""
-    earlier_count = len(round_.before.simulated.decisions)
-    for client, decided in list(round_.after.simulated.decisions)[earlier_count:]:
-        if isinstance(decided, m.Reported):
-            yield decided.about(client)
+def _report_clauses(round_: Round, calls: CallsOfRound) -> tuple[list[str], list[str]]:
+    """Say what the jobs of a workload have reported before their requests of this round, and what afterward."""
+    before: list[str] = []
+    afterward: list[str] = []
+    for client in round_.after.clients:
+        requests = [call.request for call in calls.received if call.client == client.name]
+        entries = round_.client_entries(client)
+        for index, entry in enumerate(entries):
+            answers_later = sum(isinstance(later.received, m.Reply | m.Refused) for later in entries[index + 1 :])
+            clauses = before if 0 < len(requests) <= answers_later else afterward
+            reports = [message for message in entry.outcome.other_messages if isinstance(message, m.Reported)]
+            clauses += [reported.about(client.name) for reported in reports]
+    return before, afterward
 
 
 def _events_of_all_clients(round_: Round) -> list[tuple[Address, ClientEvent]]:
