@@ -1,5 +1,5 @@
 """Lesson 08_watches: make a prediction, write three server rules and one client rule,
-and repair a recipe.
+and write a recipe.
 
 Most of the classes below are complete components of the ZooKeeper server or client with
 one rule missing. `NewestFollower` is a recipe, which means that it runs in the clients.
@@ -50,14 +50,6 @@ class NewestFollower(Follower):
     """
 
     async def newer(self, known: bytes) -> bytes:
-        # These lines miss some changes. Repair them:
-        #     data, _ = await again(self.zk.get, self.path)
-        #     if data == known:
-        #         changed = Watcher()
-        #         await again(self.zk.exists, self.path, watch=changed)
-        #         await changed
-        #         data, _ = await again(self.zk.get, self.path)
-        #     return data
         raise NotImplementedError(
             "What if the node changes between two of your requests?"
         )
@@ -93,12 +85,6 @@ class SubtreeTable(WatchManager):
     """
 
     def concerned_from_above(self, path: str) -> Collection[Any]:
-        # This code notifies clients about nodes that they aren't watching. Repair it:
-        #     watchers = []
-        #     for above in self.by_path:
-        #         if path.startswith(above):
-        #             watchers.extend(self.by_path[above])
-        #     return watchers
         raise NotImplementedError(
             "Which paths are above this one? Which of their watches reach down?"
         )

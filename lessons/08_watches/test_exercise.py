@@ -27,6 +27,7 @@ from consensus_lab.grading.promises.judge import (
     keeps_in_each,
     works_off,
 )
+from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client.watch_manager import WatchKind
 from consensus_lab.zookeeper.core.acl_cache import READ_ACL_UNSAFE
 from consensus_lab.zookeeper.core.watches import Mode
@@ -137,6 +138,8 @@ def keeps_the_other_watches(trial, table, watches):
                 "{client}'s {mode} watch on {path} is still set. It would "
                 "send an event that nobody wants.",
                 must="{client}'s {mode} watch on {path} is removed",
+                plainly=tr("Your server kept a watch that it should not have."),
+                why=tr("It would send an event that nobody has asked for."),
                 **names,
             )
 
@@ -412,6 +415,8 @@ def judge_event(trial, event, written, seen):
             "it returned {event}. The client does not learn that the node "
             "has new data, and keeps using the old.",
             due.returns(EventType.NodeDataChanged),
+            plainly=tr("Your server did not report a write that the client missed."),
+            why=tr("The client keeps using the old data."),
             event=name,
         )
     else:

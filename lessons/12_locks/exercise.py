@@ -28,10 +28,6 @@ class ExclusiveLock(WriteLock):
         )
 
     async def wait_until_gone(self, name: str) -> None:
-        # With these lines, some clients wait forever. Repair them:
-        #     gone = Watcher()
-        #     await again(self.zk.exists, f"{self.path}/{name}", watch=gone)
-        #     await gone
         raise NotImplementedError(
             "What if the node was deleted after you read the list and "
             "before your request?"

@@ -17,6 +17,7 @@ from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.promises import due, pools
 from consensus_lab.grading.promises.judge import keeps
 from consensus_lab.kernel.notation import render
+from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.recipes.locks import write_alone
 from consensus_lab.zookeeper.teaching.exercises.recipe_checks import (
     clients,
@@ -130,6 +131,8 @@ def takes_no_earlier_holder(trial, first, writes):
                 "written. That holder's work is lost.",
                 due.returns(False),
                 newest=newest,
+                plainly=tr("Your store accepted a write from a former holder."),
+                why=tr("The later holder's work is lost."),
             )
             store.text = text
             store.newest = max(store.newest, write.token)
@@ -140,6 +143,8 @@ def takes_no_earlier_holder(trial, first, writes):
                 "it rejects the write, although no later holder has "
                 "written. The holder is stuck.",
                 due.returns(True),
+                plainly=tr("Your store rejected a write from the newest holder."),
+                why=tr("No write with a higher token has come before it."),
             )
         trial.require(
             store.newest == newest,

@@ -218,6 +218,7 @@ class SharesWithReaders(InLine):
                 must="{client} waits until {name} is gone",
                 name=blockers[0],
                 mine=run.owned(call.client, self.path)[0],
+                plainly=tr("Your client took the lock out of turn."),
             )
 
     def waits(self, run: RecipeRun, call: RecipeCall) -> None:
@@ -226,6 +227,7 @@ class SharesWithReaders(InLine):
             call.fail(
                 "{client} is still waiting, although no node ahead of its own blocks it. It could take the lock.",
                 must="{client} takes the lock, because no node ahead of its own blocks it",
+                plainly=tr("Your client missed its turn."),
             )
 
 
@@ -256,6 +258,7 @@ class OneAtATime(SharesWithReaders):
                 demands.is_watched(f"{self.path}/{predecessor}", call.client),
                 path=min(needless_watches),
                 name=predecessor,
+                plainly=tr("Your lock wakes clients needlessly."),
             )
         if f"{self.path}/{predecessor}" not in watched_paths:
             call.fail(
@@ -319,6 +322,7 @@ class StandsInLineOnce(InLine):
                 due.blames("writes", Create),
                 must="{client} has exactly one node in line",
                 names=tr(", ").join(own_nodes),
+                plainly=tr("Your client stands in line more than once."),
             )
         if not isinstance(call.result, str) or call.result not in all_nodes:
             call.fail(
@@ -339,6 +343,7 @@ class StandsInLineOnce(InLine):
                 must="{client} returns the name of its own node below {path}",
                 path=self.path,
                 result=brief(call.result),
+                plainly=tr("Your lock can have two holders."),
             )
         me = run.clients[call.client].me
         name_pattern = re.escape(me) + ".*" + WRITER + r"\d{10}"  # as in c1__lock__0000000007
@@ -398,12 +403,14 @@ class StopsWhenCutOff(InLine):
                 "{client} sends a request before it calls leave, and remains the leader until the reply arrives. By "
                 "then its session may have expired, and there are two masters.",
                 must="{client} calls leave as soon as its connection is lost",
+                plainly=tr("Your master kept leading without a connection."),
             )
         if is_leading and is_cut_off:
             call.fail(
                 "{client} waits for something else instead of calling leave immediately. Its session may expire "
                 "unnoticed, and then there are two masters.",
                 must="{client} calls leave as soon as its connection is lost",
+                plainly=tr("Your master kept leading without a connection."),
             )
         if lead_has_returned and not is_cut_off:
             call.fail(

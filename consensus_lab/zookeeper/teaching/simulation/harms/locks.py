@@ -1,0 +1,70 @@
+"""What can go wrong in a line of clients, besides two holders: a needless wake-up, or two masters."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import ClassVar
+
+from consensus_lab.kernel import View, invariant
+from consensus_lab.zookeeper.recipes.exactly_once import DIGITS, number
+from consensus_lab.zookeeper.teaching.simulation.harms import Workload, changes_of, clients_of, events_of, tree_of
+from consensus_lab.zookeeper.teaching.simulation.invariants import alone
+
+
+@invariant("NO-HERD", "a client is woken only when the node just ahead of its own is gone", failure="Needless wake-up")
+def no_herd(view: View) -> str | None:
+    """A node from before the server's last start is not judged, because we don't know all changes since then."""
+    created = [change.after for change in changes_of(view) if change.after and change.before is None]
+    for address, client in clients_of(view).items():
+        tickets = [node.path for node in created if node.owner == client.session and _is_ticket(node.path)]
+        reasons = sum(_departed_predecessors(view, ticket) for ticket in tickets)
+        if tickets and len(events_of(view, address)) > reasons:
+            return f"{address} was woken by a change that doesn't concern it"
+    return None
+
+
+def _departed_predecessors(view: View, ticket: str) -> int:
+    """How often the node just ahead of this one has been deleted. We undo the changes, beginning with the last."""
+    paths = set(tree_of(view) or ())
+    count = 0
+    for change in reversed(changes_of(view)):
+        if change.before is None:
+            paths.discard(change.path)
+        elif change.after is None:
+            paths.add(change.path)
+            if ticket in paths and change.path == _predecessor(ticket, paths):
+                count += 1
+    return count
+
+
+def _predecessor(ticket: str, paths: Iterable[str]) -> str | None:
+    ahead = [path for path in paths if _is_ticket(path) and number(path) < number(ticket)]
+    return max(ahead, key=number, default=None)
+
+
+def _is_ticket(path: str) -> bool:
+    return path.startswith("/lock/") and path[-DIGITS:].isdecimal()
+
+
+@invariant("ONE-MASTER", "at most one client acts as the master", failure="Two masters")
+def one_master(view: View) -> str | None:
+    """Unlike ALONE, this also counts a client whose session has expired. No recipe can keep it if a master pauses."""
+    masters = [address for address, client in clients_of(view).items() if client.leads]
+    if len(masters) < 2:
+        return None
+    first, second = masters[:2]
+    return f"{first} and {second} both act as the master"
+
+
+class TakingTurns(Workload):
+    """Each client holds the lock once."""
+
+    nodes: ClassVar = {"/lock": b""}
+    harms = (alone, no_herd)
+
+
+class Candidates(Workload):
+    """Each client wants to be the master."""
+
+    nodes: ClassVar = {"/election": b""}
+    harms = (one_master,)
