@@ -30,10 +30,11 @@ ENGINES = {
     Role.SIMULATOR: """
         __init__ exit_codes installation language kernel presentation sim scenarios narrator check board problems
         old_versions protocols site.__init__ site.browser site.sources steps.__init__ steps.rerun
+        steps.pacing
     """,
     Role.GRADER: """
-        steps.files steps.harm steps.methods steps.own_rules steps.replay turns.__init__ turns.files
-        steps.earlier_work old_versions.project_search old_versions.failure_messages
+        steps.files steps.harm steps.methods steps.own_rules steps.replay turns.__init__ turns.files turns.roles
+        steps.earlier_work old_versions.blanks old_versions.project_search old_versions.failure_messages
         grading net check.lint old_versions.single_call site.browser.grading site.browser.lesson_boards
         check.fuzz.adversary check.fuzz.duel check.fuzz.relay check.fuzz.scene check.fuzz.storms
         check.fuzz.features check.fuzz.moves check.fuzz.search check.fuzz.strategies check.fuzz.turns

@@ -152,7 +152,7 @@ def test_next_follows_the_path_unless_the_reader_has_come_to_use_zookeeper(newco
 def test_the_main_button_continues_after_the_rules_that_have_passed(newcomer, address):
     def after_passing(name: str, count: int | None = None) -> tuple[str, str]:
         lesson = find_lesson(name)
-        exercises = [step.exercise for step in steps_of(lesson).main] or [each.name for each in lesson.exercises]
+        exercises = [step.exercise for step in steps_of(lesson).main]
         marks = {exercise: {"passed": True, "earned": 1} for exercise in exercises[:count] if exercise}
         record = {"version": 1, "files": {"exercise.py": ""}, "edition": "", "known": [], "marks": marks}
         record |= {"hints": {}, "writes": {}, "points": 9, "earlier": []}
@@ -166,10 +166,11 @@ def test_the_main_button_continues_after_the_rules_that_have_passed(newcomer, ad
     third = steps_of(find_lesson("01")).main[2].name
     assert after_passing("01", 2) == ("Continue: Two-phase commit, step 3", f"two-phase-commit.html#step-{third}")
     assert after_passing("01") == ("Continue: Three-phase commit, step 1", "three-phase-commit.html")
-    assert newcomer.find_element(By.CSS_SELECTOR, ".path-progress").text == "2 of 11 done"
+    assert newcomer.find_element(By.CSS_SELECTOR, ".path-progress").text == "2 of 15 done"
     assert newcomer.find_elements(By.CSS_SELECTOR, ".map .course-ticked[href='two-phase-commit.html']")
     assert after_passing("zab") == ("Continue: Your ZooKeeper", "zab.html#run-my-zookeeper")
-    assert after_passing("znodes", 2) == ("Continue: The tree, exercise 3", "lesson-znodes.html#do&exercise=3")
+    newcomer.execute_script("ConsensusLab.course.noteWork({ unit: '01_two_phase_commit' })")
+    assert after_passing("zab")[1] == "three-phase-commit.html", "it follows the last work, and not the furthest"
 
 
 def test_a_protocols_chapter_links_to_its_playground():

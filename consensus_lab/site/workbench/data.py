@@ -17,6 +17,7 @@ from consensus_lab.grading.exercise_text import class_block
 from consensus_lab.grading.lessons import SOLUTIONS, Exercise, Lesson
 from consensus_lab.grading.tasks import available_calls, task_of
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.old_versions.blanks import CHECKSUMS
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_module
@@ -67,6 +68,7 @@ def described(lesson: Lesson) -> dict[str, Any]:
         "can_be_filled_in": filler_of(lesson) is not None,
         "uses": lesson.uses,
         "shipped": shipped_code,
+        "released_blanks": {name: sums for name, sums in CHECKSUMS.items() if name in namespace and not lesson.own},
         "handout": as_html(handout, "handout"),
         "exercises": [_described_exercise(lesson, exercise, handout) for exercise in lesson.exercises],
         "members": {name: members_of(value) for name, value in namespace.items() if isinstance(value, type)},

@@ -38,7 +38,7 @@ def test_the_solution_survives_all_three_faults(tmp_path):
     ids=["never-waits", "raises", "persistent-node", "no-fencing", "one-write-only"],
 )
 def test_a_wrong_rule_does_its_harm_among_the_librarys_other_rules(tmp_path, exercise, method, harm):
-    outcome = outcome_of(with_method(LESSON.read("exercise.py"), exercise, method), tmp_path)
+    outcome = outcome_of(with_method(LESSON.read("exercise.py"), LESSON, exercise, method), tmp_path)
     assert harm in outcome["result"]
     assert outcome["isHarmful"]
     assert "the library supplies" in outcome["credits"][0]

@@ -2,9 +2,7 @@
 
 import pytest
 
-from consensus_lab.grading.lessons import lessons
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.path import has_steps
+from consensus_lab.steps.units import units
 from tests.site.conftest import look
 from tests.site.steps.learner import LAPTOP, OUT_OF_SIGHT, PATIENCE, WITHOUT_PYTHON
 
@@ -25,7 +23,8 @@ VISIT = """
 
   await part("lesson-step").ready;
   frame.scrollIntoView({ behavior: "instant" });
-  const { story, turn, exercise } = part("lesson-step").view.facts;
+  const { shell, story, turn, exercise } = part("lesson-step").view.facts;
+  if (shell) await expectInSight("shell", "tree-shell", ".step-bar");
   if (story) {
     await appeared(".tp-board svg");
     part(".step-tab[data-part=story]").click();
@@ -48,14 +47,22 @@ VISIT = """
 """
 
 
-@pytest.mark.parametrize("lesson", [each for each in lessons() if has_steps(each)], ids=lambda lesson: lesson.short)
-def test_the_picture_is_in_sight_with_the_moves_and_the_code_with_its_button(newcomer, address, lesson):
+def steps_by_page() -> dict[str, list[str]]:
+    pages: dict[str, list[str]] = {}
+    for unit in units():
+        page = unit.file.page if unit.file else unit.whole_lesson.short
+        pages.setdefault(page, []).extend(step.name for _, step in unit.all)
+    return pages
+
+
+@pytest.mark.parametrize("page", steps_by_page())
+def test_the_picture_is_in_sight_with_the_moves_and_the_code_with_its_button(newcomer, address, page):
     look(newcomer, **LAPTOP)
     newcomer.set_script_timeout(PATIENCE)
-    newcomer.get(f"{address}{lesson.short}.html")
+    newcomer.get(f"{address}{page}.html")
     newcomer.execute_script(WITHOUT_PYTHON)
     misfits = []
-    for step in steps_of(lesson).all:
-        misfits += newcomer.execute_script(OUT_OF_SIGHT + VISIT, step.name)
+    for name in steps_by_page()[page]:
+        misfits += newcomer.execute_script(OUT_OF_SIGHT + VISIT, name)
     assert not misfits, "\n".join(misfits)
     assert newcomer.execute_script("return document.documentElement.scrollWidth") <= LAPTOP["width"]

@@ -83,7 +83,7 @@ def test_one_download_and_one_command_start_real_servers_on_the_rules_of_a_brows
     newcomer.get(f"{address}zab.html#run-my-zookeeper")
     card = Place(newcomer, "#run-my-zookeeper")
     assert "0 of the 32 rules" in card.read(".system-count")
-    assert "lesson-znodes.html" in [part.get_dom_attribute("href") for part in card.all(".system-part")]
+    assert card.all(".system-part[href^='tree.html#step-']")
     predict_with_a_key(newcomer)
     write_rules(newcomer, card)
     until(lambda: "4 of the 32 rules" in card.read(".system-count"))

@@ -6,7 +6,14 @@ from typing import Any
 
 from consensus_lab.board.deck import deck_of
 from consensus_lab.board.svg.export import Rendition
-from consensus_lab.grading.exercise_text import blocks_of, lines_of, set_aside_broken, with_exercise_of
+from consensus_lab.grading.exercise_text import (
+    blocks_of,
+    class_block,
+    lines_of,
+    set_aside_broken,
+    with_exercise_of,
+    with_needs_of,
+)
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
 from consensus_lab.site.browser.lesson_boards import exported_run
@@ -14,6 +21,15 @@ from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.methods import blocking_flaw, hand_in_notice, is_as_given, is_unwritten, missing_def_advice
 from consensus_lab.steps.own_rules import FILE, class_in_role, own_board, parts_of
 from consensus_lab.steps.replay import replay, story_of
+
+
+def with_imports(workbook: Workbook, exercise: str) -> dict[str, str]:
+    """Return the file with the imports that today's version of an exercise needs. An older file may lack some."""
+    text = workbook.text
+    block = class_block(text, exercise)
+    if block is not None:
+        text = with_needs_of(text, workbook.lesson.read("exercise.py"), exercise, class_start=block[0])
+    return {"text": text}
 
 
 def isolated(workbook: Workbook, exercise: str) -> dict[str, Any]:

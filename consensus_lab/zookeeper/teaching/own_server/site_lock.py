@@ -15,7 +15,7 @@ from consensus_lab.grading.workbook import Workbook
 from consensus_lab.kernel import Address, Cast
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.sim import World
+from consensus_lab.sim import RuleFailed, World
 from consensus_lab.sim.faults import Crash, Pause, Resume
 from consensus_lab.sim.moves import StartHeartbeats
 from consensus_lab.sim.pickers import Seeded, steps_of
@@ -34,7 +34,7 @@ Json = dict[str, Any]
 CLIENTS = ("c1", "c2", "c3")
 SERVERS = ("n1", "n2", "n3")
 PATH = "/lock"
-WRITE_INTERVAL = 4  # seconds
+WRITE_INTERVAL = 2  # seconds
 PATIENCE = 30
 """The seconds that the run waits for the lock to recover, which are three session timeouts."""
 MOST_STEPS = 2_000
@@ -59,13 +59,20 @@ def played(book: Workbook, actions: Sequence[str]) -> Json:
             run.moments.clear()
             _, act = script[action]
             act()
-    except LockFailed as failure:
-        outcome: Json = {"result": str(failure), "isHarmful": True, "next": None}
+    except (LockFailed, RuleFailed) as failure:
+        outcome: Json = {"result": _described(failure), "isHarmful": True, "next": None}
     else:
         offers = [{"action": name, "label": label} for name, (label, _) in script.items() if name not in actions]
         result = tr("{client} holds the lock.", client=run.facts.holders[0])
         outcome = {"result": result, "isHarmful": False, "next": offers[0] if offers else None}
     return outcome | {"moments": run.moments, "credits": [*own.credits(), tr("These servers are the library's.")]}
+
+
+def _described(failure: Exception) -> str:
+    error = failure.__cause__
+    if error is None:
+        return translated(str(failure))
+    return tr("The run has stopped at an error: {error}", error=f"{type(error).__name__}: {translated(str(error))}")
 
 
 def _cast(lock_class: type[Lock], store_class: type[Store]) -> Cast:

@@ -131,7 +131,7 @@ class MovingClient(LateClient):
 
     def receive(self, message: Any, ctx: Context) -> bool:
         """Handle a timer, a command or a message from the present server. Return False if there is no rule for it."""
-        if ctx.sender not in (ctx.me, CLIENT, self.server):
+        if ctx.sender not in (ctx.me, CLIENT, self.server, self.store):
             return True  # the client has no connection with that node, so it ignores the message
         if isinstance(message, m.Pong) and self.greeting:  # the server is reachable, so we can connect to it
             ctx.send(self.server, self.greeting)

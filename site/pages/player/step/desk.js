@@ -7,6 +7,7 @@
   const { methods } = lab.step;
   const MAIN = "exercise.py";
   const BROKEN_CLASSES = "consensus_lab.site.browser.grading.step_replay:broken_classes";
+  const WITH_IMPORTS = "consensus_lab.site.browser.grading.step_replay:with_imports";
   /** @type {Map<string, {text: string, names: string[]}>} For each lesson, the classes that Python cannot load from this text. */
   const syntaxChecks = new Map();
 
@@ -126,8 +127,13 @@
      * @returns {"unwritten" | "untested" | "failed" | "passed"}
      */
     stateOf(exercise) {
-      if (methods.isUnwritten(this.text, this.lesson.shipped, exercise)) return "unwritten";
+      if (this.#isUnwritten(this.text, exercise)) return "unwritten";
       return marks.verdictOf(this.lesson, this.work.record, exercise);
+    }
+
+    /** @param {string} file @param {string} exercise */
+    #isUnwritten(file, exercise) {
+      return methods.isUnwritten(file, this.lesson.shipped, exercise, this.lesson.released_blanks[exercise]);
     }
 
     // -- the file --------------------------------------------------------------------------------------------------------
@@ -141,6 +147,14 @@
       await lab.lesson.files.update(this);
       if (this.methodOf(exercise) !== null) return;
       await lab.lesson.files.rewrite(this, "update", (/** @type {string} */ text) => this.engine.grader.reset(text, exercise));
+    }
+
+    /** A file of an earlier release may lack an import that the step's code needs. @param {string} exercise */
+    async addImports(exercise) {
+      const [header] = this.lesson.shipped.split("\nclass ");
+      if (this.text.startsWith(header)) return;
+      const ask = (/** @type {string} */ text) => this.engine.grader.call(WITH_IMPORTS, { files: { [MAIN]: text }, exercise });
+      await lab.lesson.files.rewrite(this, "update", ask);
     }
 
     /**
@@ -168,7 +182,7 @@
         if (this.methodOf(exercise) !== seen) {
           lab.lesson.keep(record, { files: record.files, why: "conflict" });
           this.tell(conflictNotice());
-        } else if (why && !methods.isUnwritten(stored, this.lesson.shipped, exercise)) {
+        } else if (why && !this.#isUnwritten(stored, exercise)) {
           lab.lesson.keep(record, { files: record.files, why });
         }
         // If another tab has just deleted the class, it comes back, so that nothing that is typed here gets lost.
@@ -189,7 +203,7 @@
       const versions = [];
       for (const version of this.work.record.earlier) {
         const text = methods.methodIn(version.files[MAIN], exercise);
-        if (seen.has(text) || methods.isUnwritten(version.files[MAIN], this.lesson.shipped, exercise)) continue;
+        if (seen.has(text) || this.#isUnwritten(version.files[MAIN], exercise)) continue;
         seen.add(text);
         versions.push({ ...version, text });
       }

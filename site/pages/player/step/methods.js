@@ -139,16 +139,28 @@
     return blank ? reindented(blank.method, blank.indent, indent) : "";
   }
 
+  /** The CRC-32 of a method's words, by which Python knows the blanks of earlier releases. @param {string} method */
+  function checksumOfWords(method) {
+    let sum = ~0;
+    for (const byte of new TextEncoder().encode(method.trim().split(/\s+/).join(" "))) {
+      sum ^= byte;
+      for (let bit = 0; bit < 8; bit += 1) sum = (sum >>> 1) ^ (sum & 1 ? 0xedb88320 : 0);
+    }
+    return ~sum >>> 0;
+  }
+
   /**
    * Whether a file lacks this exercise, or still has the blank that the lesson came with.
    * @param {string} file @param {string} shipped @param {string} exercise
+   * @param {number[]} released the checksums of this exercise's blanks in earlier releases
    */
-  function isUnwritten(file, shipped, exercise) {
+  function isUnwritten(file, shipped, exercise, released = []) {
     const method = methodIn(file, exercise);
     if (method === null) return true;
     if (!method.includes("raise NotImplementedError")) return false;
     // The blank of an earlier release may ask its question in other words.
-    return method.replace(QUESTION, "") === givenMethod(file, shipped, exercise).replace(QUESTION, "");
+    const withoutQuestion = method.replace(QUESTION, "");
+    return withoutQuestion === givenMethod(file, shipped, exercise).replace(QUESTION, "") || released.includes(checksumOfWords(withoutQuestion));
   }
 
   /**

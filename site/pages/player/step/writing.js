@@ -80,7 +80,8 @@
     /** A phone first offers to show the rule, because typing there is hard and Python is a large download. */
     get opensByItself() {
       const { isPhone, lesson, work } = this.desk;
-      const isUpToDate = work.record.edition === lesson.edition; // Updating older work may need Python, too.
+      // Adding a new exercise to older work needs Python, too.
+      const isUpToDate = lesson.exercises.every((/** @type {any} */ { name }) => work.record.known.includes(name));
       return !isPhone || (this.state !== "unwritten" && isUpToDate);
     }
 
@@ -270,10 +271,6 @@
       if (this.#isRunning) return;
       this.#isRunning = true;
       this.#save();
-      const { files, lesson } = this.desk;
-      const typed = this.editor?.value ?? "";
-      this.gradedFile = files[MAIN];
-      this.graded = this.desk.methodOf(this.facts.name);
       this.solution.querySelector(".step-result")?.remove(); // It would stand between the editor and the verdict.
       this.editor?.markLine(null);
       this.board.style.minHeight = `${this.board.offsetHeight}px`; // so that the page does not jump between two runs
@@ -282,6 +279,11 @@
         if (!this.desk.hasPython) await this.#startPython();
         this.bar.show("busy", [make("p", lab.tr("The tests are running …"))]);
         bringIntoView(this.bar.box);
+        await this.desk.addImports(this.facts.name);
+        const { files, lesson } = this.desk;
+        const typed = this.editor?.value ?? "";
+        this.gradedFile = files[MAIN];
+        this.graded = this.desk.methodOf(this.facts.name);
         // Other steps may be half-written. What is judged is a copy without them, which has the same line numbers.
         const { text, unfinished, advice } = await this.engine.grader.call(ISOLATE, { files, exercise: this.facts.name });
         const judged = { ...files, [MAIN]: text };

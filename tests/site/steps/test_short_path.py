@@ -1,0 +1,95 @@
+"""A newcomer who starts at ZooKeeper walks from the first znode to their own lock, and errs once wherever they can."""
+
+import pytest
+from selenium.webdriver.common.keys import Keys
+
+from consensus_lab.steps.files import Step
+from consensus_lab.steps.units import unit_named
+from tests.site.conftest import drain, look
+from tests.site.steps.learner import LAPTOP, Place, StepOnPage
+from tests.site.steps.test_core_path import answer_the_story, take_the_turn, write_the_rule
+from tests.site.waiting import until
+
+pytestmark = pytest.mark.long
+
+
+def try_the_shell(card: StepOnPage, step: Step) -> None:
+    for command in step.shell:
+        assert command in card.read(".step-words")
+        card.press(Keys.ENTER)
+    card.find(".step-tab[data-done]")
+    card.press("create /mine x\nset /mine <b>bold</b>\n")
+    card.find(f"tree-shell[data-commands='{len(step.shell) + 2}']")
+    assert [field.text for field in card.all("tr:has(mark) th")] == ["mzxid", "mtime", "version", "dataLength"]
+    assert "<b>bold</b>" in card.find(".shell-tree").get_property("textContent")
+
+
+def take_the_unit(browser, name: str) -> None:
+    until(lambda: f"{name}.html" in browser.current_url)
+    steps = unit_named(name).main
+    for number, (lesson, step) in enumerate(steps, 1):
+        card = StepOnPage(browser, step.name)
+        assert card.read(".step-place") == f"Step {number} of {len(steps)}"
+        if step.shell:
+            try_the_shell(card, step)
+        if step.story:
+            answer_the_story(card)
+        if step.turn:
+            take_the_turn(card, step, errs=True)
+        if step.exercise:
+            assert card.read(".step-side") == step.side_in_words
+            write_the_rule(card, lesson, step, errs=True)
+
+
+def run_my_lock(card: Place) -> None:
+    card.click(".system-title")
+    until(lambda: "4 of its 4" in card.read(".system-count"))
+    for action, holder in [("Play the simulation", "c1"), ("Kill the holder", "c2"), ("Kill the leader", "c2")]:
+        assert card.read(".trial-next.step-primary") == action
+        card.click(".trial-next")
+        assert card.read(".trial .step-heading") == f"{holder} holds the lock."
+        assert not card.out_of_sight(".trial-picture", ".trial-next")
+    assert "run your rules" in card.read(".trial .step-words")
+    assert "zk show --lock --peer progress-" in card.read(".system-real pre code")
+
+
+def a_syntax_error_is_not_my_rule(browser, card: Place) -> None:
+    StepOnPage(browser, "paused-holder").write("def takes(self, write):\n    return write.token >=")
+    ending = Place(browser, "#run-my-locks")
+    ending.click(".step-ending")
+    assert "The library's" in ending.read("li[data-state=broken]")
+    card.click(".system-title")
+    until(lambda: "3 of its 4" in card.read(".system-count"))
+
+
+def test_a_newcomer_gets_from_the_first_znode_to_their_own_lock(newcomer, address):
+    look(newcomer, **LAPTOP)
+    page = Place(newcomer, "body")
+    newcomer.get(f"{address}index.html")
+    page.click(".home-words .md-button")
+    take_the_unit(newcomer, "tree")
+
+    newcomer.get(f"{address}index.html")
+    assert page.read(".path-progress").startswith("1 of")
+    assert page.read(".home-continue") == "Continue: Sessions, step 1"
+    page.click(".home-continue")
+    for name in ("sessions", "watches"):
+        take_the_unit(newcomer, name)
+        page.click(f"#run-my-{name} .step-next")
+    take_the_unit(newcomer, "locks")
+    card = Place(newcomer, "#run-my-lock")
+    run_my_lock(card)
+    a_syntax_error_is_not_my_rule(newcomer, card)
+
+    card.click(".step-next")
+    page.find(".md-footer__link--next[href='sessions.html#unit-sessions-server']")
+
+
+def test_a_phone_opens_the_shell_and_a_lessons_editor_without_python(newcomer, address):
+    look(newcomer, width=390, height=844)
+    page = Place(newcomer, "body")
+    newcomer.get(f"{address}lesson-znodes.html#do&exercise=1")
+    page.find(".work-answer")
+    page.click(".work-head a[href^='tree.html']")
+    StepOnPage(newcomer, "first-znode").click("input")
+    assert not [url for url in drain(newcomer)[1] if url.endswith(("manifest.json", ".tgz"))]
