@@ -38,6 +38,7 @@ def calls_in(entries: Iterable[ServerEntry]) -> list[ReceivedCall]:
     """The calls in a stretch of the server's history, oldest first.
 
     A connection keeps its order, so each answer belongs to the oldest call of its client that has no answer yet.
+    The exception is a faulty server's `OutOfTurn`.
     """
     calls: list[ReceivedCall] = []
     unanswered: dict[Address, list[ReceivedCall]] = {}  # by client, oldest first
@@ -58,10 +59,11 @@ def calls_in(entries: Iterable[ServerEntry]) -> list[ReceivedCall]:
             unanswered.setdefault(client, []).append(new_call)
 
         for receiver, reply in entry.outcome.sent:
-            if isinstance(reply, m.Reply | m.Refused | m.Connected) and unanswered.get(receiver):
-                oldest = unanswered[receiver].pop(0)
-                oldest.answer = reply
-                oldest.answered_at = index
+            answer, place = (reply.answer, reply.overtaken) if isinstance(reply, m.OutOfTurn) else (reply, 0)
+            if isinstance(answer, m.Reply | m.Refused | m.Connected) and place < len(unanswered.get(receiver, ())):
+                call = unanswered[receiver].pop(place)
+                call.answer = answer
+                call.answered_at = index
     return calls
 
 

@@ -7,6 +7,7 @@ The real client and the real server read and write only bytes, while the simulat
 
 On the wire, each request has a number, its xid, which the answer repeats. Messages need no xid, because a connection
 keeps their order. So `frame_of_request` makes one up, and `frame_of_answer` uses the one that the client waits for.
+If a faulty server lets a read and a write change places, the first of the two answers becomes an `OutOfTurn`.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from consensus_lab.zookeeper.core.sessions import password
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.errors import Code
-from consensus_lab.zookeeper.wire.framing import MULTI_END, REPLY, Frames, framed, framed_request
+from consensus_lab.zookeeper.wire.framing import HEAD, MULTI_END, REPLY, Frames, framed, framed_request
 from consensus_lab.zookeeper.wire.jute import InputArchive, decode, encode
 from consensus_lab.zookeeper.wire.opcodes import (
     AUTH_XID,
@@ -53,6 +54,9 @@ RESERVED_XIDS = {OpCode.ping: PING_XID, OpCode.auth: AUTH_XID, OpCode.set_watche
 """The requests that always have the same xid."""
 ORDINARY_XID = 1
 """The xid of all other requests. One is enough, because answers are matched to requests by their order."""
+READ_XID = 2
+"""The xid that a `ConnectionCodec` gives to reads instead, so that it notices when one overtakes a write."""
+READS = (OpCode.exists, OpCode.get_data, OpCode.get_children, OpCode.get_acl, OpCode.add_watch)
 
 PLAIN_REQUESTS: dict[type[m.Described], OpCode] = {
     m.GetData: OpCode.get_data,
@@ -358,10 +362,10 @@ class ConnectionCodec(NamedTuple):
         """Return the frame for a request, and remember that it waits for an answer."""
         opcode, frame = frame_of_request(request)
         self.unanswered.append(opcode)
-        return frame
+        return framed_request(_xid_of(opcode), opcode, frame[HEAD.size :])
 
     def decode_answer(self, frame: bytes, session_numbers: SessionNumbers, *, exact: bool) -> m.Described | None:
-        """Return the message for a frame from the server: a notification, or the answer to the oldest open request.
+        """Return the message for a frame from the server: a notification, or the answer to an open request.
 
         Return None for the answers that no recipe waits for: those to a ping, to SetWatches, and to a successful login.
         The message keeps its zxids only if the run is `exact`.
@@ -378,8 +382,18 @@ class ConnectionCodec(NamedTuple):
             event = decode(r.WatcherEvent, frame, REPLY_HEADER_SIZE)
             return m.Event(EVENT_TYPES[event.type], event.path, zxid)
 
-        opcode = self.unanswered.pop(0)
+        open_xids = [_xid_of(opcode) for opcode in self.unanswered]
+        place = open_xids.index(xid)
+        opcode = self.unanswered.pop(place)
         is_failed_login = xid == AUTH_XID and error != Code.OK
         if xid in RESERVED_XIDS.values() and not is_failed_login:  # a ping, a SetWatches or a successful login
             return None
-        return answer_message(opcode, frame, zxid, session_numbers, exact=exact)
+        answer = answer_message(opcode, frame, zxid, session_numbers, exact=exact)
+        overtaken = [earlier for earlier in open_xids[:place] if earlier not in RESERVED_XIDS.values()]
+        if overtaken and not is_failed_login:  # a login waits in no queue
+            return m.OutOfTurn(answer, len(overtaken))
+        return answer
+
+
+def _xid_of(opcode: OpCode) -> int:
+    return READ_XID if opcode in READS else RESERVED_XIDS.get(opcode, ORDINARY_XID)
