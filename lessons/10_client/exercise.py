@@ -62,10 +62,6 @@ class PendingRequests(ClientCnxn):
         )
 
     def disconnected(self) -> None:
-        # These lines cause some requests to be executed twice. Repair them:
-        #     self.outgoing_queue.extendleft(reversed(self.pending_queue))
-        #     self.pending_queue.clear()
-        #     self.change(KeeperState.CONNECTING)
         raise NotImplementedError(
             "A request was sent and not answered. "
             "Do you know whether the server carried it out?"

@@ -427,7 +427,7 @@ def judge_lost_requests(trial, cnxn, lost):
     for packet in lost:
         trial.require(
             packet not in cnxn.outgoing_queue,
-            "request {xid} will be sent again. "
+            "Your library will send request {xid} again. "
             "The server may have carried it out, and would do so twice.",
             must="request {xid} is not sent again",
             xid=packet.xid,

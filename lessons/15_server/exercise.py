@@ -60,11 +60,6 @@ class PatientProcessor(SyncRequestProcessor):
     """
 
     def durable(self, count: int) -> None:
-        # With these lines, some clients get a reply before their write is on disk.
-        # Repair them:
-        #     while len(self):
-        #         apply, batch = self.next_batch(len(self))
-        #         apply(batch)
         raise NotImplementedError("How many writes may you answer? In which order?")
 
 
@@ -86,12 +81,6 @@ class RecoveryLogs(LogNames):
     """
 
     def after(self, zxid: int) -> Sequence[str]:
-        # With this code, the server loses acknowledged writes. Repair it:
-        #     return [
-        #         name
-        #         for name in sorted(self.names)
-        #         if int(name.removeprefix("log."), 16) > zxid
-        #     ]
         raise NotImplementedError(
             "In which file is the first transaction after the snapshot?"
         )

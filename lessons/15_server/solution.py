@@ -57,7 +57,7 @@ class Foresight(OutstandingChanges):
     """Look first at the changes made by earlier writes, and then at the tree.
 
     The server checks a write long before it applies it. If it looked only at the tree,
-    two clients could create the same node at the same time, and both would be told that
+    two clients could replace the same version of a node, and both would be told that
     they had succeeded. Likewise, if an earlier write is going to delete the node, the
     node doesn't exist as far as this request is concerned.
     """

@@ -277,6 +277,15 @@ def judge_answers(trial, client, answers, model):
     for number, answer in answers:
         request = model.requests[number]
         short_answer = in_short(request, answer)
+        if short_answer == "OK" and due[number] == "BADVERSION":
+            trial.fail(
+                "Your server accepted {client}'s write, although {path} does not have "
+                "the required version after the writes before it.",
+                must="{client} gets {right}",
+                client=client,
+                path=request.path,
+                right=due[number],
+            )
         if short_answer != due[number]:
             trial.fail(
                 "{client} {what}, and gets {found}. "
@@ -436,6 +445,11 @@ class TestForesight:
 
     @points(1, rubric="safety")
     def test_each_write_is_checked_against_all_writes_before_it(self, exercise):
+        same_version = [
+            ("c1", SetData("/a", b"red", 0), 1),
+            ("c2", SetData("/a", b"blue", 0), 1),
+        ]
+        keeps_in_each(exercise.Foresight, answers_in_turn, steps=[same_version])
         keeps(
             exercise.Foresight,
             answers_in_turn,

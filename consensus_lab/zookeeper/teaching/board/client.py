@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 from consensus_lab.kernel import View
-from consensus_lab.language.sentences import tr
+from consensus_lab.language.sentences import counted, tr
 from consensus_lab.presentation.picture import Board, Chip, Diagram, Occupant, Pipe, Station, Thought
 from consensus_lab.zookeeper.client.states import EventType, KeeperState
+from consensus_lab.zookeeper.recipes.exactly_once import DIGITS
 from consensus_lab.zookeeper.teaching.observed.reading import Client, ZooKeeperWorld, connection_chip, operation_name
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
-from consensus_lab.zookeeper.teaching.simulation.events import StateChanged
+from consensus_lab.zookeeper.teaching.simulation.events import CallsKept, StateChanged
 from consensus_lab.zookeeper.teaching.simulation.live_client import ClientEntry, split_watch
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 
@@ -60,7 +61,14 @@ def client_board(view: View) -> Board:
     diagram = Diagram(stations, pipes, bands={0: tr("inside {node}", node=client.name)})
     reason = _reason_for(entries[-1]) if entries else ""
     thought = Thought(client.name, reason) if reason else None
-    return Board({client.name: connection_chip(client.state), SERVER: Chip()}, diagram, _note(client), thought=thought)
+    badges = {client.name: connection_chip(client.state), SERVER: _numbered_nodes_chip(client.world)}
+    return Board(badges, diagram, _note(client), thought=thought)
+
+
+def _numbered_nodes_chip(world: ZooKeeperWorld) -> Chip:
+    """How many sequential nodes the server has, if any. This shows how often it has executed a create."""
+    count = sum(node.path[-DIGITS:].isdigit() for node in world.server.nodes)
+    return Chip(counted(count, "numbered node")) if count else Chip()
 
 
 def _is_news(entry: ClientEntry) -> bool:
@@ -144,6 +152,8 @@ def _finished_calls(entry: ClientEntry) -> list[Chip]:
     if pending and isinstance(entry.received, m.Reply | m.Refused):
         oldest_call = pending[0]  # an answer always belongs to the oldest pending call
         return [_finished_chip(oldest_call, has_failed=_is_failure(oldest_call, entry.received))]
+    if any(isinstance(event, CallsKept) for event in entry.outcome.events):
+        return []
     # When a connection ends, all of its pending calls fail.
     has_opened_new_connection = any(isinstance(request, m.Connect) for request in entry.outcome.sent)
     has_changed_state = _new_state(entry) is not None

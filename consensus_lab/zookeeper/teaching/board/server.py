@@ -14,6 +14,7 @@ from consensus_lab.zookeeper.teaching.observed.reading import (
     ZooKeeperWorld,
     configured_server,
     operation_name,
+    quoted,
     saved_by_server,
 )
 from consensus_lab.zookeeper.teaching.observed.received_calls import ReceivedCall, calls_in
@@ -29,6 +30,8 @@ FINAL = "Final"
 READS = "reads"
 LONGEST_PATH = 4
 """The label of a request leaves out a longer path."""
+LONGEST_DATA = 5
+"""The server's chip leaves out longer data."""
 LATEST_CALLS = 5
 """The number of requests that are shown."""
 
@@ -49,17 +52,22 @@ def processors_board(view: View) -> Board:
         stations[READS] = Station(tr("waiting reads"), 1, 1, tuple(occupants[READS]))
         pipes.append(Pipe(READS, FINAL))
     standings = {}
+    server_badge = Chip()
     if world.server_process is None:
         stations = {key: station._replace(is_absent=True) for key, station in stations.items()}
     else:
         # Without a slow disk, the simulated server applies a write at once, and only holds back what would reveal it.
         visible = world.server if has_slow_disk else saved_by_server(view)
-        standings[SERVER] = Standing(facts=(_tree_chip(visible),))
+        tree = _version_chip(visible) or _tree_chip(visible)
+        if calls or view.undisturbed:
+            standings[SERVER] = Standing(facts=(tree,))
+        else:  # The words "just restarted" would hide a fact, but the reader must see what has survived.
+            server_badge = tree
     badges = {client.name: Chip() for client in world.clients}
     diagram = Diagram(stations, tuple(pipes), bands={0: tr("inside {node}", node=SERVER)})
     reason = _reason(world, calls) if has_slow_disk and calls else ""
     thought = Thought(SERVER, reason) if reason else None
-    return Board({**badges, SERVER: Chip()}, diagram, standings=standings, thought=thought)
+    return Board({**badges, SERVER: server_badge}, diagram, standings=standings, thought=thought)
 
 
 def _recent_calls(world: ZooKeeperWorld, *, has_slow_disk: bool) -> list[ReceivedCall]:
@@ -88,6 +96,16 @@ def _occupants(world: ZooKeeperWorld, calls: Sequence[ReceivedCall]) -> dict[str
     return occupants
 
 
+def _version_chip(server: ServerView) -> Chip | None:
+    """The data and the version of the tree's only node. None if there are others, or if that would say too little."""
+    if len(server.nodes) != 1:
+        return None
+    (node,) = server.nodes
+    if len(node.path) > LONGEST_PATH or not 0 < len(node.data) <= LONGEST_DATA:
+        return None
+    return Chip(f"{node.path} = {quoted(node.data)}, v{node.version}")
+
+
 def _tree_chip(server: ServerView) -> Chip:
     paths = [node.path for node in server.nodes if node.path != "/"]
     is_short = len(paths) <= 2 and all(len(path) <= LONGEST_PATH for path in paths)
@@ -103,7 +121,7 @@ def _reason(world: ZooKeeperWorld, calls: Sequence[ReceivedCall]) -> str:
         return ""
     if not world.unwritten_records():
         return tr("Everything in Sync is on disk now, so Final may answer.")
-    if newest.record is None and any(call.client == newest.client for call in waiting):
+    if newest.record is None and newest.answer is None and any(call.client == newest.client for call in waiting):
         return tr("{node} must see its own write, so its read waits for that.", node=newest.client)
     path = getattr(newest.request, "path", "")
     for call in waiting:
@@ -179,6 +197,8 @@ def _answer_chip(call: ReceivedCall) -> Chip:
         return Chip(tr("rejected"), "red", "solid")
     if isinstance(call.request, m.Create):
         return Chip(tr("created"), "green", "solid")
+    if isinstance(call.request, m.SetData):
+        return Chip(tr("done"), "green", "solid")
     if isinstance(call.request, m.Exists | m.GetData):
         return Chip(tr("found"), "green", "solid")
     return Chip(tr("answered"), "green", "solid")
