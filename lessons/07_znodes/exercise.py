@@ -1,8 +1,9 @@
 """Lesson 07_znodes: make a prediction, write five server rules, fix a counter that many
-clients share, and interpret a Stat.
+clients share, and interpret a Stat. Begin with the last exercise, a simpler counter
+that is extra credit.
 
 Most of the classes below are complete components of the ZooKeeper server with one rule
-missing. The counter and `StatReader` run in the clients instead. The README explains
+missing. The counters and `StatReader` run in the clients instead. The README explains
 what each rule must do and what you can use.
 """
 
@@ -61,11 +62,6 @@ class VersionProcessor(PrepRequestProcessor):
     """
 
     def next_version(self, current: int, expected: int) -> int:
-        # These lines also reject a client that sends -1, which means any version.
-        # Repair them:
-        #     if expected != current:
-        #         raise KeeperError(Code.BADVERSION)
-        #     return current + 1
         raise NotImplementedError(
             "Which writes must succeed, and which ones must be refused?"
         )
@@ -77,17 +73,6 @@ class Increment(Counter):
     """
 
     async def add(self, amount: int) -> int:
-        # With these lines, add(5) can take the counter from 10 to 20.
-        # Watch this happen, and then repair them:
-        #     while True:
-        #         data, stat = await again(self.zk.get, self.path)
-        #         total = int(data or b"0") + amount
-        #         new_data = str(total).encode()
-        #         try:
-        #             await again(self.zk.set, self.path, new_data, stat.version)
-        #             return total
-        #         except BadVersionError:
-        #             continue
         raise NotImplementedError(
             "The answer to your write is lost. "
             "How do you find out whether it was carried out?"
@@ -120,15 +105,6 @@ class AtomicProcessor(PrepRequestProcessor):
     """
 
     def all_or_nothing(self, request: Request, ops: Sequence[Any]) -> Sequence[Part]:
-        # With these lines, the server remembers half of a failed transaction.
-        # Repair them:
-        #     parts = []
-        #     for op in ops:
-        #         try:
-        #             parts.append(self.prepare(request, op))
-        #         except KeeperError as error:
-        #             parts.append(self.error_part(error.code))
-        #     return parts
         raise NotImplementedError(
             "One operation fails. What about those before it, and those after it?"
         )
@@ -143,4 +119,15 @@ class Sweeper(ContainerManager):
         raise NotImplementedError(
             "A container is empty. "
             "Has it lost its last child, or does it wait for its first?"
+        )
+
+
+class CompareAndSet(Counter):
+    """Extra exercise 9: another client may write between your read and your write.
+    How do you add without losing its update?
+    """
+
+    async def add(self, amount: int) -> int:
+        raise NotImplementedError(
+            "How can the server tell that the number you have read is out of date?"
         )

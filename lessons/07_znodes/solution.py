@@ -182,3 +182,23 @@ class Sweeper(ContainerManager):
         if ttl is None:
             return node.cversion > 0
         return now - node.mtime > ttl
+
+
+class CompareAndSet(Counter):
+    """Write with the version that you have read, and start over if it has changed.
+
+    If the write succeeds, nobody has written since your read, so your total is right.
+    If it is rejected, your total is out of date as well. That is why the read is inside
+    the loop.
+    """
+
+    async def add(self, amount: int) -> int:
+        while True:
+            data, stat = await self.zk.get(self.path)
+            total = int(data or b"0") + amount
+            new_data = str(total).encode()
+            try:
+                await self.zk.set(self.path, new_data, stat.version)
+                return total
+            except BadVersionError:
+                continue

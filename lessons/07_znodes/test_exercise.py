@@ -199,7 +199,7 @@ def writes_only_the_expected_version(trial, current, other):
             continue
         trial.require(
             may_write,
-            "it raises no error. "
+            "it accepts a write that names the wrong version. "
             "The client would overwrite data that it has never seen.",
             due.raises("KeeperError(BADVERSION)"),
         )
@@ -433,3 +433,15 @@ class TestSweeper:
             start=pools.times,
             actions=pools.steps(pools.one_of(actions), 8),
         )
+
+
+class TestCompareAndSet:
+    """Another client may write between your read and your write.
+    How do you add without losing its update?
+    """
+
+    is_extra = True  # Its points come on top of the lesson's.
+
+    @points(2, rubric="safety")
+    def test_no_update_is_lost_when_other_clients_write(self, exercise):
+        withstands(exercise.CompareAndSet, CountsOnce, faults=False, runs=30)

@@ -11,6 +11,7 @@ from consensus_lab.zookeeper.wire.errors import Code, KeeperError
 from consensus_lab.zookeeper.wire.opcodes import Perms
 from solution import (
     AtomicProcessor,
+    CompareAndSet,
     Guard,
     Increment,
     NumberingProcessor,
@@ -283,3 +284,40 @@ class TtlAsContainer(Sweeper):
         if node.cversion > 0:
             return True
         return ttl is not None and now - node.mtime > ttl
+
+
+class ReadsTwice(CompareAndSet):
+    """compares the versions itself, and then writes without one"""
+
+    async def add(self, amount):
+        while True:
+            data, first = await self.zk.get(self.path)
+            _, second = await self.zk.get(self.path)
+            if second.version == first.version:
+                total = int(data or b"0") + amount
+                await self.zk.set(self.path, str(total).encode())
+                return total
+
+
+class KeepsItsTotal(CompareAndSet):
+    """reads a new version after a rejection, but writes the old total"""
+
+    async def add(self, amount):
+        data, stat = await self.zk.get(self.path)
+        total = int(data or b"0") + amount
+        while True:
+            try:
+                await self.zk.set(self.path, str(total).encode(), stat.version)
+                return total
+            except BadVersionError:
+                _, stat = await self.zk.get(self.path)
+
+
+class TriesOnce(CompareAndSet):
+    """gives up when its write is rejected"""
+
+    async def add(self, amount):
+        data, stat = await self.zk.get(self.path)
+        total = int(data or b"0") + amount
+        await self.zk.set(self.path, str(total).encode(), stat.version)
+        return total

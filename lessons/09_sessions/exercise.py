@@ -1,9 +1,8 @@
 """Lesson 09_sessions: make a prediction, and write four server rules and one client
-rule.
+rule. Begin with the last exercise, a small client program that is extra credit.
 
-Each class below, except the first, is a complete component of the ZooKeeper server or
-client with one or two rules missing. The README explains what each rule must do and
-what you can use.
+Exercises 2 to 5 are complete components of the ZooKeeper server or client with one or
+two rules missing. The README explains what each rule must do and what you can use.
 """
 
 # Some of these imports are only for your answers.
@@ -12,9 +11,11 @@ what you can use.
 from collections.abc import Iterable
 
 from consensus_lab.grading.predictions import Prediction, Story
+from consensus_lab.zookeeper.client import NodeExistsError, NoNodeError
 from consensus_lab.zookeeper.client.send_thread import Due, SendThread
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.sessions import ExpiryQueue, SessionTracker
+from consensus_lab.zookeeper.recipes.membership import Party
 from consensus_lab.zookeeper.wire.numbers import int64
 
 
@@ -52,8 +53,6 @@ class Buckets(ExpiryQueue):
     """
 
     def round_up(self, time: int) -> int:
-        # This line makes sessions expire too early. Repair it:
-        #     return time // self.tick * self.tick
         raise NotImplementedError(
             "A session must not expire before 4500 ms. "
             "May it expire at 4000, or at 5000?"
@@ -78,4 +77,15 @@ class WatchfulClient(SendThread):
     def due(self, now: float) -> Due:
         raise NotImplementedError(
             "How long may the client be silent? How long may the server be silent?"
+        )
+
+
+class ListedWorker(Party):
+    """Extra exercise 6: a worker restarts before its old session has expired.
+    How does it stay on the list of workers?
+    """
+
+    async def join(self) -> None:
+        raise NotImplementedError(
+            "A node with your name may exist already. Which session does it belong to?"
         )

@@ -9,6 +9,7 @@ from consensus_lab.grading.predictions import Prediction, Story
 from consensus_lab.zookeeper.client.send_thread import Due, SendThread
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.sessions import ExpiryQueue, SessionTracker
+from consensus_lab.zookeeper.recipes.membership import Party
 from consensus_lab.zookeeper.wire.numbers import int64
 
 
@@ -105,3 +106,18 @@ class WatchfulClient(SendThread):
         if now - self.last_sent >= self.read_timeout / 2:
             return Due.PING
         return Due.NOTHING
+
+
+class ListedWorker(Party):
+    """Create a node that is both ephemeral and sequential.
+
+    The number makes the name new, so the node of an earlier session is never in the
+    way. That node disappears by itself when its session expires.
+
+    You could also delete the old node and create it again. It may expire just before
+    your delete arrives, so you would have to catch `NoNodeError`.
+    """
+
+    async def join(self) -> None:
+        node = f"{self.path}/{self.identifier}-"
+        await self.zk.create(node, ephemeral=True, sequence=True)

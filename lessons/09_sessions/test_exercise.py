@@ -25,6 +25,10 @@ from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.core.data_node import CONTAINER_OWNER
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.teaching.exercises.recipe_checks import clients
+from consensus_lab.zookeeper.teaching.exercises.recipes.adversary import withstands
+from consensus_lab.zookeeper.teaching.exercises.recipes.joining import (
+    JoinsWithItsOwnNode,
+)
 from consensus_lab.zookeeper.teaching.exercises.stories import SESSIONS
 from consensus_lab.zookeeper.teaching.exercises.tree_requirements import (
     CLIENTS,
@@ -614,3 +618,15 @@ class TestWatchfulClient:
             servers=pools.sizes,
             start=pools.one_of((0, 100, 1_000_000)),
         )
+
+
+class TestListedWorker:
+    """A worker restarts before its old session has expired.
+    How does it stay on the list of workers?
+    """
+
+    is_extra = True  # Its points come on top of the lesson's.
+
+    @points(2, rubric="safety")
+    def test_each_session_gets_a_node_of_its_own(self, exercise):
+        withstands(exercise.ListedWorker, JoinsWithItsOwnNode, faults=False, runs=30)

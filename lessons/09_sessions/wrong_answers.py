@@ -4,9 +4,10 @@
 Others are made from solution.py by one small change.
 """
 
+from consensus_lab.zookeeper.client import NodeExistsError
 from consensus_lab.zookeeper.client.send_thread import Due
 from consensus_lab.zookeeper.wire.numbers import int64
-from solution import Buckets, ForgettingTree, SessionList, WatchfulClient
+from solution import Buckets, ForgettingTree, ListedWorker, SessionList, WatchfulClient
 
 
 class NoSign(SessionList):
@@ -127,3 +128,48 @@ class LeavesAnEmptyEntry(ForgettingTree):
             for path in list(self.ephemerals[session_id]):
                 self.delete(path, zxid)
             del self.ephemerals[session_id]
+
+
+class WritesTheOldNode(ListedWorker):
+    """believes that a write makes the old session's node its own"""
+
+    async def join(self):
+        node = f"{self.path}/{self.identifier}"
+        try:
+            await self.zk.create(node, ephemeral=True)
+        except NodeExistsError:
+            await self.zk.set(node, b"mine")
+
+
+class StaysForever(ListedWorker):
+    """creates a persistent node if its name is taken"""
+
+    async def join(self):
+        node = f"{self.path}/{self.identifier}"
+        try:
+            await self.zk.create(node, ephemeral=True)
+        except NodeExistsError:
+            await self.zk.create(node, sequence=True)
+
+
+class OneSpareName(ListedWorker):
+    """has no name left after a second restart"""
+
+    async def join(self):
+        node = f"{self.path}/{self.identifier}"
+        try:
+            await self.zk.create(node, ephemeral=True)
+        except NodeExistsError:
+            await self.zk.create(f"{node}-new", ephemeral=True)
+
+
+class DeletesTooLate(ListedWorker):
+    """fails if the old node expires just before it is deleted"""
+
+    async def join(self):
+        node = f"{self.path}/{self.identifier}"
+        try:
+            await self.zk.create(node, ephemeral=True)
+        except NodeExistsError:
+            await self.zk.delete(node)
+            await self.zk.create(node, ephemeral=True)

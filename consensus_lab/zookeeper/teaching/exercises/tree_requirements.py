@@ -314,11 +314,14 @@ def _check_state_afterward(trial: Trial, changes: OutstandingChanges, versions: 
     for path in PATHS:
         outstanding_version = _version_of(changes.find(path))
         stored_version = _version_of(changes.tree.nodes.get(path))
+        remembers_too_much = outstanding_version != stored_version == versions.get(path)
+        mistake = tr("Your server checks later writes against a state of {path} that its tree doesn't have.", path=path)
         trial.require(
             outstanding_version == stored_version == versions.get(path),
             "{path} is in the wrong state afterward. Later writes would be checked against a tree that never exists.",
             must="later writes see {path} with all the changes from a successful transaction and none from a failed "
             "one",
+            plainly=mistake if remembers_too_much else "",
             path=path,
         )
     trial.require(

@@ -19,7 +19,13 @@ from consensus_lab.kernel.failure import WrongReturn, files_of, last_own_line
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.comparison import Comparison
 from consensus_lab.sim.printing import Printed
-from consensus_lab.zookeeper.client import ConnectionLoss, SessionExpiredError, ZookeeperError
+from consensus_lab.zookeeper.client import (
+    BadVersionError,
+    ConnectionLoss,
+    SessionExpiredError,
+    ZooKeeper,
+    ZookeeperError,
+)
 from consensus_lab.zookeeper.teaching.exercises.recipe_checks import LIBRARY
 from consensus_lab.zookeeper.teaching.exercises.recipes.game import ClientMove, Game
 from consensus_lab.zookeeper.teaching.exercises.recipes.promise import Act, Broken, Requirement
@@ -59,7 +65,8 @@ class LostGame(SubjectCase):
         """Return a hint such as "Our recipe calls zk.delete in this case, and yours does not", or "" if we have none.
 
         We repeat the failed run with the library's correct recipe and with the student's, and compare which writes they
-        call. Reads are left out, because one read can often replace another. `code` and `file` are the student's.
+        call. Reads are left out, because one read can often replace another. So is any write without which our recipe
+        passes, too, such as one that only cleans up. `code` and `file` are the student's.
         """
         game = self.game
         if not isinstance(game.error, Broken) or game.run.busy():
@@ -75,9 +82,23 @@ class LostGame(SubjectCase):
         library_calls = _client_calls(library_lines)
         student_calls = _client_calls(student_lines)
         for write, methods in METHODS_BY_WRITE.items():  # such as "set", with ["set", "set_data"]
-            if write in library_calls and student_calls.isdisjoint(methods):
+            is_missing = write in library_calls and student_calls.isdisjoint(methods)
+            if is_missing and _fails_without(write, library_game):
                 return _missing_write(write, code, file, lines_in_file(file, student_lines))
         return ""
+
+
+def _fails_without(write: str, passed_game: Game) -> bool:
+    """Whether the recipe of a game that it has passed would fail if a method of `zk`, such as "delete", did nothing."""
+    game = Game(passed_game.recipe_class, passed_game.requirement)
+    for client in game.run.clients.values():
+        setattr(client.zk, write, partial(_read_instead, client.zk))
+    return game.play(passed_game.moves).error is not None
+
+
+async def _read_instead(zk: ZooKeeper, path: str, *arguments: object, **options: object) -> None:
+    """Stand in for a write. It still takes one request, so the game's moves keep their meaning."""
+    await zk.exists(path)
 
 
 def _client_calls(lines: Iterable[tuple[CodeType, int]]) -> set[str]:
@@ -147,6 +168,12 @@ def _explain_uncaught(error: ZookeeperError, place: str) -> str:
     if isinstance(error, ConnectionLoss):
         return tr(
             "it gave up with ConnectionLoss ({place}). The session is still alive, so the call must continue.",
+            place=place,
+        )
+    if isinstance(error, BadVersionError):
+        return tr(
+            "it gave up with BadVersionError ({place}). The node's version was not the one in the request, which can "
+            "happen whenever another client writes first. Catch the error, and continue.",
             place=place,
         )
     if isinstance(error, SessionExpiredError):

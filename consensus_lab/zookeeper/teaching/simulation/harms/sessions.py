@@ -1,0 +1,64 @@
+"""The harms of the chapter on sessions: a node that vanishes too early or stays too long, and a missing warning."""
+
+from __future__ import annotations
+
+from typing import ClassVar
+
+from consensus_lab.kernel import View, invariant
+from consensus_lab.zookeeper.client import ZooKeeper
+from consensus_lab.zookeeper.recipes.membership import Party
+from consensus_lab.zookeeper.teaching.simulation.harms import (
+    Workload,
+    clients_of,
+    report,
+    reports_of,
+    server_of,
+)
+
+WORKERS = "/workers"
+JOINED = "{client} is ready for jobs"
+
+
+async def join_and_wait(zk: ZooKeeper, recipe: type[Party]) -> None:
+    await recipe(zk, WORKERS, "w1").join()
+    report(JOINED, zk.cnxn.session.id)
+    while True:
+        await zk.state_change()  # A client stops pinging when its job ends.
+
+
+@invariant("LISTED", "a worker that has joined is listed for as long as its session lasts", failure="Missing worker")
+def listed(view: View) -> str | None:
+    server = server_of(view)
+    if server is None or any(node.path.startswith(f"{WORKERS}/") for node in server.nodes):
+        return None
+    for name, client in clients_of(view).items():
+        if (name, client.session) in reports_of(view, JOINED) and server.is_open(client.session):
+            return f"{name} is running, but it is not listed"
+    return None
+
+
+class OneWorker(Workload):
+    """c1 joins the list of workers whenever it starts."""
+
+    nodes: ClassVar = {WORKERS: b""}
+    jobs: ClassVar = {"c1": join_and_wait}
+    harms = (listed,)
+
+
+@invariant("NO-ORPHAN", "no ephemeral node outlives its session", failure="Orphaned node")
+def no_orphan(view: View) -> str | None:
+    server = server_of(view)
+    if server is None:
+        return None
+    for node in server.nodes:
+        if server.has_ended(node.owner):
+            return f"{node.path} has outlived its session"
+    return None
+
+
+class OneMaster(Workload):
+    """c1 owns the ephemeral node /master."""
+
+    nodes: ClassVar = {"/master": b""}
+    owners: ClassVar = {"/master": "c1"}
+    harms = (no_orphan,)
