@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from consensus_lab.board.terminal import Span, Spot, draw_picture
+from consensus_lab.grading.tasks import task_of
 from consensus_lab.language.sentences import in_paragraphs, tr, translated
 from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.sheet import Sheet
@@ -25,6 +26,9 @@ from consensus_lab.tui.steps.prose import paragraph, prose
 from consensus_lab.tui.steps.shell import Shell
 from consensus_lab.tui.steps.turn import choices_sheet, question_sheet, verdict_sheet
 from consensus_lab.tui.steps.walk import Page, Part, Walk
+
+ROWS_FOR_A_TASK = 30
+"""From this height on, a usual task fits above the editor."""
 
 
 def step_heading(walk: Walk, width: int) -> Sheet:
@@ -53,9 +57,28 @@ def step_page(walk: Walk, width: int, height: int, progress: float = 1) -> Sheet
         return _shell_page(walk, walk.shell, width, height)
     if walk.part is Part.SITUATION:
         return _situation_page(walk, width, height)
+    return _rule_page(walk, width, height)
+
+
+def _rule_page(walk: Walk, width: int, height: int) -> Sheet:
+    """In a low window, the editor hides the end of the task. So its list of calls is shown here, where it has room."""
     sheet = _spaced(step_heading(walk, width), 2).say(tr("The rule"), width, "green", bold=True)
     sheet = _spaced(sheet).add(prose(in_paragraphs(walk.step.rule), width))
-    return sheet.above(_keys(_way_on(walk), width), height)
+    keys = _keys(_way_on(walk), width)
+    calls = prose(_calls_in_task(walk), width, is_tight=True) if height < ROWS_FOR_A_TASK else Sheet()
+    if calls.lines and len(sheet.lines) + len(calls.lines) + len(keys.lines) + 2 <= height:
+        sheet = _spaced(sheet).say(tr("What you can use"), width, bold=True).add(calls)
+    return sheet.above(keys, height)
+
+
+def _calls_in_task(walk: Walk) -> str:
+    """Empty for a whole lesson, which may be a teacher's, so that we don't know what its lists are about."""
+    exercise = walk.step.exercise_in(walk.lesson)
+    if exercise is None or walk.unit.whole_lesson or not has_rule(walk.step, walk.lesson):
+        return ""
+    task = task_of(exercise, walk.lesson.read(walk.lesson.in_my_language("README.md")))
+    lists = [block for block in task.split("\n\n") if block.startswith("- `")]
+    return lists[0] if len(lists) == 1 else ""
 
 
 def broken_page(walk: Walk, reason: str, width: int, height: int) -> Sheet:
