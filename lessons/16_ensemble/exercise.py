@@ -39,8 +39,6 @@ class MyPeer(Peer):
     """
 
     def succeeds(self, new: Vote, old: Vote) -> bool:
-        # With this line, a server without the latest writes can win. Repair it:
-        #     return new.sid > old.sid
         raise NotImplementedError(
             "Which server may have committed writes that others lack?"
         )
