@@ -21,11 +21,6 @@ class ServerPart(NamedTuple):
     job: str
     rules: tuple[ServerRule, ...]
 
-    @property
-    def lesson(self) -> str:
-        """The lesson that introduces this part. Lesson 16 adds rules to two parts."""
-        return self.rules[0].lesson
-
 
 PARTS = (
     ServerPart(

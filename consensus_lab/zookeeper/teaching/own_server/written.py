@@ -20,8 +20,10 @@ from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import BadInput, python_name, read_text
 from consensus_lab.scenarios.user_modules import classes_in, load_class, load_module
-from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.methods import with_method
+from consensus_lab.steps.path import stop_of
+from consensus_lab.steps.units import Unit, unit_of
 from consensus_lab.zookeeper.serve.own_rules.sources import ClassSource, is_peer, is_server_class, load_classes
 from consensus_lab.zookeeper.teaching.own_server.exercise_code import ExerciseCode
 from consensus_lab.zookeeper.teaching.own_server.parts import PARTS, REPEATED, RULES, ServerPart, ServerRule
@@ -60,16 +62,13 @@ class OwnRules:
     def of(self, part: ServerPart) -> list[WrittenRule]:
         return [self.written[rule.name] for rule in part.rules if rule.name in self.written]
 
-    def next_lesson(self, part: ServerPart) -> str:
-        """The lesson with the first rule of this part that is still the library's, or else the part's own lesson."""
-        return next((rule.lesson for rule in part.rules if rule.name not in self.written), part.lesson)
-
     def next_rule(self, part: ServerPart) -> ServerRule | None:
         """The rule of this part to work on: a broken one, one that has not passed its tests, or an unwritten one."""
         broken = [rule for rule in part.rules if rule in self.broken]
         failed = [rule.asked for rule in self.of(part) if rule.verdict == "failed"]
         untested = [rule.asked for rule in self.of(part) if rule.verdict == "untested"]
         unwritten = [rule for rule in part.rules if rule.name not in self.written]
+        unwritten.sort(key=_is_further)
         return next(iter(broken + failed + untested + unwritten), None)
 
     def classes(self) -> list[type]:
@@ -242,15 +241,32 @@ def rules_of(workbooks: Iterable[Workbook]) -> OwnRules:
     return own
 
 
+def step_with(lesson: str, exercise: str) -> Step | None:
+    return next((step for step in steps_of(find_lesson(lesson)).all if step.exercise == exercise), None)
+
+
+def unit_with(lesson: str, exercise: str) -> Unit:
+    """The unit in whose steps this exercise is written."""
+    step = step_with(lesson, exercise)
+    return unit_of(find_lesson(lesson), step.name if step else "")
+
+
+def _is_further(rule: ServerRule) -> bool:
+    """Whether a rule is off the course's path, or under "Going further"."""
+    step = step_with(rule.lesson, rule.exercise)
+    return step is None or step.further or stop_of(unit_with(rule.lesson, rule.exercise)) is None
+
+
 def _cannot_run(rules: str, lesson: Lesson, exercise: str, file: str, line: int) -> str:
     """Say where to repair a rule. Only a file on disk has an absolute path, and any other is in the browser."""
     if os.path.isabs(file):
         sentence = "Your code for the rule {rules} cannot run, because of a mistake in {file}, line {line}."
         return tr(sentence, rules=rules, file=_short(file), line=line)
-    for number, step in enumerate(steps_of(lesson).main, start=1):
-        if step.exercise == exercise:
+    unit = unit_with(lesson.name, exercise)
+    for number, (its_lesson, step) in enumerate(unit.main, start=1):
+        if (its_lesson, step.exercise) == (lesson, exercise):
             sentence = "Your rule {rules} cannot run. Repair it on the site, in step {number} of “{title}”."
-            return tr(sentence, rules=rules, number=number, title=lesson.title)
+            return tr(sentence, rules=rules, number=number, title=unit.title)
     sentence = "Your rule {rules} cannot run. Repair it on the site, in the lesson “{title}”, line {line}."
     return tr(sentence, rules=rules, title=lesson.title, line=line)
 

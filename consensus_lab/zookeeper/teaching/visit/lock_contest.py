@@ -228,8 +228,8 @@ class Contest:
         own_nodes = self.nodes_of(client)
         if len(own_nodes) > 1 and client.waits and self.watched_by(client) == own_nodes[-2:-1]:
             sentence = (
-                "{client} is in line twice, and waits for its own earlier node. That node stays as long as {client}'s "
-                "session, so {client} is stuck, and so is everyone who comes after it."
+                "{client} is in line twice, and waits for its own earlier ticket. That ticket stays as long as "
+                "{client}'s session, so {client} is stuck, and so is everyone who comes after it."
             )
             raise Harm(tr(sentence, client=name), "stand_in_line")
 

@@ -115,7 +115,7 @@ def _servers(contest: Contest) -> list[Span]:
 
 
 def _line(contest: Contest) -> list[Span]:
-    spans = [Span(tr("Nodes in {path}:", path=contest.path), "grey")]
+    spans = [Span(tr("Tickets in {path}:", path=contest.path), "grey")]
     for node in contest.line[:MOST_NODES]:
         owner = contest.owner_of(node)
         spans.append(Span(f" #{node.number} {owner.name} " if owner else f" #{node.number} ", "teal", filled=True))

@@ -90,8 +90,8 @@ class LockVisit:
         for client in others:
             await self._join_line(client)
         sentence = tr(
-            "{holder} holds the lock, and has written to the store with its node's number as the token. For the other "
-            "two, {rule} has found a node to wait for. What if {holder} dies without releasing the lock?",
+            "{holder} holds the lock, and has written to the store with its ticket's number as the fencing token. "
+            "For each of the others, {rule} has found a ticket to wait for. What if {holder} dies with the lock?",
             holder=first.name,
             rule=self._whose("before"),
         )
@@ -112,9 +112,9 @@ class LockVisit:
         await self._until_it_takes_over(successor, holder)
         await self._until_it_waits(last)
         sentence = tr(
-            "{old}'s session has expired, so the servers have deleted its node. In {new}, {rule} has returned, and "
-            "{new} now holds the lock.",
-            rule=self._whose("wait_until_gone"),
+            "{old}'s session has expired, so the servers have deleted its ticket. In {new}, {rule} then found "
+            "nobody ahead, so {new} now holds the lock.",
+            rule=self._whose("before"),
             **names,
         )
         notes = []
@@ -142,7 +142,7 @@ class LockVisit:
         )
         await self._until_it_waits(waiter)
         if not contest.nodes_of(holder):
-            raise Harm(tr("{client}'s node is gone, although it has not released the lock.", client=holder.name))
+            raise Harm(tr("{client}'s ticket is gone, although it has not released the lock.", client=holder.name))
         holder.tell("write")
         _refuse_rejection(await self._next_write(holder))
         sentence = tr(
@@ -166,18 +166,18 @@ class LockVisit:
         lost = await asyncio.to_thread(control.lost_answers)
         nodes = self._contest.nodes_of(client)
         if len(nodes) != 1:
-            sentence = tr("{client} has {count} nodes in line instead of one.", client=name, count=len(nodes))
+            sentence = tr("{client} has {count} tickets in line instead of one.", client=name, count=len(nodes))
             raise Harm(sentence, "stand_in_line")
         if any(answer.path.startswith(f"{self._contest.path}/") for answer in lost):
             sentence = tr(
-                "A server created {client}'s node, and then closed the connection instead of replying. Thanks to "
+                "A server created {client}'s ticket, and then closed the connection instead of replying. Thanks to "
                 "{rule}, {client} is in line exactly once.",
                 client=name,
                 rule=self._whose("stand_in_line"),
             )
         else:
             sentence = tr(
-                "{client} is in line, but the fault has missed the request that created its node.", client=name
+                "{client} is in line, but the fault has missed the request that created its ticket.", client=name
             )
         await self._audience.tell(Page(sentence, tr("Enter: pause the holder")))
 
@@ -218,7 +218,7 @@ class LockVisit:
         )
 
     async def _release(self, holder: Contender, successor: Contender) -> None:
-        self._begin(tr("Release the lock"), tr("{client} deletes its node …", client=holder.name))
+        self._begin(tr("Release the lock"), tr("{client} deletes its ticket …", client=holder.name))
         holder.release()
         await self._until_it_holds(successor)
         sentence = tr(
@@ -242,7 +242,7 @@ class LockVisit:
         await self._until_it_waits(client)
 
     async def _until_it_waits(self, client: Contender) -> None:
-        missing = tr("{client} neither holds the lock nor watches a node.", client=client.name)
+        missing = tr("{client} neither holds the lock nor watches a ticket.", client=client.name)
         await self._contest.until(lambda: client.waits, missing)
 
     async def _until_it_holds(self, client: Contender) -> None:
@@ -260,14 +260,14 @@ class LockVisit:
         """Wait until the session of a killed or paused holder has expired, and the next client holds the lock."""
         contest = self._contest
         if contest.line and not contest.line[0].session:
-            sentence = "{client}'s node is not ephemeral, so it will outlive the session, and the others wait forever."
+            sentence = "{client}'s ticket is not ephemeral, so it outlives the session, and the others wait forever."
             raise Harm(tr(sentence, client=silent.name), "stand_in_line")
-        missing = tr("A stall: the servers have not deleted {client}'s node.", client=silent.name)
+        missing = tr("A stall: the servers have not deleted {client}'s ticket.", client=silent.name)
         await contest.until(lambda: successor.holds or not contest.nodes_of(silent), missing)
         if contest.nodes_of(silent):
-            sentence = "{holder} has taken the lock, although {client}'s node is still ahead of its own."
+            sentence = "{holder} has taken the lock, although {client}'s ticket is still ahead of its own."
             raise Harm(tr(sentence, holder=successor.name, client=silent.name), "before")
-        activity = tr("{old}'s node is gone, so {new} should take the lock …", old=silent.name, new=successor.name)
+        activity = tr("{old}'s ticket is gone, so {new} should take the lock …", old=silent.name, new=successor.name)
         self._audience.announce(activity, self._command)
         await self._until_it_holds(successor)
 

@@ -17,7 +17,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.tui.preferences import Preferences
 from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble
 from consensus_lab.zookeeper.teaching.own_server.own_lock import OwnLock
-from consensus_lab.zookeeper.teaching.own_server.written import OwnRules
+from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, unit_with
 from consensus_lab.zookeeper.teaching.recordings.live_screen import THREAD_TURN
 from consensus_lab.zookeeper.teaching.visit.audience import Page
 from consensus_lab.zookeeper.teaching.visit.lock_contest import Contest
@@ -77,4 +77,4 @@ def open_lesson(name: str, exercise: str, choice_file: Path | None) -> None:
     if choice_file is not None:
         choice_file.write_text(f"{name}\n{exercise}", encoding="utf-8")
     else:
-        open_screen(["learn", "continue", name])
+        open_screen(["learn", "steps", unit_with(name, exercise).name])

@@ -7,15 +7,13 @@ from collections.abc import Mapping, Sequence
 from consensus_lab.board.terminal import Span, Spot
 from consensus_lab.board.terminal.canvas import Area, Canvas, length_of
 from consensus_lab.board.text import shortened
-from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.escaping import one_line
 from consensus_lab.language.sentences import counted, tr, translated
-from consensus_lab.steps.files import steps_of
 from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.sheet import MARGIN, Sheet
 from consensus_lab.tui.steps.layout import heading
 from consensus_lab.zookeeper.teaching.own_server.parts import PARTS, RULES, ServerPart, ServerRule
-from consensus_lab.zookeeper.teaching.own_server.written import OwnRules
+from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, step_with
 
 Calls = Mapping[str, int] | None
 """How often the servers have called each of the learner's rules. None before a visit."""
@@ -124,13 +122,13 @@ def _rules_of(part: ServerPart, own: OwnRules, calls: Calls, width: int) -> Shee
 
 def whereabouts(rule: ServerRule) -> str:
     """A sentence that names the step in which a rule is written. Empty if it has no step."""
-    for step in steps_of(find_lesson(rule.lesson)).all:
-        if step.exercise == rule.exercise:
-            names = {"rule": rule.name, "title": translated(step.title)}
-            if step.further:
-                return tr("The rule {rule} is under Going further: “{title}”.", **names)
-            return tr("The rule {rule} is in the step “{title}”.", **names)
-    return ""
+    step = step_with(rule.lesson, rule.exercise)
+    if step is None:
+        return ""
+    names = {"rule": rule.name, "title": translated(step.title)}
+    if step.further:
+        return tr("The rule {rule} is under Going further: “{title}”.", **names)
+    return tr("The rule {rule} is in the step “{title}”.", **names)
 
 
 # -- the picture -------------------------------------------------------------------------------------------------------

@@ -14,7 +14,6 @@ from textual.binding import Binding, BindingType
 
 from consensus_lab import tui
 from consensus_lab.board.terminal import Span, motion_seconds
-from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.escaping import one_line
 from consensus_lab.language.sentences import tr
 from consensus_lab.tui.board.menus import Pressed
@@ -27,6 +26,7 @@ from consensus_lab.tui.preferences import Preferences
 from consensus_lab.tui.steps.layout import Offer, WordRoom, heading, key_row, picture_page
 from consensus_lab.tui.steps.prose import paragraph, verbatim
 from consensus_lab.zookeeper.teaching.own_server.parts import REPEATED, RULES, ServerPart
+from consensus_lab.zookeeper.teaching.own_server.written import unit_with
 from consensus_lab.zookeeper.teaching.recordings.feed import Window
 from consensus_lab.zookeeper.teaching.recordings.following import lost
 from consensus_lab.zookeeper.teaching.recordings.live_screen import recent_requests
@@ -41,6 +41,8 @@ from consensus_lab.zookeeper.teaching.visit.servers import Servers
 
 VISITED = "zookeeper_visited"
 """The setting that says whether the learner has ever finished the visit."""
+VISITED_RULES = "zookeeper_visited_rules"
+"""The setting with the number of the learner's rules in that visit."""
 BEAT = 0.1
 """The seconds between two checks for the next round."""
 ROUND_SECONDS = 0.9
@@ -193,18 +195,23 @@ class PartsScreen(GuideScreen):
     def _button(self) -> Offer:
         own = self.app.servers.own
         if self.chosen is not None:
-            rule = own.next_rule(self.chosen)
-            lesson, exercise = (rule.lesson, rule.exercise) if rule else (own.next_lesson(self.chosen), "")
-            return tr("Enter: open “{title}”", title=find_lesson(lesson).title), f"lesson({lesson!r}, {exercise!r})"
+            _, lesson, exercise = own.next_rule(self.chosen) or self.chosen.rules[0]
+            title = unit_with(lesson, exercise).title
+            return tr("Enter: open “{title}”", title=title), f"lesson({lesson!r}, {exercise!r})"
         culprit = own.written.get(self.app.servers.show.failed_rule)
         if culprit is not None and culprit.asked in (*RULES, *REPEATED):  # Otherwise no lesson has its code.
             action = f"lesson({culprit.lesson!r}, {culprit.exercise!r})"
             return tr("Enter: repair rule {rule}", rule=culprit.name), action
         if self.app.has_visited:
             return tr("Enter: stop the servers, and go on"), "app.quit"
-        if self.calls is None and self.app.preferences.get(VISITED) is not True:
+        if self.calls is None and not self._has_seen_visit():
             return tr("Enter: visit your servers"), "visit"
         return tr("Enter: type your own commands"), "app.prompt"
+
+    def _has_seen_visit(self) -> bool:
+        """Whether the learner has finished a visit, and has not written more rules since."""
+        preferences = self.app.preferences
+        return preferences.get(VISITED) is True and preferences.get(VISITED_RULES) == len(self.app.servers.own.written)
 
     async def action_forward(self) -> None:
         _, action = self._button()
@@ -267,6 +274,7 @@ class VisitScreen(GuideScreen):
         self.app.has_broken_off = not is_whole
         if is_whole:
             self.app.preferences.remember(VISITED, True)
+            self.app.preferences.remember(VISITED_RULES, len(self.app.servers.own.written))
         if self.app.screen is self:  # The learner may just have left for the prompt.
             self.app.show_parts()
 

@@ -21,10 +21,13 @@ from consensus_lab.zookeeper.shell.text import refusal
 from consensus_lab.zookeeper.teaching.recordings.znodes import short
 from consensus_lab.zookeeper.teaching.visit.audience import SETBACKS, Audience, Page, setback_sentence
 from consensus_lab.zookeeper.teaching.visit.servers import POLL_EVERY, Servers, spare_servers, unused_path
+from consensus_lab.zookeeper.teaching.visit.tree_script import TreeVisit
 
 RULE = "may_commit"
 """The rule whose work the visit shows."""
 DATA = b"hot"
+PROTOCOL_LESSONS = {"05_election", "06_zab"}
+TREE_LESSONS = {"07_znodes", "08_watches", "09_sessions"}
 
 
 class LoneWrite(NamedTuple):
@@ -42,6 +45,10 @@ class Visit:
         self._servers = servers
         self._audience = audience
         self._executor = executor
+        lessons = {rule.lesson for rule in servers.own.written.values()}
+        # Someone who has begun the course at ZooKeeper has never heard of a quorum or an ACK.
+        self._shows_protocol = bool(lessons & PROTOCOL_LESSONS) or not lessons or RULE in servers.own.written
+        self._shows_tree = bool(lessons & TREE_LESSONS) or not self._shows_protocol
 
     async def run(self) -> bool:
         """Lead through the experiments, and return whether they have reached their end."""
@@ -56,12 +63,25 @@ class Visit:
         return True
 
     async def _experiments(self) -> None:
-        servers = self._servers
         leader = await self._elect()
         path = await self._write(leader)
+        if self._shows_tree:
+            await self._use_tree(leader, path)
         killed = await self._kill_and_read(path)
-
         await self._restart(killed)
+        if self._shows_protocol:
+            await self._cut_off_leader()
+        await self._invite_clients()
+
+    async def _use_tree(self, leader: int, path: str) -> None:
+        servers = self._servers
+        client = await servers.client_at([leader])
+        async with servers.second_client(leader) as other:
+            await TreeVisit(servers, self._audience, client, other, path).run(tr("Enter: kill the leader"))
+        self._audience.turn_to(servers, tr("Kill the leader"))
+
+    async def _cut_off_leader(self) -> None:
+        servers = self._servers
         self._audience.turn_to(servers, tr("Cut off the leader"))
         truncations = servers.ensemble.rule_calls()["truncate"]
         write = await self._write_in_partition(servers)
@@ -69,7 +89,6 @@ class Visit:
             await servers.repair()
             await self._repeat_with_faulty_rule()
         await self._heal(write, truncations)
-        await self._invite_clients()
 
     # -- a write survives its leader -----------------------------------------------------------------------------------
 
@@ -83,6 +102,12 @@ class Visit:
             "These are three real servers, each with its own process, port and files, and they have elected {leader}.",
             leader=address_of(leader),
         )
+        if not self._shows_protocol:
+            sentence = tr(
+                "These three real servers have elected {leader} as their leader. It puts all writes in order, and its "
+                "two followers copy them. Each server lists them in its log, and each new leader begins a new epoch.",
+                leader=address_of(leader),
+            )
         await self._audience.tell(Page(sentence, tr("Enter: write to them")))
         return leader
 
@@ -101,7 +126,8 @@ class Visit:
             path=created,
         )
         done = _reply(servers.contact, tr("done"), "green")
-        await self._audience.tell(Page(sentence, tr("Enter: kill the leader"), f"Created {created}", exchange=done))
+        button = tr("Enter: let two clients change it") if self._shows_tree else tr("Enter: kill the leader")
+        await self._audience.tell(Page(sentence, button, f"Created {created}", exchange=done))
         return str(created)
 
     async def _kill_and_read(self, path: str) -> int:
@@ -113,7 +139,7 @@ class Visit:
         new = await servers.leader_of(servers.other_than(old))
         servers.redirect_client([new])
         names = {"old": address_of(old), "new": address_of(new), "path": path}
-        sentence = tr("{old}'s process is gone, but two of three are a quorum, and they have elected {new}.", **names)
+        sentence = tr("{old}'s process is gone, but two of three are a majority, and they have elected {new}.", **names)
         await self._audience.tell(Page(sentence, tr("Enter: read {path}", path=path)))
 
         self._audience.announce(tr("The client asks the new leader …"), f"get {path}")
@@ -138,6 +164,10 @@ class Visit:
         self._audience.announce(tr("{node} reads its disk, and looks for the leader …", node=node), f"start {number}")
         await servers.repair()
         leader = await servers.leader_of(servers.numbers)
+        if not self._shows_protocol:
+            sentence = tr("{node} is back, and has caught up with the others.", node=node)
+            await self._audience.tell(Page(sentence, tr("Enter: go on")))
+            return
         sentence = tr(
             "{node} is back, so let's try something harder: what if {leader} gets a write, but can't reach the others?",
             node=node,

@@ -155,7 +155,7 @@ class Servers:
             if client.connected and str(client.connection.server) in addresses:
                 return client
             await self.close_client()
-        self._client = connect(addresses, timeout=SESSION_TIMEOUT, patience=10 * PATIENCE, logger=SILENT)
+        self._client = _new_client(addresses)
         return await self._client
 
     async def answer_to(self, request: Awaitable[T]) -> T:
@@ -174,9 +174,26 @@ class Servers:
         client = self._client
         self._client = None
         if client is not None:
-            with suppress(TimeoutError):
-                async with asyncio.timeout(CLOSE_TIMEOUT):
-                    await client.__aexit__()
+            await _close(client)
+
+    @asynccontextmanager
+    async def second_client(self, number: int) -> AsyncIterator[Client]:
+        """Give the block a client of this server, with a session of its own."""
+        client = _new_client([self.client_address(number)])
+        try:
+            yield await self.wait_for(client.__aenter__(), tr("The client gets no session from the servers."))
+        finally:
+            await _close(client)
+
+
+def _new_client(addresses: list[str]) -> Client:
+    return connect(addresses, timeout=SESSION_TIMEOUT, patience=10 * PATIENCE, logger=SILENT)
+
+
+async def _close(client: Client) -> None:
+    with suppress(TimeoutError):
+        async with asyncio.timeout(CLOSE_TIMEOUT):
+            await client.__aexit__()
 
 
 async def unused_path(servers: Servers, client: Client, name: str) -> str:

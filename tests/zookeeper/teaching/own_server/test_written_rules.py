@@ -8,11 +8,12 @@ from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.methods import starting_method
 from consensus_lab.zookeeper.core.sessions import SessionTracker
 from consensus_lab.zookeeper.serve.ensemble.user_rules import server_of
 from consensus_lab.zookeeper.serve.own_rules.sources import is_server_class
-from consensus_lab.zookeeper.teaching.own_server.parts import REPEATED, RULES
-from consensus_lab.zookeeper.teaching.own_server.written import rules_in
+from consensus_lab.zookeeper.teaching.own_server.parts import LESSONS, PARTS, REPEATED, RULES
+from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, rules_in, step_with, unit_with
 from tests.zookeeper.teaching.own_server.learner import exported, line_with, write
 
 
@@ -31,6 +32,25 @@ def test_neither_a_blank_nor_a_starting_rule_is_the_learners(tmp_path: Path):
     step = next(step for step in steps_of(zab).all if step.exercise == "CommittingLeader" and step.start)
     write(tmp_path, "may_commit", step.start + "    # I'll think about it.\n")
     assert rules_in([tmp_path, zab.folder.parent]).sources == []
+
+
+@pytest.mark.parametrize("lesson", LESSONS)
+def test_each_rule_has_a_step_and_becomes_the_learners_only_when_its_start_is_changed(lesson: str, tmp_path: Path):
+    rules = [rule for rule in RULES if rule.lesson == lesson]
+    for rule in rules:
+        write(tmp_path, rule.name, starting_method(find_lesson(lesson), step_with(lesson, rule.exercise)))
+    assert rules_in([tmp_path]).sources == []
+    for rule in rules:
+        write(tmp_path, rule.name)
+    assert set(rules_in([tmp_path]).written) == {rule.name for rule in rules}
+
+
+@pytest.mark.parametrize("name", ["tree", "sessions", "watches"])
+def test_an_unwritten_part_points_to_its_unit_on_the_path(name: str):
+    rule = OwnRules().next_rule(next(part for part in PARTS if part.name == name))
+    unit = unit_with(rule.lesson, rule.exercise)
+    assert unit.name == f"{name}-server"
+    assert rule.exercise in [step.exercise for _, step in unit.main]
 
 
 def test_a_blank_beside_a_written_rule_stays_the_librarys(tmp_path: Path):

@@ -23,6 +23,7 @@ from tests.conftest import REPO
 from tests.patience import PATIENCE
 from tests.tui.screens import on_screen
 from tests.tui.test_picture import self_contained
+from tests.zookeeper.teaching.own_server.learner import write
 from tests.zookeeper.teaching.visit.visitor import Visitor, commit_rule, solutions, visiting
 
 pytestmark = pytest.mark.long
@@ -38,9 +39,21 @@ def patient_visit(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("NO_COLOR", raising=False)
 
 
-async def write_survives_its_leader(visitor: Visitor) -> None:
+SOUND_TREE = (
+    "your rule next_version rejected the second",
+    "your rule all_or_nothing did neither",
+    "your rule concerned fired the watch once",
+    "your rule missed fired the watch",
+    "ephemeral node /pizza/cook",
+    "your rule close_session has deleted",
+)
+
+
+async def write_survives_its_leader(visitor: Visitor, tree_pages: tuple[str, ...] = ()) -> None:
     leader = re.search(r"have elected n(\d)", await visitor.enter())[1]
     await visitor.enter("Created /pizza", "pizza 'hot'", f"★ n{leader}")
+    for words in tree_pages:
+        await visitor.enter(words)
     await visitor.enter(f"n{leader}'s process is gone", "✗ down")
     assert not visitor.app.servers.ensemble.servers[int(leader)].runs
     await visitor.enter("get /pizza → 'hot'", "the write has survived")
@@ -74,7 +87,7 @@ async def test_a_sound_rule_prevents_the_loss_that_the_faulty_one_causes(rules: 
     rule = "your may_commit" if own.written else "the library's may_commit"
     takes_picture = request.config.getoption("--record") and rules == "right"
     async with visiting(own, PICTURE_SIZE if takes_picture else (80, 24)) as visitor:
-        await write_survives_its_leader(visitor)
+        await write_survives_its_leader(visitor, SOUND_TREE if own.written else ())
         text = await visitor.enter(f"{WITHHELD} {rule}", "no answer", "NETWORK SPLIT")
         assert ("Your rules ran" in text) == bool(own.written)
         if takes_picture:
@@ -175,6 +188,25 @@ async def test_a_typo_breaks_off_the_visit_and_enter_leads_to_its_repair(tmp_pat
         await visitor.enter("The visit broke off", "Enter: repair rule may_commit", "esc commands", "q leave")
         await visitor.pilot.press("enter")
     assert (visitor.app.chosen_lesson, visitor.app.chosen_exercise) == ("06_zab", "CommittingLeader")
+
+
+@on_screen
+async def test_a_learner_who_knows_no_protocol_sees_the_harms_of_the_tree_watches_and_sessions(tmp_path: Path) -> None:
+    write(tmp_path, "next_version", "def next_version(self, *versions):\n    return 1\n")
+    write(tmp_path, "concerned", "def concerned(self, path):\n    return []\n")
+    write(tmp_path, "missed", "def missed(self, path, seen):\n    pass\n")
+    write(tmp_path, "close_session", "def close_session(self, session_id, paths, zxid):\n    return\n")
+    harms = (
+        "A lost update",
+        "library's rule all_or_nothing",
+        "never fired",
+        "told it nothing",
+        "cook",
+        "left /pizza/cook",
+    )
+    async with visiting(rules_in([tmp_path])) as visitor:
+        await write_survives_its_leader(visitor, harms)
+        await visitor.enter("Any ZooKeeper client can use your servers")
 
 
 FORGETFUL_TREE = """from consensus_lab.zookeeper.core.data_tree import DataTree

@@ -58,7 +58,7 @@ WRONG_RULES = {
     "impatient": ("async def before(self):\n    print('first!')", "Two holders: c1 and c2"),
     "looping": ("async def before(self):\n    while True: self = self", "c1 has stopped with TimeLimit"),
     "twice": (f"async def stand_in_line(self):\n    return {CREATE.format(True)}", "waits for itself"),
-    "persistent": (f"async def stand_in_line(self):\n    return {CREATE.format(False)}", "node is not ephemeral"),
+    "persistent": (f"async def stand_in_line(self):\n    return {CREATE.format(False)}", "ticket is not ephemeral"),
     "strict": ("def takes(self, write):\n    return write.token > self.newest", "although c2 holds the lock"),
     "lenient": ("def takes(self, write):\n    return write.token >= 0", "has accepted c2's late write"),
     "raising": ("def takes(self, write):\n    return write.number", "The store has stopped with AttributeError"),
