@@ -127,7 +127,12 @@ def _shell_page(walk: Walk, shell: Shell, width: int, height: int) -> Sheet:
         keys = key_row(main, others, width)
     else:
         keys = _keys(_way_on(walk), width, (tr("e type"), "typing(True)"))
-    head = _spaced(step_heading(walk, width))
+    what_to_try = in_paragraphs(walk.step.situation).rpartition("\n\n")[2]
+    head = step_heading(walk, width)
+    reminder = paragraph(what_to_try, width, "grey")
+    if len(reminder.lines) <= height // 6:
+        head.add(reminder)
+    head = _spaced(head)
     rows = height - len(head.lines) - len(keys.lines)
     return head.add(shell.sheet(width, rows, has_cursor=walk.is_typing)).above(keys, height)
 
