@@ -15,6 +15,8 @@ from consensus_lab.steps.replay import replay
 from consensus_lab.turns.files import FORMAT, load_turn, turns_of
 
 STEPS = {f"{lesson.short}/{step.name}": (lesson, step) for lesson in lessons() for step in steps_of(lesson).all}
+OF_ZOOKEEPER = [name for name, (lesson, _) in STEPS.items() if "07" <= lesson.name[:2] <= "16"]
+"""These steps run a whole server and its clients, which makes their searches costly."""
 TURNS = [name for protocol in built_in() for name in turns_of(protocol)]
 TELLTALE_WORDS = {
     "en": r"(?i)\b(since|because|so that|in case|safe|now|at once|right away|as soon as|immediately|meanwhile|"
@@ -27,6 +29,15 @@ TELLTALE_WORDS = {
 @pytest.mark.long
 @pytest.mark.parametrize("name", STEPS)
 def test_the_parts_of_a_step_show_what_they_claim(name):
+    assert list(checking.problems_of(*STEPS[name], only_runs=name in OF_ZOOKEEPER)) == []
+
+
+@pytest.mark.soak(
+    in_ci=["znodes/compare-and-set", "locks/lost-reply", "server/group-commit"],
+    covering="a recipe without faults, a recipe with a lost reply, and a part of the server with a crash",
+)
+@pytest.mark.parametrize("name", OF_ZOOKEEPER)
+def test_a_search_and_the_grader_agree_with_a_step_of_zookeeper(name):
     assert list(checking.problems_of(*STEPS[name])) == []
 
 

@@ -1,17 +1,23 @@
 """At a turn, the learner sees only what the node can know, and the search assumes nothing else."""
 
 from dataclasses import replace
+from functools import cache
 
 import pytest
 
 from consensus_lab.check.fuzz.shortening import Player, steps_of
-from consensus_lab.presentation.picture import Chip, Grid
+from consensus_lab.presentation.picture import Chip, Grid, Tree
 from consensus_lab.sim import Pick
 from consensus_lab.turns.causal_past import causal_past
 from consensus_lab.turns.files import load_turn
 from consensus_lab.turns.moments import moment_of
 from consensus_lab.turns.viewpoint import UNKNOWN, slide_of
 from tests.steps.test_shipped_steps import TURNS
+
+
+@cache
+def moment_named(name):
+    return moment_of(load_turn(name))
 
 
 def test_the_causal_past_of_a_participant_in_doubt_lacks_the_other_vote_and_the_decision():
@@ -25,7 +31,7 @@ def test_the_causal_past_of_a_participant_in_doubt_lacks_the_other_vote_and_the_
 
 @pytest.mark.parametrize("name", TURNS)
 def test_the_picture_of_a_turn_says_nothing_about_other_nodes(name):
-    moment = moment_of(load_turn(name))
+    moment = moment_named(name)
     scene = slide_of(moment).scene
     for card in scene.cards:
         if card.name != moment.node:
@@ -40,7 +46,7 @@ def test_the_picture_of_a_turn_says_nothing_about_other_nodes(name):
 
 @pytest.mark.parametrize("name", TURNS)
 def test_a_run_that_the_node_cannot_tell_from_the_story_has_the_same_picture(name):
-    moment = moment_of(load_turn(name))
+    moment = moment_named(name)
     picks = [Pick(moment.past[index].choice, moment.past[index].now) for index in causal_past(moment)]
     other_run = replace(moment, past=steps_of(Player(moment.start.cast).exactly(picks)))
     assert slide_of(other_run).scene == slide_of(moment).scene
@@ -55,3 +61,12 @@ def test_a_reported_vote_is_drawn_with_its_ballot_and_in_its_own_color():
     cards = {card.name: card for card in slide_of(moment_of(load_turn("voting/two-values"))).scene.cards}
     assert cards["a1"].badge == Chip("reported red from 1.p1", "red")
     assert cards["p3"].standing.tally is None
+
+
+@pytest.mark.parametrize("name", [name for name in TURNS if name.startswith("zookeeper/")])
+def test_only_the_server_sees_the_znodes(name):
+    moment = moment_named(name)
+    body = slide_of(moment).scene.board.body
+    if isinstance(body, Tree):
+        boxes = [item.chip.text for item in body.items.values() if item.chip.look != "plain"]
+        assert (boxes == ["?"]) == (moment.node != "zk")

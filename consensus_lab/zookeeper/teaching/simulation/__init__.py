@@ -7,7 +7,8 @@ A simulated node has three layers:
 - `live_server` and `live_client` are those objects. They run the real code, and `wire` converts between its bytes and
   the short `messages` of the simulation. They also report `events`, from which the board makes its sentences.
 
-`cast` puts one server and its clients together, and `ensemble` does the same for several servers.
+`cast` puts one server and its clients together, and `ensemble` does the same for several servers. The story of a
+step adds one of the `workloads`, which gives the clients their jobs and looks for `harms`.
 """
 
 from consensus_lab.zookeeper.teaching.simulation import messages
