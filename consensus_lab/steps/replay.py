@@ -111,10 +111,11 @@ def _closing_lines(step: Step, story: Performance, end: World) -> list[str]:
     """Say how a run without a violation compares with the story's harm. These lines are only about this one run."""
     unfinished = unmet_goals(end) if descriptor_of(end.cast).inner_roles else ()
     goal = "" if step.replay else step.goal
-    if goal and read_claim(goal).holds(end):
-        return [] if story.violations or step.harmless else [tr("This time, the run has not stalled.")]
+    is_stall = bool(goal) and not (story.violations or step.harmless)
+    if is_stall and read_claim(goal).holds(end):
+        return [tr("This run reaches the goal that the story has missed.")]
     lines = []
-    if story.violations and not goal:
+    if story.violations:
         _, violation = story.violations[0]
         lines.append(tr("In this run, {claim} has held.", claim=violation.invariant.in_words))
     if unfinished:

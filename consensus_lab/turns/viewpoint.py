@@ -9,7 +9,7 @@ from consensus_lab.board.scenes.arrows import arrows_of
 from consensus_lab.board.slide import Arrow, Card, Frame, Scene, Slide
 from consensus_lab.board.style import style_of
 from consensus_lab.board.topics import Topics
-from consensus_lab.kernel import CLIENT, Address
+from consensus_lab.kernel import CLIENT, Address, Disconnected
 from consensus_lab.kernel.node import Node
 from consensus_lab.language.sentences import in_paragraphs, tr, translated
 from consensus_lab.narrator.events import content_of
@@ -117,6 +117,8 @@ def _card_as_known(card: Card, moment: Moment) -> Card:
         return card._replace(event=tr("timer ran out"), event_kind="timeout")
     if isinstance(moment.choice, Recover):
         return card._replace(event=tr("just restarted"), event_kind="return")
+    if isinstance(moment.choice, Deliver) and isinstance(moment.choice.message, Disconnected):
+        return card._replace(event=tr("link to {node} broke", node=moment.choice.sender))
     tally = card.standing.tally
     # A tally that was full before the message came would seem to say that this one is enough. And beside the words of
     # what the node has heard, its green dots would seem to stand for a value.

@@ -59,7 +59,7 @@ def test_the_fault_hits_the_same_write_after_any_other_request(tmp_path, first):
     index = next(index for index, step in enumerate(deck.steps) if isinstance(step.choice, Reset))
     (lost,) = deck.steps[index - 1].world.network.flight
     assert lost.message.value == "/lock/c1__lock__0000000000"
-    assert deck.narration(deck.last) == "This time, the run has not stalled."
+    assert deck.narration(deck.last) == "This run reaches the goal that the story has missed."
 
 
 @pytest.mark.parametrize("before", ["pass", "await again(self.zk.exists, '/lock')"])
@@ -86,7 +86,7 @@ def test_a_replay_keeps_the_rounds_of_its_story(tmp_path, story):
 
 
 def test_no_word_says_that_a_node_is_deleted_which_a_faulty_tree_keeps(tmp_path):
-    deck = part_replay(tmp_path, "cut-and-expired", "def kill_session(self, *arguments): pass").deck
+    deck = part_replay(tmp_path, "cut-and-expired", "def close_session(self, *arguments): pass").deck
     rounds = range(deck.last + 1)
     assert any("but /mine stays in the tree" in deck.sentence(at) for at in rounds)
     assert not any(item.chip.look == "gone" for at in rounds for item in deck.scene(at).board.body.items.values())

@@ -44,6 +44,7 @@ from consensus_lab.zookeeper.teaching.simulation.live_server import ServerView, 
 from consensus_lab.zookeeper.teaching.simulation.store_process import Store
 from consensus_lab.zookeeper.teaching.words.conversations import words_in_context
 from consensus_lab.zookeeper.teaching.words.messages import (
+    LONGEST_DATA,
     QUEUE_ENTRY,
     drawn_path,
     is_list,
@@ -496,7 +497,7 @@ def _has_just_lost_a_call(client: Client) -> bool:
 
 
 def _waiting_badge(client: Client) -> Chip:
-    """The status label of a recipe that waits for a watch to fire. It is empty if the recipe does not wait.
+    """The status label of a recipe that waits for a watch to fire, or has just read a node. Otherwise it is empty.
 
     If all watched ephemeral nodes belong to one other client, the label names that client: "waits for c1".
     """
@@ -518,6 +519,10 @@ def _waiting_badge(client: Client) -> Chip:
     if _place_in_line(client):
         wants_to_lead = locks.is_election(client.ephemeral_paths())
         return Chip(tr("wants to be master") if wants_to_lead else tr("wants the lock"))
+    # The stories of steps often turn on a value that a client has read, and that has changed since.
+    copy = current_copy(client) if "workload" in world.cast.parameters else None
+    if copy and not copy.is_written and 0 < len(copy.data) <= LONGEST_DATA:
+        return Chip(tr("has read {data}", data=quoted(copy.data)))
     return Chip()
 
 

@@ -25,6 +25,7 @@ from consensus_lab.zookeeper.teaching.simulation.cast import SERVER, STORE
 from consensus_lab.zookeeper.teaching.words.messages import TICKET, is_list, spoken_path, write_with_receipt
 from consensus_lab.zookeeper.wire.paths import parent_of
 
+UNKNOWN = Chip("?", "grey", "dashed")
 LATEST = 3
 """A client's board lists this many of its latest calls and notifications."""
 MOST_NAMES = 4
@@ -41,11 +42,14 @@ def known_board(board: Board, view: View, node: Address, arriving: object) -> Bo
         return board
     if node == SERVER:
         return _server_board(board, board.body, world, arriving)
-
-    items = {("0",): Item(Chip("?", "grey", "dashed"), tr("{node} cannot see the tree", node=node))}
     if node == STORE:
-        return board._replace(body=Tree(items, title="ZooKeeper"), legend=())
+        # Its label needs the room for the highest ticket, which it must compare with that of the write.
+        facts = board.standings[STORE].facts
+        badges = {**board.badges, STORE: facts[0] if facts else board.badges[STORE]}
+        unknown = Tree({("0",): Item(UNKNOWN)}, title="ZooKeeper")
+        return board._replace(badges=badges, body=unknown, standings={}, legend=())
     client = Client(world, node)
+    items: dict[Path, Item] = {("0",): Item(UNKNOWN, tr("you cannot see the tree"))}
     items |= _conversation_items(client, arriving)
     # The usual words beside a client compare it with the server, as in "second in line".
     badges = {**board.badges, node: _own_badge(client)}
@@ -65,6 +69,8 @@ def _conversation_items(client: Client, arriving: object) -> dict[Path, Item]:
     """The client's latest calls, each above its answer, and its notifications. The arriving message is included."""
     nothing_yet: Conversation = ()
     conversation = list(reduce(continued, client.history(most=None), nothing_yet))
+    if any(m.Ping() in entry.outcome.sent for entry in client.history(most=1)):
+        conversation.append(Call(m.Ping()))
     if isinstance(arriving, m.Event):
         conversation.append(arriving)
     elif isinstance(arriving, m.Reply | m.Refused):
@@ -81,12 +87,15 @@ def _conversation_items(client: Client, arriving: object) -> dict[Path, Item]:
             items[(key,)] = Item(Chip(tr("event: {change}", change=change), "amber"))
         else:
             items[(key,)] = Item(Chip(tr("you sent: {request}", request=_request_words(entry.request))))
-            items[key, "answer"] = Item(_answer_chip(entry))
+            answer = _answer_chip(entry)
+            items[(f"{key} answer",)] = Item(answer._replace(text=f"→ {answer.text}"))
     return items
 
 
 def _request_words(request: object) -> str:
     match request:
+        case m.Ping():
+            return tr("ping")
         case m.Multi() if write := write_with_receipt(request):
             return _request_words(write)
         case m.Create(path=path, mode=m.CreateMode.PERSISTENT_SEQUENTIAL | m.CreateMode.EPHEMERAL_SEQUENTIAL):
@@ -148,6 +157,9 @@ def _server_board(board: Board, tree: Tree, world: ZooKeeperWorld, arriving: obj
     for path, detail in _compared_details(world, arriving).items():
         item = items.get(key_of(path), Item(Chip(path, look="hollow")))
         items[key_of(path)] = item._replace(detail=detail, content=None)
+    if isinstance(arriving, m.Expire):  # A timer has no arrow.
+        silent = world.server.client_of(arriving.session)
+        items[("",)] = Item(Chip(tr("{node}'s session has timed out", node=silent), "amber"))
     reworded = dict(board.reworded)
     if isinstance(arriving, m.SetWatches):
         token = Chip(tr("seen: zxid {zxid}", zxid=arriving.seen), "amber")

@@ -108,6 +108,8 @@ def waiting(view: View) -> str | None:
     elif client.watches:
         # `split_watch` separates the path of its latest watch from the kind.
         sentence = f"{me} is waiting with a watch on {split_watch(client.watches[-1])[0]}"
+    elif "workload" in view.cast.parameters:  # A job may be meant to run forever.
+        sentence = f"the program of {me} is still running"
     else:
         sentence = f"{me} has not finished its recipe"
     is_in_users_file = client.place.startswith("line ")  # in our own files it reads "locks.py, line 25"

@@ -7,6 +7,7 @@ A sentence is made of clauses, such as "c1 deletes /lock". They come from `serve
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from functools import partial
 
 from consensus_lab.kernel import CLIENT, Address, Disconnected, View
 from consensus_lab.language.sentences import tr
@@ -58,9 +59,7 @@ def say(event: Event) -> str | None:
     facts += _as_facts(round_, _store_clauses(round_))
     facts += _as_facts(round_, request_clauses(round_, calls))
     facts += _as_facts(round_, server_clauses(round_))
-    facts += _as_facts(round_, later_reports, RESULT)
-    # With `infers_locks`, a client's znodes also show that it holds a lock, even if its recipe has not said so.
-    facts += _as_facts(round_, client_clauses(round_, served=served_clients, infers_locks=True), RESULT)
+    facts += _as_facts(round_, _news_of_clients(round_, served_clients, later_reports), RESULT)
     facts += _as_facts(round_, failed_call_clauses(_events_of_all_clients(round_)))
     facts += _writes_to_missing_store(round_)
     if not facts:
@@ -79,6 +78,16 @@ def _as_facts(round_: Round, clauses: Iterable[str], weight: int = USUAL) -> lis
         sentence = clause if clause.startswith(names_and_paths) else clause[0].upper() + clause[1:]
         facts.append(fact("{happened}.", weight, happened=sentence))
     return facts
+
+
+def _news_of_clients(round_: Round, served: set[Address], reports: list[str]) -> list[str]:
+    """Say how the clients have changed. What a job reports comes after its cause, but before the job's end."""
+    # With `infers_locks`, a client's znodes also show that it holds a lock, even if its recipe has not said so.
+    news = partial(client_clauses, round_, served=served, infers_locks=True)
+    if not reports:
+        return list(news())
+    ends = {ClientNews.FINISHED, ClientNews.FAILED}
+    return [*news(left_out=ends), *reports, *news(left_out=set(ClientNews) - ends)]
 
 
 def _report_clauses(round_: Round, calls: CallsOfRound) -> tuple[list[str], list[str]]:
@@ -180,6 +189,7 @@ def _writes_to_missing_store(round_: Round) -> list[Fact]:
 def _arrival_clauses(round_: Round) -> Iterator[str]:
     """Describe a round in which nothing notable has happened, by saying which messages and timers have arrived."""
     yield from _arrivals_at_clients(round_)
+    yield from _next_requests(round_)
     yield from _passing_time(round_)
     yield from _ended_connections(round_)
 
@@ -213,6 +223,21 @@ def _arrivals_at_clients(round_: Round) -> Iterator[str]:
     answered_clients = sorted_names(name for name in receivers_of_answers if name not in ignoring_clients)
     if answered_clients:
         yield tr("{who} {who:gets its answer|get their answers}", who=answered_clients)
+
+
+def _next_requests(round_: Round) -> Iterator[str]:
+    """Say what the clients of a workload ask for next. At a turn, that request is the learner's move."""
+    if "workload" not in round_.after.cast.parameters:
+        return
+    for client in round_.after.clients:
+        for entry in round_.client_entries(client):
+            if not isinstance(entry.received, m.Reply | m.Refused | m.Event):
+                continue
+            for request in entry.outcome.sent:
+                if isinstance(request, m.Multi):
+                    yield tr("{who} sends a transaction", who=client.name)
+                else:
+                    yield request.arrival(client.name, SERVER)
 
 
 def _notifications_arrive(round_: Round, who: Names) -> str:
