@@ -17,6 +17,7 @@ from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.promises import pools
 from consensus_lab.grading.promises.due import returns, returns_between
 from consensus_lab.grading.promises.judge import LONG, keeps, keeps_in_each, works_off
+from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client.cnxn import ClientCnxn, ClientSession
 from consensus_lab.zookeeper.client.connect_string import ServerAddress
 from consensus_lab.zookeeper.client.host_provider import HostProvider
@@ -254,6 +255,7 @@ def ends_the_right_tick(trial, tick, around):
             "it returned {end}. The session would expire too early, and "
             "a client would lose its locks.",
             returns_between(time, time + tick),
+            plainly=tr("Your server ends a session before its timeout is over."),
             end=end,
         )
         trial.require(
@@ -387,6 +389,7 @@ def judge_nodes(trial, tree, expected_tree, deleted):
             path not in tree.nodes,
             "{path} still exists. If it is a lock, nobody gets it again.",
             must="deletes {path}",
+            plainly=tr("Your server kept {path} after its session ended.", path=path),
             path=path,
         )
     for path in expected_tree.nodes:
@@ -574,6 +577,10 @@ def judge_due(trial, due, *, must_leave, must_ping, sent):
             "it returned {due}. The server may have crashed, "
             "and only a third of the timeout is left to find another.",
             returns(Due.ANOTHER_SERVER),
+            plainly=tr(
+                "Your client stays with a server that has been silent for two thirds "
+                "of the timeout."
+            ),
             due=due,
         )
     elif due is Due.ANOTHER_SERVER:
