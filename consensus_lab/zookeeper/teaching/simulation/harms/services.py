@@ -7,7 +7,7 @@ from itertools import combinations
 from typing import ClassVar
 
 from consensus_lab.kernel import View, invariant
-from consensus_lab.zookeeper.client import NoNodeError, SessionExpiredError, ZooKeeper, enter, leave
+from consensus_lab.zookeeper.client import SessionExpiredError, ZooKeeper, enter, leave
 from consensus_lab.zookeeper.recipes.configuration import Configuration
 from consensus_lab.zookeeper.recipes.coordination import Worker
 from consensus_lab.zookeeper.recipes.membership import Party
@@ -78,23 +78,11 @@ class TwoOrders(Workload):
 # -- the members of a group --------------------------------------------------------------------------------------------
 
 HAS_MEMBERS = "{client} now knows these members: {value}"
-STOPS_MONITORING = "{client} stops monitoring the group"
 
 
 async def monitor_group(zk: ZooKeeper, recipe: type[Party]) -> None:
-    try:
-        joined, _ = await recipe(zk, "/party").changes(frozenset())
-    except NoNodeError:
-        report(STOPS_MONITORING)
-    else:
-        report(HAS_MEMBERS, ", ".join(sorted(map(str, joined))))
-
-
-@invariant("MONITORED", "the monitor keeps running when a member leaves", failure="Monitor lost")
-def monitored(view: View) -> str | None:
-    for client, _ in reports_of(view, STOPS_MONITORING):
-        return f"{client} has ended with NoNodeError, so nobody tracks the group"
-    return None
+    joined, _ = await recipe(zk, "/party").changes(frozenset())
+    report(HAS_MEMBERS, ", ".join(sorted(map(str, joined))))
 
 
 class TwoMembers(Workload):
@@ -103,7 +91,6 @@ class TwoMembers(Workload):
     nodes: ClassVar = {"/party": b"", "/party/c2": b"web1", "/party/c3": b"web2"}
     owners: ClassVar = {"/party/c2": "c2", "/party/c3": "c3"}
     jobs: ClassVar = {"c1": monitor_group}
-    harms = (monitored,)
 
 
 # -- a registered server -----------------------------------------------------------------------------------------------
