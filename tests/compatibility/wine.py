@@ -20,6 +20,7 @@ LIVE = (
     "-v",
     "tests/net/test_platforms.py",
     "tests/zookeeper/teaching/visit/test_guided_visit.py",
+    "tests/zookeeper/teaching/visit/test_lock_visit.py",
     *(f"tests/compatibility/live/{name}.py" for name in ("course", "servers", "solutions")),
 )
 FOR_TESTS = ("colorama", "numpy", "psutil", "pytest-timeout", "pytest-xdist", "mkdocs-material", "selenium")
