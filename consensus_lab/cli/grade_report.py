@@ -30,13 +30,13 @@ from consensus_lab.grading.pictures.files import store_picture
 from consensus_lab.grading.reports import Report, Result, lending
 from consensus_lab.grading.workbook import Workbook, lesson_meant_instead
 from consensus_lab.language.line_breaks import columns, padded
-from consensus_lab.language.sentences import tr
+from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.comparison import Action, Comparison, Panel
 from consensus_lab.presentation.facts import Names
 from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim.trace_files import command
-from consensus_lab.steps.own_rules import offer_of_name, own_boards
+from consensus_lab.steps.own_rules import own_boards
 from consensus_lab.steps.path import lesson_after, system_for
 
 if TYPE_CHECKING:
@@ -498,7 +498,7 @@ def _own_board_lines(book: Workbook) -> Iterator[str]:
     """Offer to run the student's own rules. If a lesson has several boards, an exercise's number chooses one."""
     system = system_for(book.lesson)
     if system is not None:
-        yield tr("{offer}: press z in learn.", offer=offer_of_name(system.name))
+        yield tr("{offer}: press z in learn.", offer=translated(system.offer))
     boards = own_boards(book.lesson)
     if len(boards) == 1:
         yield tr("{offer}: use learn run {typed}, or press m in learn.", offer=boards[0].offer, typed=book.typed)
