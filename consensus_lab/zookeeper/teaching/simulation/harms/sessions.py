@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import ClassVar
 
 from consensus_lab.kernel import View, invariant
-from consensus_lab.zookeeper.client import ZooKeeper
+from consensus_lab.zookeeper.client import KeeperState, ZooKeeper
 from consensus_lab.zookeeper.recipes.membership import Party
 from consensus_lab.zookeeper.teaching.simulation.harms import (
     Workload,
@@ -51,8 +51,9 @@ def no_orphan(view: View) -> str | None:
     if server is None:
         return None
     for node in server.nodes:
+        path = node.path
         if server.has_ended(node.owner):
-            return f"{node.path} has outlived its session"
+            return f"{path} has outlived its session"
     return None
 
 
@@ -62,3 +63,21 @@ class OneMaster(Workload):
     nodes: ClassVar = {"/master": b""}
     owners: ClassVar = {"/master": "c1"}
     harms = (no_orphan,)
+
+
+@invariant("WARNED", "a client knows that it is disconnected before its session expires", failure="No warning")
+def warned(view: View) -> str | None:
+    """Even a correct client violates this if it is paused."""
+    server = server_of(view)
+    if server is None or not server.expired:
+        return None
+    for name, client in clients_of(view).items():
+        if client.state is KeeperState.CONNECTED and server.has_ended(client.session):
+            return f"{name} has lost its session, but believes it is connected"
+    return None
+
+
+class CutOffMaster(OneMaster):
+    """c1 owns /master, and must stop relying on it in time."""
+
+    harms = (warned,)
