@@ -16,7 +16,7 @@ CHECKSUMS: dict[str, tuple[int, ...]] = {
     "EnteringFollower": (2928275928, 3790104800, 4099060419),
     "SynchronisingLeader": (3307990301,),
     "VersionProcessor": (1148102991, 1222638264),
-    "Increment": (1136530839, 1402183144, 1476696760),
+    "Increment": (1402183144, 1476696760),
     "AtomicProcessor": (3108200885, 3238687484),
     "WatchTable": (952139059,),
     "NewestFollower": (1563548724, 2786212741),

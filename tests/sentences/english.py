@@ -47,6 +47,7 @@ from consensus_lab.tui.widgets.space_time import STATUS_SIGNS
 from consensus_lab.turns.files import load_turn, turns_of
 from consensus_lab.zookeeper.teaching import client_reference
 from consensus_lab.zookeeper.teaching.explained import WITHOUT_NUMBER
+from consensus_lab.zookeeper.teaching.own_server.parts import LOCK_PARTS
 from consensus_lab.zookeeper.teaching.own_server.parts import PARTS as SERVER_PARTS
 from consensus_lab.zookeeper.teaching.simulation.messages import CHANGES, KINDS, Exists, GetChildren, GetData
 from tests.sentences.verdicts import COMPOSED, COUNTERS, RANDOM_RUNS, SWEEPS, VERDICTS_OF_SEARCHES
@@ -400,7 +401,7 @@ def _of_zookeeper() -> Iterator[Sentence]:
     reads = (read.question for read in (GetData, Exists, GetChildren))
     for text in (*filter(None, KINDS.values()), *reads, *CHANGES.values(), *WITHOUT_NUMBER.values()):
         yield Sentence(text, "a part of a sentence about a message")
-    for part in SERVER_PARTS:
+    for part in (*SERVER_PARTS, *LOCK_PARTS):
         yield from (Sentence(text, "a part of the server", in_simulator=False) for text in (part.title, part.job))
     yield from _of_lint_file(PACKAGE / "zookeeper" / "teaching" / "lint.py")
     documented = [value for group in client_reference.GROUPS for _, value in client_reference.entries(group)]

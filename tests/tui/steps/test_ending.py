@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import shutil
 from contextlib import nullcontext
 from pathlib import Path
 
@@ -171,7 +172,7 @@ def test_the_start_page_follows_the_path_and_continues_after_a_finished_lesson()
 @pytest.mark.long
 def test_the_search_finds_lessons():
     catalogue = Catalogue("", {name: row.title for name, row in entries(Progress(Preferences())).items()})
-    for words, lesson in (("own ensemble", "16_ensemble"), ("lesson 08", "08_watches"), ("watches", "08_watches")):
+    for words, lesson in (("ensemble", "16_ensemble"), ("lesson 08", "08_watches"), ("watches", "08_watches")):
         assert PREFIX + lesson in [name for _, name in catalogue.matches(words)[:2]]
 
 
@@ -223,7 +224,8 @@ def test_the_requirement_comes_before_the_list_of_calls(language: str) -> None:
 def test_a_lesson_that_opens_with_a_quiz_still_names_its_handout(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("COLUMNS", "80")
     monkeypatch.setenv("LINES", "24")
-    book = begun("07")
+    folder = shutil.copytree(find_lesson("07").folder, "90_own", ignore=shutil.ignore_patterns("steps.toml"))
+    book = start(Lesson(Path(folder), own=True), Path("mine"))
     session = LearnSession(book, book.next)
     session.grade()
     screen = "\n".join(session.lines())

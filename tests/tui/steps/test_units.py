@@ -46,7 +46,7 @@ def begun(name: str) -> Workbook:
 
 
 def test_each_step_is_saved_in_its_own_lesson(progress: Progress):
-    unit = unit_named("server")
+    unit = unit_named("sessions")
     assert len(unit.lessons) > 1
     walk = Walk(Place.of_unit(unit), progress)
     for index, (lesson, step) in enumerate(unit.all):
@@ -62,9 +62,9 @@ def test_a_kit_with_one_lesson_has_only_its_steps(progress: Progress, monkeypatc
     for name in ("path.lessons", "path.course", "units.lessons", "units.course"):
         monkeypatch.setattr(f"consensus_lab.steps.{name}", lambda: kit)
     assert {step for unit in listed_units() for _, step in unit.all} == set(steps_of(kit[0]).all)
+    assert entries(progress)[CONTINUE].title.startswith("Begin with Sessions")
     for unit in listed_units():
         assert not Ending(Walk(Place.of_unit(unit, ENDING), progress)).trouble
-    assert entries(progress)[CONTINUE].title.startswith("Begin with Sessions")
 
 
 def test_the_second_entrance_is_in_sight_until_it_is_taken(progress: Progress):
