@@ -122,7 +122,7 @@ def takes_no_earlier_holder(trial, first, writes):
     trial.show(lambda: (clients(None, store_kind=trial.kind), "\n".join(story)))
     for distance, text in [(0, "a"), *writes]:
         write = Write(text, max(first + distance, 0))
-        trial.step("a write with the number {token} arrives", token=write.token)
+        trial.step("a write with the token {token} arrives", token=write.token)
         story.append(f"submit store {render(write)}")
         if store.takes(write):
             trial.require(

@@ -89,6 +89,8 @@ class InLine(Requirement):
 
         def draw_arrival() -> Act:
             name = rng.pick(names) + rng.choice(markers)
+            if is_simplest_case:  # It always picks the first name, but a report should not have a client in line twice.
+                names.append(names.pop(0))
             return partial(self.other_queues, name=name)
 
         initial_length = rng.pick((2, 1, 0, 3, 4))

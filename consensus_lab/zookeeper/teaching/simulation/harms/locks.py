@@ -1,14 +1,34 @@
-"""What can go wrong in a line of clients, besides two holders: a needless wake-up, or two masters."""
+"""What can go wrong in a line of clients, besides two holders: a needless wake-up, a stale write, or two masters."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
+from contextlib import suppress
 from typing import ClassVar
 
 from consensus_lab.kernel import View, invariant
+from consensus_lab.zookeeper.client import SessionExpiredError, ZooKeeper, write
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS, number
-from consensus_lab.zookeeper.teaching.simulation.harms import Workload, changes_of, clients_of, events_of, tree_of
-from consensus_lab.zookeeper.teaching.simulation.invariants import alone
+from consensus_lab.zookeeper.recipes.locks import Lock
+from consensus_lab.zookeeper.teaching.simulation.harms import (
+    Workload,
+    changes_of,
+    clients_of,
+    events_of,
+    report,
+    tree_of,
+)
+from consensus_lab.zookeeper.teaching.simulation.invariants import alone, fenced
+
+REJECTED = "{client} learns that the store has rejected its write"
+
+
+async def write_own_name(zk: ZooKeeper, recipe: type[Lock]) -> None:
+    """Write to the store while holding the lock. A client whose session has expired has nothing left to release."""
+    with suppress(SessionExpiredError):
+        async with recipe(zk, "/lock") as token:
+            if not await write(zk.me, token):
+                report(REJECTED)
 
 
 @invariant("NO-HERD", "a client is woken only when the node just ahead of its own is gone", failure="Needless wake-up")
@@ -61,6 +81,14 @@ class TakingTurns(Workload):
 
     nodes: ClassVar = {"/lock": b""}
     harms = (alone, no_herd)
+
+
+class Writers(Workload):
+    """Each client takes the lock, and writes to the store."""
+
+    nodes: ClassVar = {"/lock": b""}
+    jobs: ClassVar = {"c1": write_own_name, "c2": write_own_name}
+    harms = (fenced,)
 
 
 class Candidates(Workload):
