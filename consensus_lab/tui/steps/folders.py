@@ -153,8 +153,10 @@ class Folders:
             yield self._chosen[lesson.name]
         if isinstance(lesson, LessonInPlace):
             yield lesson.folder / FILE
-        elif not lesson.own and workbook_of(lesson).started:
-            yield workbook_of(lesson).exercise
+        elif not lesson.own:
+            local = workbook_of(lesson)
+            if local.started:
+                yield local.exercise
         yield self._usual_folder(lesson) / FILE
         remembered = self._remembered("work").get(lesson.name)
         if isinstance(remembered, str):

@@ -54,7 +54,7 @@ class Progress:
     def passed(self, lesson: Lesson) -> frozenset[str]:
         """The exercises that have passed their tests, and have not changed since."""
         book = self.folders.find(lesson)
-        if book is None:
+        if book is None or not book.passed:
             return frozenset()
         return frozenset(name for name, verdict in book.verdicts.items() if verdict == "passed")
 
