@@ -682,6 +682,7 @@ class LosesNoWork(_WithDo):
                 "element.",
                 *[demands.is_gone(f"{self.taken}/{name}") for name in run.owned(call.client, self.taken)],
                 must="{client} deletes its mark before the call ends",
+                plainly=tr("Your consumer did not hand back a job that had failed.") if FAILED in call.notes else "",
             )
         if DONE in call.notes and run.session(call.client):
             finished_element = f"{self.entries}/{call.seen[0]}"  # `seen` has the name that the client had marked
