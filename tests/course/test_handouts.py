@@ -111,7 +111,7 @@ def test_a_handout_links_to_its_chapters_in_its_own_language(lesson: Lesson):
     english, chinese = (re.findall(r"\]\(([^)]+)\)", lesson.read(file)) for file in HANDOUTS)
     assert english
     assert chinese == [link.replace("/pages/", "/zh/") for link in english]
-    assert [link for link in english + chinese if not (lesson.folder / link).is_file()] == []
+    assert [link for link in english + chinese if not (lesson.folder / link.partition("#")[0]).is_file()] == []
 
 
 @OF_ZOOKEEPER
@@ -130,7 +130,7 @@ def test_on_the_site_a_story_is_a_link_to_its_figure_and_no_command(lesson: Less
         text = page(lesson)
     assert re.findall(r"consensus-lab play [\w-]+/\S+", text) == []
     links = re.findall(r"\[`([^`]+)`]\(([\w.-]*)#story-", text)
-    assert links
+    assert links or not re.search(r"consensus-lab play [\w-]+/", lesson.read("README.md"))
     for story, file in links:
         target = (RUNS.parent / folder / file).read_text("utf-8") if file else text
         in_steps = [story_in_marker(arguments) for arguments in STEP_MARKER.findall(target)]

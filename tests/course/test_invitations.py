@@ -19,6 +19,7 @@ MANUALS = {
     "index",
     "getting-started",
     "install",
+    "in-the-terminal",
     "figures",
     "teaching",
     "grading",
@@ -74,6 +75,8 @@ zookeeper-inside | kill both followers | a_write_that_only_a_fallen_leader_had_i
 NOTHING_TO_RUN = """
 in-practice | Choose a timeout well above | advice
 inside-the-client | Now try these three cases | the text tells them
+tree | Now change sides | a figure of speech
+tree | Try the commands in this section | it only says where the shell is
 zookeeper | Choose a password | advice
 """
 

@@ -36,6 +36,7 @@ each_table = pytest.mark.parametrize("name", TABLES)
 
 FILES_WITH_VARIANTS = (
     "consensus_lab/**/teaching/wrong_variants.py",
+    # ZooKeeper's package `wrong_variants` needs no table, because a step states the rule for each of its stories.
     "consensus_lab/**/protocol.toml",
     "lessons/[01]*/wrong_answers*.py",
     # In a project, students design a protocol themselves. The tables also cover the projects on the log and the store,
