@@ -184,8 +184,13 @@ def of_disk(before: World, step: WorldStep, name: Write) -> Iterator[Fact]:
         yield fact("{who} {who:loses|lose} what was not yet on disk: {records}.", RESULT, who=who, records=lost)
     if saved:
         yield fact("Just before, {who} saved {records} to disk.", who=who, records=saved)
-    if not unwritten and not isinstance(step.choice, faults.Stop):
+    if not unwritten and not isinstance(step.choice, faults.Stop) and not starts_afresh(before, who):
         yield fact("{who} {who:keeps|keep} only what is on disk.", DETAIL, who=who)
+
+
+def starts_afresh(world: World, node: Address) -> bool:
+    """Whether a node remembers nothing after a crash. Its class says so with the optional attribute of this name."""
+    return getattr(world.cast.processes[node], "starts_afresh", False)
 
 
 def records(some: Iterable[object], name: Write) -> str:

@@ -22,7 +22,17 @@ from consensus_lab.kernel.display import message_text
 from consensus_lab.kernel.failure import leads
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.narrator.events import RECEIVES, content_of, event, is_heartbeat, lost_in, of_disk, records, sends
+from consensus_lab.narrator.events import (
+    RECEIVES,
+    content_of,
+    event,
+    is_heartbeat,
+    lost_in,
+    of_disk,
+    records,
+    sends,
+    starts_afresh,
+)
 from consensus_lab.narrator.values import Write
 from consensus_lab.presentation.facts import (
     DETAIL,
@@ -601,7 +611,8 @@ def _same_link_faults_before(fault: Choice, earlier_steps: Sequence[WorldStep]) 
 
 def _restart_fact(node: Address, before: World, on_branch: bool) -> Fact:
     """Say that a node restarts. If the viewer has caused that (`on_branch`), also say if its disk is empty."""
-    if on_branch and not before.journal(node) and not _began_with_data(before, node):
+    has_empty_disk = not before.journal(node) and not _began_with_data(before, node)
+    if (on_branch and has_empty_disk) or starts_afresh(before, node):
         return fact("{who} {who:restarts|restart} in {who:its|their} initial state.", who=node)
     return fact("{who} {who:restarts|restart} with the state on {who:its disk|their disks}.", who=node)
 

@@ -12,6 +12,7 @@ from consensus_lab.board.deck import Deck, StoryNarration, story_narration_of
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import quoted
+from consensus_lab.kernel.python_errors import error_text
 from consensus_lab.kernel.trace import BadText, read_parameters
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import recast
@@ -23,7 +24,7 @@ from consensus_lab.scenarios.script_runner import CannotStart
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_class
-from consensus_lab.sim import Drop, World
+from consensus_lab.sim import Drop, RuleFailed, World
 from consensus_lab.steps.files import Step
 from consensus_lab.steps.rerun import Rerun, first_violation, rerun, unmet_goals
 from consensus_lab.turns.files import load_story
@@ -63,7 +64,7 @@ def replay(lesson: Lesson, step: Step, file: Path) -> Replay | None:
             run = rerun(story, cast)
     except CannotStart as failure:  # A recipe runs up to its first request when its client starts.
         narration = story_narration_of(story).for_other_rules(0, step.title)
-        return Replay(Deck(story.start, (), narration), 0, error=translated(str(failure.__cause__)))
+        return Replay(Deck(story.start, (), narration), 0, error=_error_in_words(failure.__cause__))
 
     harm = ""
     error = ""
@@ -72,7 +73,7 @@ def replay(lesson: Lesson, step: Step, file: Path) -> Replay | None:
         harm = violation.in_words
         run = replace(run, steps=run.steps[:step_count])
     elif run.failure:
-        error = translated(str(run.failure))
+        error = _error_in_words(run.failure)
     elif descriptor_of(cast).inner_roles:  # After one recipe's end, another may still be busy.
         run = _without_last_losses(run)
     else:
@@ -85,6 +86,15 @@ def replay(lesson: Lesson, step: Step, file: Path) -> Replay | None:
     deck = Deck(run.start, run.steps, narration)
     first = deck.round_of(shared + 1) if shared < min(len(run.steps), len(story.trace)) else 0
     return Replay(deck, first, harm, error)
+
+
+def _error_in_words(failure: BaseException | None) -> str:
+    """Say what a rule has raised. The rules of a node with inner roles are the simulator's, so we don't name those."""
+    if not isinstance(failure, RuleFailed) or not isinstance(failure.process, RunsInnerCode) or not failure.__cause__:
+        return translated(str(failure))
+    error = failure.__cause__
+    what = f"{type(error).__name__}: {translated(error_text(error))}"
+    return tr("The run stops here, because the code in {node} raised {error}", node=failure.node, error=what)
 
 
 def _narration_of(run: Rerun, story: Performance, shared: int, title: str) -> StoryNarration:
@@ -114,7 +124,7 @@ def _closing_lines(step: Step, story: Performance, end: World) -> list[str]:
     is_stall = bool(goal) and not (story.violations or step.harmless)
     if is_stall and read_claim(goal).holds(end):
         return [tr("This run reaches the goal that the story has missed.")]
-    lines = []
+    lines = [tr("This run has not reached the story's goal either.")] if is_stall else []
     if story.violations:
         _, violation = story.violations[0]
         lines.append(tr("In this run, {claim} has held.", claim=violation.invariant.in_words))

@@ -74,8 +74,13 @@ def test_an_error_ends_the_picture_even_before_the_first_request(tmp_path, befor
 def test_a_recipe_that_never_ends_is_not_called_a_success(tmp_path, call):
     run = lock_replay(tmp_path, f"while True: await {call}")
     assert (run.harm, run.error) == ("", "")
-    assert run.deck.narration(run.deck.last).startswith("At the end, c1 ")
+    assert run.deck.narration(run.deck.last).startswith("This run has not reached the story's goal either. At the end")
     assert run.deck.world(run.deck.last).processes["zk"].view.is_open(1)
+
+
+@pytest.mark.long
+def test_a_loop_without_any_wait_is_stopped(tmp_path):
+    assert "the code in c1 raised" in lock_replay(tmp_path, "while True: pass").error
 
 
 @pytest.mark.parametrize("story", ["rights", "four-kinds-of-znode"])

@@ -93,7 +93,8 @@ def _time_line(world: ZooKeeperWorld) -> Diagram:
         stations[str(tick)] = Station(time, column, 0, occupants, is_absent=is_emptied)
     timeout = TIMEOUT // 1000
     title = tr("Expiry times: the first bucket more than {seconds} s after a client's last message", seconds=timeout)
-    if world.has_server_restarted() or offset:  # A restart or a pause has shifted the deadlines.
+    # A restart or a pause shifts the deadlines, and another part may round them in its own way.
+    if world.has_server_restarted() or offset or world.cast.parameters.get("part"):
         title = tr("When each session expires if its client stays silent (in seconds)")
     if not world.is_running(SERVER):
         title = tr("No session expires while the server is not running.")

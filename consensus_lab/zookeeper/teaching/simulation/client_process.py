@@ -44,6 +44,7 @@ class ZooKeeperClient(Process):
     """
 
     role: ClassVar[str] = "client"
+    starts_afresh: ClassVar[bool] = True  # Its disk only serves the simulator, so captions don't say that it survives.
     server: Address
     store: Address  # empty if the cast has no store
     recipe: Callable[..., Any] | None  # without one, the client waits for commands
