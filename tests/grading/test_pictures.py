@@ -125,7 +125,7 @@ def test_a_recipe_shows_the_tree_and_its_requests(tmp_path):
     assert drawn.yours.actions[-1].text == "nothing more happens, and c1 is still waiting"
     assert not drawn.yours.actions[-1].is_marked  # It is right to wait, but with another watch.
     assert row(drawn.required, "/lock") == [("no watch by c1", "plain")]
-    assert row(drawn.required, "/lock/c9__lock__…000") == [("c1 watches it", "plain")]
+    assert row(drawn.required, "/lock/c10__lock__…000") == [("c1 watches it", "plain")]
 
 
 def test_a_wrong_write_of_a_recipe_stands_beside_the_right_data(tmp_path):
