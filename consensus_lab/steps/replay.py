@@ -15,6 +15,7 @@ from consensus_lab.kernel.cast import quoted
 from consensus_lab.kernel.python_errors import error_text
 from consensus_lab.kernel.trace import BadText, read_parameters
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.narrator.events import content_of, is_heartbeat
 from consensus_lab.scenarios.catalogue import recast
 from consensus_lab.scenarios.claims import read_claim
 from consensus_lab.scenarios.descriptor import descriptor_of
@@ -24,7 +25,7 @@ from consensus_lab.scenarios.script_runner import CannotStart
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_class
-from consensus_lab.sim import Drop, RuleFailed, World
+from consensus_lab.sim import Deliver, Drop, RuleFailed, Sync, World
 from consensus_lab.steps.files import Step
 from consensus_lab.steps.rerun import Rerun, first_violation, rerun, unmet_goals
 from consensus_lab.turns.files import load_story
@@ -75,7 +76,7 @@ def replay(lesson: Lesson, step: Step, file: Path) -> Replay | None:
     elif run.failure:
         error = _error_in_words(run.failure)
     elif descriptor_of(cast).inner_roles:  # After one recipe's end, another may still be busy.
-        run = _without_last_losses(run)
+        run = _until_last_change(run)
     else:
         run = _without_last_losses(_until_last_decision(run))
 
@@ -143,6 +144,20 @@ def _until_last_decision(run: Rerun) -> Rerun:
     decision_counts = [len(run.start.decisions), *(len(step.world.decisions) for step in run.steps)]
     step_count = decision_counts.index(decision_counts[-1])
     return replace(run, steps=run.steps[:step_count]) if step_count > run.guided_count else run
+
+
+def _until_last_change(run: Rerun) -> Rerun:
+    """Don't end with timers and lost messages that change nothing, such as the retries of a client that is cut off."""
+    steps = list(run.steps)
+    while len(steps) > max(run.guided_count, 1):
+        before, last = steps[-2:]
+        is_from_another = isinstance(last.choice, Deliver) and last.choice.sender != last.choice.to
+        is_news = isinstance(last.choice, Sync) or (is_from_another and not is_heartbeat(content_of(last.choice)))
+        has_decided = len(last.world.decisions) > len(before.world.decisions)
+        if is_news or has_decided or _inner_states(last.world) != _inner_states(before.world):
+            break
+        steps.pop()
+    return replace(run, steps=steps)
 
 
 def _without_last_losses(run: Rerun) -> Rerun:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Container
 from dataclasses import replace
 
 from consensus_lab.board import scenes
@@ -46,7 +47,7 @@ def _scene_of(moment: Moment) -> Scene:
     board = style.board(board_name, world)
     if style.known_board:  # Only the protocol can tell whose knowledge a tree or a diagram shows.
         board = style.known_board(board, world, moment.node, content_of(moment.choice))
-    board = _without_others(board, moment.node)
+    board = _without_others(board, moment.node, moment.turn.heard)
     heard = {node: Chip(translated(text), tone_of(text)) for node, text in moment.turn.heard.items()}
     board = board._replace(badges={**board.badges, **heard})
     scene = scenes.whole_scene(board, world, _incoming(moment))
@@ -76,23 +77,23 @@ def _known_world(moment: Moment) -> World:
     )
 
 
-def _without_others(board: Board, node: Address) -> Board:
+def _without_others(board: Board, node: Address, heard: Container[Address]) -> Board:
     """Remove all that a board says about other nodes, and about the run as a whole."""
     badges = {other: badge if other == node else Chip() for other, badge in board.badges.items()}
     standings = {other: board.standings.get(other, Standing()) if other == node else Standing() for other in badges}
-    body = _grid_as_known(board.body, node) if isinstance(board.body, Grid) else board.body
+    body = _grid_as_known(board.body, node, heard) if isinstance(board.body, Grid) else board.body
     return board._replace(badges=badges, body=body, standings=standings, note=Chip(), phases=None, thought=None)
 
 
-def _grid_as_known(grid: Grid, node: Address) -> Grid:
-    """Keep the node's own row, and fill the other rows with question marks."""
+def _grid_as_known(grid: Grid, node: Address, heard: Container[Address]) -> Grid:
+    """Keep the node's own row, and fill the other rows with question marks, unless it has `heard` from them."""
     cells = {(row, key): chip for (row, key), chip in grid.cells.items() if row == node}
     # A foot or a tally sums up all rows.
     columns = {key: Column(column.head, topic=column.topic) for key, column in grid.columns.items()}
     if not columns:
         columns = {0: Column()}
     for row in grid.rows:
-        if row != node:
+        if row != node and row not in heard:
             cells |= {(row, key): UNKNOWN for key in columns}
     return Grid(grid.rows, columns, cells, title=grid.title)
 

@@ -199,7 +199,8 @@ def _item(world: ZooKeeperWorld, node: Znode) -> Item:
 
 def _content(world: ZooKeeperWorld, node: Znode) -> Content:
     """A node's data and version, as far as they matter to its recipe."""
-    if QUEUE_ENTRY.search(node.path):
+    # Without a workload, an element only holds the name of the client that has added it.
+    if is_mark(node.path) or (QUEUE_ENTRY.search(node.path) and not world.has_workload):
         return Content()
     text = node.data.decode(errors="replace")
     if text.startswith("version-") and any(other.path == f"{node.path}/{text}" for other in world.server.nodes):
@@ -451,7 +452,7 @@ def _is_just_woken(client: Client) -> bool:
 
 def _has_stepped_down(client: Client) -> bool:
     """Whether a client was the master until it lost its connection, and is still without one."""
-    if client.state is not KeeperState.CONNECTING:
+    if client.state is not KeeperState.CONNECTING or locks.is_election(client.view.holds):
         return False
     for entry in reversed(client.history(most=None)):
         if entry.before.state is KeeperState.CONNECTED:
@@ -513,17 +514,22 @@ def _waiting_badge(client: Client) -> Chip:
         if owner not in (client.name, world.graders_client()):
             return Chip(tr("waits for {node}", node=owner), "amber")
 
+    data = _data_just_read(client)
     has_watches = bool(watched_paths or client.view.watches)
     if has_watches and not client.view.pending:
-        return Chip(tr("waits"), "amber")
+        return Chip(tr("waits with {data}", data=data) if data else tr("waits"), "amber")
     if _place_in_line(client):
         wants_to_lead = locks.is_election(client.ephemeral_paths())
         return Chip(tr("wants to be master") if wants_to_lead else tr("wants the lock"))
-    # The stories of steps often turn on a value that a client has read, and that has changed since.
-    copy = current_copy(client) if "workload" in world.cast.parameters else None
-    if copy and not copy.is_written and 0 < len(copy.data) <= LONGEST_DATA:
-        return Chip(tr("has read {data}", data=quoted(copy.data)))
-    return Chip()
+    return Chip(tr("has read {data}", data=data)) if data else Chip()
+
+
+def _data_just_read(client: Client) -> str:
+    """The short value that a client's job has just read, if any. The story of a step often turns on it."""
+    copy = current_copy(client) if client.world.has_workload else None
+    if copy is None or copy.is_written or not 0 < len(copy.data) <= LONGEST_DATA:
+        return ""
+    return quoted(copy.data)
 
 
 def _last_answer_badge(client: Client) -> Chip:

@@ -6,7 +6,7 @@ from functools import reduce
 
 from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Board, Chip, Item, Path, Tree
+from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Item, Path, Tree
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.teaching.board.tree import key_of
 from consensus_lab.zookeeper.teaching.observed import locks
@@ -22,6 +22,7 @@ from consensus_lab.zookeeper.teaching.observed.reading import (
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.calls import Call, Conversation, continued
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER, STORE
+from consensus_lab.zookeeper.teaching.simulation.store_process import Store
 from consensus_lab.zookeeper.teaching.words.messages import TICKET, is_list, spoken_path, write_with_receipt
 from consensus_lab.zookeeper.wire.paths import parent_of
 
@@ -42,18 +43,26 @@ def known_board(board: Board, view: View, node: Address, arriving: object) -> Bo
         return board
     if node == SERVER:
         return _server_board(board, board.body, world, arriving)
-    if node == STORE:
-        # Its label needs the room for the highest ticket, which it must compare with that of the write.
-        facts = board.standings[STORE].facts
-        badges = {**board.badges, STORE: facts[0] if facts else board.badges[STORE]}
-        unknown = Tree({("0",): Item(UNKNOWN)}, title="ZooKeeper")
-        return board._replace(badges=badges, body=unknown, standings={}, legend=())
+    process = world.up[node]
+    if isinstance(process, Store):
+        return _store_board(board, process)
     client = Client(world, node)
     items: dict[Path, Item] = {("0",): Item(UNKNOWN, tr("you cannot see the tree"))}
     items |= _conversation_items(client, arriving)
     # The usual words beside a client compare it with the server, as in "second in line".
     badges = {**board.badges, node: _own_badge(client)}
     return Board(badges, Tree(items, title="ZooKeeper"), on_arrows=board.on_arrows)
+
+
+def _store_board(board: Board, store: Store) -> Board:
+    """The store knows nothing of ZooKeeper. It has only its data, and the highest ticket of a write so far."""
+    columns = {0: Column(Chip(tr("its data"))), 1: Column(Chip(tr("highest ticket")))}
+    cells = {}
+    if store.newest >= 0:
+        cells[STORE, 0] = Chip(quoted(store.text.encode()), look="hollow")
+        cells[STORE, 1] = Chip(str(store.newest), look="hollow")
+    badges = dict.fromkeys(board.badges, Chip())
+    return board._replace(badges=badges, body=Grid((STORE,), columns, cells), standings={}, legend=())
 
 
 # -- a client ----------------------------------------------------------------------------------------------------------

@@ -110,6 +110,7 @@ class ZooKeeperWorld:
         self.simulated = world  # the simulator's `World`
         self.cast: Cast = world.cast
         self.recipe: object = _library_recipe(self.cast)  # None if the clients only obey commands
+        self.has_workload = "workload" in self.cast.parameters  # whether the run belongs to a step
         self.up: Mapping[Address, Process] = world.processes  # the processes that are not down
         self.now: float = world.now / MICROSECOND  # in seconds
         server = self.up.get(SERVER)

@@ -162,7 +162,7 @@ def _store_clauses(round_: Round) -> Iterator[str]:
         who = tr("a client") if step.sender == CLIENT else step.sender
         data = quoted(write.text.encode())
         if round_.after.shows_fencing_tokens:
-            clause = tr("{who} writes {data} to the store with number {token}", who=who, data=data, token=write.token)
+            clause = tr("{who} writes {data} to the store with ticket {token}", who=who, data=data, token=write.token)
         else:
             clause = tr("{who} writes {data} to the store", who=who, data=data)
         # The store may be a student's, so only its answer tells whether it has accepted the write.
@@ -227,7 +227,7 @@ def _arrivals_at_clients(round_: Round) -> Iterator[str]:
 
 def _next_requests(round_: Round) -> Iterator[str]:
     """Say what the clients of a workload ask for next. At a turn, that request is the learner's move."""
-    if "workload" not in round_.after.cast.parameters:
+    if not round_.after.has_workload:
         return
     for client in round_.after.clients:
         for entry in round_.client_entries(client):

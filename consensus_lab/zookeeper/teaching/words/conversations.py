@@ -95,7 +95,7 @@ def _data_words(world: ZooKeeperWorld, path: str, data: bytes, usual_token: Chip
     if not data:
         return Meaning(Chip(tr("it is empty"), "green"), tr("The data of {path} is empty.", path=path))
     speech = tr("{path} holds {data}.", path=words.spoken_path(path), data=quoted(data))
-    if words.QUEUE_ENTRY.search(path):
+    if words.QUEUE_ENTRY.search(path) and not world.has_workload:
         return Meaning(Chip(tr("its content"), "green"), speech)
     if world.recipe is Configuration and data.startswith(b"version-"):
         return Meaning(Chip(tr("the pointer"), "green"), speech)

@@ -326,10 +326,9 @@ def _reply_speech(reply: m.Reply) -> str:
     if failure := _failure_in(reply):
         return tr("I did none of it: {reason}.", reason=reason(failure))
     match reply.value:
-        case m.Stat(version) if version:  # It may answer a write.
-            return tr("The node now has version {version}.", version=version)
-        case m.Stat(version):
-            return tr("The node is there, with version {version}.", version=version)
+        case m.Stat(version):  # After version 0, this may also answer a write.
+            words = "The node now has version {version}." if version else "The node is there, with version {version}."
+            return tr(words, version=version)
         case (b"", m.Stat()):
             return tr("The node is empty.")
         case (bytes() as data, m.Stat(version)):
