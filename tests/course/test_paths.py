@@ -172,7 +172,9 @@ def test_one_paragraph_of_an_introduction_names_the_stops_in_their_order(file, l
     with speaking(language):
         # Prose may name a chapter such as "Locks and masters" by its first subject.
         titles = [re.split(" and |与|、", title_of_stop(stop))[0] for stop in stops() if stop.lesson or stop.system]
-    in_order = re.compile(".*".join(map(re.escape, titles)), re.IGNORECASE | re.DOTALL)
+    in_order = re.compile(
+        ".*".join(re.escape(title).replace(r"\ ", r"\s*") for title in titles), re.IGNORECASE | re.DOTALL
+    )
     assert any(map(in_order.search, (SOURCES / file).read_text("utf-8").split("\n\n"))), titles
 
 

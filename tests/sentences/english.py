@@ -66,6 +66,7 @@ REASONS = (
     "protocols/*/teaching/invariants.py",
     "protocols/*/teaching/wrong_variants.py",
     "zookeeper/teaching/simulation/invariants.py",
+    "zookeeper/teaching/simulation/harms/[a-z]*.py",
     "scenarios/claims.py",
     "scenarios/script_runner.py",
     "scenarios/time_limit.py",
@@ -403,6 +404,9 @@ def _of_zookeeper() -> Iterator[Sentence]:
         yield Sentence(text, "a part of a sentence about a message")
     for part in (*SERVER_PARTS, *LOCK_PARTS):
         yield from (Sentence(text, "a part of the server", in_simulator=False) for text in (part.title, part.job))
+    for path in sorted(PACKAGE.glob("zookeeper/teaching/simulation/harms/[a-z]*.py")):
+        module = descriptor("zookeeper").code(f"teaching.simulation.harms.{path.stem}")
+        yield from _of_claims([value for value in vars(module).values() if isinstance(value, Invariant)], "a harm")
     yield from _of_lint_file(PACKAGE / "zookeeper" / "teaching" / "lint.py")
     documented = [value for group in client_reference.GROUPS for _, value in client_reference.entries(group)]
     for text in map(client_reference.summary_of, [*documented, *client_reference.error_classes()]):
