@@ -514,7 +514,7 @@ def _reasons(of: str) -> Iterator[Sentence]:
                 tree.body = [node for node in tree.body if _is_invariant(node)]
             where = str(path.relative_to(PACKAGE))
             texts = (text for text in _finished(tree) if len(WORDS.findall(text)) > 1 and "\\" not in text)
-            yield from (Sentence(text, where) for text in texts)
+            yield from (Sentence(text, where) for text in texts if not re.fullmatch(r"/\S+", text))
     for path in sorted(path for path in (PACKAGE / "protocols").rglob("*.py") if owner(path) == of):
         for call in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
             match call:
