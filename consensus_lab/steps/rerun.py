@@ -24,7 +24,7 @@ from consensus_lab.steps import pacing
 FURTHER_ROUNDS = 12
 """After the story's last step, the run goes on for at most this many rounds, in case the harm only comes later."""
 ROUNDS_FOR_WAITING = 24
-"""The same limit while a client still waits for an answer, or for the end of its recipe."""
+"""The same limit while a client's recipe has not ended."""
 MOST_ADDITIONAL_STEPS = 40
 """A recipe may poll forever, so it gets only this many steps of its own between two steps of the story."""
 
@@ -182,7 +182,7 @@ def _go_on(run: Rerun, story: Performance) -> None:
     has_programs = bool(descriptor_of(run.start.cast).inner_roles)
     idle_steps: list[WorldStep] = []  # They are kept only if something happens after them.
     for round_count in range(ROUNDS_FOR_WAITING):
-        is_waiting = bool(unmet_goals(run.world) if has_programs else run.world.requests)
+        is_waiting = has_programs and bool(unmet_goals(run.world))
         if round_count >= FURTHER_ROUNDS and not is_waiting:
             return
         steps = next_round(deck)
@@ -193,7 +193,7 @@ def _go_on(run: Rerun, story: Performance) -> None:
         if not has_only_heartbeats:
             run.steps += [*idle_steps, *steps]
             idle_steps = []
-        elif has_programs and is_waiting and not idle_steps:  # A recipe may be asleep, or wait for a session's end.
+        elif is_waiting and not idle_steps:  # A recipe may be asleep, or wait for a session's end.
             idle_steps = steps
         else:
             return

@@ -133,5 +133,5 @@ def test_the_command_keeps_the_language_and_the_board_says_what_a_students_store
     assert language == ["--lang", "zh"]
     board = board_of(open_session(trace, step=int(step)))
     assert re.search(
-        r"A client writes '\w+' to the store with number \d+, and the store rejects it\. As recorded: ", board
+        r"A client writes '\w+' to the store with ticket \d+, and the store rejects it\. As recorded: ", board
     )
