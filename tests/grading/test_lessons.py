@@ -16,6 +16,7 @@ from consensus_lab.grading.runner.child_process import Start
 from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.scenarios.replay import load_trace, replay
+from consensus_lab.steps.files import steps_of
 from tests.grading.lessons import answer, rule_lessons, started
 
 pytestmark = pytest.mark.long
@@ -42,7 +43,7 @@ def test_a_lesson_is_whole(lesson: Lesson):
 def test_one_exercise_is_a_prediction_and_others_repair_a_broken_variant(lesson: Lesson):
     classes = re.split(r"^class ", lesson.read("exercise.py"), flags=re.MULTILINE)[1:]
     assert sum(bool(re.search(r"Predict|foretell|foresee", text)) for text in classes) == 1
-    assert sum(bool(re.search(r"[Rr]epair", text)) and "#     " in text for text in classes) >= 1
+    assert any(step.start for step in steps_of(lesson).all)
 
 
 @LESSONS
