@@ -50,13 +50,17 @@ def available_calls(lesson: Lesson, exercise: Exercise, handout: str) -> str:
             lender = find_lesson(EXPLAINS_CONTEXT)
             tables += _tables_of_calls(lender.read(lender.in_my_language("README.md")))
 
+    # A coroutine makes calls instead of sending messages, so it needs only the values that its task names.
+    is_coroutine = any(map(inspect.iscoroutinefunction, vars(namespace[exercise.name]).values()))
+    task = task_of(exercise, handout)
     all_tables = "".join(tables)
     unlisted_forms = []  # constructor calls, such as `Vote(term)`, that no table mentions
     for value in namespace.values():
         if isinstance(value, type) and _is_value(value):
             fields = ", ".join(inspect.signature(value).parameters)
             form = f"`{value.__name__}({fields})`"
-            if form not in all_tables:
+            is_needed = not is_coroutine or value.__name__ in task
+            if is_needed and form not in all_tables:
                 unlisted_forms.append(form)
     paragraphs = list(tables)
     if unlisted_forms:

@@ -6,6 +6,8 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.grading.tasks import available_calls
 from consensus_lab.zookeeper.client import NoNodeError, Watcher
 from consensus_lab.zookeeper.recipes.membership import Party
 from consensus_lab.zookeeper.teaching.exercises.recipes.adversary import withstands
@@ -57,3 +59,10 @@ def test_advice_names_no_write_that_only_makes_or_removes_a_receipt(recipe, faul
 
 def test_advice_names_a_write_that_is_needed():
     assert "zk.create" in advice_for(DoesNothing, JoinsWithItsOwnNode, faults=False)
+
+
+@pytest.mark.parametrize(("exercise", "is_listed"), [("CompareAndSet", False), ("StatReader", True)])
+def test_the_first_client_is_not_offered_the_values_of_later_exercises(exercise, is_listed):
+    lesson = find_lesson("znodes")
+    offered = available_calls(lesson, lesson.exercise_named(exercise), lesson.read("README.md"))
+    assert ("Changes(" in offered) is is_listed
