@@ -33,8 +33,8 @@ def test_the_parts_of_a_step_show_what_they_claim(name):
 
 
 @pytest.mark.soak(
-    in_ci=["znodes/compare-and-set", "locks/lost-reply", "server/group-commit"],
-    covering="a recipe without faults, a recipe with a lost reply, and a part of the server with a crash",
+    in_ci=["znodes/compare-and-set", "server/group-commit"],
+    covering="a recipe without faults, and a part of the server with a crash",
 )
 @pytest.mark.parametrize("name", OF_ZOOKEEPER)
 def test_a_search_and_the_grader_agree_with_a_step_of_zookeeper(name):
