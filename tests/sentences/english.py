@@ -49,6 +49,7 @@ from consensus_lab.zookeeper.teaching import client_reference
 from consensus_lab.zookeeper.teaching.explained import WITHOUT_NUMBER
 from consensus_lab.zookeeper.teaching.own_server.parts import LOCK_PARTS
 from consensus_lab.zookeeper.teaching.own_server.parts import PARTS as SERVER_PARTS
+from consensus_lab.zookeeper.teaching.simulation.invariants import ALONE_BY_MODULE
 from consensus_lab.zookeeper.teaching.simulation.messages import CHANGES, KINDS, Exists, GetChildren, GetData
 from tests.sentences.verdicts import COMPOSED, COUNTERS, RANDOM_RUNS, SWEEPS, VERDICTS_OF_SEARCHES
 
@@ -407,6 +408,7 @@ def _of_zookeeper() -> Iterator[Sentence]:
     for path in sorted(PACKAGE.glob("zookeeper/teaching/simulation/harms/[a-z]*.py")):
         module = descriptor("zookeeper").code(f"teaching.simulation.harms.{path.stem}")
         yield from _of_claims([value for value in vars(module).values() if isinstance(value, Invariant)], "a harm")
+    yield from _of_claims(ALONE_BY_MODULE.values(), "a harm")
     yield from _of_lint_file(PACKAGE / "zookeeper" / "teaching" / "lint.py")
     documented = [value for group in client_reference.GROUPS for _, value in client_reference.entries(group)]
     for text in map(client_reference.summary_of, [*documented, *client_reference.error_classes()]):
