@@ -49,7 +49,9 @@ def chapters() -> tuple[Chapter, ...]:
 def title_of_stop(stop: Stop) -> str:
     """Return what the site calls a stop of the course's path, in the current language."""
     if stop.own_system is not None:
-        return tr("Your {system}", system=translated(stop.own_system.name))
+        name = translated(stop.own_system.name)
+        title = tr("Your {system}", system=name)
+        return title if name.isascii() else title.replace(f" {name}", name)  # Chinese spaces only a Latin name.
     if is_later_unit(stop):
         return unit_named(stop.unit).title
     titles = {chapter.page: tr(chapter.title) for chapter in chapters()}

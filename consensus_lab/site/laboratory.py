@@ -30,7 +30,8 @@ from consensus_lab.site.fetching.libraries import libraries_folder
 from consensus_lab.site.fetching.pyodide import pyodide_folder
 from consensus_lab.steps.earlier_work import filler_of
 from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.path import has_steps, path_lessons
+from consensus_lab.steps.path import path_lessons
+from consensus_lab.steps.units import has_steps
 
 FOLDER = "laboratory"  # the site's folder from which the pages load Python
 CATALOGUES = ("excerpts", "board", "checker", "reasons", "rules", "runs", "site")

@@ -300,7 +300,9 @@ def test_without_a_browser_the_build_says_so_at_once(tmp_path, monkeypatch):
 def test_answers_move_to_the_end_and_no_link_is_left_dangling(site):
     chosen = [chapter for chapter in chapters() if chapter.page in ("tree", "sessions")]
     book = BeautifulSoup(manuscript(site, chosen, "https://example.org/course/"), "html.parser")
-    assert not book.select("trace-player, board-widget, details, .course-exercise, .path-invitation, .screen, button")
+    assert not book.select(
+        "trace-player, board-widget, details, lesson-step, tree-shell, .path-invitation, .screen, button"
+    )
     assert "Ephemerals cannot have children" in book.select_one("#answers").text
     assert "Ephemerals cannot have children" not in book.select_one("#tree").text
     assert "https://example.org/course/tree.html" in book.select_one("#tree .on-the-site").text

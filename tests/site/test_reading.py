@@ -96,7 +96,7 @@ def test_little_is_loaded_and_drawn_before_the_first_figure(browser, address, si
 
 def test_long_lines_of_code_fit_the_page_and_are_copied_as_they_are(browser, address):
     browser.execute_cdp_cmd("Browser.grantPermissions", {"permissions": ["clipboardReadWrite"]})
-    browser.get(address + "guarantees.html")
+    browser.get(address + "services.html")
     block = browser.find_element(By.CSS_SELECTOR, ".language-python:not(:has(.filename))")
     browser.execute_script("arguments[0].scrollIntoView({block: 'center'})", block)
     code = block.find_element(By.TAG_NAME, "code")
@@ -104,4 +104,4 @@ def test_long_lines_of_code_fit_the_page_and_are_copied_as_they_are(browser, add
     assert code.get_property("scrollWidth") <= code.get_property("clientWidth")
     block.find_element(By.CSS_SELECTOR, ".md-code__button").click()
     copied = browser.execute_async_script("navigator.clipboard.readText().then(arguments[0])")
-    assert f"```python\n{copied}\n```" in (SOURCES / "pages" / "guarantees.md").read_text("utf-8")
+    assert f"```python\n{copied}\n```" in (SOURCES / "pages" / "services.md").read_text("utf-8")

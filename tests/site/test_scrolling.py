@@ -12,7 +12,6 @@ from consensus_lab.language.catalogue import speaking
 from consensus_lab.site.figures import cover_of, figure, performed
 from tests.site.conftest import look
 from tests.site.player import Player, open_figures
-from tests.site.waiting import until
 
 pytestmark = pytest.mark.long
 
@@ -50,14 +49,12 @@ def test_the_answer_is_not_shown_by_a_round_that_is_about_something_else(name):
     assert cover(name).result_round == cover(name).question_round + 1 != deck_of(performed(name)).decisive
 
 
-def test_python_does_not_scroll_sideways_on_a_phone_and_a_section_opens_its_exercise(browser, address):
+def test_python_does_not_scroll_sideways_on_a_phone(browser, address):
     look(browser, width=360, height=780)
     browser.get(address + "tree.html")
     beyond = """for (const each of document.querySelectorAll("details")) each.open = true;
       return [...document.querySelectorAll(".language-python code")].map((it) => it.scrollWidth - it.clientWidth)"""
     assert set(browser.execute_script(beyond)) == {0}
-    browser.get(browser.find_element(By.CSS_SELECTOR, '.course-exercise a[href$="=3"]').get_attribute("href"))
-    until(lambda: browser.execute_script("return ConsensusLab.lesson.bench?.exercise?.name") == "VersionProcessor")
 
 
 @pytest.mark.parametrize(

@@ -98,7 +98,7 @@ def _link_to_system(lesson: Lesson) -> dict[str, str] | None:
     if system is None:
         return None
     stop = next(stop for stop in stops() if stop.own_system == system)
-    return {"address": stop.address(), "label": tr("Run my {protocol}", protocol=translated(system.name))}
+    return {"address": stop.address(), "label": translated(system.offer)}
 
 
 def _described_exercise(lesson: Lesson, exercise: Exercise, handout: str) -> dict[str, Any]:

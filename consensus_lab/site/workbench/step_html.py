@@ -253,7 +253,7 @@ def _system_html(unit: Unit, stop: Stop, ahead: Sequence[Stop]) -> str:
     else:
         facts |= {"story": system.story, "title": translated(load_scenario(system.story).title)}
 
-    heading = tr("Run my {protocol}", protocol=translated(system.name))
+    heading = translated(system.offer)
     why = tr("A browser cannot start real servers, so they need [the installed program](install.md#install).")
     export = tr("In the editor of any lesson, press **More** and then **Export all progress**.")
     start = tr("Run this command in the folder of the download. It starts the servers, and guides your first visit.")

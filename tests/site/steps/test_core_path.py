@@ -53,11 +53,11 @@ def write_the_rule(card: StepOnPage, lesson: Lesson, step: Step, *, errs: bool) 
     if errs:
         assert card.run().startswith("✗ Your rule fails a test.")
         assert not card.all(".step-onward")
-        card.find(".step-failed svg")
+        card.find(".step-result svg")
         assert not card.out_of_sight("code-editor", VERDICT, ".step-result-title")
 
     card.write(lesson.solution(step.exercise_in(lesson)).rule)
-    assert card.run().startswith("✓ Your rule passes all")
+    assert card.run().startswith("✓ Your rule passes")
     assert not card.out_of_sight("code-editor", VERDICT)
     if step.replayed_story:
         card.find(".step-result .tp-board svg")

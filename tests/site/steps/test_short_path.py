@@ -22,6 +22,7 @@ def try_the_shell(card: StepOnPage, step: Step) -> None:
     card.find(f"tree-shell[data-commands='{len(step.shell) + 2}']")
     assert [field.text for field in card.all("tr:has(mark) th")] == ["mzxid", "mtime", "version", "dataLength"]
     assert "<b>bold</b>" in card.find(".shell-tree").get_property("textContent")
+    card.click(".step-onward")
 
 
 def take_the_unit(browser, name: str) -> None:

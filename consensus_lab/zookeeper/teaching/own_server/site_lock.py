@@ -65,7 +65,8 @@ def played(book: Workbook, actions: Sequence[str]) -> Json:
         offers = [{"action": name, "label": label} for name, (label, _) in script.items() if name not in actions]
         result = tr("{client} holds the lock.", client=run.facts.holders[0])
         outcome = {"result": result, "isHarmful": False, "next": offers[0] if offers else None}
-    return outcome | {"moments": run.moments, "credits": [*own.credits(), tr("These servers are the library's.")]}
+    limits = tr("The simulated servers are the library's, and one run can miss a mistake.")
+    return outcome | {"moments": run.moments, "credits": [*own.credits(), limits]}
 
 
 def _described(failure: Exception) -> str:
@@ -251,7 +252,7 @@ class LockRun:
 
     def _server_box(self, name: Address) -> Json:
         if name not in self.world.processes:
-            return _box(name, tr("killed"), "stopped")
+            return _box(name, tr("✗ killed"), "stopped")
         if name == self.facts.leader:
             return _box(name, tr("leader"), "leading")
         return _box(name, tr("follower") if self.facts.leader else tr("has no leader"))
@@ -259,7 +260,7 @@ class LockRun:
     def _client_box(self, name: Address) -> Json:
         client = clients_of(self.world).get(name)
         if client is None:
-            return _box(name, tr("killed"), "stopped")
+            return _box(name, tr("✗ killed"), "stopped")
         if self.world.machines[name].paused:
             return _box(name, tr("paused"), "stopped")
         if name in self.facts.holders:
