@@ -37,6 +37,8 @@ OPENING = "<!-- opening -->"
 """Marks the place for a page's goals. Without it, they go right below the title."""
 STEP = re.compile(r"^<!--\s*step:\s*(?P<lesson>\S+)", re.MULTILINE)
 """The marker of a step, in which the reader writes a rule of a lesson without leaving the chapter."""
+EXERCISE = re.compile(r"^<!-- exercise (?P<lesson>\S+) (?P<name>\w+) -->$", re.MULTILINE)
+"""Becomes a link to an exercise. Our chapters have steps instead, but a teacher's own pages may have this marker."""
 MINUTES_PER_RULE = 15
 """The time for writing one rule, including reading its task."""
 MINUTES_PER_STEP = 5
@@ -58,6 +60,7 @@ def framed(text: str, page: str, titles: Mapping[str, str]) -> str:
     front_matter = FRONT.match(text)
     name = page.rpartition("/")[2].removesuffix(".md")
     body = _with_anchors_of_units(body_of(text), name)
+    body = EXERCISE.sub(lambda marker: link_to_exercise(marker["lesson"], marker["name"], page), body)
     title = re.search(r"^# .*\n", body, re.MULTILINE)
     if problems or title is None or front_matter is None:
         raise BuildFailed(f"{page}: {'; '.join(problems) or 'there is no title'}")
@@ -218,6 +221,20 @@ def lessons_of(metadata: Mapping[str, Any]) -> list[str]:
     """Return the names of the lessons that follow a page. Its front matter may give one name or a list."""
     names = metadata.get("lesson", [])
     return [names] if isinstance(names, str) else list(names)
+
+
+def link_to_exercise(lesson_name: str, class_name: str, page: str) -> str:
+    """Return a paragraph that opens an exercise in its lesson's editor. The book leaves it out. Raises BuildFailed."""
+    try:
+        lesson = find_lesson(lesson_name)
+    except BadInput as error:
+        raise BuildFailed(f"{page}: {error}") from None
+    exercise = next((exercise for exercise in lesson.exercises if exercise.name == class_name), None)
+    if exercise is None:
+        raise BuildFailed(f"{page}: the lesson {lesson_name} has no exercise {class_name}")
+    label = tr("Lesson {lesson}, exercise {number}", lesson=int(lesson.name[:2]), number=exercise.number)
+    link = f'<a href="lesson-{lesson.short}.html#do&amp;exercise={exercise.number}">✎ {label}</a>'
+    return f'<p class="screen" data-search-exclude>{link} {escape(exercise.question)}</p>'
 
 
 def link_to_whole_lesson(name: str) -> str:

@@ -96,3 +96,8 @@ def test_next_leads_from_the_lock_through_the_parts_on_the_server():
     assert 'data-next="tree.html#unit-tree-server"' in links_on("locks")
     second_visit = links_on("tree").partition('data-visit="unit-tree-server"')[2].partition(">")[0]
     assert 'data-next="sessions.html#unit-sessions-server"' in second_visit
+
+
+def test_a_teachers_page_can_still_link_to_an_exercise():
+    page = framed(CHAPTER.format(text="<!-- exercise znodes Guard -->"), "pages/own.md", {})
+    assert 'href="lesson-znodes.html#do&amp;exercise=5"' in page

@@ -43,14 +43,14 @@ def take_the_unit(browser, name: str) -> None:
 
 
 def run_my_lock(card: Place) -> None:
-    card.click(".system-title")
-    until(lambda: "4 of its 4" in card.read(".system-count"))
+    card.click(".trial .step-words")
+    until(lambda: "written 3 of" in card.read(".system-count"))
     for action, holder in [("Play the simulation", "c1"), ("Kill the holder", "c2"), ("Kill the leader", "c2")]:
         assert card.read(".trial-next.step-primary") == action
         card.click(".trial-next")
         assert card.read(".trial .step-heading") == f"{holder} holds the lock."
         assert not card.out_of_sight(".trial-picture", ".trial-next")
-    assert "run your rules" in card.read(".trial .step-words")
+    assert "stand_in_line, before, takes" in card.read(".trial .step-words")
     assert "zk show --lock --peer progress-" in card.read(".system-real pre code")
 
 
@@ -59,8 +59,8 @@ def a_syntax_error_is_not_my_rule(browser, card: Place) -> None:
     ending = Place(browser, "#run-my-locks")
     ending.click(".step-ending")
     assert "The library's" in ending.read("li[data-state=broken]")
-    card.click(".system-title")
-    until(lambda: "3 of its 4" in card.read(".system-count"))
+    card.click(".trial .step-words")
+    until(lambda: "written 2 of" in card.read(".system-count"))
 
 
 def test_a_newcomer_gets_from_the_first_znode_to_their_own_lock(newcomer, address):

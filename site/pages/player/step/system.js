@@ -116,7 +116,7 @@
       const mayBeBroken = this.#unchecked.length > 0;
       if (mayBeBroken) this.checkSyntaxSoon();
       const numbers = { count, total: all.length };
-      const tally = isServer ? lab.tr("You have written {count} of the {total} rules in this server.", numbers) : lab.tr("You have written {count} of its {total} methods.", numbers);
+      const tally = isServer ? lab.tr("You have written {count} of the {total} rules in this server.", numbers) : lab.tr("You have written {count} of its {total} rules.", numbers);
       const caveat = lab.tr("The servers leave out a rule that has a syntax error, and run the library's instead.");
       fill(this.picture,
         make("p.system-title", this.facts.heading),
