@@ -118,6 +118,8 @@ def judge_notified(trial, notified, required, optional=()):
             "it returned {other!r}, which does not watch this node.",
             due.returns_without(client),
             other=client,
+            plainly=tr("Your server sends a needless event."),
+            why=tr("{other!r} does not watch this node.", other=client),
         )
 
 
