@@ -10,7 +10,7 @@ from consensus_lab.grading.workbook import Workbook, writing
 from consensus_lab.kernel.cast import quoted
 from consensus_lab.language.sentences import tr
 from consensus_lab.sim.trace_files import write_whole
-from consensus_lab.zookeeper.teaching.own_server.parts import LOCK_PARTS, LOCK_RULES
+from consensus_lab.zookeeper.teaching.own_server.parts import GIVEN_LOCK_RULE, LOCK_PARTS, LOCK_RULES
 from consensus_lab.zookeeper.teaching.own_server.site_picture import box_of
 from consensus_lab.zookeeper.teaching.own_server.written import OwnRules
 
@@ -36,7 +36,9 @@ class OwnLock(OwnRules):
     def credits(self) -> list[str]:
         """Sentences that say whose rules run."""
         yours = tr(", ").join(rule.name for rule in LOCK_RULES if rule.name in self.written)
-        others = tr(", ").join(rule.name for rule in LOCK_RULES if rule.name not in self.written)
+        others = tr(", ").join(
+            rule.name for rule in LOCK_RULES if rule.name not in self.written and rule != GIVEN_LOCK_RULE
+        )
         if not yours:
             sentence = tr("The lock and the store run only the library's rules.")
         elif others:

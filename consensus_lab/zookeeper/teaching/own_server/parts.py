@@ -122,10 +122,13 @@ LOCK_PARTS = (
         "waiting",
         "Waiting in line",
         "lets one client in at a time",
-        (ServerRule("before", "12_locks", "ExclusiveLock"), ServerRule("wait_until_gone", "12_locks", "ExclusiveLock")),
+        (ServerRule("before", "12_locks", "ExclusiveLock"),),
     ),
     ServerPart("store", "The store", "rejects a former holder", (ServerRule("takes", "12_locks", "FencedStore"),)),
 )
 """The parts of "Run my lock". They are described like a server's, but run in the clients and in their store."""
 
-LOCK_RULES = tuple(rule for part in LOCK_PARTS for rule in part.rules)
+GIVEN_LOCK_RULE = ServerRule("wait_until_gone", "12_locks", "ExclusiveLock")
+"""Its step supplies this rule, so it is never listed as missing. A learner's own version still runs."""
+
+LOCK_RULES = (*(rule for part in LOCK_PARTS for rule in part.rules), GIVEN_LOCK_RULE)

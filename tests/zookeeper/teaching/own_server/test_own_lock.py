@@ -25,7 +25,7 @@ def test_the_library_supplies_what_is_unwritten_or_broken_in_a_folder_a_file_or_
         assert lock.before is Lock.before
         assert store.takes.__qualname__ == "Store.takes"
         whose, broken = own.credits()
-        assert whose == "You wrote stand_in_line, and the library supplies before, wait_until_gone, takes."
+        assert whose == "You wrote stand_in_line, and the library supplies before, takes."
         assert "takes cannot run" in broken
 
 

@@ -33,7 +33,7 @@ async def test_the_learners_lock_survives_four_faults_on_the_learners_servers(tm
     async with visiting(own, lock=lock_in([tmp_path])) as visitor:
         ensemble = visitor.app.servers.ensemble
         # The step on waiting in line already begins with the solution's `wait_until_gone`.
-        assert "You wrote stand_in_line, before, takes, and the library supplies wait_until_gone" in visitor.text
+        assert "run your rules: stand_in_line, before, takes." in visitor.text
         leader = re.search(r"★ leader n(\d)", visitor.text)[1]
         await visitor.enter("c1 holds the lock", "waits for c1", "waits for c2", "#0 c1 #1 c2 #2 c3")
         text = await visitor.enter("✗ killed", "c2 now holds the lock", "/lock: #1 c2 #2 c3")
