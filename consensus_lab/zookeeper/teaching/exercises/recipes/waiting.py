@@ -404,8 +404,11 @@ class TellsWhoCameAndWent(Requirement):
                 must="{client} keeps waiting until the members differ from the known ones",
                 plainly=tr("Your client reported a change in which nobody joined or left."),
             )
+        self._check_reported_changes(run, call)
 
-        # A change during the call may be reported or not. A change before the call must be reported.
+    def _check_reported_changes(self, run: RecipeRun, call: RecipeCall) -> None:
+        """A change during the call may be reported or not. A change before the call must be reported."""
+        joined, left = call.result
         known = set(call.given[0])  # the argument of `changes`
         always_present = self._members_throughout(run, call)
         ever_present: set[str] = set()
