@@ -12,7 +12,7 @@ from typing import Any
 
 from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.language.sentences import tr
-from consensus_lab.zookeeper.client import ZnodeStat, ZookeeperError
+from consensus_lab.zookeeper.client import NoNodeError, ZnodeStat, ZookeeperError
 from consensus_lab.zookeeper.client.cnxn import ENDED
 from consensus_lab.zookeeper.core.data_node import STAT, DataNode
 from consensus_lab.zookeeper.core.data_tree import DataTree
@@ -59,6 +59,8 @@ class TreeShell:
         except ZookeeperError as error:
             self.refused = True
             self.output.append(text.refusal(error))
+            if isinstance(error, NoNodeError) and words[0] == "create":  # zkCli's message names the wrong node.
+                self.output.append(tr("Create its parent first."))
         except ValueError as error:
             self.refused = True
             self.output.append(str(error))
@@ -67,9 +69,7 @@ class TreeShell:
         """Run a command of `zk shell`, or one of the four that this shell handles itself. Raises ValueError."""
         available = {key: command for key, command in commands.COMMANDS.items() if key not in LEFT_OUT}
         if name == "help":
-            usages = [command.usage.text for command in available.values()]
-            usages += ["close", "connect", "wait seconds"]
-            self.output += sorted(usages, key=str.lower)
+            self._help(arguments[0] if arguments else "", available)
         elif name == "wait":
             self._wait(arguments)
         elif name == "close":
@@ -81,6 +81,24 @@ class TreeShell:
             self._run_on_server(available[name], arguments)
         else:
             raise ValueError(f"Command not found: {cited(name)}; 'help' lists them")
+
+    def _help(self, name: str, available: dict[str, commands.Command]) -> None:
+        """Explain one command. For any other name, explain the basic ones, and only list the others."""
+        if name in available:
+            self.output += [available[name].usage.text, " ".join(available[name].help.split())]
+            return
+        basics = {
+            "create": tr("create PATH DATA: add a node"),
+            "get": tr("get PATH: read its data"),
+            "set": tr("set PATH DATA: replace its data"),
+            "ls": tr("ls PATH: list its children"),
+            "delete": tr("delete PATH: remove it"),
+            "close": tr("close, connect: end or begin a session"),
+            "wait": tr("wait SECONDS: let time pass"),
+            "help": tr("help COMMAND: show its options"),
+        }
+        others = sorted(available.keys() - basics.keys(), key=str.lower)
+        self.output += [*basics.values(), tr("Other commands: {names}", names=" ".join(others))]
 
     def _wait(self, arguments: list[str]) -> None:
         is_one_number = len(arguments) == 1 and arguments[0].isdecimal()

@@ -122,6 +122,15 @@ def test_the_shell_follows_a_learner_who_stores_other_data_and_fits_its_window()
     assert shell.command == "get /app"
 
 
+@pytest.mark.parametrize(
+    ("line", "words"), [("help", "add a node"), ("help create", "[-s]"), ("create /a/b", "Create its parent first.")]
+)
+def test_the_shell_explains_itself_in_a_small_window(line: str, words: str):
+    shell = Shell([line])
+    shell.run()
+    assert words in shell.sheet(80, 18, has_cursor=True).plain()
+
+
 def test_an_old_blank_gets_the_first_attempt_and_its_imports_but_a_note_is_never_replaced():
     book = begun("paxos")
     step = steps_of(book.lesson).named("a-fresh-ballot")
