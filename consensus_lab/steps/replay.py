@@ -128,7 +128,7 @@ def _closing_lines(step: Step, story: Performance, end: World) -> list[str]:
     lines = [tr("This run has not reached the story's goal either.")] if is_stall else []
     if story.violations:
         _, violation = story.violations[0]
-        lines.append(tr("In this run, {claim} has held.", claim=violation.invariant.in_words))
+        lines.append(tr("This has held throughout the run: {claim}.", claim=translated(violation.invariant.sentence)))
     if unfinished:
         waiting, _, _ = unfinished[0].witness.partition(" (line ")  # The step's editor does not show the whole file.
         lines.append(tr("At the end, {waiting}.", waiting=translated(waiting)))

@@ -9,7 +9,7 @@ from consensus_lab.check.explore import explore
 from consensus_lab.check.verdict import Falsified
 from consensus_lab.grading.lessons import lessons
 from consensus_lab.scenarios.catalogue import make_cast
-from consensus_lab.sim import Reset
+from consensus_lab.sim import Crash, Reset
 from consensus_lab.steps.checking import problems_of
 from consensus_lab.steps.files import Step
 from consensus_lab.steps.replay import replay, story_of
@@ -101,6 +101,15 @@ def test_the_check_refuses_commands_to_a_client_that_runs_the_learners_recipe():
     step = Step("trial", replay="zookeeper/rights", exercise="SturdyLock")
     (problem,) = problems_of(LOCKS, step, only_runs=True)
     assert "gives commands to c1, c2, which would also run SturdyLock" in problem
+
+
+def test_a_simplified_story_refuses_the_faults_that_it_cannot_simulate():
+    world = story_of("zookeeper/watches-too-late").start
+    assert "simplified" in world.refusal(Crash("zk"))
+    assert "simplified" in world.refusal(Reset("c1", "zk"))
+    assert world.refusal(Crash("c1")) is None
+    with pytest.raises(ValueError, match="simplified"):
+        explore(world.cast, crashes=1, engine="python").always()
 
 
 def test_a_duplicate_number_is_not_called_two_holders(tmp_path):

@@ -13,6 +13,7 @@ from consensus_lab.sim import Submit, World
 from consensus_lab.zookeeper.teaching.simulation.client_process import ZooKeeperClient
 from consensus_lab.zookeeper.teaching.simulation.messages import REQUESTS
 from consensus_lab.zookeeper.teaching.simulation.server_process import ZooKeeperServer
+from consensus_lab.zookeeper.teaching.simulation.workloads import Workload
 
 ENDED_STATES = ("CLOSED", "EXPIRED_SESSION", "AUTH_FAILED")
 """The states of a client whose session is over."""
@@ -75,9 +76,10 @@ EXPERIMENTS = ZooKeeperExperiments()
 def claims_that_can_fail(cast: Cast) -> tuple[Invariant, ...]:
     """The invariants that are worth checking in this cast.
 
-    All of them are about recipes, so none can fail if the clients run no recipe. FENCED also needs the store.
+    The usual ones are about recipes, so none can fail if the clients run no recipe. FENCED also needs the store.
     """
-    if not cast.parameters.get("recipe"):
-        return ()
+    workload = cast.parameters.get("workload", Workload)
+    if not cast.parameters.get("recipe") and not workload.jobs:
+        return tuple(claim for claim in cast.invariants if claim in workload.harms)
     has_store = "store" in cast.processes
     return tuple(claim for claim in cast.invariants if claim.name != "FENCED" or has_store)

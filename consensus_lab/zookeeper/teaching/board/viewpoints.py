@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from functools import reduce
-
 from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Item, Path, Tree
@@ -76,8 +74,10 @@ def _own_badge(client: Client) -> Chip:
 
 def _conversation_items(client: Client, arriving: object) -> dict[Path, Item]:
     """The client's latest calls, each above its answer, and its notifications. The arriving message is included."""
-    nothing_yet: Conversation = ()
-    conversation = list(reduce(continued, client.history(most=None), nothing_yet))
+    so_far: Conversation = ()
+    for handled in client.history(most=None):
+        so_far = continued(so_far, handled)
+    conversation = list(so_far)
     if any(m.Ping() in entry.outcome.sent for entry in client.history(most=1)):
         conversation.append(Call(m.Ping()))
     if isinstance(arriving, m.Event):

@@ -641,7 +641,7 @@ class Ended:
 
 
 @message
-class Reported:
+class Reported(Described):
     """The decision with which the job of a client tells what it has done; see `workloads.report`."""
 
     sentence: str  # a template such as "{client} gets the number {value}"
@@ -655,6 +655,9 @@ class Reported:
     def announcement(self) -> str:
         """The sentence without its subject."""
         return self.about("").strip()
+
+    def action(self, to: str) -> str:
+        return self.announcement()
 
 
 @message

@@ -83,6 +83,11 @@ class WorkloadServer(ZooKeeperServer):
     workload: type[Workload]
     changes: tuple[Change, ...] = ()
 
+    @property
+    def never_fails(self) -> bool:
+        """A bare server has no log and no zxids, so a crash or a reconnect would show harm that cannot happen."""
+        return self.bare
+
     def initial_nodes(self) -> tuple[Received, ...]:
         requests = []
         for path in self.nodes:
