@@ -5,6 +5,7 @@ from functools import cache
 
 import pytest
 
+from consensus_lab.board.svg import svg
 from consensus_lab.check.fuzz.shortening import Player, steps_of
 from consensus_lab.presentation.picture import Chip, Grid, Tree
 from consensus_lab.sim import Pick
@@ -50,6 +51,10 @@ def test_a_run_that_the_node_cannot_tell_from_the_story_has_the_same_picture(nam
     picks = [Pick(moment.past[index].choice, moment.past[index].now) for index in causal_past(moment)]
     other_run = replace(moment, past=steps_of(Player(moment.start.cast).exactly(picks)))
     assert slide_of(other_run).scene == slide_of(moment).scene
+
+
+def test_the_site_can_draw_a_turn_on_a_diagram_with_the_arriving_request():
+    assert "if it has version 0" in svg(slide_of(moment_named("zookeeper/second-write")))
 
 
 def test_the_votes_of_an_election_do_not_seem_to_count_the_reports_of_epochs():
