@@ -126,6 +126,7 @@ def test_a_recipe_shows_the_tree_and_its_requests(tmp_path):
     assert not drawn.yours.actions[-1].is_marked  # It is right to wait, but with another watch.
     assert row(drawn.required, "/lock") == [("no watch by c1", "plain")]
     assert row(drawn.required, "/lock/c10__lock__…000") == [("c1 watches it", "plain")]
+    assert ("ephemeral, another client's", "dashed") in row(drawn.yours, "/lock/c10__lock__…000")
 
 
 def test_a_wrong_write_of_a_recipe_stands_beside_the_right_data(tmp_path):

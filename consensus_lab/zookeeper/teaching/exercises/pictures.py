@@ -274,7 +274,7 @@ def _trees(game: Game, worlds: Sequence[World], required: State) -> list[State]:
     with_watches = game.check != "change"  # If a write is wrong, the watches have no part in it.
     if _has_workers(game):  # They have many watches, which matter only if nobody wakes up.
         with_watches = game.check == "waiting"
-    trees = [_tree_of(world, with_watches) for world in worlds]
+    trees = [_tree_of(world, with_watches, game.run.other) for world in worlds]
     left_out = _mere_folders(trees, required)
     if _has_workers(game):
         first, last = trees[0], trees[-1]
@@ -293,20 +293,23 @@ def _mere_folders(trees: Sequence[State], required: State) -> set[str]:
     return set() if leaves_no_row else folders
 
 
-def _tree_of(world: World, with_watches: bool) -> State:
+def _tree_of(world: World, with_watches: bool, grader: str) -> State:
     """A row for each znode but the root. Sequential nodes stand in the order of their numbers."""
     server = server_of(world)
     nodes = sorted(server.nodes, key=lambda node: SEQUENCE_NUMBER.sub(r"\1", node.path))
-    return {_shortened(node.path): tuple(_chips_of(server, node, with_watches)) for node in nodes if node.path != "/"}
+    below_root = [node for node in nodes if node.path != "/"]
+    return {_shortened(node.path): tuple(_chips_of(server, node, with_watches, grader)) for node in below_root}
 
 
-def _chips_of(server: ServerView, node: Znode, with_watches: bool) -> Iterator[Chip]:
+def _chips_of(server: ServerView, node: Znode, with_watches: bool, grader: str) -> Iterator[Chip]:
     """Yield a node's data, its owner if it is ephemeral, and the clients that watch it."""
     if node.data:
         yield Chip(brief(node.data), look="hollow")
     elif not node.owner:
         yield Chip(tr("no data"), "grey")
-    if node.owner:
+    if server.client_of(node.owner) == grader:  # It plays all other clients, so its name would not match the node's.
+        yield Chip(tr("ephemeral, another client's"), "teal", "dashed")
+    elif node.owner:
         yield Chip(tr("ephemeral, owned by {client}", client=server.client_of(node.owner)), "teal", "dashed")
     if not with_watches:
         return
