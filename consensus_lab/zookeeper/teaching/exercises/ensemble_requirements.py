@@ -202,12 +202,14 @@ def knows_when_it_is_behind(trial: Trial) -> None:
                 seen > applied,
                 "it returned True. This server is not missing anything, and the client may not find another server.",
                 due.returns(False),
+                plainly=tr("Your server turned a client away, although it has every write that the client has seen."),
             )
         else:
             trial.require(
                 seen <= applied,
                 "it returned False. The client would read data that is older than what it has already seen.",
                 due.returns(True),
+                plainly=tr("Your server accepted a client that has already seen newer data than the server has."),
             )
         trial.require(
             tree.last_processed_zxid == applied,

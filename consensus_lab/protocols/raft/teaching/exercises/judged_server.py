@@ -143,6 +143,8 @@ class JudgedServer(SingleNode):
             and found is self.before.state
         ):
             return tr("Your server did not step down.")
+        if name == "state" and found is m.State.LEADER and not self.before.leads:
+            return tr("Your server became the leader without winning the election.")
         if name == "commit_index" and isinstance(found, int) and found > expected:
             return tr("Your server committed entry {index} too early.", index=found)
         return ""

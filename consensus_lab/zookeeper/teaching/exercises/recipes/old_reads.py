@@ -15,6 +15,7 @@ from collections.abc import Sequence
 
 from consensus_lab.grading.judged import tally
 from consensus_lab.grading.promises.trial import Trial
+from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.teaching.exercises.recipes.run import RecipeCall, RecipeRun, Step
 from consensus_lab.zookeeper.teaching.exercises.zookeeper_run import METHODS, WRITES
 from consensus_lab.zookeeper.teaching.simulation import messages as m
@@ -62,6 +63,7 @@ def reads_nothing_old(
             call.result in fresh_values,
             "it returned {found}, but the write of {newest} had completed before the call began.",
             must="returns {newest} or newer data",
+            plainly=tr("Your client returned stale data, which a write had replaced before the call began."),
             found=call.result,
             newest=fresh_values[0],
         )
