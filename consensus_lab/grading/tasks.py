@@ -50,22 +50,28 @@ def available_calls(lesson: Lesson, exercise: Exercise, handout: str) -> str:
             lender = find_lesson(EXPLAINS_CONTEXT)
             tables += _tables_of_calls(lender.read(lender.in_my_language("README.md")))
 
-    # A coroutine makes calls instead of sending messages, so it needs only the values that its task names.
-    is_coroutine = any(map(inspect.iscoroutinefunction, vars(namespace[exercise.name]).values()))
-    task = task_of(exercise, handout)
+    # In a lesson without messages, an exercise needs only the values that its task or its signatures name.
+    has_messages = lesson.is_project or any(_uses_context(namespace[other.name]) for other in lesson.exercises)
+    mentions = "" if has_messages else task_of(exercise, handout) + _signatures(namespace[exercise.name])
     all_tables = "".join(tables)
     unlisted_forms = []  # constructor calls, such as `Vote(term)`, that no table mentions
     for value in namespace.values():
         if isinstance(value, type) and _is_value(value):
             fields = ", ".join(inspect.signature(value).parameters)
             form = f"`{value.__name__}({fields})`"
-            is_needed = not is_coroutine or value.__name__ in task
+            is_needed = has_messages or value.__name__ in mentions
             if is_needed and form not in all_tables:
                 unlisted_forms.append(form)
     paragraphs = list(tables)
     if unlisted_forms:
         paragraphs.append(tr("Messages, records and other values: {forms}", forms=", ".join(unlisted_forms)))
     return "\n".join(paragraphs).strip()
+
+
+def _signatures(exercise_class: type) -> str:
+    """Return the signatures of the methods that the student writes in this class, as one text."""
+    methods = filter(inspect.isfunction, vars(exercise_class).values())
+    return " ".join(str(inspect.signature(method)) for method in methods)
 
 
 def _uses_context(exercise_class: type) -> bool:

@@ -19,6 +19,7 @@ from consensus_lab.grading.exercise_checks import script
 from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.promises import due, pools
 from consensus_lab.grading.promises.judge import LONG, keeps, keeps_in_each, works_off
+from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.core.acl_cache import ANYONE
 from consensus_lab.zookeeper.core.authority import Authority
 from consensus_lab.zookeeper.core.data_node import DataNode
@@ -109,12 +110,14 @@ def judge_numbered_path(trial, numbered_path, path, count):
         due.returns(f"{path}{count:010d}"),
         found=numbered_path,
     )
+    used_up = tr("Your server hands out a number that an earlier child has used up.")
     trial.require(
         int(number) == count,
         "it assigns the number {number}, not {count}. Each child that was ever "
         "created uses up one number, and nothing else does. This is the only count "
         "that never repeats and leaves no gaps.",
         due.returns(f"{path}{count:010d}"),
+        plainly=used_up if int(number) < count else "",
         number=int(number),
         count=count,
     )

@@ -154,6 +154,18 @@ def what_happened(error: BaseException, recipe_class: type) -> str:
     return it_raised(error, student_files)
 
 
+def uncaught_error_plainly(error: BaseException) -> str:
+    """One plain sentence about a common error that a recipe has not handled. Empty for any other error."""
+    sentences = {
+        ConnectionLoss: tr("Your client gave up when its connection broke."),
+        SessionExpiredError: tr("Your client gave up when its session expired."),
+        BadVersionError: tr("Your client gave up when its write was rejected."),
+        NoNodeError: tr("Your client gave up when a node was missing."),
+        NodeExistsError: tr("Your client gave up when a node already existed."),
+    }
+    return next((sentence for kind, sentence in sentences.items() if isinstance(error, kind)), "")
+
+
 def _student_methods(recipe_class: type) -> list[object]:
     """Return all attributes of the student's class, and of those base classes that are not from the library."""
     methods: list[object] = list(vars(recipe_class).values())
