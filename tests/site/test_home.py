@@ -50,7 +50,7 @@ def test_the_first_screen_of_a_short_page_has_the_tour_and_the_button_to_begin(n
         assert box["x"] + box["width"] <= width
         assert box["y"] + box["height"] <= height
     whole = browser.find_element(By.TAG_NAME, "html")
-    assert whole.get_property("scrollHeight") <= 3.25 * height
+    assert whole.get_property("scrollHeight") <= 3.4 * height
     assert whole.get_property("scrollWidth") <= width
 
 

@@ -187,6 +187,8 @@ def ending_html(unit_argument: str) -> str:
         if exercise and asks_for_a_rule(lesson, step):
             rule = exercise.rule if unit.whole_lesson else tr(", ").join(exercise.rules)
             names = {"lesson": lesson.name, "step": step.name, "name": exercise.name, "rule": rule}
+            if step.further and not unit.whole_lesson:  # Its method's name would mean nothing to the reader yet.
+                names["title"] = translated(step.title)
             rules.append(names | {"further": step.further, "isOnBoard": exercise in on_board})
     graded = _graded_exercises(unit)
     lesson_names = sorted({each["lesson"] for each in (*rules, *graded)})

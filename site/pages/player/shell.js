@@ -33,7 +33,7 @@
       this.output.replaceChildren(lab.element("div", "shell-note", lab.tr("Type a command, or paste several. help lists them.")));
       this.show({ nodes: { "/": { data: "", kind: "", stat: {} } } }, []);
       if (!lab.mayPrefetch()) this.print("shell-note", lab.tr("Runs the simulator in your browser. The first use downloads 7 MB."));
-      this.dispatchEvent(new Event("rewound"));
+      this.dispatchEvent(new Event("changed"));
     }
 
     suggest(line) {
@@ -59,8 +59,8 @@
     enter(lines) {
       this.input.value = "";
       for (const line of lines.filter((each) => each.trim())) {
+        this.suggest(""); // until this line has run
         this.turn = this.turn.then(() => this.run(line));
-        this.dispatchEvent(new CustomEvent("entered", { detail: line }));
       }
     }
 
@@ -79,11 +79,11 @@
         this.show(answer, line.split(/\s+/));
       } catch (error) {
         this.print("shell-refused", error.message);
-        this.dispatchEvent(new Event("rewound"));
       } finally {
         removeEventListener("python-arriving", explain);
         waiting.remove();
         this.dataset.commands = this.lines.length;
+        this.dispatchEvent(new Event("changed"));
       }
     }
 

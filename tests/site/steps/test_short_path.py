@@ -14,9 +14,11 @@ pytestmark = pytest.mark.long
 
 
 def try_the_shell(card: StepOnPage, step: Step) -> None:
-    for command in step.shell:
+    assert "znodes" in card.read(".shell-welcome")
+    for count, command in enumerate(step.shell, 1):
         assert command in card.read(".step-words")
         card.press(Keys.ENTER)
+        card.find(f"tree-shell[data-commands='{count}']")
     card.find(".step-tab[data-done]")
     card.press("create /mine x\nset /mine <b>bold</b>\n")
     card.find(f"tree-shell[data-commands='{len(step.shell) + 2}']")
@@ -44,7 +46,7 @@ def take_the_unit(browser, name: str) -> None:
 
 def run_my_lock(card: Place) -> None:
     card.click(".trial .step-words")
-    until(lambda: "written 3 of" in card.read(".system-count"))
+    until(lambda: "3 of its 3" in card.read(".system-count"))
     for action, holder in [("Play the simulation", "c1"), ("Kill the holder", "c2"), ("Kill the leader", "c2")]:
         assert card.read(".trial-next.step-primary") == action
         card.click(".trial-next")
@@ -60,7 +62,7 @@ def a_syntax_error_is_not_my_rule(browser, card: Place) -> None:
     ending.click(".step-ending")
     assert "The library's" in ending.read("li[data-state=broken]")
     card.click(".trial .step-words")
-    until(lambda: "written 2 of" in card.read(".system-count"))
+    until(lambda: "2 of its 3" in card.read(".system-count"))
 
 
 def test_a_newcomer_gets_from_the_first_znode_to_their_own_lock(newcomer, address):

@@ -11,7 +11,7 @@
   const PAUSE = 700; // milliseconds after the last key
 
   /** @typedef {{lesson: string, name: string, step?: string}} Exercise */
-  /** @typedef {Exercise & {rule: string, further: boolean, isOnBoard: boolean}} Rule */
+  /** @typedef {Exercise & {rule: string, title?: string, further: boolean, isOnBoard: boolean}} Rule */
 
   /** @param {string} state */
   const isOwn = (state) => state !== "unwritten" && state !== "broken";
@@ -150,7 +150,7 @@
       const href = count && (isOfChapter ? `#step-${open[0].step}` : this.desk.addressOf(open[0].name));
       fill(this.remaining, count ? make("a", { href }, count === 1 ? one : several) : none);
       const unlisted = this.rules.filter((rule) => !this.#listed.includes(rule));
-      const links = unlisted.flatMap(({ step, rule }) => [" ", make("a", { href: `#step-${step}` }, make("code", rule))]);
+      const links = unlisted.flatMap(({ step, rule, title }, index) => [index ? " · " : " ", make("a", { href: `#step-${step}` }, title ?? make("code", rule))]);
       fill(this.elsewhere,
         count > 0 && !isOfChapter && lab.tr("The lesson's page has all the exercises."),
         links.length > 0 && make("span", " ", lab.tr("Still to write under Going further:"), links));

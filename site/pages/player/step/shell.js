@@ -11,7 +11,7 @@
     name = "shell";
     title = lab.tr("Try it");
     bar = new lab.step.Bar();
-    #count = 0; // of the suggested commands that this shell has been given
+    #count = 0; // of the suggested commands that this shell has run
 
     /** @param {any} card */
     constructor(card) {
@@ -22,25 +22,24 @@
       this.box = card.element.querySelector(".step-shell");
       this.box.append(this.bar.box);
       this.shell = this.box.querySelector("tree-shell");
-      this.shell.addEventListener("entered", (/** @type {CustomEvent} */ { detail }) => {
-        this.#countLine(detail);
-        card.note({ commands: Math.max(this.#count, card.progress.commands ?? 0) });
-        this.#suggest();
-      });
-      // The reader has started again, or Python could not run a line.
-      this.shell.addEventListener("rewound", () => {
+      this.shell.addEventListener("changed", () => {
         this.#count = 0;
         for (const line of this.shell.lines) this.#countLine(line);
+        if (this.shell.lines.length > 0) card.note({ commands: Math.max(this.#count, card.progress.commands ?? 0) });
         this.#suggest();
       });
+      if (location.hash === `#${card.frame.id}`) this.#welcome();
     }
 
     get isDone() { return this.card.progress.commands >= this.commands.length; }
 
-    /** A reader whom a link has brought here can type at once. */
-    open() {
-      this.#suggest();
-      if (location.hash === `#${this.card.frame.id}` && !lab.isPhone()) this.shell.input.focus({ preventScroll: true });
+    open() { this.#suggest(); }
+
+    /** A link has brought the reader here, past the paragraph that introduces the shell. They can type at once. */
+    #welcome() {
+      const introduction = this.card.frame.previousElementSibling;
+      if (introduction?.matches("p")) this.shell.output.prepend(make("div.shell-welcome", introduction.textContent));
+      if (!lab.isPhone()) this.shell.input.focus({ preventScroll: true });
     }
 
     /** @param {string} line */

@@ -54,6 +54,9 @@
         this.#isWatched = true;
         this.#showBar();
       }
+      // In a low window, the way onward may be just below the edge when the reader has clicked through to the end.
+      const hasClickedThrough = !player.isResting && !player.live && player.place === player.end && player.matches(":hover");
+      if (hasClickedThrough) lab.step.bringIntoView(this.bar.box);
     }
 
     /** Until the reader has watched the run, the player's own button is the main one. */

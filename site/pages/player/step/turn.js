@@ -128,6 +128,7 @@
       this.#player?.stop();
       this.update();
       this.card.desk.prefetchPython();
+      if (!this.stage.hasChildNodes()) fill(this.stage, make("p.step-note", lab.tr("Drawing the run …")));
       this.bar.show("busy", [make("p", lab.tr("Here is what can follow from this move."))]);
       try {
         const run = await storedRun(`${this.card.facts.files}.move.${move.name}.js`);
