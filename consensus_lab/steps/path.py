@@ -9,8 +9,7 @@ from typing import TypeVar
 
 from consensus_lab.grading.lessons import PATH, Lesson, course, lessons
 from consensus_lab.scenarios.descriptor import OwnSystem, descriptor, from_toml
-from consensus_lab.steps.units import Unit, listed_units, units
-from consensus_lab.steps.units import has_steps as has_steps
+from consensus_lab.steps.units import Unit, has_steps, listed_units, units
 
 
 @dataclass(frozen=True)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any
 
@@ -119,6 +120,7 @@ class SteppingApp(KeysInOrder):
         # The steps of a lesson: before the app starts, those to open with. Later, those that the learner has left for
         # the board with their own protocol.
         self.walk: Walk | None = None
+        self._is_learning = False  # whether any steps have been open since the program started
         self.preferences = preferences or Preferences()
         theme = self.preferences.get("theme")
         if isinstance(theme, str) and theme in self.available_themes:
@@ -309,7 +311,17 @@ class SteppingApp(KeysInOrder):
             self.say(str(error))
         else:
             self.change_to(session)
-            self._remember_the_story()
+            if self._is_learning:
+                self._keep_way_to_steps()
+            else:
+                self._remember_the_story()
+
+    def _keep_way_to_steps(self) -> None:
+        """For a learner, a story is a detour. Escape leads back, and the next start page still offers to continue."""
+        from consensus_lab.tui.steps.entries import walk_for
+
+        with suppress(BadInput):
+            self.walk = walk_for(None, self.progress)
 
     def _start_tour(self) -> None:
         """Show the opening tour, and afterwards the steps, or the start page at the first story of another path."""
@@ -383,6 +395,7 @@ class SteppingApp(KeysInOrder):
         from consensus_lab.tui.steps.screen import StepsScreen
 
         self.walk = None
+        self._is_learning = True
         self.preferences.remember("story", CONTINUE)  # The next start page highlights where to continue.
         self.ask(StepsScreen(walk), lambda _: self._show_start_page(CONTINUE, returns=False))
 

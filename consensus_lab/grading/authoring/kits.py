@@ -169,10 +169,8 @@ def _package_with(course: Iterable[Lesson]) -> dict[str, bytes]:
         if SKIPPED_FOLDERS.isdisjoint(target.parts):
             sources[target] = source
     for home in HOMES:
-        if (home / PATH).is_file():
-            sources[Path("_lessons", PATH)] = home / PATH
-        for unit_file in sorted((home / UNITS).glob("*.toml")):
-            sources[Path("_lessons", UNITS, unit_file.name)] = unit_file
+        for source in (*home.glob(PATH), *sorted(home.glob(f"{UNITS}/*.toml"))):
+            sources["_lessons" / source.relative_to(home)] = source
     for lesson in course:
         for source in sorted(lesson.folder.iterdir()):
             if not is_secret(source.name):

@@ -86,7 +86,11 @@ class StartPage(SheetScreen):
 
     def action_search(self) -> None:
         lessons = {name: row.title for name, row in self.steps.items() if name != CONTINUE}
-        self.app.push_screen(Catalogue("" if self.chosen in self.steps else self.chosen, lessons), self._found)
+        if self.chosen in self.steps:
+            steps = {name: title for row in self.steps.values() for name, title in row.steps}
+            self.app.push_screen(Catalogue("", lessons, steps), self._found)
+        else:
+            self.app.push_screen(Catalogue(self.chosen, lessons), self._found)
 
     def _found(self, name: str | None) -> None:
         if name is not None:

@@ -21,9 +21,12 @@ from consensus_lab.tui.screens.dialog import Entries, SearchDialog
 class Catalogue(SearchDialog):
     """A list of all stories and free boards. It answers with the name of one."""
 
-    def __init__(self, current: str, lessons: Mapping[str, str] | None = None) -> None:
-        """`lessons` has the titles of further rows of the start page, by their names."""
+    def __init__(
+        self, current: str, lessons: Mapping[str, str] | None = None, steps: Mapping[str, str] | None = None
+    ) -> None:
+        """`lessons` has the titles of further rows of the start page by their names, and `steps` those of steps."""
         self._lessons = lessons or {}
+        self._steps = steps or {}
         entries: list[tuple[str, str | None]] = []  # each has a label, and a story's name or None for a heading
         starred = key_stories()
         for protocol, names in groupby(scenario_files(), _protocol_of):
@@ -59,7 +62,15 @@ class Catalogue(SearchDialog):
             names = search(typed, with_summaries)
         # The best matches come first, and there are no headings. So each entry names its protocol.
         found_stories = [(f"{labels[name]} ({_protocol_of(name)})", name) for name in names]
+        found_steps = self._steps_with(typed)
+        if found_steps:
+            return [*found_lessons, *found_steps, *found_stories]
         return [*found_stories[:1], *found_lessons, *found_stories[1:]]  # Many stories must not bury a lesson.
+
+    def _steps_with(self, typed: str) -> Entries:
+        wanted = typed.strip().casefold()
+        found = [name for name, title in self._steps.items() if wanted in title.casefold()]
+        return [("  " + tr("Step: {title}", title=self._steps[name]), name) for name in found]
 
 
 def _protocol_of(name: str) -> str:

@@ -36,6 +36,7 @@ class StartRow(NamedTuple):
     title: str
     status: str
     about: list[Span]
+    steps: tuple[tuple[str, str], ...] = ()  # for the search: a name for `place_named`, and a title
 
 
 def entries(progress: Progress) -> dict[str, StartRow]:
@@ -114,7 +115,8 @@ def _row_of_system(system: OwnSystem) -> StartRow:
 
 def _how_it_works(lesson: Lesson) -> Span:
     if has_steps(lesson):
-        return Span(tr("In each step you see a protocol fail, take the place of one node, and write the missing rule."))
+        sentence = "In a typical step, you see a run fail, take the place of one node, and write the missing rule."
+        return Span(tr(sentence))
     return Span(tr("You write this lesson in your own editor, and this window grades it whenever you save."))
 
 
@@ -142,7 +144,9 @@ def _row_with_steps(unit: Unit, progress: Progress) -> StartRow:
         about.append(mark._replace(text=f"{mark.text} {translated(step.title)}"))
     # Like the heading of a step, the summary leaves out "Going further", so that the main way can be completed.
     counted = unit.main or unit.all
-    return StartRow(unit.title, _summary(counted, statuses[: len(counted)]), [*about, Span(f"({legend()})", "grey")])
+    summary = _summary(counted, statuses[: len(counted)])
+    steps = tuple((PREFIX + each.key, translated(each.step.title)) for each in unit.all)
+    return StartRow(unit.title, summary, [*about, Span(f"({legend()})", "grey")], steps)
 
 
 def _summary(steps: Sequence[LessonStep], statuses: list[Status]) -> str:
@@ -160,10 +164,14 @@ def system_named(name: str) -> OwnSystem | None:
 
 
 def place_named(name: str, progress: Progress) -> Place:
-    """The place to which a row leads. Raises BadInput."""
+    """The place to which a row, or a step in the search, leads. Raises BadInput."""
     entrance = _entrance()
     if name == ENTRANCE and entrance:
         return progress.place_in(unit_named(entrance.unit))
+    lesson_name, _, step = name.removeprefix(PREFIX).partition("/")
+    for lesson in course():
+        if step and lesson.name == lesson_name:
+            return Place(for_learner(lesson), step)
     work = _work_by_row().get(name)
     if work is not None:
         return Place.of_unit(work) if isinstance(work, Unit) else Place(work)

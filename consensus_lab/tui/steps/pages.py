@@ -27,7 +27,7 @@ from consensus_lab.tui.steps.shell import Shell
 from consensus_lab.tui.steps.turn import choices_sheet, question_sheet, verdict_sheet
 from consensus_lab.tui.steps.walk import Page, Part, Walk
 
-ROWS_FOR_A_TASK = 30
+ROWS_FOR_A_TASK = 36
 """From this height on, a usual task fits above the editor."""
 
 
@@ -65,13 +65,13 @@ def _rule_page(walk: Walk, width: int, height: int) -> Sheet:
     sheet = _spaced(step_heading(walk, width), 2).say(tr("The rule"), width, "green", bold=True)
     sheet = _spaced(sheet).add(prose(in_paragraphs(walk.step.rule), width))
     keys = _keys(_way_on(walk), width)
-    calls = prose(_calls_in_task(walk), width, is_tight=True) if height < ROWS_FOR_A_TASK else Sheet()
+    calls = prose(calls_in_task(walk), width, is_tight=True) if height < ROWS_FOR_A_TASK else Sheet()
     if calls.lines and len(sheet.lines) + len(calls.lines) + len(keys.lines) + 2 <= height:
         sheet = _spaced(sheet).say(tr("What you can use"), width, bold=True).add(calls)
     return sheet.above(keys, height)
 
 
-def _calls_in_task(walk: Walk) -> str:
+def calls_in_task(walk: Walk) -> str:
     """Empty for a whole lesson, which may be a teacher's, so that we don't know what its lists are about."""
     exercise = walk.step.exercise_in(walk.lesson)
     if exercise is None or walk.unit.whole_lesson or not has_rule(walk.step, walk.lesson):

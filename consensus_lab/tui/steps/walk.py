@@ -11,14 +11,14 @@ from consensus_lab.board.slide import Slide
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.steps.files import Step
 from consensus_lab.steps.replay import story_of
-from consensus_lab.tui.steps.progress import CONTENTS, ENDING, Place, Progress
+from consensus_lab.tui.steps.progress import CONTENTS, ENDING, Place, Progress, has_rule
 from consensus_lab.tui.steps.shell import Shell
 from consensus_lab.tui.steps.turn import PlayedTurn
 from consensus_lab.turns.files import load_turn
 
 
 class Part(Enum):
-    """What the screen shows. All but the first and the last are parts of a step, in their order."""
+    """What the screen shows. All but the first and the last are parts of a step, in their usual order."""
 
     CONTENTS = auto()
     SITUATION = auto()
@@ -38,10 +38,15 @@ class Page(NamedTuple):
     words: Literal["round", "question", "conclusion"] = "round"
 
 
+def is_rule_last(step: Step, lesson: Lesson) -> bool:
+    """If a prediction is a step's only question, then the rule would give its answer away."""
+    return bool(step.exercise) and not has_rule(step, lesson) and not step.turn and not step.story
+
+
 class OpenStep:
     """A step with its runs, which are played when they are first needed, and with what the learner has chosen."""
 
-    def __init__(self, step: Step) -> None:
+    def __init__(self, step: Step, *, ends_with_rule: bool = False) -> None:
         self.step = step
         self.tried: set[int] = set()  # the indexes of the moves whose verdict the learner has seen
         self.answers: dict[int, int] = {}  # the index of the learner's answer, by the round of the story's question
@@ -54,6 +59,8 @@ class OpenStep:
             Part.WRITING: step.exercise,
         }
         self.parts = [part for part, value in keys.items() if value]
+        if ends_with_rule:
+            self.parts.sort(key=lambda part: part is Part.RULE)
 
     @cached_property
     def shell(self) -> Shell:
@@ -98,7 +105,7 @@ class Walk:
     def __init__(self, place: Place, progress: Progress) -> None:
         self.unit = place.unit
         self.progress = progress
-        self.order = [OpenStep(step) for _, step in self.unit.all]
+        self.order = [OpenStep(step, ends_with_rule=is_rule_last(step, lesson)) for lesson, step in self.unit.all]
         self.index = 0  # of the step in `order`
         self.part = Part.CONTENTS
         self.pages: list[Page] = []  # of the run in sight
@@ -151,7 +158,12 @@ class Walk:
     @property
     def next_part(self) -> Part | None:
         """The part of this step that follows the one in sight. None after the last one."""
-        return next((part for part in self.current.parts if part.value > self.part.value), None)
+        return next(iter(self.current.parts[self._part_index + 1 :]), None)
+
+    @property
+    def _part_index(self) -> int:
+        """A move's run belongs to its turn."""
+        return self.current.parts.index(Part.TURN if self.part is Part.MOVE else self.part)
 
     @property
     def ends_unit(self) -> bool:
@@ -187,8 +199,10 @@ class Walk:
             self._turn_to(self.at - 1)
         elif self.part is Part.ENDING:
             self._back_to_step(len(self.unit.main) - 1)
+        elif self.part is Part.MOVE:
+            self._enter(Part.TURN)
         elif self.part is not Part.CONTENTS:
-            earlier = [part for part in self.current.parts if part.value < self.part.value]
+            earlier = self.current.parts[: self._part_index]
             if earlier:
                 self._enter(earlier[-1], at_end=True)
             elif self.index == len(self.unit.main):

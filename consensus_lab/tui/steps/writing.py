@@ -34,7 +34,7 @@ from consensus_lab.tui.steps.editor import CodeEditor
 from consensus_lab.tui.steps.examiner import Examiner, Verdict, report_sheet, without_folder
 from consensus_lab.tui.steps.keys import bindings_of, writing_keys
 from consensus_lab.tui.steps.layout import Offer, key_row, side_by_side
-from consensus_lab.tui.steps.pages import step_heading
+from consensus_lab.tui.steps.pages import calls_in_task, step_heading
 from consensus_lab.tui.steps.panels import (
     Handout,
     Projector,
@@ -144,6 +144,7 @@ class WritingScreen(ExerciseScreen):
     def __init__(self, walk: Walk) -> None:
         super().__init__(walk)
         self.handout = Handout(walk.lesson, self.exercise)
+        self._calls = f"{calls_in_task(walk)}\n\n{self.handout.calls}".strip()
         self.draft = Draft(walk.lesson, walk.step, walk.progress.folders)
         self.editor = CodeEditor(self.draft.text, self.draft.indent)
         self._was_written = self.exercise.name in walk.progress.passed(walk.lesson)  # in an earlier visit
@@ -420,7 +421,7 @@ class WritingScreen(ExerciseScreen):
     def _tabs(self) -> dict[str, tuple[str, str]]:
         """The panels that there are now, each with its key and its title."""
         tabs = {"task": ("t", tr("Task"))}
-        if self.handout.calls:
+        if self._calls:
             tabs["calls"] = ("u", tr("What you can use"))
         if self.handout.hints:
             tabs["hints"] = ("h", tr("Hints"))
@@ -534,7 +535,7 @@ class WritingScreen(ExerciseScreen):
             if width not in self._reports:
                 self._reports[width] = report_sheet(self.verdict, self._judged, width)
             return self._reports[width]
-        return prose(self.handout.calls if self.panel == "calls" else self.handout.task, width)
+        return prose(self._calls if self.panel == "calls" else self.handout.task, width)
 
     def _board(self, width: int, rows: int) -> Sheet:
         assert self.projector is not None

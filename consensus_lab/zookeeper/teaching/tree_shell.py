@@ -74,9 +74,11 @@ class TreeShell:
             self._wait(arguments)
         elif name == "close":
             self._close_session()
+            self.output.append(tr("Your session has ended."))
         elif name == "connect":
             self._close_session()
             self.system.reconnect()
+            self.output.append(tr("You have a new session."))
         elif name in available:
             self._run_on_server(available[name], arguments)
         else:

@@ -30,7 +30,7 @@ from consensus_lab.steps.path import path_lessons, path_units
 from consensus_lab.steps.units import unit_named, unit_of
 from consensus_lab.tui.steps.progress import has_rule
 from consensus_lab.tui.steps.turn import PlayedTurn
-from consensus_lab.tui.steps.walk import OpenStep
+from consensus_lab.tui.steps.walk import OpenStep, is_rule_last
 from consensus_lab.turns.files import load_turn
 from consensus_lab.zookeeper.teaching.own_server.parts import RULES
 from tests.conftest import needs
@@ -169,13 +169,23 @@ def take_the_step(learner: Learner, lesson: Lesson, step: Step, is_thorough: boo
     elif step.turn:
         learner.sees("choose a move")
         learner.terminal.keys("n")
-    if step.rule:
-        learner.sees("The rule", step.rule.replace("*", "").replace("`", ""))
-        learner.terminal.keys("Enter")
+    finish_the_step(learner, lesson, step, is_thorough)
+
+
+def finish_the_step(learner: Learner, lesson: Lesson, step: Step, is_thorough: bool) -> None:
+    if step.rule and not is_rule_last(step, lesson):
+        read_the_rule(learner, step)
     if has_rule(step, lesson):
         write_the_rule(learner, lesson, step, is_thorough)
     elif step.exercise:
         predict(learner, stories_of(lesson, step.exercise_in(lesson)))
+    if step.rule and is_rule_last(step, lesson):
+        read_the_rule(learner, step)
+
+
+def read_the_rule(learner: Learner, step: Step) -> None:
+    learner.sees("The rule", step.rule.replace("*", "").replace("`", ""))
+    learner.terminal.keys("Enter")
 
 
 def take_the_lesson(learner: Learner, lesson: Lesson, *, is_thorough: bool, is_whole: bool) -> list[Step]:

@@ -15,6 +15,7 @@ from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.methods import is_unwritten, method_in, starting_method, with_method
 from consensus_lab.steps.units import listed_units, unit_named
 from consensus_lab.tui.board.start import StartPage
+from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.preferences import Preferences
 from consensus_lab.tui.steps import CONTINUE, ENTRANCE
 from consensus_lab.tui.steps.draft import Draft
@@ -22,8 +23,9 @@ from consensus_lab.tui.steps.ending import Ending
 from consensus_lab.tui.steps.entries import entries, place_named
 from consensus_lab.tui.steps.progress import ENDING, Place, Progress
 from consensus_lab.tui.steps.shell import Shell
-from consensus_lab.tui.steps.walk import Walk
+from consensus_lab.tui.steps.walk import Part, Walk
 from tests.steps.own_lesson import invoke
+from tests.tui.screens import on_screen, running, screen_text, typed
 
 BLANK_OF_0_7 = """\
 def next_ballot(self, ctx: Context) -> Ballot:
@@ -97,6 +99,25 @@ def test_an_ending_offers_only_what_runs_its_rules(progress: Progress, name: str
     ending = Ending(Walk(Place.of_unit(unit_named(name), ENDING), progress))
     assert ending.default.action == default
     assert [choice.text for choice in ending.choices if choice.action.startswith("run")] == runs
+
+
+def test_a_rule_does_not_give_away_its_prediction(progress: Progress):
+    walk = Walk(Place(find_lesson("ensemble"), "predict-a-quorum"), progress)
+    for move, part in ((walk.forward, Part.WRITING), (walk.skip, Part.RULE), (walk.back, Part.WRITING)):
+        move()
+        assert walk.part is part
+
+
+@pytest.mark.long
+@on_screen
+async def test_the_search_finds_a_step_and_a_story_leads_back_to_it() -> None:
+    async with running(open_session(), (80, 24), view="start") as (app, pilot):
+        await typed(app, pilot, "3", "slash", *"paused", "enter")
+        assert app.screen.walk.step.name == "paused-holder"
+        await typed(app, pilot, "o", "right", "enter")
+        assert "esc: back to the steps" in screen_text(app)
+        await typed(app, pilot, "escape")
+        assert app.screen.walk.step.name == "paused-holder"
 
 
 def test_a_name_means_a_folder_before_a_unit_and_a_unit_before_a_lesson():
