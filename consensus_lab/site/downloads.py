@@ -34,6 +34,7 @@ ENGINES = {
     """,
     Role.GRADER: """
         steps.files steps.harm steps.methods steps.own_rules steps.replay turns.__init__ turns.files turns.roles
+        steps.path steps.units
         steps.earlier_work old_versions.blanks old_versions.project_search old_versions.failure_messages
         grading net check.lint old_versions.single_call site.browser.grading site.browser.lesson_boards
         check.fuzz.adversary check.fuzz.duel check.fuzz.relay check.fuzz.scene check.fuzz.storms
