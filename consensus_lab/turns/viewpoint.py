@@ -6,6 +6,7 @@ from collections.abc import Container
 from dataclasses import replace
 
 from consensus_lab.board import scenes
+from consensus_lab.board.changes import without_lines_in_diagram
 from consensus_lab.board.scenes.arrows import arrows_of
 from consensus_lab.board.slide import Arrow, Card, Frame, Scene, Slide
 from consensus_lab.board.style import style_of
@@ -15,7 +16,7 @@ from consensus_lab.kernel.node import Node
 from consensus_lab.language.sentences import in_paragraphs, tr, translated
 from consensus_lab.narrator.events import content_of
 from consensus_lab.presentation.facts import called
-from consensus_lab.presentation.picture import Board, Chip, Column, Diagram, Grid, Standing, restored, tone_of
+from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Standing, restored, tone_of
 from consensus_lab.sim import Deliver, Fire, Recover, World
 from consensus_lab.sim.append_only import Growing
 from consensus_lab.turns.moments import Moment
@@ -53,9 +54,7 @@ def _scene_of(moment: Moment) -> Scene:
     scene = scenes.whole_scene(board, world, _incoming(moment))
     cards = tuple(_card_as_known(card, moment) for card in scene.cards)
     topics = Topics(moment.topics[0]) if moment.topics else Topics.of_free_board(board)
-    scene = scenes.shown_with(topics, replace(scene, cards=cards))
-    # A diagram has no room for arrows, so only the sender's speech shows the message.
-    return replace(scene, arrows=()) if isinstance(board.body, Diagram) else scene
+    return without_lines_in_diagram(scenes.shown_with(topics, replace(scene, cards=cards)))
 
 
 def _known_world(moment: Moment) -> World:

@@ -20,6 +20,7 @@ from consensus_lab.zookeeper.client import again
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.recipes.locks import Lock
 from consensus_lab.zookeeper.recipes.naming import Numbers
+from consensus_lab.zookeeper.recipes.queues import Queue
 """
 LOST_REPLY = """\
 title: The reply to a create is lost
@@ -112,8 +113,15 @@ def test_a_simplified_story_refuses_the_faults_that_it_cannot_simulate():
         explore(world.cast, crashes=1, engine="python").always()
 
 
-def test_a_duplicate_number_is_not_called_two_holders(tmp_path):
-    file = file_with(tmp_path, "Numbers", "async def next(self): return len(await self.zk.get_children('/ids'))")
+@pytest.mark.parametrize(
+    ("base", "method", "harm"),
+    [
+        ("Numbers", "async def next(self): return len(await self.zk.get_children('/ids'))", "got the number 0"),
+        ("Queue", "async def get(self): return b'job'", "took the element 'job'"),
+    ],
+)
+def test_a_duplicate_is_not_called_two_holders(tmp_path, base, method, harm):
+    file = file_with(tmp_path, base, method)
     cast = make_cast("zookeeper", [("recipe", f"{file}:Mine"), ("bare", "yes")])
-    with pytest.raises(Falsified, match="c1 and c2 both got the number 0"):
+    with pytest.raises(Falsified, match=f"c1 and c2 both {harm}"):
         explore(cast, engine="python").always()

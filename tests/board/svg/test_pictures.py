@@ -386,7 +386,7 @@ def test_the_cells_of_a_wide_picture_stand_beside_the_words_of_their_node(length
 
 
 def test_a_server_with_a_card_holds_its_tree():
-    cards = (Card("c1", "client", Chip()), Card("zk", "server", Chip()))
+    cards = (Card("c1", "client", Chip(), is_client=True), Card("zk", "server", Chip()))
     reading = read(Scene(Board({}, Tree({("app",): Item(Chip("/app"))})), cards))
     assert reading.parts["item app"].get("data-of") == "zk"
 
