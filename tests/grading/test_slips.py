@@ -312,6 +312,12 @@ def test_a_forgotten_await_is_named_with_its_line(tmp_path, line, call):
     assert advice_for(RECIPE + line, tmp_path) == f"An await is missing before {call}(...) (exercise.py, line 7)."
 
 
+def test_a_call_in_place_of_a_function_is_not_taken_for_a_forgotten_await(tmp_path):
+    code = "from consensus_lab.zookeeper.client import again\n" + RECIPE
+    advice = advice_for(code + "await again(self.zk.get('/a'), watch=None)", tmp_path)
+    assert advice.startswith("Pass the function and its arguments separately: again(self.zk.get, '/a', watch=None) (")
+
+
 def test_a_callback_that_is_declared_awaitable_needs_its_await(tmp_path):
     code = "from collections.abc import Awaitable, Callable\nDo = Callable[[], Awaitable[None]]\n"
     code += "class Mine:\n    async def work(self, do: Do, log: Callable[[], None]): log(); do()"

@@ -16,7 +16,7 @@ from copy import copy
 from dataclasses import dataclass, field, is_dataclass, replace
 from difflib import get_close_matches
 from functools import partial
-from inspect import isfunction
+from inspect import isfunction, signature
 from itertools import pairwise
 from pathlib import Path
 from traceback import walk_tb
@@ -189,8 +189,26 @@ def _find_missing_await(code: ast.AST, loaded: ModuleType, file_name: str) -> st
         place = {"file": file_name, "number": node.lineno}
         if isinstance(node, ast.Name):
             return tr("An await is missing before {name} ({file}, line {number}).", name=node.id, **place)
+        if corrected := _with_function_passed(node, code, loaded):
+            called = "Pass the function and its arguments separately: {corrected} ({file}, line {number})."
+            return tr(called, corrected=corrected, **place)
         missing = "An await is missing before {call}(...) ({file}, line {number})."
         return tr(missing, call=ast.unparse(node.func), **place)
+    return ""
+
+
+def _with_function_passed(call: ast.Call, code: ast.AST, loaded: ModuleType) -> str:
+    """Turn ``retry(f(x))`` into ``retry(f, x)``, if `call` is that ``f(x)`` and `retry` wants a function."""
+    for outer in ast.walk(code):
+        if not isinstance(outer, ast.Call) or outer.args[:1] != [call]:
+            continue
+        function = getattr(loaded, ast.unparse(outer.func), None)
+        if not isfunction(function):
+            continue
+        match list(signature(function).parameters.values()):
+            case [first, second, *_] if "Callable" in str(first.annotation) and second.kind is second.VAR_POSITIONAL:
+                arguments = [call.func, *call.args, *outer.args[1:]]
+                return ast.unparse(ast.Call(outer.func, arguments, [*call.keywords, *outer.keywords]))
     return ""
 
 
