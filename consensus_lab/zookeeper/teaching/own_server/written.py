@@ -184,7 +184,9 @@ class OwnRules:
             names = [rule.name for rule in asked_rules if rule.exercise == exercise]
             flaw = code.flaws.get(exercise)
             if flaw is not None:
-                self.notes.append(_cannot_run(", ".join(names), lesson, exercise, file, flaw.line))
+                self.notes.append(
+                    _cannot_run(names[0] if len(names) == 1 else exercise, lesson, exercise, file, flaw.line)
+                )
                 self.broken += [rule for rule in asked_rules if rule.exercise == exercise]
                 continue
             written_names = code.written_rules(exercise, names)

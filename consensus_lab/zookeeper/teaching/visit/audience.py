@@ -50,10 +50,10 @@ class Audience(Protocol):
 
 
 def whose(rule: str, own: OwnRules) -> str:
-    """The name of a rule for a sentence, with its author."""
+    """The name of a rule for a sentence, with its author. Without parentheses, `before` would read as a word."""
     if rule in own.written:
-        return tr("your rule `{rule}`", rule=rule)
-    return tr("the library's rule `{rule}`", rule=rule)
+        return tr("your rule `{rule}`", rule=f"{rule}()")
+    return tr("the library's rule `{rule}`", rule=f"{rule}()")
 
 
 async def setback_sentence(servers: Servers, error: Exception, rules: Iterable[WrittenRule]) -> str:

@@ -106,14 +106,20 @@ class Contest:
     def __init__(self, servers: Servers, own: OwnLock) -> None:
         self.servers = servers
         self.own = own
-        self.clients = [Contender(name, servers.ensemble.folder) for name in CLIENTS]
+        _, self._store_class = lock_and_store(own.sources)
+        self.clients: list[Contender] = []
+        self.reset()
+
+    def reset(self) -> None:
+        """End the clients of an earlier run, and begin with an empty store."""
+        self.close()
+        self.clients = [Contender(name, self.servers.ensemble.folder) for name in CLIENTS]
         self.path = "/lock"
         self.line: list[LockNode] = []  # in the order of their creation
         self.read_at = 0.0  # when the line was last read
         self.modes: dict[int, str] = {}  # of the servers that run, such as "leader"
         self.writes: list[StoreWrite] = []
-        _, store_class = lock_and_store(own.sources)
-        self._store = store_class(fenced=True)
+        self._store = self._store_class(fenced=True)
         self._store_mistake: Mistake | None = None
         self._reader: Client | None = None
 

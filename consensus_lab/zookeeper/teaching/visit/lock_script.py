@@ -39,6 +39,7 @@ class LockVisit:
             await self._pause_holder(c2, c3)
             await self._resume(c2, c3)
             await self._release(c3, c4)
+            await self._show_program()
         except SETBACKS as error:
             await self._tell_of_setback(error)
             return False
@@ -54,7 +55,7 @@ class LockVisit:
         button = tr("Enter: stop the servers, and go on")
         if rule is not None and rule.asked in (*self._contest.own.ASKED, *self._servers.own.ASKED):
             self.suspect = rule
-            button = tr("Enter: open your rule {rule}", rule=rule.name)
+            button = tr("Enter: open your rule {rule}", rule=f"{rule.name}()")
         await self._audience.tell(Page(sentence, button, tone="red", is_setback=True))
 
     def _begin(self, title: str, activity: str, command: str = "") -> None:
@@ -70,6 +71,7 @@ class LockVisit:
     async def _introduce(self) -> None:
         servers = self._servers
         self._begin(tr("Real servers, real clients"), tr("Three servers and four clients are starting …"))
+        await servers.repair()  # An earlier run has killed a server.
         leader = await servers.leader_of(servers.numbers)
         await self._contest.start()
         sentence = tr(
@@ -233,7 +235,24 @@ class LockVisit:
         if doubtful:
             note = "One run can miss a mistake, and these rules have not passed their tests: {rules}."
             notes.append(tr(note, rules=tr(", ").join(doubtful)))
-        await self._audience.tell(Page(sentence, tr("Enter: stop the servers, and go on"), tone="green", notes=notes))
+        await self._audience.tell(Page(sentence, tr("Enter: go on"), tone="green", notes=notes))
+
+    async def _show_program(self) -> None:
+        self._begin(tr("Connect your own program"), "")
+        program = ["from consensus_lab.zookeeper.connect import connect"]
+        if {"before", "stand_in_line"} <= self._contest.own.written.keys():
+            program += ["from exercise import ExclusiveLock, SturdyLock", "class Lock(ExclusiveLock, SturdyLock): pass"]
+        else:
+            program.append("from consensus_lab.zookeeper.recipes.locks import Lock")
+        address = self._servers.client_address(min(self._contest.modes))
+        program += [
+            f'async with connect("{address}") as zk:',
+            '    await zk.ensure_path("/jobs")',
+            '    async with Lock(zk, "/jobs") as token:',
+            "        print(token)",
+        ]
+        sentence = tr("In an `async def` of your own, the inner block runs with the lock held.")
+        await self._audience.tell(Page(sentence, tr("Enter: stop the servers, and go on"), code="\n".join(program)))
 
     # -- waiting for the clients ---------------------------------------------------------------------------------------
 

@@ -68,6 +68,8 @@ class Transcript:
         states = [f"{client.name}: {state_of(self._contest, client).text}" for client in self._contest.clients]
         for line in (" | ".join(states), page.sentence, *page.notes):
             click.echo(f"  {one_line(line)}")
+        for line in page.code.splitlines():
+            click.echo(f"    {line}")
 
 
 def open_lesson(name: str, exercise: str, choice_file: Path | None) -> None:

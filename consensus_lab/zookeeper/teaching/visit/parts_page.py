@@ -62,6 +62,10 @@ def parts_page(
     sheet = heading(title, tr("inside each of its three servers"), width)
     sheet = sheet.say(setback, width, "red", bold=True).to(2)
     sheet.say(_summary(own, calls), width, bold=True)
+    unused = [name for name in own.written if calls is not None and not calls.get(name)]
+    if unused:
+        line = tr("Not called so far: {rules}", rules=", ".join(unused))
+        sheet.say(shortened(line, width - 2 * MARGIN), width, "grey")
     sheet = sheet.to(max(len(sheet.lines), 4))
     sheet.add(_picture(own, calls, chosen, width, spacing))
     sheet = sheet.to(len(sheet.lines) + 1)

@@ -104,7 +104,7 @@ class VisitApp(LiveApp):
             said.get()
         self.change_to(Window(self.servers.feed, self.live.title))
         if not self.printed:
-            self.printed.append(tr("Your first command also opens a session, which the board shows as a write."))
+            self.printed.append(tr("The picture lags behind the servers. Your first command also opens a session."))
             if self.servers.ensemble.is_temporary:
                 self.printed.append(tr("The servers' data is temporary, and is deleted when you leave."))
         self.board.is_typing = True
@@ -241,7 +241,11 @@ class PartsScreen(GuideScreen):
 class VisitScreen(GuideScreen):
     """The `Audience` of the visit: a picture of the servers, one sentence, and the button."""
 
-    BINDINGS: ClassVar[list[BindingType]] = [Binding("right", "forward"), Binding("escape", "app.prompt")]
+    BINDINGS: ClassVar[list[BindingType]] = [
+        Binding("right", "forward"),
+        Binding("escape", "app.prompt"),
+        Binding("r", "again"),
+    ]
 
     def __init__(self) -> None:
         super().__init__()
@@ -327,6 +331,13 @@ class VisitScreen(GuideScreen):
             self.announce("")
             self._is_read.set()
 
+    def action_again(self) -> None:
+        """Repeat the experiments on the lock. Each builds on the one before, so they start from the first."""
+        if self.app.contest is not None and self.page is not None:
+            self.page = None
+            self.app.contest.reset()
+            self.run_worker(self._visit_lock(self.app.contest), exclusive=True)
+
     def _follow_contest(self) -> None:
         if self.page is None:
             self.draw()
@@ -384,7 +395,9 @@ class VisitScreen(GuideScreen):
         subject = tr("Your lock, on real servers") if contest.own.written else tr("The library's lock, on real servers")
         sheet = heading(self._experiment, subject, width).to(3 if height >= ROOMY_HEIGHT else 1)
         sheet.add(lock_picture(contest, width)).add(self._words(width))
-        keys = key_row((self.page.button if self.page else "…", "forward"), [(tr("q leave"), "app.quit")], width)
+        others = [(tr("r start again"), "again")] if self.page else []
+        others.append((tr("q leave"), "app.quit"))
+        keys = key_row((self.page.button if self.page else "…", "forward"), others, width)
         return sheet.above(keys, height)
 
     def _words(self, width: int) -> Sheet:

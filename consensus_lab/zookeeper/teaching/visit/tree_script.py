@@ -59,7 +59,7 @@ class TreeVisit:
         try:
             await self._client.set(self._path, b"cold", version=0)
         except BadVersionError:
-            sentence = "Two clients wrote to `{path}`, and both expected version 0, so {rule} rejected the second."
+            sentence = "Two writes to `{path}` expected version 0, so {rule} rejected the second (✗ in the logs)."
             return tr(sentence, **names), True
         return tr(
             "A lost update: two clients both expected version 0 of `{path}`, and {rule} let both write.", **names

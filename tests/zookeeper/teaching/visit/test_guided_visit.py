@@ -40,12 +40,12 @@ def patient_visit(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 SOUND_TREE = (
-    "your rule next_version rejected the second",
-    "your rule all_or_nothing did neither",
-    "your rule concerned fired the watch once",
-    "your rule missed fired the watch",
+    "your rule next_version() rejected the second",
+    "your rule all_or_nothing() did neither",
+    "your rule concerned() fired the watch once",
+    "your rule missed() fired the watch",
     "ephemeral node /pizza/cook",
-    "your rule close_session has deleted",
+    "your rule close_session() has deleted",
 )
 
 

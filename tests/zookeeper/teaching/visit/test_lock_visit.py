@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import asyncio
 import re
 import subprocess
 import sys
+import textwrap
 from pathlib import Path
 
 import pytest
@@ -40,13 +42,19 @@ async def test_the_learners_lock_survives_four_faults_on_the_learners_servers(tm
         assert "needless" not in text
         assert not visitor.app.contest.clients[0].runs
         await visitor.enter(f"✗ n{leader} is down", "c2 still holds the lock", "✓ c2 #1 ✓ c2 #1")
-        await visitor.enter("your rule stand_in_line, c4 is in line exactly once", "waits for c3")
+        await visitor.enter("your rule stand_in_line(), c4 is in line exactly once", "waits for c3")
         await visitor.enter("thinks it holds", "c3 holds the lock")
-        await visitor.enter("your rule takes rejected", "✓ c3 #2 ✗ c2 #1 rejected", "session expired")
+        await visitor.enter("your rule takes() rejected", "✓ c3 #2 ✗ c2 #1 rejected", "session expired")
         await visitor.enter("c4 has it", "have not passed their tests")
         assert all(ensemble.rule_calls()[rule] for rule in ("numbered", "close_session", "concerned", "missed"))
-        await leave(visitor)
-    assert visitor.app.chosen_lesson == ""
+        await visitor.enter("class Lock(ExclusiveLock, SturdyLock)")
+        body = textwrap.indent(visitor.app.screen.page.code, "    ")
+        command = [sys.executable, "-c", f"import asyncio\nasync def main():\n{body}\nasyncio.run(main())"]
+        token = await asyncio.to_thread(subprocess.check_output, command, cwd=tmp_path / "12_locks", timeout=PATIENCE)
+        assert token.strip() == b"0"
+        await visitor.pilot.press("r")
+        await visitor.until(lambda: visitor.app.screen.page)
+        assert "is down" not in await visitor.enter("c1 holds the lock", "/lock2: #0 c1 #1 c2 #2 c3")
 
 
 async def leave(visitor: Visitor) -> None:
