@@ -22,6 +22,8 @@ from consensus_lab.sim.printing import Printed
 from consensus_lab.zookeeper.client import (
     BadVersionError,
     ConnectionLoss,
+    NodeExistsError,
+    NoNodeError,
     SessionExpiredError,
     ZooKeeper,
     ZookeeperError,
