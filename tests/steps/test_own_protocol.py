@@ -9,12 +9,15 @@ from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.methods import method_in, with_method
 from consensus_lab.steps.own_rules import own_board
+from consensus_lab.steps.units import units
 
+WHOLE_LESSONS = [unit.whole_lesson for unit in units() if unit.whole_lesson in lessons()]
+"""Their steps end on a free board. ZooKeeper's units end on real servers instead."""
 FIRST_ATTEMPTS = {"UncertainParticipant"}
 """The rules that a later step replaces. In three-phase commit, a timeout ends up starting the election of a backup."""
 
 
-@pytest.mark.parametrize("lesson", [each for each in lessons() if steps_of(each).all], ids=lambda each: each.short)
+@pytest.mark.parametrize("lesson", WHOLE_LESSONS, ids=lambda each: each.short)
 def test_the_rules_of_the_main_steps_run_with_the_librarys_other_rules(lesson, tmp_path):
     book = start(lesson, tmp_path)
     written = {step.exercise for step in steps_of(lesson).main if step.exercise}
