@@ -266,6 +266,6 @@ def test_a_programmer_gets_from_the_start_page_to_the_own_lock(learner: Learner)
         assert all(step.exercise in workbook_of(lesson).passed for lesson, step in unit.main if step.exercise)
 
     learner.press("Enter", "Enter: let three clients ask for the lock")
-    learner.sees("You wrote", "stand_in_line")
+    learner.sees("The lock and the store run your rules")
     learner.press("Enter", "c1 holds the lock", "Enter: kill the holder")
     learner.press("q", f"Enter: Go on to “{unit_named('tree-server').title}”")
