@@ -12,7 +12,7 @@ from typing import Any, ClassVar
 from consensus_lab.grading.promises import due
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client import KazooState
-from consensus_lab.zookeeper.recipes.exactly_once import number
+from consensus_lab.zookeeper.recipes.exactly_once import DIGITS, number
 from consensus_lab.zookeeper.recipes.locks import WriteLock
 from consensus_lab.zookeeper.teaching.exercises.recipes import demands
 from consensus_lab.zookeeper.teaching.exercises.recipes.promise import Act, CaseRandom, Race, Requirement, brief
@@ -190,6 +190,13 @@ class InLine(Requirement):
                     name=name,
                 )
 
+    def with_note_on_order(self, run: RecipeRun, mistake: str) -> str:
+        """Add a reminder to this sentence if sorting the line by name, a common slip, gives the wrong order here."""
+        names = list(run.tree.children(self.path))
+        if sorted(names) == sorted(names, key=lambda name: name[-DIGITS:]):
+            return mistake
+        return tr("{mistake} The line is ordered by number, and not by name.", mistake=mistake)
+
     def ahead(self, run: RecipeRun, client: str) -> list[str]:
         """Return the nodes that the client must wait for: those before its own that have a conflicting marker."""
         own_nodes = run.owned(client, self.path)
@@ -220,7 +227,7 @@ class SharesWithReaders(InLine):
                 must="{client} waits until {name} is gone",
                 name=blockers[0],
                 mine=run.owned(call.client, self.path)[0],
-                plainly=tr("Your client took the lock out of turn."),
+                plainly=self.with_note_on_order(run, tr("Your client took the lock out of turn.")),
             )
 
     def waits(self, run: RecipeRun, call: RecipeCall) -> None:
@@ -229,7 +236,7 @@ class SharesWithReaders(InLine):
             call.fail(
                 "{client} is still waiting, although no node ahead of its own blocks it. It could take the lock.",
                 must="{client} takes the lock, because no node ahead of its own blocks it",
-                plainly=tr("Your client missed its turn."),
+                plainly=self.with_note_on_order(run, tr("Your client missed its turn.")),
             )
 
 
