@@ -124,8 +124,8 @@ def _closing_lines(step: Step, story: Performance, end: World) -> list[str]:
     goal = "" if step.replay else step.goal
     is_stall = bool(goal) and not (story.violations or step.harmless)
     if is_stall and read_claim(goal).holds(end):
-        return [tr("This run reaches the goal that the story has missed.")]
-    lines = [tr("This run has not reached the story's goal either.")] if is_stall else []
+        return [tr("This time, the run gets past the point where it was stuck.")]
+    lines = [tr("The run is not past the point where it was stuck.")] if is_stall else []
     if story.violations:
         _, violation = story.violations[0]
         lines.append(tr("This has held throughout the run: {claim}.", claim=translated(violation.invariant.sentence)))

@@ -60,7 +60,7 @@ def test_the_fault_hits_the_same_write_after_any_other_request(tmp_path, first):
     index = next(index for index, step in enumerate(deck.steps) if isinstance(step.choice, Reset))
     (lost,) = deck.steps[index - 1].world.network.flight
     assert lost.message.value == "/lock/c1__lock__0000000000"
-    assert deck.narration(deck.last) == "This run reaches the goal that the story has missed."
+    assert deck.narration(deck.last) == "This time, the run gets past the point where it was stuck."
 
 
 @pytest.mark.parametrize("before", ["pass", "await again(self.zk.exists, '/lock')"])
@@ -75,7 +75,7 @@ def test_an_error_ends_the_picture_even_before_the_first_request(tmp_path, befor
 def test_a_recipe_that_never_ends_is_not_called_a_success(tmp_path, call):
     run = lock_replay(tmp_path, f"while True: await {call}")
     assert (run.harm, run.error) == ("", "")
-    assert run.deck.narration(run.deck.last).startswith("This run has not reached the story's goal either. At the end")
+    assert run.deck.narration(run.deck.last).startswith("The run is not past the point where it was stuck. At the end")
     assert run.deck.world(run.deck.last).processes["zk"].view.is_open(1)
 
 
