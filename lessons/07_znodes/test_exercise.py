@@ -189,7 +189,8 @@ def writes_only_the_expected_version(trial, current, other):
         except KeeperError as refusal:
             trial.require(
                 not may_write,
-                "it rejects the write, although the client accepts the node's version.",
+                "it rejects a valid write. A write may name the node's version, "
+                "or -1, which matches any version.",
                 due.returns(current + 1),
             )
             trial.require(
