@@ -121,6 +121,8 @@ def path_neighbors(home: str, page: str, titles: Mapping[str, str], skipped: set
             visited_page, _, anchor = visit.partition("#")
             if visited_page == page:
                 neighbors = _neighbors(visit, ["index", *pages, "index"], skipped)
+                if name == CORE and any(stop.entrance and stop.page == visit for stop in stops()):
+                    neighbors["prev"] = "index"  # The reader may have begun here.
                 added += _neighbors_element(name, neighbors, titles, anchor)
     menu = _menu()
     if page in menu[1:-1]:

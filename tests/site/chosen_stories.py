@@ -14,13 +14,13 @@ OF_EACH_SUBJECT = (
     "zab/one-write",
     "raft/split-vote",
     "replicated-commit/commits",  # groups of servers
-    "zookeeper/holder-paused",  # a tree, and a pause
+    "zookeeper/late-write",  # a tree, and a pause
 )
 OF_EACH_FAMILY = (
     "copies/partition-consistent",
     "two-phase-commit/ack-lost",
     "paxos/promise-forgotten",
     "zab/one-write",
-    "zookeeper/holder-paused",
+    "zookeeper/late-write",
 )
 FAMILIES = "copies, a commit, one value, a log and a tree, with a partition, a loss, a restart and a pause"

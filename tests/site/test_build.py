@@ -80,7 +80,7 @@ FRAME = {
     "zh": ("course-opening", "<strong>时间</strong>", "小结", "我已经学完这一页", "md-footer__link"),
 }
 EXERCISES = {"en": "</a>, has these exercises:", "zh": "</a>有这些练习："}
-WHOLE_LESSON = {"en": "There you can see your whole file", "zh": "可以查看完整的文件"}
+WHOLE_LESSON = {"en": "There you can see your whole file", "zh": "可以查看你的整个文件"}
 
 
 @pytest.mark.parametrize("language", ["en", "zh"])

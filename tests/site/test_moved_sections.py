@@ -3,6 +3,7 @@
 import pytest
 
 from consensus_lab.language.catalogue import speaking
+from consensus_lab.site import handouts
 from consensus_lab.site.chapters import chapters
 from consensus_lab.site.edition import Edition
 from consensus_lab.site.pages import MARKER, marker_text
@@ -22,7 +23,8 @@ def test_a_moved_anchor_has_left_its_page_and_has_a_target():
         for old_anchor, target in metadata_of(text).get("moved", {}).items():
             assert not has_anchor(text, old_anchor), (name, old_anchor)
             page, _, anchor = target.partition("#")
-            new_text = read(ENGLISH, page)
+            lesson = handouts.lessons_by_page().get(page.removesuffix(".md"))
+            new_text = handouts.page(lesson) if lesson else read(ENGLISH, page)
             if anchor and not MARKER.search(new_text):  # A marker adds anchors that only a build can tell.
                 assert has_anchor(new_text, anchor), (name, target)
 

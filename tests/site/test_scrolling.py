@@ -63,7 +63,7 @@ def test_python_does_not_scroll_sideways_on_a_phone(browser, address):
         "paxos/without-p1a",
         "paxos/vote-forgotten",
         "paxos/ballot-reused",
-        "zookeeper/holder-paused",
+        "zookeeper/late-write",
         "multi-paxos/stale-read",
         "multi-paxos/own-log-trusted",
     ],

@@ -133,6 +133,7 @@
       // In the row of the path, a link stands for one unit. Elsewhere it stands for its whole page.
       const isPartlyDone = !link.matches(".course-path[data-path] a") && progress.hasOpenPart(address);
       link.classList.toggle("course-ticked", doneNames.has(nameOf(address)) && !isPartlyDone);
+      link.classList.toggle("course-begun", doneNames.has(nameOf(address)) && isPartlyDone);
       link.classList.toggle("course-next", address === current?.address && link.matches(".course-path a"));
     }
     const button = document.querySelector(".home-continue");

@@ -32,7 +32,7 @@ def test_the_solution_survives_all_three_faults(tmp_path):
         ("ExclusiveLock", "async def before(self):\n    return None", "Two holders: c1 and c2"),
         ("ExclusiveLock", "async def before(self):\n    return 1 / 0", "ZeroDivisionError"),
         ("SturdyLock", f"async def stand_in_line(self):\n    return ({CREATE})[6:]", "still waiting"),
-        ("FencedStore", "def takes(self, write):\n    return True", "A stale write: c2"),
+        ("FencedStore", "def takes(self, write):\n    return write.token >= 0", "A stale write: c2"),
         ("FencedStore", "def takes(self, write):\n    return write.token > self.newest", "although it held the lock"),
     ],
     ids=["never-waits", "raises", "persistent-node", "no-fencing", "one-write-only"],

@@ -41,4 +41,28 @@
   customElements.define("lesson-step", elementFor("Card"));
   customElements.define("lesson-ending", elementFor("Ending"));
   customElements.define("own-system", elementFor("System"));
+
+  // The cards change their heights as they open, so the offset that a browser restores after a reload is another place.
+  const PLACE_KEY = `consensus-lab:${location.pathname}:place`;
+
+  function rememberPlace() {
+    const places = [...document.querySelectorAll(".step")].map((step) => ({ id: step.id, box: step.getBoundingClientRect() }));
+    const inSight = places.find(({ box }) => box.bottom > innerHeight / 3 && box.top < innerHeight);
+    try {
+      if (places.length > 0) sessionStorage.setItem(PLACE_KEY, inSight?.id ?? "");
+    } catch {
+      // The storage is forbidden, so the browser's own offset has to do.
+    }
+  }
+
+  async function returnToPlace() {
+    const [navigation] = /** @type {PerformanceNavigationTiming[]} */ (performance.getEntriesByType("navigation"));
+    if (navigation?.type !== "reload") return;
+    const step = document.getElementById(sessionStorage.getItem(PLACE_KEY) ?? "");
+    await Promise.all([...document.querySelectorAll(".step > *")].map((/** @type {any} */ card) => card.ready));
+    step?.scrollIntoView({ behavior: "instant" });
+  }
+
+  addEventListener("pagehide", rememberPlace);
+  addEventListener("load", () => returnToPlace().catch(() => {}));
 })(window.ConsensusLab);
