@@ -13,7 +13,8 @@ from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.reports import Report, Result
 from consensus_lab.grading.rerun import graded_as
 from consensus_lab.language.catalogue import translations
-from consensus_lab.site.browser.grading.verdicts import _renumbered
+from consensus_lab.presentation.comparison import Action, Comparison, Panel
+from consensus_lab.site.browser.grading.verdicts import _renumbered, _with_editors_lines
 from consensus_lab.steps.methods import with_method
 from tests.grading.failures import first_failure_of
 
@@ -109,3 +110,10 @@ def test_the_editor_finds_its_line_in_every_sentence_that_names_one():
 def test_only_work_that_was_judged_gets_zero_points(status, words):
     result = Result("id", "A test", "1.1", "Voter", "Vote", 5, 0, "safety", False, status, "a reason")
     assert Report("lesson", "exercise.py", (result,)).points == words
+
+
+def test_a_picture_counts_lines_like_the_sentence_above_it():
+    error = "raises TypeError (exercise.py, line 31)"
+    picture = Comparison("c1", Panel(), Panel(actions=(Action("does", error),)), Panel(), error)
+    shown = _with_editors_lines(picture, {"first": 30, "last": 33, "next": 36, "top": 2})
+    assert shown.reason == shown.yours.actions[0].text == "raises TypeError (line 3)"

@@ -109,13 +109,27 @@ def _test_entry(result: Result, traces: dict[str, str], editor: Json | None) -> 
 def _drawn_picture(picture: Comparison, editor: Json | None) -> Json:
     """The three panels of a failure in both layouts, and whether its own run already shows the harm."""
     if editor:
-        lines = [line._replace(number=_in_editor(line.number, editor) or line.number) for line in picture.path.lines]
-        picture = picture._replace(path=picture.path._replace(lines=tuple(lines)))
+        picture = _with_editors_lines(picture, editor)
     return {
         "wide": comparison_svg(picture, WIDE_PICTURE),
         "narrow": comparison_svg(picture, NARROW_PICTURE),
         "is_whole_run": picture.is_whole_run,
     }
+
+
+def _with_editors_lines(picture: Comparison, editor: Json) -> Comparison:
+    """Count every line that a picture names as the editor does."""
+    lines = [line._replace(number=_in_editor(line.number, editor) or line.number) for line in picture.path.lines]
+    actions = []
+    for action in picture.yours.actions:
+        text, _ = _renumbered(action.text, editor)
+        actions.append(action._replace(text=text))
+    reason, _ = _renumbered(picture.reason, editor)
+    return picture._replace(
+        path=picture.path._replace(lines=tuple(lines)),
+        yours=picture.yours._replace(actions=tuple(actions)),
+        reason=reason,
+    )
 
 
 def _in_editor(line: int, editor: Json) -> int | None:
