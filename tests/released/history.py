@@ -39,7 +39,9 @@ def source_of(commit: str) -> TemporaryDirectory[str]:
 
     The folder is deleted when this process ends.
     """
-    archive = _git(commit, "archive", commit, "consensus_lab", "lessons", "site")
+    # Release 0.3.0 has no folder `site`, and `git archive` refuses a path that does not exist.
+    existing = _git(commit, "ls-tree", "--name-only", commit, "consensus_lab", "lessons", "site").decode().split()
+    archive = _git(commit, "archive", commit, *existing)
     folder = TemporaryDirectory(prefix="released-")
     subprocess.run(["tar", "-x", "-C", folder.name], input=archive, check=True)
     return folder

@@ -15,10 +15,7 @@ pytestmark = pytest.mark.long
 @pytest.mark.soak(in_ci=list(COMMITS)[-1:], covering="the latest release")
 @pytest.mark.parametrize("version", COMMITS)
 def test_no_released_blank_is_taken_for_the_learners_work(version):
-    try:
-        released = Path(source_of(COMMITS[version]).name, "lessons")
-    except LookupError as error:
-        pytest.skip(str(error))
+    released = Path(source_of(COMMITS[version]).name, "lessons")
     verdicts = {}
     for lesson in lessons():
         file = released / lesson.name / "exercise.py"
