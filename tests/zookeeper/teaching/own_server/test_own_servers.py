@@ -150,7 +150,8 @@ def recovers_a_write(ensemble: Servers) -> bool:
 WRONG = {
     "succeeds": ("new, old", "return new.sid < old.sid", elects_the_largest_number),
     "may_commit": ("zxid", "return zxid == min(self.outstanding)", confirms_nothing_alone),
-    "answer_in_turn": ("read, xid, data", "read(self, xid, data, 0, len(data))", reads_its_own_write),
+    # Without `return`, this would be its step's starting code, which counts as unwritten.
+    "answer_in_turn": ("read, xid, data", "return read(self, xid, data, 0, len(data))", reads_its_own_write),
     "next_version": ("current, expected", "return 1", counts_versions),
     "grants": ("acl, perms, ids", "return perms != 1", lets_anyone_read),
     "close_session": ("session_id, paths, zxid", "pass", deletes_ephemeral_nodes),
