@@ -4,6 +4,7 @@
   "use strict";
 
   const TAKE = lab.tr("Take over here");
+  const PANELS = ["panel.js", "undo.js", "split.js", "editor.js", "schedules.js", "repair.js"]; // loaded together with Python
   const HIDDEN = 20; // pixels of the picture that may be above the window
 
   class Laboratory {
@@ -46,7 +47,7 @@
       this.button.disabled = true;
       try {
         // Python may take minutes to arrive. Meanwhile the reader may have stepped on, or scrolled away to read on.
-        await lab.python.start();
+        await Promise.all([lab.python.start(), ...PANELS.map(lab.loadScript)]);
         const { top, bottom } = this.figure.getBoundingClientRect(), hasReadOn = !run && (bottom < 0 || top > innerHeight);
         await this.open(saved, edits, run ? null : this.place, story, edition, !hasReadOn);
         done();
