@@ -51,6 +51,13 @@ class AcceptsAll(Store):
         return True
 
 
+class WantsAHigherToken(Store):
+    """Accepts each token only once."""
+
+    def takes(self, write: Write) -> bool:
+        return write.token > self.newest
+
+
 class AsksFirst(Master):
     """Asks whether its node still exists after it has lost its connection, and leads until the reply says no."""
 

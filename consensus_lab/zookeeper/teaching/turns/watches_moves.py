@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 from consensus_lab.zookeeper.client import Watcher, again
+from consensus_lab.zookeeper.core import watches
+from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.recipes.basics import data_of
 from consensus_lab.zookeeper.recipes.configuration import Follower
+from consensus_lab.zookeeper.wire.opcodes import EventType
 
 
 class OnlyReads(Follower):
@@ -33,3 +36,20 @@ class OnlyWatches(Follower):
         await again(self.zk.exists, self.path, watch=changed)
         await changed
         return await data_of(self.zk, self.path)
+
+
+class TellsAndStores(DataTree):
+    """Reports the write that a watcher has missed, and then stores its watch all the same."""
+
+    overdue: EventType | None = None
+
+    def missed(self, path: str, seen: int) -> EventType | None:
+        # The server stores a watch only if nothing was missed, so we leave the event to `watch_data`.
+        self.overdue = super().missed(path, seen)
+        return None
+
+    def watch_data(self, path: str, watcher: watches.Watcher, mode: watches.Mode = watches.Mode.STANDARD) -> None:
+        if self.overdue is not None:
+            watcher.notify(self.overdue, path, -1, None)
+            self.overdue = None
+        super().watch_data(path, watcher, mode)

@@ -16,6 +16,8 @@ from consensus_lab.zookeeper.teaching.simulation.harms import (
     clients_of,
     events_of,
     report,
+    reports_of,
+    server_of,
     tree_of,
 )
 from consensus_lab.zookeeper.teaching.simulation.invariants import alone, fenced
@@ -29,6 +31,26 @@ async def write_own_name(zk: ZooKeeper, recipe: type[Lock]) -> None:
         async with recipe(zk, "/lock") as token:
             if not await write(zk.me, token):
                 report(REJECTED)
+
+
+async def write_twice(zk: ZooKeeper, recipe: type[Lock]) -> None:
+    """Write a draft and then the final text, without releasing the lock in between."""
+    with suppress(SessionExpiredError):
+        async with recipe(zk, "/lock") as token:
+            for text in ("draft", "final"):
+                if not await write(text, token):
+                    report(REJECTED)
+
+
+@invariant("HOLDER-WRITES", "the store accepts every write of the lock's holder", failure="Holder locked out")
+def holder_writes(view: View) -> str | None:
+    """These clients write only after they have got the lock, and can lose it only along with their session."""
+    server = server_of(view)
+    rejected = {address for address, _ in reports_of(view, REJECTED)}
+    for address, client in clients_of(view).items():
+        if address in rejected and server and not client.lives and server.is_open(client.session):
+            return f"{address} held the lock, but its write was rejected"
+    return None
 
 
 @invariant("NO-HERD", "a client is woken only when the node just ahead of its own is gone", failure="Needless wake-up")
@@ -89,6 +111,14 @@ class Writers(Workload):
     nodes: ClassVar = {"/lock": b""}
     jobs: ClassVar = {"c1": write_own_name, "c2": write_own_name}
     harms = (fenced,)
+
+
+class BusyWriters(Workload):
+    """c2 writes twice while it holds the lock."""
+
+    nodes: ClassVar = {"/lock": b""}
+    jobs: ClassVar = {"c1": write_own_name, "c2": write_twice}
+    harms = (fenced, holder_writes)
 
 
 class Candidates(Workload):
