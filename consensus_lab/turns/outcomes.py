@@ -8,6 +8,7 @@ from typing import Literal
 from consensus_lab.board.deck import Deck, story_narration_of
 from consensus_lab.language.sentences import in_paragraphs, tr
 from consensus_lab.presentation.facts import called
+from consensus_lab.scenarios.descriptor import descriptor_of
 from consensus_lab.scenarios.narration import Fold
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.script import TextScript
@@ -49,6 +50,8 @@ class Outcome:
             return tr("This move can do harm.")
         if self.result == "no harm found":
             return tr("This is not the protocol's move. A search found no harm, which does not prove that it is safe.")
+        if descriptor_of(self.run.start.cast).inner_roles:  # The servers keep working, but a program gets no further.
+            return tr("This move can leave a client stuck.")
         return tr("This move can stall the protocol.")
 
     @property

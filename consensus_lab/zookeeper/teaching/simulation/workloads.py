@@ -21,7 +21,7 @@ from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.calls import Change, Conversation, changes_in, continued
 from consensus_lab.zookeeper.teaching.simulation.client_process import LateClient, ZooKeeperClient
 from consensus_lab.zookeeper.teaching.simulation.live_client import LiveClient, Recipe
-from consensus_lab.zookeeper.teaching.simulation.live_server import NOBODY, Received
+from consensus_lab.zookeeper.teaching.simulation.live_server import NOBODY, Received, ServerEntry
 from consensus_lab.zookeeper.teaching.simulation.server_process import ZooKeeperServer
 
 Job = Callable[..., Coroutine[Any, Any, object]]
@@ -82,6 +82,9 @@ class WorkloadServer(ZooKeeperServer):
 
     workload: type[Workload]
     changes: tuple[Change, ...] = ()
+    # These two are kept only by a server that has expiry buckets.
+    silent_ticks: tuple[tuple[int, int], ...] = ()  # (open session, the ticks since its last message)
+    expired_after: tuple[tuple[Address, int], ...] = ()  # (client, those ticks when its session expired)
 
     @property
     def never_fails(self) -> bool:
@@ -101,3 +104,18 @@ class WorkloadServer(ZooKeeperServer):
         super()._pass_to_server(client, message, ctx)
         (entry,) = self.history(1)
         self.changes += tuple(changes_in(entry))
+        if self.detail.buckets:
+            self._count_silence(entry)
+
+    def _count_silence(self, entry: ServerEntry) -> None:
+        client, message = entry.received
+        silences = dict(self.silent_ticks)
+        if isinstance(message, m.ServerTick):
+            for session in silences:
+                silences[session] += 1
+                if self.view.has_ended(session):
+                    self.expired_after += ((self.view.client_of(session), silences[session]),)
+        elif message is not None and client in self.connected:
+            session = dict(self.view.connected)[client]
+            silences[session] = 0
+        self.silent_ticks = tuple((session, ticks) for session, ticks in silences.items() if self.view.is_open(session))

@@ -22,6 +22,7 @@ __all__ = [
     "clients_of",
     "conversation_of",
     "events_of",
+    "expiries_of",
     "report",
     "reports_of",
     "server_of",
@@ -49,6 +50,12 @@ def changes_of(view: View) -> tuple[Change, ...]:
     """The changes to the tree since the server last started, oldest first."""
     server = _server(view)
     return server.changes if server else ()
+
+
+def expiries_of(view: View) -> tuple[tuple[Address, int], ...]:
+    """Each client whose session a tick has ended, with the number of ticks since the server last heard from it."""
+    server = _server(view)
+    return server.expired_after if server else ()
 
 
 def conversation_of(view: View, client: Address) -> Conversation:

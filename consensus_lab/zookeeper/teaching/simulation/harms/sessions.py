@@ -7,13 +7,16 @@ from typing import ClassVar
 from consensus_lab.kernel import View, invariant
 from consensus_lab.zookeeper.client import KeeperState, ZooKeeper
 from consensus_lab.zookeeper.recipes.membership import Party
+from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.harms import (
     Workload,
     clients_of,
+    expiries_of,
     report,
     reports_of,
     server_of,
 )
+from consensus_lab.zookeeper.teaching.simulation.server_process import TICK_SECONDS, TIMEOUT
 
 WORKERS = "/workers"
 JOINED = "{client} is ready for jobs"
@@ -65,14 +68,16 @@ class OneMaster(Workload):
     harms = (no_orphan,)
 
 
-@invariant("WARNED", "a client knows that it is disconnected before its session expires", failure="No warning")
+@invariant("WARNED", "a client leaves a silent server before its session expires", failure="No warning")
 def warned(view: View) -> str | None:
-    """Even a correct client violates this if it is paused."""
+    """A client that is paused cannot notice anything, so we judge only one that has sat through the silence."""
     server = server_of(view)
     if server is None or not server.expired:
         return None
     for name, client in clients_of(view).items():
-        if client.state is KeeperState.CONNECTED and server.has_ended(client.session):
+        latest = [entry.received for entry in client.history(most=2)]
+        could_notice = latest == [m.Tick(), m.Tick()]  # Two ticks stand for two thirds of the timeout.
+        if could_notice and client.state is KeeperState.CONNECTED and server.has_ended(client.session):
             return f"{name} has lost its session, but believes it is connected"
     return None
 
@@ -81,3 +86,18 @@ class CutOffMaster(OneMaster):
     """c1 owns /master, and must stop relying on it in time."""
 
     harms = (warned,)
+
+
+@invariant("FULL-TIMEOUT", "a session never expires before its timeout has run out", failure="Early expiry")
+def full_timeout(view: View) -> str | None:
+    """A message arrives between two ticks, so less than five whole ticks have passed at the fifth tick after it."""
+    for name, ticks in expiries_of(view):
+        if ticks * TICK_SECONDS <= TIMEOUT:
+            return f"{name} has lost its session before its timeout"
+    return None
+
+
+class QuietMaster(OneMaster):
+    """c1 owns /master, and relies on its whole timeout."""
+
+    harms = (full_timeout,)

@@ -4,15 +4,17 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from consensus_lab.kernel import View, invariant
+from consensus_lab.kernel import Address, View, invariant
 from consensus_lab.zookeeper.client import ZooKeeper
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.recipes.configuration import Follower
 from consensus_lab.zookeeper.teaching.simulation import messages as m
+from consensus_lab.zookeeper.teaching.simulation.calls import Call
 from consensus_lab.zookeeper.teaching.simulation.harms import (
     Workload,
     calls_of,
     clients_of,
+    conversation_of,
     events_of,
     report,
     server_of,
@@ -40,7 +42,10 @@ def no_missed_change(view: View) -> str | None:
     if server is None or node is None or not view.at_rest:
         return None
     for address, client in clients_of(view).items():
-        is_waiting = client.recipe is not None and not client.view.ended and not client.view.pending
+        if client.recipe is None:
+            is_waiting = bool(client.view.watches) and _has_just_watched(view, address)
+        else:
+            is_waiting = not client.view.ended and not client.view.pending
         is_connected = client.state is KeeperState.CONNECTED and server.is_connected(address)
         # If only the client still has the watch, then the server has sent an event, which the network has lost.
         has_lost_event = bool(client.view.watches) and (CONFIG, address) not in server.data_watches
@@ -51,6 +56,13 @@ def no_missed_change(view: View) -> str | None:
         if copies[-1] != node.data:
             return f"{address} waits, although /config has already changed"
     return None
+
+
+def _has_just_watched(view: View, client: Address) -> bool:
+    """Whether a client has read and watched the configuration, and has had no call or event since."""
+    conversation = conversation_of(view, client)
+    last = conversation[-1] if conversation else None
+    return isinstance(last, Call) and last.has_succeeded and last.request == m.GetData(CONFIG, watch=True)
 
 
 @invariant("FIRES-ONCE", "an ordinary watch sends at most one event", failure="Needless event")
@@ -75,4 +87,4 @@ class Watching(Workload):
     """The story lets one client watch the configuration, and another one write it."""
 
     nodes: ClassVar = {CONFIG: b"old"}
-    harms = (fires_once,)
+    harms = (fires_once, no_missed_change)
