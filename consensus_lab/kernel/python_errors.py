@@ -195,6 +195,9 @@ def _advice_on_runtime_errors() -> dict[str, str]:
         r"(?P<name>\w+)(\.__\w+__)?\(\) missing .*: (?P<lacking>'.*)": tr("{name}(...) also needs {lacking}."),
         r"takes .* positional .* given": tr("The call has too many arguments. Python counts self as one."),
         r"unexpected keyword argument '(?P<name>\w+)'": tr("This call has no parameter called {name}."),
+        r"(?P<name>\w+)\(\) needs a function, and not": tr(
+            "Pass the function and its arguments separately: for the call f(x), write await {name}(f, x)."
+        ),
         r"object is not callable": tr("Parentheses follow a value that is not a function. Remove them."),
         r"^TypeError.*'\w*(method|function)'": tr("A method is used without being called. Add parentheses."),
         r"object is not subscriptable": tr(

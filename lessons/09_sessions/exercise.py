@@ -15,7 +15,7 @@ from consensus_lab.zookeeper.client import NodeExistsError, NoNodeError
 from consensus_lab.zookeeper.client.send_thread import Due, SendThread
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.sessions import ExpiryQueue, SessionTracker
-from consensus_lab.zookeeper.recipes.membership import Party
+from consensus_lab.zookeeper.recipes.membership import Member
 from consensus_lab.zookeeper.wire.numbers import int64
 
 
@@ -80,7 +80,7 @@ class WatchfulClient(SendThread):
         )
 
 
-class ListedWorker(Party):
+class ListedWorker(Member):
     """Extra exercise 6: a worker restarts before its old session has expired.
     How does it stay on the list of workers?
     """

@@ -9,7 +9,7 @@ from consensus_lab.grading.predictions import Prediction, Story
 from consensus_lab.zookeeper.client.send_thread import Due, SendThread
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.sessions import ExpiryQueue, SessionTracker
-from consensus_lab.zookeeper.recipes.membership import Party
+from consensus_lab.zookeeper.recipes.membership import Member
 from consensus_lab.zookeeper.wire.numbers import int64
 
 
@@ -108,7 +108,7 @@ class WatchfulClient(SendThread):
         return Due.NOTHING
 
 
-class ListedWorker(Party):
+class ListedWorker(Member):
     """Create a node that is both ephemeral and sequential.
 
     The number makes the name new, so the node of an earlier session is never in the

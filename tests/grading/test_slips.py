@@ -249,6 +249,19 @@ def report_on(book, exercise):
 
 
 @pytest.mark.long
+@pytest.mark.parametrize(
+    ("lesson", "exercise", "right", "wrong", "said"),
+    [
+        ("08", "NewestFollower", "again(self.zk.get,", "again(await self.zk.get(self.path),", "await again(f, x)"),
+        ("14", "SafeQueue", "await self.release()", "pass", "Our recipe calls self.release"),
+    ],
+)
+def test_the_advice_on_a_recipe_names_the_call_to_write(tmp_path, lesson, exercise, right, wrong, said):
+    results = grade(solved_with_a_slip(lesson, tmp_path, right, wrong), only=exercise).results
+    assert said in " ".join(result.message for result in results)
+
+
+@pytest.mark.long
 def test_a_report_does_not_accuse_a_rule_by_the_titles_of_its_other_tests(tmp_path):
     """This acceptor does refuse a lower ballot, although the story of that name fails."""
     book = solved_with_a_slip("03", tmp_path, "accept.ballot >= self.promised", "accept.ballot > self.promised")

@@ -5,9 +5,13 @@ import re
 import pytest
 
 from consensus_lab.board.deck import deck_of
-from consensus_lab.grading.lessons import lessons
+from consensus_lab.grading.lessons import find_lesson, lessons
+from consensus_lab.kernel.cast import quoted
 from consensus_lab.presentation.picture import Tree
+from consensus_lab.scenarios.catalogue import make_cast
+from consensus_lab.scenarios.script_runner import switched_on
 from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.sim import pickers
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.replay import story_of
 from consensus_lab.steps.units import listed_units
@@ -58,3 +62,11 @@ def test_the_server_stands_to_the_right_of_the_clients(story):
         assert "zk" not in slide.frame.nodes
     else:
         assert slide.frame.nodes[-1] == "zk"
+
+
+@pytest.mark.parametrize(("lesson", "exercise"), [("07_znodes", "CompareAndSet"), ("09_sessions", "ListedWorker")])
+def test_a_first_recipe_also_runs_outside_its_step(lesson, exercise):
+    solution = find_lesson(lesson).folder / "solution.py"
+    world = switched_on(make_cast("zookeeper", [("recipe", quoted(f"{solution}:{exercise}"))]))
+    *_, last = pickers.steps_of(world, pickers.Seeded(1), steps=60)
+    assert [last.world.processes[client].view.ended for client in ("c1", "c2")] == ["done", "done"]

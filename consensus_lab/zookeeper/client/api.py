@@ -718,6 +718,8 @@ async def again(call: Callable[..., Awaitable[Any]], *given: Any, **named: Any) 
     """Retry a request until it is answered. Use this only for requests that are safe to
     repeat, such as reads.
     """
+    if not callable(call):
+        raise TypeError("again() needs a function, and not the result of a call")
     while True:
         try:
             return await call(*given, **named)

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import NoReturn
 
-from consensus_lab.zookeeper.client import Watcher, ZooKeeper
+from consensus_lab.zookeeper.client import Watcher, ZooKeeper, again
 from consensus_lab.zookeeper.client.arguments import AsyncOnly
 from consensus_lab.zookeeper.recipes.basics import Recipe, children_of, let_go, texts_of
 from consensus_lab.zookeeper.recipes.exactly_once import (
@@ -171,6 +171,20 @@ class Roster(Party):
                 f"{', '.join(left - known)} has left, and was not there"
             )
             known = (known | joined) - left
+
+
+class Member(Party):
+    """A Party whose clients only join, so their nodes may have any name and data."""
+
+    @classmethod
+    async def play(cls, zk: ZooKeeper) -> None:
+        """Join, and look for a node of this session in the list."""
+        await cls(zk, "/party").join()
+        for name in await children_of(zk, "/party"):
+            stat = await again(zk.exists, f"/party/{name}")
+            if stat and stat.ephemeralOwner == zk.cnxn.session.id:
+                return
+        raise AssertionError(f"{zk.me} is a member, and was not found")
 
 
 # -- to be run, stepped through and checked --------------------------------------------

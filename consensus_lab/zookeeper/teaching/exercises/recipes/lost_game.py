@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
 from functools import partial
+from inspect import getmembers, iscoroutinefunction
 from pathlib import Path
 from types import CodeType
 
@@ -86,8 +87,36 @@ class LostGame(SubjectCase):
         for write, methods in METHODS_BY_WRITE.items():  # such as "set", with ["set", "set_data"]
             is_missing = write in library_calls and student_calls.isdisjoint(methods)
             if is_missing and _fails_without(write, library_game):
-                return _missing_write(write, code, file, lines_in_file(file, student_lines))
+                lines_that_ran = lines_in_file(file, student_lines)
+                for helper in _skipped_helpers(game.recipe_class, student_lines):
+                    if _makes_write(helper, write, library_game):
+                        return _missing_call(f"self.{helper}", [helper], code, file, lines_that_ran)
+                return _missing_call(f"zk.{write}", methods, code, file, lines_that_ran)
         return ""
+
+
+def _skipped_helpers(student_class: type, student_lines: Iterable[tuple[CodeType, int]]) -> Iterator[str]:
+    """The recipe's public methods, such as "release", that our answer mentions and the student's has not run."""
+    library_recipe = student_class.__mro__[1]
+    methods = dict(getmembers(library_recipe, iscoroutinefunction))
+    have_run = {function for function, _ in student_lines}
+    for rule in sorted(methods.keys() & vars(student_class).keys()):
+        for name in methods[rule].__code__.co_names:
+            if name in methods and methods[name].__code__ not in have_run and not name.startswith("_"):
+                yield name
+
+
+def _makes_write(helper: str, write: str, passed_game: Game) -> bool:
+    """Whether the recipe of a game that it has passed would omit this write, and fail, if `helper` did nothing."""
+
+    async def do_nothing(*arguments: object, **options: object) -> None:
+        pass
+
+    recipe = passed_game.recipe_class
+    without_helper = type(recipe.__name__, (recipe,), {helper: do_nothing})
+    with traced_lines() as lines:
+        game = Game(without_helper, passed_game.requirement).play(passed_game.moves)
+    return isinstance(game.error, Broken) and write not in _client_calls(lines)
 
 
 def _fails_without(write: str, passed_game: Game) -> bool:
@@ -109,17 +138,17 @@ def _client_calls(lines: Iterable[tuple[CodeType, int]]) -> set[str]:
     return {function.co_name for function, _ in lines if function.co_filename.endswith("api.py")}
 
 
-def _missing_write(write: str, code: ast.AST, file: Path, lines_that_ran: set[int]) -> str:
-    """The hint for a `write`, such as "delete", that the student's recipe has not made.
+def _missing_call(call: str, methods: list[str], code: ast.AST, file: Path, lines_that_ran: set[int]) -> str:
+    """The hint for a `call`, such as "zk.delete", that the student's recipe has made with none of these `methods`.
 
     If the student's `code` contains such a call, we point to its line, which never ran. Otherwise we name the call.
     """
     attributes = (node for node in ast.walk(code) if isinstance(node, ast.Attribute))
-    lines_with_call = [node.lineno for node in attributes if node.attr in METHODS_BY_WRITE[write]]
+    lines_with_call = [node.lineno for node in attributes if node.attr in methods]
     if lines_with_call and lines_that_ran.isdisjoint(lines_with_call):
         skipped = "The line with {call} never ran in this case ({file}, line {number})."
-        return tr(skipped, call=f"zk.{write}", file=file.name, number=lines_with_call[0])
-    return tr("Our recipe calls {call} in this case, but yours does not.", call=f"zk.{write}")
+        return tr(skipped, call=call, file=file.name, number=lines_with_call[0])
+    return tr("Our recipe calls {call} in this case, but yours does not.", call=call)
 
 
 def _play_again(recipe: type, requirement: Requirement, moves: list[ClientMove | Act]) -> ReplayedCase:
