@@ -108,6 +108,11 @@ class Visit:
                 "two followers copy them. Each server lists them in its log, and each new leader begins a new epoch.",
                 leader=address_of(leader),
             )
+            await self._audience.tell(Page(sentence, tr("Enter: go on")))
+            sentence = tr(
+                'A server is "looking" while it has no leader. The bar at the top shows the phases that follow: the '
+                'servers elect one and make their logs agree, and in "broadcast" they serve clients.'
+            )
         await self._audience.tell(Page(sentence, tr("Enter: write to them")))
         return leader
 
@@ -125,6 +130,12 @@ class Visit:
             "ZooKeeper's tree of data.",
             path=created,
         )
+        if not self._shows_protocol:
+            sentence = tr(
+                'One write opened a session, and another created `{path}`. A write is "committed", or final, once it '
+                'is on the disks of a "quorum": two of the three servers.',
+                path=created,
+            )
         done = _reply(servers.contact, tr("done"), "green")
         button = tr("Enter: let two clients change it") if self._shows_tree else tr("Enter: kill the leader")
         await self._audience.tell(Page(sentence, button, f"Created {created}", exchange=done))

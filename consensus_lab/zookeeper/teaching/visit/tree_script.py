@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 
 from consensus_lab.language.sentences import tr
-from consensus_lab.zookeeper.client import BadVersionError, Watcher, again
+from consensus_lab.zookeeper.client import BadVersionError, NodeExistsError, Watcher, again
 from consensus_lab.zookeeper.connect.client import Client
 from consensus_lab.zookeeper.teaching.visit.audience import Audience, Page, whose
 from consensus_lab.zookeeper.teaching.visit.servers import Servers
@@ -27,7 +27,8 @@ class TreeVisit:
     async def run(self, last_button: str) -> None:
         experiments = [
             (tr("The tree"), self._write_twice, tr("Enter: send a multi that fails")),
-            (tr("The tree"), self._fail_a_multi, tr("Enter: watch {path}", path=self._path)),
+            (tr("The tree"), self._fail_a_multi, tr("Enter: create sequential nodes")),
+            (tr("The tree"), self._get_in_line, tr("Enter: watch {path}", path=self._path)),
             (tr("Watches"), self._watch, tr("Enter: change it while the watcher is away")),
             (tr("Watches"), self._miss_a_change, tr("Enter: create an ephemeral node")),
             (tr("Sessions"), self._create_ephemeral, tr("Enter: end its session")),
@@ -74,6 +75,23 @@ class TreeVisit:
         if await self._client.get_children(self._path):
             return tr("One part of a multi failed, but {rule} let its other part create `{path}/ham`.", **names), False
         sentence = "A multi was to create `{path}/ham` and delete a node that doesn't exist, and {rule} did neither."
+        return tr(sentence, **names), True
+
+    async def _get_in_line(self) -> tuple[str, bool]:
+        """The nodes are ephemeral, like those of a lock, so the last experiment clears them away."""
+        prefix = f"{self._path}/job"
+        self._announce(f"create -s -e {prefix}")
+        names = self._names("numbered")
+        try:
+            first = await self._other.create(prefix, ephemeral=True, sequence=True)
+            second = await self._other.create(prefix, ephemeral=True, sequence=True)
+            await self._other.delete(first)
+            third = await self._other.create(prefix, ephemeral=True, sequence=True)
+        except NodeExistsError:
+            return tr("A client got no sequential node, because {rule} chose a name that was taken.", **names), False
+        if not first < second < third:
+            return tr("A newcomer has jumped the line: {rule} gave a later node no higher number.", **names), False
+        sentence = "The first of two sequential nodes was deleted, and {rule} still gave the third a higher number."
         return tr(sentence, **names), True
 
     async def _watch(self) -> tuple[str, bool]:

@@ -42,6 +42,7 @@ def patient_visit(monkeypatch: pytest.MonkeyPatch) -> None:
 SOUND_TREE = (
     "your rule next_version() rejected the second",
     "your rule all_or_nothing() did neither",
+    "your rule numbered() still gave the third a higher number",
     "your rule concerned() fired the watch once",
     "your rule missed() fired the watch",
     "ephemeral node /pizza/cook",
@@ -49,9 +50,14 @@ SOUND_TREE = (
 )
 
 
-async def write_survives_its_leader(visitor: Visitor, tree_pages: tuple[str, ...] = ()) -> None:
+async def write_survives_its_leader(
+    visitor: Visitor, tree_pages: tuple[str, ...] = (), *, is_new: bool = False
+) -> None:
     leader = re.search(r"have elected n(\d)", await visitor.enter())[1]
-    await visitor.enter("Created /pizza", "pizza 'hot'", f"★ n{leader}")
+    if is_new:
+        await visitor.enter("while it has no leader", "BROADCAST")
+    text = await visitor.enter("Created /pizza", "pizza 'hot'", f"★ n{leader}")
+    assert ("two of the three servers" in text) == is_new
     for words in tree_pages:
         await visitor.enter(words)
     await visitor.enter(f"n{leader}'s process is gone", "✗ down")
@@ -193,19 +199,21 @@ async def test_a_typo_breaks_off_the_visit_and_enter_leads_to_its_repair(tmp_pat
 @on_screen
 async def test_a_learner_who_knows_no_protocol_sees_the_harms_of_the_tree_watches_and_sessions(tmp_path: Path) -> None:
     write(tmp_path, "next_version", "def next_version(self, *versions):\n    return 1\n")
+    write(tmp_path, "numbered", "def numbered(self, path, parent):\n    return path + str(parent.child_count)\n")
     write(tmp_path, "concerned", "def concerned(self, path):\n    return []\n")
     write(tmp_path, "missed", "def missed(self, path, seen):\n    pass\n")
     write(tmp_path, "close_session", "def close_session(self, session_id, paths, zxid):\n    return\n")
     harms = (
         "A lost update",
         "library's rule all_or_nothing",
+        "chose a name that was taken",
         "never fired",
         "told it nothing",
         "cook",
         "left /pizza/cook",
     )
     async with visiting(rules_in([tmp_path])) as visitor:
-        await write_survives_its_leader(visitor, harms)
+        await write_survives_its_leader(visitor, harms, is_new=True)
         await visitor.enter("Any ZooKeeper client can use your servers")
 
 
