@@ -162,7 +162,7 @@ def offers(lesson_number: str) -> list[str]:
 def test_every_lesson_offers_to_run_its_code():
     assert [lesson.name for lesson in lessons() if not own_boards(lesson)] == []
     assert offers("03") == ["Run my Paxos"]
-    assert offers("09") == ["Simulate my ZooKeeper"]
+    assert offers("09") == ["Simulate my ZooKeeper", "Run my ListedWorker"]
     assert offers("23") == ["Run ZooKeeper on my project"]
     assert offers("12") == ["Run my ExclusiveLock", "Run my SharedLock", "Run my SturdyLock", "Run my FencedStore"]
 
