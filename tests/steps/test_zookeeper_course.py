@@ -12,6 +12,7 @@ from consensus_lab.scenarios.catalogue import make_cast
 from consensus_lab.scenarios.script_runner import switched_on
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim import pickers
+from consensus_lab.site.workbench.step_html import step_html
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.replay import story_of
 from consensus_lab.steps.units import listed_units
@@ -70,3 +71,7 @@ def test_a_first_recipe_also_runs_outside_its_step(lesson, exercise):
     world = switched_on(make_cast("zookeeper", [("recipe", quoted(f"{solution}:{exercise}"))]))
     *_, last = pickers.steps_of(world, pickers.Seeded(1), steps=60)
     assert [last.world.processes[client].view.ended for client in ("c1", "c2")] == ["done", "done"]
+
+
+def test_a_reader_without_a_live_shell_sees_what_its_commands_print():
+    assert "&gt; create -s /app/job-\nCreated /app/job-0000000001" in step_html("znodes", "first-znode")

@@ -14,7 +14,7 @@ from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.language.sentences import in_paragraphs, tr, translated
 from consensus_lab.presentation.facts import called
-from consensus_lab.scenarios.descriptor import descriptor, descriptors
+from consensus_lab.scenarios.descriptor import Descriptor, descriptor, descriptors
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.chapters import address_of, title_of_stop
@@ -84,14 +84,24 @@ def _anchor_of_ending(unit: Unit) -> str:
 
 
 def _shell(step: Step) -> str:
-    """Return the figure of the subject that has a shell. Without scripts and on paper, the commands are listed."""
+    """Return the figure of the subject that has a shell. Without scripts and on paper, a transcript replaces it."""
     for subject in descriptors():
         if subject.shell and "shell" in subject.markers:
             shell = subject.function(subject.markers["shell"].text)()
-            commands = escape("\n".join(step.shell))
-            listing = f'<div class="step-commands"><pre><code>{commands}</code></pre></div>'
+            transcript = escape(_transcript(subject, step.shell))
+            listing = f'<div class="step-commands"><pre><code>{transcript}</code></pre></div>'
             return f'<div class="step-shell">{shell}</div>{listing}'
     raise BadInput(f"no subject has a shell for the step {step.name}")
+
+
+def _transcript(subject: Descriptor, commands: Sequence[str]) -> str:
+    """Run the commands, and list each with its output. The clock starts at 0, so that all builds agree."""
+    interpreter = subject.code(subject.shell)(0)
+    lines = []
+    for command in commands:
+        interpreter.run(command)
+        lines += [f"> {command}", *interpreter.output]
+    return "\n".join(lines)
 
 
 def _element(tag: str, anchor: str, facts: Json, html: str) -> str:
