@@ -14,7 +14,7 @@ from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.language.sentences import in_paragraphs, tr, translated
 from consensus_lab.presentation.facts import called
-from consensus_lab.scenarios.descriptor import Descriptor, descriptor, descriptors
+from consensus_lab.scenarios.descriptor import Protocol, descriptor, descriptors
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.chapters import address_of, title_of_stop
@@ -94,7 +94,7 @@ def _shell(step: Step) -> str:
     raise BadInput(f"no subject has a shell for the step {step.name}")
 
 
-def _transcript(subject: Descriptor, commands: Sequence[str]) -> str:
+def _transcript(subject: Protocol, commands: Sequence[str]) -> str:
     """Run the commands, and list each with its output. The clock starts at 0, so that all builds agree."""
     interpreter = subject.code(subject.shell)(0)
     lines = []
