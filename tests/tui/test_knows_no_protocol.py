@@ -32,11 +32,11 @@ def imports(path: Path) -> set[str]:
     return {name for name in found if name.startswith("consensus_lab")}
 
 
-def names_from_textual(tree: ast.Module) -> set[str]:
-    """The names that a file imports from Textual, such as `Input`, which is also a message of a protocol."""
+def names_from_libraries(tree: ast.Module) -> set[str]:
+    """The names that a file imports from a terminal library, such as `Input`, which is also a message of a protocol."""
     found = set()
-    for node in tree.body:
-        if isinstance(node, ast.ImportFrom) and (node.module or "").partition(".")[0] == "textual":
+    for node in ast.walk(tree):
+        if isinstance(node, ast.ImportFrom) and (node.module or "").partition(".")[0] in ("textual", "prompt_toolkit"):
             found |= {name.asname or name.name for name in node.names}
     return found
 
@@ -55,12 +55,16 @@ def test_no_message_of_any_protocol_is_named_in_its_code() -> None:
         if path.name == "web.py":
             continue  # the requests in it are those of HTTP
         tree = ast.parse(path.read_text(encoding="utf-8"))
-        of_textual = names_from_textual(tree)
+        of_libraries = names_from_libraries(tree)
         for node in ast.walk(tree):
-            if isinstance(node, ast.Name) and node.id in of_textual:
+            if isinstance(node, ast.Name) and node.id in of_libraries:
                 continue
-            if isinstance(node, ast.Attribute) and ast.unparse(node) in ("Input.Submitted", "events.Event"):
-                continue  # these are Textual's, and only share their names with messages
+            if isinstance(node, ast.Attribute) and ast.unparse(node) in (
+                "Input.Submitted",
+                "events.Event",
+                "asyncio.Event",
+            ):
+                continue  # these belong to libraries, and only share their names with messages
             if isinstance(node, ast.Name | ast.Attribute):
                 name = node.id if isinstance(node, ast.Name) else node.attr
                 if not (path.parent.name == "steps" and name in OF_STEPS):
