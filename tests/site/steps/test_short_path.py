@@ -88,6 +88,14 @@ def test_a_newcomer_gets_from_the_first_znode_to_their_own_lock(newcomer, addres
     page.find(".md-footer__link--next[href='sessions.html#unit-sessions-server']")
 
 
+def test_the_shell_has_the_keyboard_whether_or_not_its_scripts_are_cached(newcomer, address):
+    look(newcomer, **LAPTOP)
+    for _ in range(2):
+        newcomer.get("about:blank")
+        newcomer.get(f"{address}tree.html#step-first-znode")
+        assert StepOnPage(newcomer, "first-znode").find("input") == newcomer.switch_to.active_element
+
+
 def test_a_phone_opens_the_shell_and_a_lessons_editor_without_python(newcomer, address):
     look(newcomer, width=390, height=844)
     page = Place(newcomer, "body")

@@ -39,7 +39,12 @@
     #welcome() {
       const introduction = this.card.frame.previousElementSibling;
       if (introduction?.matches("p")) this.shell.output.prepend(make("div.shell-welcome", introduction.textContent));
-      if (!lab.isPhone()) this.shell.input.focus({ preventScroll: true });
+      if (lab.isPhone()) return;
+      const focusInput = () => this.shell.input.focus({ preventScroll: true });
+      focusInput();
+      // If the page is still loading, the browser has yet to move the focus to the link's target, which then passes it on.
+      this.card.frame.tabIndex = -1;
+      this.card.frame.addEventListener("focus", focusInput);
     }
 
     /** @param {string} line */
