@@ -42,6 +42,7 @@ def assert_that_the_solution_earns_all_points(lesson: Lesson, tmp_path: Path):
     told = json.loads(graded.output)
     assert [test["message"] for test in told["tests"] if test["message"]] == []
     assert (graded.exit_code, told["status"], told["borrowed"], told["suspicious"]) == (0, "pass", [], [])
-    assert told["score"] == told["max_score"] > 0
+    extra_credit = sum(test["points"] for test in told["tests"] if test["extra"])
+    assert told["score"] - extra_credit == told["max_score"] > 0
     assert not list(book.private.glob("*.trace"))
     assert f"def {lesson.exercises[0].rule}(self" in invoke("learn", "solution", folder, "1").output
