@@ -15,6 +15,7 @@ from collections.abc import Hashable, Iterator
 from typing import Any, NamedTuple
 
 from consensus_lab.kernel import Address
+from consensus_lab.zookeeper.core.changes import OutstandingChanges
 from consensus_lab.zookeeper.core.connection import Connection
 from consensus_lab.zookeeper.core.data_node import DataNode
 from consensus_lab.zookeeper.core.data_tree import DataTree
@@ -460,7 +461,26 @@ class LiveServer:
         watch_modes: list[tuple[str, Address, Mode]] = []
         if self._has_persistent_watches():
             watch_modes = sorted(self._watches(tree.data_watches) + self._watches(tree.child_watches))
-        return self.view(), (counters, logins, tuple(watch_modes))
+        return self.view(), (counters, logins, tuple(watch_modes), self._unapplied_changes())
+
+    def _unapplied_changes(self) -> Hashable:
+        """The nodes against which writes are checked, wherever they differ from those of the tree.
+
+        A faulty part can leave such a difference behind, for example if it does not roll a transaction back.
+        """
+        if self.part is None:
+            return ()
+
+        def essentials(node: DataNode | None) -> Hashable:
+            return None if node is None else (node.data, node.version, node.cversion, node.aversion)
+
+        changes = self.server._chain.prep.changes
+        differences = []
+        for path in sorted(changes.newest):
+            foreseen = essentials(OutstandingChanges.find(changes, path))  # A student's `find` may raise an error.
+            if foreseen != essentials(self.database.tree.nodes.get(path)):
+                differences.append((path, foreseen))
+        return tuple(differences)
 
     def _has_persistent_watches(self) -> bool:
         """Whether some client has set a watch with `AddWatch`, which stays after it has fired."""
