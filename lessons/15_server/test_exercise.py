@@ -279,8 +279,8 @@ def judge_answers(trial, client, answers, model):
         short_answer = in_short(request, answer)
         if short_answer == "OK" and due[number] == "BADVERSION":
             trial.fail(
-                "Your server accepted {client}'s write, although {path} does not have "
-                "the required version after the writes before it.",
+                "Your server accepted {client}'s write with a wrong version. After "
+                "the writes before it, {path} has another one.",
                 must="{client} gets {right}",
                 client=client,
                 path=request.path,
