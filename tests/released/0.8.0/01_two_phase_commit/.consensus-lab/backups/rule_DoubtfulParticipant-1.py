@@ -1,0 +1,2 @@
+def inquire(self, reason, ctx):
+    pass  # 第一次尝试

@@ -1,0 +1,2 @@
+def inquire(self, reason, ctx):
+    pass  # the second attempt
