@@ -5,10 +5,12 @@ from __future__ import annotations
 import asyncio
 import os
 import re
+import sys
 import unicodedata
 from collections.abc import Sequence
+from contextlib import AbstractAsyncContextManager
 from html import unescape
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from rich.cells import cell_len
 from rich.segment import Segment
@@ -24,6 +26,9 @@ from consensus_lab.language.escaping import CONTROL_OR_BLANK
 from consensus_lab.language.line_breaks import columns, is_wide
 from consensus_lab.language.sentences import tr
 from consensus_lab.tui.screens.dialog import TextDialog
+
+if TYPE_CHECKING:
+    from textual.pilot import Pilot
 
 # -- keys that are typed ahead -----------------------------------------------------------------------------------------
 # Keys that are typed quickly must take effect in their order. For example, in ``g15⏎`` the key ``g`` opens a dialog,
@@ -81,6 +86,12 @@ class KeysInOrder(App[None]):
     def on_mount(self) -> None:
         if not (self.is_headless or self.is_web):
             self.set_interval(TERMINAL_CHECK_EVERY, leave_with_the_terminal)
+
+    def run_test(self, **options: Any) -> AbstractAsyncContextManager[Pilot[None]]:  # type: ignore[override]
+        """Start tasks eagerly under a test's pilot, too. Textual does that only in a real run, which hides bugs."""
+        if sys.version_info >= (3, 12):
+            asyncio.get_running_loop().set_task_factory(asyncio.eager_task_factory)
+        return super().run_test(**options)
 
     def get_line_filters(self) -> Sequence[LineFilter]:
         return [*super().get_line_filters(), WITHOUT_CONTROLS]

@@ -163,6 +163,16 @@ def ignore_error(answer: Answer) -> None:
     answer.add_done_callback(Answer.successful)
 
 
+def start_soon(work: Coroutine[Any, Any, Any], loop: asyncio.AbstractEventLoop | None = None) -> asyncio.Task[Any]:
+    """Create a task that begins in the next turn of the event loop. The client creates all of its own tasks this way.
+
+    The loop belongs to the user's program, which may have installed `asyncio.eager_task_factory`, as Textual does.
+    `create_task` would then begin the work before it returns. A user's callback would run in the middle of the code
+    that handles a packet, and before that code has stored the task. The constructor of `Task` uses no factory.
+    """
+    return asyncio.Task(work, loop=loop or asyncio.get_running_loop())
+
+
 _running_tasks: set[asyncio.Future[Any]] = set()
 """Keeps tasks from being garbage collected. The event loop has only weak references to them."""
 
@@ -171,7 +181,7 @@ def start_call(call: Awaitable[Any]) -> Answer:
     """Run a call whether it is awaited or not, and return its answer. Cancelling the answer cancels the call."""
     if isinstance(call, Answer):
         return call
-    task = asyncio.ensure_future(call)
+    task = start_soon(call) if isinstance(call, Coroutine) else asyncio.ensure_future(call)
     answer = Answer()
 
     def copy_result(_: object) -> None:
@@ -418,7 +428,7 @@ class CallbackQueue:
         if is_unfinished(returned):
             self._waiting.append(returned)
             if self.task is None or self.task.done():
-                self.task = asyncio.create_task(self._run())
+                self.task = start_soon(self._run())
 
     async def _run(self) -> None:
         """Await the queued coroutines in order, until none is left."""

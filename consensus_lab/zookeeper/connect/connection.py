@@ -36,7 +36,7 @@ from consensus_lab.zookeeper.client.errors import (
 from consensus_lab.zookeeper.client.host_provider import HostProvider
 from consensus_lab.zookeeper.client.packet import Packet
 from consensus_lab.zookeeper.client.send_thread import SendThread
-from consensus_lab.zookeeper.connect.calls import Answer, CallbackQueue, call_in_loop, ignore_error
+from consensus_lab.zookeeper.connect.calls import Answer, CallbackQueue, call_in_loop, ignore_error, start_soon
 from consensus_lab.zookeeper.connect.errors import NoServer
 from consensus_lab.zookeeper.connect.options import DEFAULT_CONNECTION_RETRY, Options, connect_string, parse_hosts
 from consensus_lab.zookeeper.wire.jute import MAX_BUFFER, JuteError
@@ -180,7 +180,7 @@ class Connection:
 
     def start_task(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
         """Start a task that is cancelled when the client stops."""
-        task = self.loop.create_task(work)
+        task = start_soon(work, self.loop)
         self._background.add(task)  # The event loop itself has only weak references to its tasks.
         task.add_done_callback(self._forget_task)
         return task
@@ -223,8 +223,8 @@ class Connection:
         previous_task = self._session_task
         if previous_task is not None and not previous_task.done():
             previous_task.cancel()
-        self._session_task = self.loop.create_task(self._run(previous_task))
-        self.cnxn.begin_again()
+        self.cnxn.begin_again()  # This comes first, because `_run` returns at once if the session is over.
+        self._session_task = start_soon(self._run(previous_task), self.loop)
 
     def _add_credentials(self) -> None:
         """Add the logins from the options to those that are sent on each connection, unless they are there already."""
@@ -336,7 +336,7 @@ class Connection:
             self.has_connected = True
         if event.state is KeeperState.CONNECTED_RO:
             # `_keep_alive` cancels this search when the connection ends.
-            self._search_task = self.loop.create_task(self._move_to_writable_server())
+            self._search_task = start_soon(self._move_to_writable_server(), self.loop)
 
     async def _move_to_writable_server(self) -> None:
         """Ask one server after another with the word `isro`, less and less often, until one can write.

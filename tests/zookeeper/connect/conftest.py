@@ -1,5 +1,6 @@
-"""One server for each module's stories."""
+"""One server for each module's stories, and both kinds of task for each test."""
 
+import asyncio
 from collections.abc import Iterator
 
 import pytest
@@ -17,3 +18,22 @@ def stage_server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Running]:
 @pytest.fixture
 def stage(stage_server: Running) -> Stage:
     return Stage(stage_server)
+
+
+TASK_FACTORIES = {"lazy": None}
+if hasattr(asyncio, "eager_task_factory"):  # since Python 3.12
+    TASK_FACTORIES["eager"] = asyncio.eager_task_factory
+
+
+@pytest.fixture(autouse=True, params=TASK_FACTORIES)
+def kind_of_task(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The client runs on its user's event loop. That loop may start a task inside `create_task`, as Textual's does."""
+    usual_loop = asyncio.events.new_event_loop
+
+    def new_loop() -> asyncio.AbstractEventLoop:
+        loop = usual_loop()
+        loop.set_task_factory(TASK_FACTORIES[request.param])
+        return loop
+
+    monkeypatch.setattr(asyncio.events, "new_event_loop", new_loop)  # `asyncio.run` calls this one.
+    monkeypatch.setattr(asyncio, "new_event_loop", new_loop)

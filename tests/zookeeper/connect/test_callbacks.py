@@ -30,6 +30,7 @@ from consensus_lab.zookeeper.connect import (
     RetryFailedError,
     connect,
 )
+from consensus_lab.zookeeper.connect.calls import CallbackQueue
 from tests.zookeeper.connect.stories import Stage
 
 
@@ -231,3 +232,25 @@ def test_the_pauses_of_a_retry_grow_until_it_gives_up(settings: dict[str, Any], 
     with pytest.raises(RetryFailedError):
         asyncio.run(KazooRetry(**settings, max_jitter=0, sleep_func=slept.append)(failing))
     assert slept == pauses
+
+
+def test_a_callback_begins_only_after_the_code_that_has_caused_it(request: pytest.FixtureRequest) -> None:
+    queue = CallbackQueue("a listener", logging.getLogger(__name__))
+    steps = []
+
+    async def second() -> None:
+        steps.append("second")
+
+    async def first() -> None:
+        queue.add(second())
+        steps.append("first")
+
+    async def story() -> None:
+        has_factory = asyncio.get_running_loop().get_task_factory() is not None
+        assert has_factory == (request.node.callspec.id == "eager"), "the fixture kind_of_task has no effect"
+        queue.add(first())
+        steps.append("queued")
+        await queue.task
+
+    asyncio.run(story())
+    assert steps == ["queued", "first", "second"]

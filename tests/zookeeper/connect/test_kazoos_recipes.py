@@ -123,7 +123,7 @@ def test_a_second_acquire_ends_as_in_kazoo(stage: Stage, caplog: pytest.LogCaptu
     async def story(zk: Client) -> None:
         lock, semaphore = zk.Lock("/p"), zk.Semaphore("/s", "me")
         assert [await lock.acquire(), await lock.acquire(False), await lock.acquire(timeout=0.01)] == [1, 0, 0]
-        releasing = asyncio.create_task(lock.release())
+        releasing = asyncio.Task(lock.release())  # It must not begin until `acquire` waits, even on an eager loop.
         assert await lock.acquire()
         assert await releasing
         assert [await semaphore.acquire(), await semaphore.acquire(), await semaphore.lease_holders()] == [1, 1, ["me"]]
