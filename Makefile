@@ -8,7 +8,7 @@ VENV     ?= .venv$(patsubst %,-%,$(filter-out python3,$(notdir $(PYTHON))))
 BIN      := $(VENV)/bin
 CACHE    := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)
 SITE_DIR ?= $(CACHE)/consensus-lab/site
-PIP      := $(BIN)/python -m pip install -q --no-compile --disable-pip-version-check -c constraints.txt
+PIP      := $(BIN)/python -P -m pip install -q --no-compile --disable-pip-version-check -c constraints.txt
 
 # pip would spend a minute on compiling modules that nobody imports. Python compiles the others when they are first used.
 unexport PYTHONDONTWRITEBYTECODE
@@ -112,6 +112,6 @@ $(BIN)/pip:
 	  { echo "There is no '$(PYTHON)' here. Install Python 3.11 or newer (apt install python3 python3-venv)." >&2; exit 1; }
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \
 	  { echo "'$(PYTHON)' is older than Python 3.11. Name a newer one: make PYTHON=python3.12 ..." >&2; exit 1; }
-	@$(PYTHON) -c 'import venv, ensurepip' 2>/dev/null || \
+	@$(PYTHON) -P -c 'import venv, ensurepip' 2>/dev/null || \
 	  { echo "'$(PYTHON)' cannot make a virtual environment. Install the missing part: apt install python3-venv" >&2; exit 1; }
-	@$(PYTHON) -m venv $(VENV)
+	@$(PYTHON) -P -m venv $(VENV)

@@ -1,11 +1,13 @@
 """Consensus protocols to read, step, break and run: 2PC, 3PC, Paxos, leader election, ZAB, ZooKeeper.
 
 This module holds the version and imports no layer, so each layer can be used without the ones above it. It is the first
-code of ours in every command and in every child process, so it also keeps Ctrl-C from printing a traceback.
+code of ours in every command and in every child process, so it also keeps Ctrl-C from printing a traceback, and a
+user's files from replacing standard modules.
 
 PYTEST_DONT_REWRITE: the package has a plugin for pytest, which would else warn if it was imported before pytest ran.
 """
 
+import os
 import sys
 
 
@@ -46,8 +48,19 @@ def _is_the_program() -> bool:
     return program.removesuffix(".exe").endswith("consensus-lab")
 
 
+def _search_working_folder_last() -> None:
+    """`python -m` puts the working folder first on the import path, where a student's queue.py replaces Python's."""
+    folder = sys.path[0]
+    holds_this_package = folder == os.path.dirname(os.path.dirname(__file__))
+    if holds_this_package and folder not in sys.path[1:]:
+        return  # This copy is not installed. The workers of a sweep inherit our path, and must not find another one.
+    sys.path.append(sys.path.pop(0))
+
+
 if _is_the_program():
     _interrupt_quietly()
+    if sys.argv[0] == "-m" and not sys.flags.safe_path:
+        _search_working_folder_last()
 
 from consensus_lab.old_versions.import_paths import install  # noqa: E402 - its imports take milliseconds
 

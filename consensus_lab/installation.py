@@ -1,4 +1,4 @@
-"""What else is installed: optional libraries, and the protocols and lessons that other packages offer.
+"""What else is installed: this Python, optional libraries, and the protocols and lessons that other packages offer.
 
 A package offers protocols and lessons by entry points in its pyproject.toml::
 
@@ -68,6 +68,26 @@ def subject_folders() -> dict[str, Path]:
         package = ".".join(folder.relative_to(root.parent).parts)  # consensus_lab.protocols.NAME
         folders[package] = folder
     return folders
+
+
+# -- child processes ---------------------------------------------------------------------------------------------------
+
+CHILD_MAIN = str(Path(__file__).absolute().with_name("child_main.py"))
+
+
+def python_command(*arguments: str, with_working_folder: bool = False) -> list[str]:
+    """Return the command for a child Python with these arguments, such as ``"-m", "consensus_lab", "play"``.
+
+    Python would put the working folder first on the import path, where a student's queue.py replaces the standard
+    module. The option -P prevents that. `with_working_folder` puts the folder last instead, so that a user's code can
+    still import from it. With -m and -c, the child gets this very copy of the package.
+    """
+    command = [sys.executable, "-P"]
+    if arguments[0] in ("-m", "-c"):
+        command.append(CHILD_MAIN)
+        if with_working_folder:
+            command.append("--working-folder")
+    return [*command, *arguments]
 
 
 # -- optional libraries ------------------------------------------------------------------------------------------------

@@ -30,6 +30,7 @@ from click import unstyle
 
 from consensus_lab import __version__
 from consensus_lab.exit_codes import ExitCode
+from consensus_lab.installation import python_command
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import choose, languages, temporary_choice
 from consensus_lab.language.escaping import guard_streams
@@ -264,10 +265,10 @@ def restart_with_graders_hash_seed() -> None:
     import subprocess
 
     os.environ["PYTHONHASHSEED"] = "0"
-    command = [sys.executable, "-P", "-m", "consensus_lab", *sys.argv[1:]]
+    command = python_command("-m", "consensus_lab", *sys.argv[1:])
     if os.name == "nt":  # Windows cannot replace a process, so this one waits for the new one.
         sys.exit(subprocess.call(command))
-    os.execv(sys.executable, command)
+    os.execv(command[0], command)
 
 
 def command_start_time() -> float:

@@ -26,6 +26,7 @@ from consensus_lab.grading.lessons import course, find_lesson, lessons, names_of
 from consensus_lab.grading.packs import name_of_pack, pack
 from consensus_lab.grading.projects.used_files import used_files
 from consensus_lab.grading.workbook import Workbook, open_workbook, start, workbook_of, writing
+from consensus_lab.installation import python_command
 from consensus_lab.language.line_breaks import padded
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.debugging import breakpoints
@@ -366,7 +367,8 @@ def run_command(lesson: str, named: str) -> None:
     book = open_workbook(lesson)
     require_started(book)
     if book.lesson.command:  # The student's code runs on real servers, which no free board shows.
-        sys.exit(subprocess.run([sys.executable, "-m", "consensus_lab", *own_command(book)], check=False).returncode)
+        child = python_command("-m", "consensus_lab", *own_command(book), with_working_folder=True)
+        sys.exit(subprocess.run(child, check=False).returncode)
     with breakpoints():  # No debugger can run while the screen has the terminal.
         board = own_board(book, book.lesson.exercise_named(named) if named else None)
         require_screen()

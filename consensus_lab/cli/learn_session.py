@@ -9,7 +9,6 @@ from __future__ import annotations
 import os
 import shutil
 import subprocess
-import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
@@ -30,6 +29,7 @@ from consensus_lab.grading.runner.child_process import Start, started
 from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.stories.questions import Question, choices_in, has_news, stories_of, with_choices
 from consensus_lab.grading.workbook import Workbook, start
+from consensus_lab.installation import python_command
 from consensus_lab.language.command_lines import shell_word, words_of
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.comparison import Comparison
@@ -663,7 +663,8 @@ def how_to_begin(book: Workbook) -> str:
 
 def open_screen(command: str) -> list[str]:
     """Run a command that opens the stepping screen, and wait until it is closed. Return a line if it has failed."""
-    process = subprocess.run([sys.executable, "-m", "consensus_lab", *words_of(command)], check=False)
+    child = python_command("-m", "consensus_lab", *words_of(command), with_working_folder=True)
+    process = subprocess.run(child, check=False)
     if process.returncode == 0:
         return []
     return [f"consensus-lab {command} ended with exit code {process.returncode}"]

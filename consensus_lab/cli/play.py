@@ -15,7 +15,7 @@ from consensus_lab.board.lectures import is_lecture, lecture_files
 from consensus_lab.board.tour import TOUR, tour_file
 from consensus_lab.cli import command_with_examples, is_terminal
 from consensus_lab.cli.arguments import COUNT, TARGET, cast_option
-from consensus_lab.installation import install_command
+from consensus_lab.installation import install_command, python_command
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_line
@@ -203,6 +203,6 @@ def serve(arguments: Sequence[str], port: int) -> None:
     from consensus_lab.net.ports import refuse_taken
 
     refuse_taken(port)
-    play_command = shell_line([sys.executable, "-m", "consensus_lab", "play", *arguments])
+    play_command = shell_line(python_command("-m", "consensus_lab", "play", *arguments, with_working_folder=True))
     server = ScreenServer(play_command, port)
     server.run(ready=lambda: click.echo(f"Open http://{HOST}:{port} in a browser. Press Ctrl-C to stop."))

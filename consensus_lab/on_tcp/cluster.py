@@ -16,7 +16,6 @@ from __future__ import annotations
 
 import queue
 import subprocess
-import sys
 import tempfile
 import threading
 import time
@@ -27,6 +26,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, NamedTuple, NoReturn, Self, TypeVar
 
+from consensus_lab.installation import python_command
 from consensus_lab.kernel import CLIENT, Address, Cast, Decision, Invariant, Violation
 from consensus_lab.kernel.cast import cast_words, protocol_reference
 from consensus_lab.kernel.invariant import Unseen
@@ -49,8 +49,8 @@ PATIENCE = 30.0
 """The seconds to wait for something that must happen."""
 POLL_INTERVAL = 0.5
 """The seconds between two checks of a condition while no node reports anything."""
-PROGRAM = (sys.executable, "-P", "-m", "consensus_lab.on_tcp.role_main")
-"""The command that starts a node. With -P, Python does not import a file such as queue.py from the user's folder."""
+PROGRAM = tuple(python_command("-m", "consensus_lab.on_tcp.role_main"))
+"""The command that starts a node."""
 
 
 class ClusterError(NetError):

@@ -8,7 +8,6 @@ import os
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 from collections.abc import Callable, Collection, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -16,7 +15,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from consensus_lab.grading.lessons import Lesson, lessons
-from consensus_lab.installation import command_to_install
+from consensus_lab.installation import command_to_install, python_command
 from consensus_lab.language.catalogue import ENGLISH, speaking
 from consensus_lab.scenarios.descriptor import course_first
 from consensus_lab.site.book.printing import add_books, printer
@@ -154,7 +153,7 @@ def mkdocs(config: Path, target: Path, strict: bool = True) -> None:
 def generate(program: str, *arguments: str) -> None:
     """Run a site generator. If it fails, raise BuildFailed with its output."""
     environment = os.environ | ENVIRONMENT
-    command = [sys.executable, "-m", program, *arguments]
+    command = python_command("-m", program, *arguments)
     result = subprocess.run(
         command, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
     )

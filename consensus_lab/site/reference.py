@@ -20,6 +20,7 @@ from pathlib import Path
 from types import ModuleType
 
 from consensus_lab import kernel
+from consensus_lab.installation import python_command
 from consensus_lab.kernel import client
 from consensus_lab.kernel.cast import cast_words
 from consensus_lab.language.catalogue import CHOSEN, ENGLISH
@@ -38,7 +39,7 @@ HELP_ENVIRONMENT = {"COLUMNS": "80", CHOSEN: ENGLISH, "PYTHONIOENCODING": "utf-8
 @cache
 def command_list() -> str:
     """Return a section for every command, with the text of its `--help`. That is in English in all languages."""
-    command = [sys.executable, "-c", PRINT_HELPS]
+    command = python_command("-c", PRINT_HELPS)
     environment = os.environ | HELP_ENVIRONMENT
     result = subprocess.run(command, env=environment, capture_output=True, encoding="utf-8", check=False)
     if result.returncode:

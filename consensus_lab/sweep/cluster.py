@@ -21,7 +21,7 @@ from urllib.parse import urlsplit
 
 from consensus_lab.installation import install_command
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.sweep.engines import BATCHES_PER_WORKER, TRIES
+from consensus_lab.sweep.engines import BATCHES_PER_WORKER, TRIES, safe_import_path
 from consensus_lab.sweep.kinds import perform
 from consensus_lab.sweep.work import Batch, BatchResult, Done, Lost, Tally, Work
 
@@ -94,6 +94,7 @@ class Cluster:
         cleanup.enter_context(dask.config.set({"distributed.scheduler.allowed-failures": TRIES - 1}))
         scheduler = self.scheduler
         if not scheduler:
+            cleanup.enter_context(safe_import_path())
             local_cluster = distributed.LocalCluster(
                 n_workers=self.workers, threads_per_worker=1, processes=True, host=LOOPBACK, dashboard_address=None
             )

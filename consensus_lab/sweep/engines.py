@@ -92,7 +92,7 @@ class Pool:
         """
         in_flight: dict[Future[Row], Batch] = {}
         unfinished: list[Batch] = []
-        with _process_pool(self.workers) as pool:
+        with safe_import_path(), _process_pool(self.workers) as pool:
             while True:
                 is_pool_broken = bool(unfinished)
                 room = 0 if is_pool_broken else max_in_flight - len(in_flight)
@@ -113,6 +113,23 @@ class Pool:
                         yield Done(batch, Tally.of_json(future.result()))
                     except BrokenExecutor:
                         unfinished.append(batch)
+
+
+@contextmanager
+def safe_import_path() -> Iterator[None]:
+    """Give the option -P to the workers that start in this block, as `python_command` does for other children.
+
+    `multiprocessing` builds a worker's command itself. The worker imports some standard modules before it gets our
+    import path, and would take a student's socket.py or random.py from the working folder.
+    """
+    if os.environ.get("PYTHONSAFEPATH"):
+        yield
+        return
+    os.environ["PYTHONSAFEPATH"] = "1"
+    try:
+        yield
+    finally:
+        os.environ.pop("PYTHONSAFEPATH", None)
 
 
 @contextmanager

@@ -22,6 +22,7 @@ from consensus_lab.check.lint.processes import lint_source
 from consensus_lab.check.lint.recipes import lint_recipes
 from consensus_lab.check.lint.source import Finding, Source, is_not_awaited, sorted_findings
 from consensus_lab.check.lint.trial import TrialStep, differences, try_out
+from consensus_lab.installation import python_command
 from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.cast import PACKAGE_PREFIX, quoted
 from consensus_lab.kernel.trace import write_parameters
@@ -254,11 +255,8 @@ def trial_elsewhere(target: str, parameters: Parameters, hash_seed: str) -> list
 
     The hash seed decides the order in which sets are iterated. Return no steps if the run takes too long.
     """
-    command = [sys.executable, "-m", SECOND_INTERPRETER, target, write_parameters(parameters)]
-    search_path = str(PACKAGE.parent)  # The new interpreter must find this very copy of the package.
-    if os.environ.get("PYTHONPATH"):
-        search_path += os.pathsep + os.environ["PYTHONPATH"]
-    environment = os.environ | {"PYTHONHASHSEED": hash_seed, "PYTHONPATH": search_path, "PYTHONDONTWRITEBYTECODE": "1"}
+    command = python_command("-m", SECOND_INTERPRETER, target, write_parameters(parameters), with_working_folder=True)
+    environment = os.environ | {"PYTHONHASHSEED": hash_seed, "PYTHONDONTWRITEBYTECODE": "1"}
     try:
         process = subprocess.run(
             command,

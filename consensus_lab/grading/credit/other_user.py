@@ -10,12 +10,12 @@ from __future__ import annotations
 import importlib.util
 import os
 import subprocess
-import sys
 import tempfile
 from functools import cache
 from pathlib import Path
 
 from consensus_lab.grading.lessons import PACKAGE, Lesson
+from consensus_lab.installation import python_command
 from consensus_lab.language.sentences import tr
 
 NAME = "nobody"
@@ -70,7 +70,7 @@ def _can_read(*paths: str) -> bool:
     users.
     """
     user, group = _ids()
-    command = [sys.executable, "-I", "-S", "-c", CAN_READ, *paths]
+    command = python_command("-I", "-S", "-c", CAN_READ, *paths)
     try:
         process = subprocess.run(command, user=user, group=group, extra_groups=[], capture_output=True, check=False)
     except (OSError, ValueError, OverflowError):

@@ -11,6 +11,10 @@ as an entry point, so no other run of pytest ever meets it. This module has the 
 
 from __future__ import annotations
 
+from consensus_lab.grading.pytest_plugin.shadowing import prevent_shadowing
+
+prevent_shadowing()  # The imports below need modules such as `queue`.
+
 import gc
 from collections.abc import Iterator
 from pathlib import Path
@@ -69,6 +73,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_configure(config: pytest.Config) -> None:
     """Register the plugins. Each conftest.py that loads this module calls this again, but they are registered once."""
+    prevent_shadowing()  # One run may test several lessons.
     keywords = f"rubric='', hidden=False, seconds={LIMIT:g}, programs=False, server=False, available=True"
     config.addinivalue_line("markers", f"points(n, {keywords}): the points of a test")
     if config.pluginmanager.has_plugin(LEDGER) or config.getoption("lab_waits", False):  # see `runner.ready_session`

@@ -11,7 +11,6 @@ import math
 import re
 import secrets
 import subprocess
-import sys
 import tempfile
 import time
 from collections.abc import Callable, Iterator
@@ -25,6 +24,7 @@ from consensus_lab.grading.credit.signed_log import Orders, signed_events
 from consensus_lab.grading.runner.events import Ending, Events
 from consensus_lab.grading.runner.launcher import surroundings
 from consensus_lab.grading.workbook import Workbook
+from consensus_lab.installation import python_command
 from consensus_lab.language.sentences import tr
 from consensus_lab.net.platforms.processes import end_group, start_group
 from consensus_lab.scenarios.user_files import read_at_most
@@ -140,7 +140,7 @@ class ChildProcesses:
             tests_file.chmod(0o600 if orders.is_additional else 0o644)
             folder.chmod(0o711)
 
-        command = [sys.executable, "-P", "-m", "pytest"]
+        command = python_command("-m", "pytest")
         command += [f"--lab-exercise={self.book.exercise}", f"--lab-traces={self.book.traces}"]
         command += [f"--lab-orders={orders_file}", f"--lab-log={log}"]
         return command + pytest_arguments

@@ -8,13 +8,11 @@ from __future__ import annotations
 
 import os
 import subprocess
-import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
-from pathlib import Path
 from typing import NamedTuple
 
-import consensus_lab
+from consensus_lab.installation import python_command
 from consensus_lab.net.platforms.processes import end_group, start_group
 
 ONCE = "--once"  # the option with which a warm process runs pytest itself, once, instead of forking
@@ -39,8 +37,7 @@ def start_early() -> Iterator[EarlyProcess]:
 
 def start_warm_process(*arguments: str) -> subprocess.Popen[bytes]:
     """Start a process that runs `warm_process.main`: it gets pytest ready, and then waits for requests."""
-    # -P keeps the working folder off the import path, so that a student's file cannot replace a module.
-    command = [sys.executable, "-P", "-m", f"{__package__}.warm_process", *arguments]
+    command = python_command("-m", f"{__package__}.warm_process", *arguments)
     pipe = subprocess.PIPE
     return start_group(command, bufsize=0, env=surroundings(), stdin=pipe, stdout=pipe, stderr=subprocess.DEVNULL)
 
@@ -54,14 +51,10 @@ def end_warm_process(process: subprocess.Popen[bytes]) -> None:
 
 
 def surroundings() -> dict[str, str]:
-    """The child's environment variables. This package comes first on its path, and PYTEST_* is not inherited."""
+    """The child's environment variables. PYTEST_* is not inherited."""
     inherited = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
-    python_path = str(Path(consensus_lab.__file__).parents[1])
-    if inherited.get("PYTHONPATH"):
-        python_path += os.pathsep + inherited["PYTHONPATH"]
     return inherited | {
         "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
         "PYTHONHASHSEED": "0",  # A rule that iterates over a set must get the same marks each time.
-        "PYTHONPATH": python_path,
         "PYTHONUTF8": "1",
     }

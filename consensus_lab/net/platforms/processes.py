@@ -11,7 +11,6 @@ import select
 import signal
 import stat
 import subprocess
-import sys
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
@@ -19,6 +18,7 @@ from pathlib import Path
 from typing import Any
 from weakref import WeakKeyDictionary
 
+from consensus_lab.installation import python_command
 from consensus_lab.net.platforms import WINDOWS
 
 if WINDOWS:
@@ -113,7 +113,7 @@ def wait_for(process: subprocess.Popen[bytes], seconds: float) -> bool:
 
 def hire_janitor(folder: Path) -> subprocess.Popen[bytes]:
     """Start a process that removes this folder when its input is closed, as it is when this process is killed."""
-    command = [sys.executable, "-I", "-S", JANITOR, str(folder)]  # -I and -S: load only the standard library
+    command = python_command("-I", "-S", JANITOR, str(folder))  # -I and -S: load only the standard library
     # The janitor must not inherit our output, or else whoever reads that output would have to wait for the janitor.
     return start_apart(
         command, own_session=True, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL

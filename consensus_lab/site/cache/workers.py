@@ -18,6 +18,7 @@ from contextlib import AbstractContextManager, suppress
 from queue import SimpleQueue
 from typing import IO, Any, ParamSpec, TypeVar, cast
 
+from consensus_lab.installation import python_command
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.net.platforms.processes import end_group, lower_priority, start_apart
 from consensus_lab.scenarios.descriptor import COURSE_FIRST
@@ -87,7 +88,7 @@ class Worker(AbstractContextManager["Worker"]):
             if self._is_closed:
                 raise WorkerClosed
             if self._process is None:
-                command = [sys.executable, "-c", PROGRAM, *sys.path]
+                command = python_command("-c", PROGRAM, *sys.path)
                 pipes: dict[str, Any] = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
                 # The worker gets a process group, but no session. Linux compares priorities only within a session.
                 self._process = start_apart(command, env=os.environ | ENVIRONMENT, **pipes)

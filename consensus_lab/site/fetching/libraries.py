@@ -6,11 +6,11 @@ import importlib.util
 import os
 import re
 import shutil
-import sys
 import zipfile
 from pathlib import Path
 
 from consensus_lab.grading.promises import HYPOTHESIS
+from consensus_lab.installation import python_command
 from consensus_lab.site.fetching.archives import Files, archive, checksum
 from consensus_lab.site.fetching.package_cache import cache_folder, cached, run_in
 
@@ -65,12 +65,12 @@ def _fetch_libraries(workspace: Path) -> Path | str:
 def _pip_command() -> list[str]:
     """Return a command that runs pip, or an empty list if there is none."""
     if importlib.util.find_spec("pip"):
-        return [sys.executable, "-m", "pip"]
+        return python_command("-m", "pip")
     # An environment of uv or pipx has no pip. But most Pythons come with its wheel, which runs without installation.
     standard_library = Path(os.__file__).parent
     wheels = list(standard_library.glob("ensurepip/*/pip-*.whl"))
     if wheels:
-        return [sys.executable, str(wheels[0] / "pip")]
+        return python_command(str(wheels[0] / "pip"))
     for name, *arguments in (["pip3"], ["pip"], ["uv", "tool", "run", "pip"], ["pipx", "run", "pip"]):
         if program := shutil.which(name):
             return [program, *arguments]

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import signal
 import subprocess
-import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
 
 from consensus_lab.grading.rerun import graded_as
+from consensus_lab.installation import python_command
 from consensus_lab.language.sentences import language, tr
 
 if TYPE_CHECKING:
@@ -45,7 +45,7 @@ def open_screen(words: list[str]) -> None:
 
 
 def _run(words: list[str]) -> int:
-    command = [sys.executable, "-m", "consensus_lab", "--lang", language(), *words]
+    command = python_command("-m", "consensus_lab", "--lang", language(), *words, with_working_folder=True)
     # Ctrl-C reaches both processes, but is meant only for the child, which may be a debugger.
     old_handler = signal.signal(signal.SIGINT, lambda *_: None)
     try:

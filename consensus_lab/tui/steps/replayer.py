@@ -21,6 +21,7 @@ from typing import Any, NamedTuple
 from consensus_lab.board.slide import Slide
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.runner.launcher import surroundings
+from consensus_lab.installation import python_command
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import language, tr
@@ -61,9 +62,8 @@ class Replayer:
         self._process = self._start()
 
     def _start(self) -> subprocess.Popen[bytes]:
-        # -P keeps the working folder off the import path, so that a learner's file cannot replace a module.
         code = f"from {__name__} import serve; serve()"
-        command = [sys.executable, "-P", "-c", code, json.dumps(self._setup)]
+        command = python_command("-c", code, json.dumps(self._setup))
         pipe = subprocess.PIPE
         return start_group(command, env=surroundings(), stdin=pipe, stdout=pipe, stderr=subprocess.DEVNULL)
 

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import asyncio
 import json
-import sys
 import textwrap
 from collections import Counter
 from collections.abc import Callable, Sequence
@@ -19,6 +18,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar, Protocol
 
+from consensus_lab.installation import python_command
 from consensus_lab.net.platforms.disk import open_to_append
 from consensus_lab.net.platforms.event_loop import from_any_thread, on_stop_signals
 from consensus_lab.net.platforms.processes import follow_input, has_live_input
@@ -55,7 +55,7 @@ class ServerProcess(Child):
 
     def program(self, config: str) -> list[str]:
         """Return the command that runs the server with this zoo.cfg."""
-        return [sys.executable, "-m", "consensus_lab", "zk", "serve", config, "--controlled"]
+        return python_command("-m", "consensus_lab", "zk", "serve", config, "--controlled", with_working_folder=True)
 
     def record(self, *facts: object) -> None:
         """Append an event such as "killed" to the server's file of events, from which a trace of the run is drawn.

@@ -11,7 +11,6 @@ import os
 import re
 import shutil
 import subprocess
-import sys
 import tempfile
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
@@ -19,6 +18,7 @@ from math import ceil
 from os import getpid  # bound now: a user's test may mock it
 from pathlib import Path
 
+from consensus_lab.installation import python_command
 from consensus_lab.net.platforms.processes import hire_janitor, wait_for
 from consensus_lab.net.ports import HOST
 from consensus_lab.zookeeper.serve.faults.child import END_WITHIN, Child
@@ -27,15 +27,10 @@ from consensus_lab.zookeeper.testing.inside import BAD_SETTINGS
 
 __tracebackhide__ = True  # pytest shows the user's frames, not these
 
-IMPORT_ROOT = Path(__file__).absolute().parents[3]
-"""The folder that contains this copy of the package consensus_lab."""
-
 SERVER_PROGRAM = (
-    "import gc, sys; gc.disable(); "
-    "sys.path.insert(0, sys.argv[1]); import consensus_lab; del sys.path[0]; "
-    "from consensus_lab.zookeeper.testing.inside.main import main; main(*sys.argv[2:])"
+    "import gc, sys; gc.disable(); from consensus_lab.zookeeper.testing.inside.main import main; main(*sys.argv[1:])"
 )
-"""Runs a server from the copy of the package in its first argument. The collector is off to speed up the imports."""
+"""Runs a server. The collector is off to speed up the imports."""
 
 MAX_ENSEMBLE_SIZE = 9
 
@@ -67,10 +62,10 @@ class Processes:
         return self not in _open_processes
 
     def _command(self, sid: int) -> list[str]:
-        """Return the command line of a server. With -P, no file in the user's folder can shadow one of its modules."""
+        """Return the command line of a server."""
         server_kind = "single" if self.size is None else "member"
         home = self.layout.home_of(sid)
-        return [sys.executable, "-P", "-c", SERVER_PROGRAM, str(IMPORT_ROOT), server_kind, str(home)]
+        return python_command("-c", SERVER_PROGRAM, server_kind, str(home))
 
     def start_afresh(self) -> None:
         """End the servers if they run, and start them without data. Does not wait for them."""

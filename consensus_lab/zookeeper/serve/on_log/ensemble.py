@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, ClassVar
 
+from consensus_lab.installation import python_command
 from consensus_lab.zookeeper.serve.event_files import Reader
 from consensus_lab.zookeeper.serve.local_ensemble import LIMITS, LocalEnsemble, ServerProcess
 
@@ -33,7 +33,7 @@ class LogProcess(ServerProcess):
     others: Sequence[int] = ()  # the numbers of the other servers
 
     def program(self, config: str) -> list[str]:
-        return [sys.executable, "-m", PROGRAM, config]
+        return python_command("-m", PROGRAM, config, with_working_folder=True)
 
     @property
     def is_cut(self) -> bool:

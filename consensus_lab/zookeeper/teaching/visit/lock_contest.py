@@ -7,13 +7,13 @@ from __future__ import annotations
 
 import asyncio
 import json
-import sys
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import asdict
 from pathlib import Path
 from typing import NamedTuple
 
+from consensus_lab.installation import python_command
 from consensus_lab.kernel import Context
 from consensus_lab.kernel.context import Send, TimeLimit
 from consensus_lab.language.sentences import tr, translated
@@ -64,8 +64,7 @@ class Contender(Child):
     """The process of one client. Unlike a server, it reports without being asked."""
 
     def __init__(self, name: str, folder: Path) -> None:
-        # With -P, a learner's file such as queue.py in the working folder cannot replace one of Python's modules.
-        super().__init__([sys.executable, "-P", "-m", lock_client.__name__], folder / f"{name}.txt")
+        super().__init__(python_command("-m", lock_client.__name__), folder / f"{name}.txt")
         self.name = name
         self.report = Report()
         self.silent_since: float | None = None  # when we killed or paused it

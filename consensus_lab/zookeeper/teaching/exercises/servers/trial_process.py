@@ -23,6 +23,7 @@ from typing import NamedTuple, NoReturn
 from consensus_lab.grading.findings import NotJudged, NotWritten, Refuted
 from consensus_lab.grading.judged import tally
 from consensus_lab.grading.runner.process_limits import no_limits
+from consensus_lab.installation import python_command
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.catalogue import choose as choose_language
 from consensus_lab.language.sentences import tr
@@ -57,7 +58,7 @@ class PortTaken(Exception):
 def outcome_of(program: str, arguments: Sequence[str]) -> TrialOutcome:
     """Run the trial in the module named `program`. Raises NotJudged if it ends without an outcome."""
     for _ in range(TRIES):
-        code, last_line = _run([sys.executable, "-m", program, *arguments])
+        code, last_line = _run(python_command("-m", program, *arguments, with_working_folder=True))
         if code != PORT_TAKEN:
             break
     if code == 0:

@@ -18,6 +18,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import NoReturn
 
+from consensus_lab.installation import python_command
 from consensus_lab.language.sentences import tr
 from consensus_lab.net.platforms.processes import start_apart
 from consensus_lab.zookeeper.client import ConnectionLoss, NoNodeError, SessionExpiredError, ZooKeeper
@@ -189,7 +190,9 @@ class StudentProcess:
         self._diary.touch()
         self._bytes_read = 0
         # `process` is the module that runs the student's program as a master or a worker.
-        command = [sys.executable, "-m", process.__name__, file, role, servers, name, str(folder)]
+        command = python_command(
+            "-m", process.__name__, file, role, servers, name, str(folder), with_working_folder=True
+        )
         self.process = start_apart(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
     def kill(self) -> None:
