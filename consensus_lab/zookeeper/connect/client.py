@@ -477,7 +477,7 @@ class UnusedWatches:
         cnxn = self._cnxn
         for kind in ONE_TIME_KINDS:
             if cnxn.watch_manager.unregister(kind, path, watcher):
-                self._add_candidate(path, kind)
+                self._add_candidate(path, WATCHER_TYPES[kind])
         # The pending requests were sent and have no reply yet. The outgoing ones have not been sent.
         for packet in (*cnxn.pending_queue, *cnxn.outgoing_queue):
             if packet.watcher == watcher and packet.path == path and packet.kind in ONE_TIME_KINDS:
@@ -487,9 +487,9 @@ class UnusedWatches:
                     # The read was cancelled, so the server need not hear of it at all.
                     cnxn.outgoing_queue.remove(packet)
                 else:
-                    self._add_candidate(path, packet.kind)
+                    self._add_candidate(path, WATCHER_TYPES[packet.kind])
 
-    def _add_candidate(self, path: str, kind: WatchKind) -> None:
+    def _add_candidate(self, path: str, watcher_type: WatcherType) -> None:
         """Note that this watch has lost a watcher, and schedule `_remove_from_server` to check whether it has others.
 
         The check waits for the next iteration of the event loop. If a recipe watches the same path again before that,
@@ -498,7 +498,7 @@ class UnusedWatches:
         loop = self._connection.loop
         if not self._candidates and not loop.is_closed():
             loop.call_soon(self._remove_from_server)
-        self._candidates[path, WATCHER_TYPES[kind]] = None
+        self._candidates[path, watcher_type] = None
 
     def _remove_from_server(self) -> None:
         """For each watch that has just lost a watcher, send removeWatches unless another watcher still needs it."""
@@ -507,7 +507,7 @@ class UnusedWatches:
         self._candidates = {}
         packets = (*cnxn.pending_queue, *cnxn.outgoing_queue)
         # A watch is still needed if a read that sets it is in flight, or if a watcher is registered for it.
-        in_flight = {(packet.path, packet.kind) for packet in packets if packet.watcher is not None}
+        in_flight = {(packet.path, packet.kind): packet for packet in packets if packet.watcher is not None}
         registered = cnxn.watch_manager.watches
         for path, watcher_type in candidates:
             is_disconnected = cnxn.state not in SERVING
@@ -516,7 +516,17 @@ class UnusedWatches:
             # Apache's servers before 3.9 also remove the path's persistent watches on this request. So don't send it
             # while the client has one of those, either.
             affected_kinds = (*KINDS_OF_TYPE[watcher_type], *PERSISTENT_KINDS)
-            is_needed = any(path in registered[kind] or (path, kind) in in_flight for kind in affected_kinds)
-            if not is_needed:
+            if any(path in registered[kind] for kind in affected_kinds):
+                continue
+            reads = [in_flight[path, kind] for kind in affected_kinds if (path, kind) in in_flight]
+            for read in reads:
+                if not read.reply.done():
+                    cast(Answer, read.reply).add_done_callback(partial(self._check_after_read, path, watcher_type))
+            if not reads:
                 answer = cnxn.queue_packet(request(OpCode.remove_watches, path, watcher_type))
                 ignore_error(cast(Answer, answer))  # The watch may have fired in the meantime.
+
+    def _check_after_read(self, path: str, watcher_type: WatcherType, answer: Answer) -> None:
+        """A watch was kept for this read. If the read has failed, as on a missing node, nobody may need the watch."""
+        if not answer.successful():
+            self._add_candidate(path, watcher_type)

@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 
-from consensus_lab.zookeeper.client import AddWatchMode, Watcher
+from consensus_lab.zookeeper.client import AddWatchMode, NoNodeError, Watcher
 from consensus_lab.zookeeper.connect import Client
 from consensus_lab.zookeeper.recipes.naming import Numbers
 from consensus_lab.zookeeper.wire.opcodes import OpCode
@@ -157,5 +157,16 @@ def test_many_clean_ups_at_once_leave_nothing(stage: Stage) -> None:
             zk.in_background(asyncio.sleep(0))
         await settled(zk)
         assert held_by(zk) - before < 500
+
+    stage.play(story)
+
+
+def test_a_watch_is_removed_if_the_read_that_would_have_taken_it_over_fails(stage: Stage) -> None:
+    async def story(zk: Client) -> None:
+        with Watcher() as created:
+            await zk.exists("/missing", watch=created)
+        with Watcher() as changed, pytest.raises(NoNodeError):
+            await zk.get("/missing", watch=changed)
+        assert await watches(stage, zk) == (0, 0)
 
     stage.play(story)
