@@ -197,7 +197,7 @@ def play_arguments(scenario: str | None, options: Mapping[str, object]) -> list[
 def serve(arguments: Sequence[str], port: int) -> None:
     """Serve the screen that `play` opens with these arguments to a browser, until Ctrl-C."""
     try:
-        from consensus_lab.tui.web import HOST, ScreenServer
+        from consensus_lab.tui.web import ScreenServer
     except ImportError:
         raise BadInput(f"--web needs textual-serve: {install_command('web')}") from None
     from consensus_lab.net.ports import refuse_taken
@@ -205,4 +205,4 @@ def serve(arguments: Sequence[str], port: int) -> None:
     refuse_taken(port)
     play_command = shell_line(python_command("-m", "consensus_lab", "play", *arguments, with_working_folder=True))
     server = ScreenServer(play_command, port)
-    server.run(ready=lambda: click.echo(f"Open http://{HOST}:{port} in a browser. Press Ctrl-C to stop."))
+    server.run(ready=lambda: click.echo(f"Open {server.address} in a browser. Press Ctrl-C to stop."))

@@ -1,12 +1,15 @@
 """Serves the stepping screen to a browser on this machine, with textual-serve: each tab runs a screen of its own.
 
-Only pages of this server may use it. Without that check any page in the same browser could press keys here, and some
-keys write files. The page of textual-serve asks Google for a font; that link is taken out, so it works offline.
+The screen writes files and runs typed Python, so only the person who started it may use it. A random token keeps out
+the other users of this machine, and a check of two headers keeps out the other pages in the same browser.
+
+The page of textual-serve asks Google for a font; that link is taken out, so it works offline.
 """
 
 from __future__ import annotations
 
 import re
+import secrets
 from collections.abc import Awaitable, Callable
 
 from aiohttp import web
@@ -16,6 +19,7 @@ from consensus_lab.language.bad_input import BadInput
 
 HOST = "127.0.0.1"
 DEFAULT_HTTP_PORT = 80  # Browsers leave this port out of a host's name.
+REFUSAL = "Open the whole address that `consensus-lab play --web` has printed. Its token changes with every start."
 FOREIGN_FONT = re.compile(r"<link[^>]*fonts\.googleapis\.com[^>]*>")
 FOCUS = """<script>
 const waiting = setInterval(() => {
@@ -41,6 +45,12 @@ class ScreenServer(Server):
 
     def __init__(self, command: str, port: int) -> None:
         super().__init__(command, HOST, port, "consensus lab")
+        self._token = secrets.token_hex(24)
+
+    @property
+    def address(self) -> str:
+        """What the user must open."""
+        return f"http://{HOST}:{self.port}/?token={self._token}"
 
     async def on_startup(self, app: web.Application) -> None:
         """Print no banner."""
@@ -59,6 +69,8 @@ class ScreenServer(Server):
         try:
             app = await self._make_app()
             app.middlewares.append(self.check)
+            # The page's script appends its own query to the socket's address, so there the token is part of the path.
+            app.router.add_get("/ws/{token}", self.handle_websocket)
         except (AttributeError, TypeError, RuntimeError) as error:
             raise BadInput(
                 "--web cannot keep other sites away from the screen with this version of textual-serve, "
@@ -68,7 +80,7 @@ class ScreenServer(Server):
 
     @web.middleware
     async def check(self, request: web.Request, handler: Handler) -> web.StreamResponse:
-        """Reject a request whose header Host or Origin names another site. Otherwise serve it, and adapt its HTML.
+        """Reject a request without the token, or whose Host or Origin names another site. Otherwise adapt its HTML.
 
         A request without an Origin is accepted, because a browser sends none when the user opens the page. The origin
         ``null`` is rejected, because any site can get it from a sandboxed frame. We also forbid showing the page in a
@@ -79,12 +91,22 @@ class ScreenServer(Server):
             our_origins |= {f"http://{HOST}", "http://localhost"}
         target = f"http://{request.headers.get('Host', '')}"
         origin = request.headers.get("Origin", target)
-        if target not in our_origins or origin not in our_origins:
-            raise web.HTTPForbidden(text=f"Open http://{HOST}:{self.port} instead.")
+        is_ours = target in our_origins and origin in our_origins
+        is_public = request.match_info.route.name == "static"  # textual-serve's scripts, styles and fonts
+        if not is_ours or not (is_public or self._has_token(request)):
+            raise web.HTTPForbidden(text=REFUSAL)
+        if is_public:
+            return await handler(request)
         response = await handler(request)
         if isinstance(response, web.Response) and response.content_type == "text/html" and response.text:
             # No other page may show it in a frame.
             response.headers["Content-Security-Policy"] = "frame-ancestors 'none'"
             # Remove the link to Google's font, and add the script that gives the terminal the focus.
             response.text = FOREIGN_FONT.sub("", response.text).replace("</body>", FOCUS)
+            response.text = response.text.replace('/ws"', f'/ws/{self._token}"')
         return response
+
+    def _has_token(self, request: web.Request) -> bool:
+        """We use no cookie, because a browser would also send that to other users' servers on this machine."""
+        given = request.match_info.get("token") or request.query.get("token", "")
+        return bool(given.isascii()) and secrets.compare_digest(given, self._token)
