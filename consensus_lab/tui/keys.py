@@ -279,7 +279,7 @@ LIVE_GROUPS: Groups = {
         Key("f", "requests", "f", "follow one request through the servers, from its bytes to the disk and back"),
         *BOARD_GROUPS["Look"],
     ),
-    "Program": _of_board("?", "q"),
+    "Program": _of_board("?", "^z", "q"),
 }
 
 # The board of `zk show`, which also controls the servers.

@@ -498,6 +498,8 @@ class LiveBoard(BoardScreen):
         """
         if self.real is None or self.menu is not None or not self.is_typing:
             return super().takes_text(key, text)
+        if key == "ctrl+z":
+            return False  # It suspends the program, as at a shell's prompt.
         prompt = self.app.prompt
         if not prompt.typed and key in ("left", "right", "pageup", "pagedown", "home", "end", "tab", "ctrl+c"):
             return False  # There is nothing to edit, so these keys have their usual actions.

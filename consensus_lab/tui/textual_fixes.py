@@ -1,21 +1,22 @@
-"""What the app changes in Textual: the order of keys, when it draws, control characters, and wide text in pictures."""
+"""What the app changes in Textual: the order of keys, when it draws, suspending, control characters, and wide text."""
 
 from __future__ import annotations
 
 import asyncio
 import os
 import re
+import signal
 import sys
 import unicodedata
-from collections.abc import Sequence
-from contextlib import AbstractAsyncContextManager
+from collections.abc import Iterator, Sequence
+from contextlib import AbstractAsyncContextManager, contextmanager, suppress
 from html import unescape
 from typing import TYPE_CHECKING, Any
 
 from rich.cells import cell_len
 from rich.segment import Segment
 from textual import events
-from textual.app import App
+from textual.app import App, SuspendNotSupported
 from textual.color import Color
 from textual.dom import DOMNode
 from textual.filter import LineFilter
@@ -77,6 +78,21 @@ def leave_with_the_terminal() -> None:
         os._exit(1)
 
 
+@contextmanager
+def default_job_control() -> Iterator[None]:
+    """Remove Textual's handlers for stopping and continuing during this block.
+
+    They stop the process even if no shell is there to continue it, whereas the system then ignores the signal.
+    """
+    numbers = (signal.SIGTSTP, signal.SIGCONT) if hasattr(signal, "SIGTSTP") else ()
+    handlers = {number: signal.signal(number, signal.SIG_DFL) for number in numbers}
+    try:
+        yield
+    finally:
+        for number, handler in handlers.items():
+            signal.signal(number, handler)
+
+
 class KeysInOrder(App[None]):
     """An app that loses no key, draws no control character, and ends with its terminal."""
 
@@ -92,6 +108,22 @@ class KeysInOrder(App[None]):
         if sys.version_info >= (3, 12):
             asyncio.get_running_loop().set_task_factory(asyncio.eager_task_factory)
         return super().run_test(**options)
+
+    @contextmanager
+    def suspend(self) -> Iterator[None]:
+        """Give the terminal back for this block, in which Ctrl-Z and `fg` affect us as they do any other program."""
+        with super().suspend(), default_job_control():
+            yield
+
+    def action_suspend_process(self) -> None:
+        """Stop the whole process group, as a terminal does for Ctrl-Z.
+
+        Textual would stop only this process. A parent such as `make`, or the screen that has started a visit, would go
+        on waiting in the foreground, and the shell would never show its prompt.
+        """
+        if hasattr(signal, "SIGTSTP"):  # Windows has no job control.
+            with suppress(SuspendNotSupported), self.suspend():
+                os.kill(0, signal.SIGTSTP)
 
     def get_line_filters(self) -> Sequence[LineFilter]:
         return [*super().get_line_filters(), WITHOUT_CONTROLS]

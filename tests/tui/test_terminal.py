@@ -73,10 +73,13 @@ def test_a_terminal_without_colours_can_read_it(tmp_path: Path) -> None:
 
 
 THEN_FG = shlex.quote('"$@"; read -r; fg')
+WAITING_PARENT = shlex.join(["sh", "-c", '"$@"; exit', "sh"])
 
 
-def test_ctrl_z_returns_to_the_shell_and_fg_to_the_screen(tmp_path: Path) -> None:
-    with terminal(tmp_path, (100, 30), "two-phase-commit/commits", env=f"bash --norc -ic {THEN_FG} bash") as lab:
+@pytest.mark.parametrize("parent", ["", WAITING_PARENT], ids=["alone", "as under make"])
+def test_ctrl_z_returns_to_the_shell_and_fg_to_the_screen(tmp_path: Path, parent: str) -> None:
+    shell = f"bash --norc -ic {THEN_FG} bash {parent}"
+    with terminal(tmp_path, (100, 30), "two-phase-commit/commits", env=shell) as lab:
         lab.wait(lambda text: "step 0/15" in text)
         lab.keys("Right")
         lab.wait(lambda text: "step 1/15" in text and "? help" in text)

@@ -36,7 +36,6 @@ def step_keys() -> Groups:
         Key("e", "typing(True)", "e", tr("type in the step's shell")),
         Key("escape,l", "contents", "esc", tr("list the steps of this lesson")),
         *_common_keys(),
-        *of_app("^z"),
     )
     return {tr("The steps of a lesson"): keys}
 
@@ -56,6 +55,7 @@ def writing_keys() -> Groups:
         Key("e", "edit", "e", tr("edit your rule")),
         Key("ctrl+r,f5", "run", "Ctrl-R", tr("run your rule, and its tests")),
         Key("x", "start_over", "x", tr("start over, which can be undone")),
+        Key("ctrl+z", "undo", "Ctrl-Z", tr("undo your last edit")),
         Key("v", "versions", "v", tr("show the earlier versions of your rule, to bring one back")),
         Key("t", "show('task')", "t", tr("show the task")),
         Key("u", "show('calls')", "u", tr("show what you can use")),

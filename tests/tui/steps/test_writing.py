@@ -21,8 +21,10 @@ from consensus_lab.scenarios.time_limit import ticking_by_thread
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.methods import method_in, with_method
 from consensus_lab.tui import refusing_input
+from consensus_lab.tui.keys import every_key
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.steps.entries import walk_for
+from consensus_lab.tui.steps.keys import prediction_keys, step_keys, writing_keys
 from consensus_lab.tui.steps.progress import ENDING, Place, learners_units
 from consensus_lab.tui.steps.walk import Walk
 from consensus_lab.tui.steps.writing import WritingScreen
@@ -239,7 +241,7 @@ async def test_a_step_is_judged_beside_a_half_written_one_and_can_be_started_ove
         assert learner.screen.projector.film.slides
         await learner.press("x")
         assert (saved(), book.verdicts[STEP.exercise]) == (STEP.start, "untested")
-        await learner.press("ctrl+z")
+        await learner.press("escape", "ctrl+z")  # Outside the editor, the key has the same meaning.
         assert (saved(), book.verdicts[STEP.exercise]) == (RIGHT, "passed")
         await learner.press("escape", "x", "escape", "v", "right", "enter")
         assert "pass#self" in saved()
@@ -279,3 +281,8 @@ def test_a_sleeping_rule_is_looked_at_without_a_system_timer() -> None:
 
     with pytest.raises(TimeLimit), ticking_by_thread(stop_once, 0.01):
         time.sleep(PATIENCE)  # A sleep that cannot be interrupted is looked at only once, at its end.
+
+
+def test_ctrl_z_only_means_undo_within_a_step() -> None:
+    keys = [key for groups in (step_keys(), writing_keys(), prediction_keys()) for key in every_key(groups)]
+    assert {key.action for key in keys if "ctrl+z" in key.keys} == {"undo"}

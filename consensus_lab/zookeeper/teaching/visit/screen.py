@@ -142,6 +142,7 @@ class GuideScreen(SheetScreen):
     BINDINGS: ClassVar[list[BindingType]] = [
         Binding("enter,space", "forward"),
         Binding("q,ctrl+c", "app.quit"),
+        Binding("ctrl+z", "app.suspend_process"),
         Binding("up", "scroll(-1)"),
         Binding("down", "scroll(1)"),
     ]
