@@ -56,8 +56,10 @@ def whose(rule: str, own: OwnRules) -> str:
     return tr("the library's rule `{rule}`", rule=f"{rule}()")
 
 
-async def setback_sentence(servers: Servers, error: Exception, rules: Iterable[WrittenRule]) -> str:
-    """Say why an experiment has ended early, and which of these rules of the learner's to look at."""
+async def setback_sentence(
+    servers: Servers, error: Exception, rules: Iterable[WrittenRule], called_by_clients: Iterable[str] = ()
+) -> str:
+    """Say why an experiment has ended early, and which of these rules of the learner's to look at, if they have run."""
     sentence = translated(str(error))
     if isinstance(error, ZookeeperError):
         sentence = tr("The client's request failed: {error}.", error=refusal(error))
@@ -67,7 +69,9 @@ async def setback_sentence(servers: Servers, error: Exception, rules: Iterable[W
         await servers.states()
         await asyncio.sleep(2 * LOOK_EVERY)
         sentence = servers.show.failure or sentence
-    suspects = [rule.name for rule in rules if rule.verdict != "passed"]
+    called = {name for name, count in servers.ensemble.rule_calls().items() if count}
+    called.update(called_by_clients)
+    suspects = [rule.name for rule in rules if rule.name in called and rule.verdict != "passed"]
     if suspects and not servers.show.failure:
         advice = "{sentence} Look first at your rules that have not passed their tests: {rules}."
         sentence = tr(advice, sentence=sentence, rules=", ".join(suspects))

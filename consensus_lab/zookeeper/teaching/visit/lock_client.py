@@ -11,7 +11,8 @@ import json
 import os
 import sys
 import traceback
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from functools import partial
 from pathlib import Path
 from queue import SimpleQueue
 from typing import Any, Literal, NamedTuple, TextIO
@@ -70,6 +71,7 @@ class Report(NamedTuple):
     token: int = -1
     writes: int = 0  # how many writes it has sent to the store, each with its token
     mistake: Sequence[Any] = ()  # the fields of a `Mistake`
+    called: Sequence[str] = ()  # the names of the lock's rules that it has called
 
 
 class LockUser:
@@ -108,12 +110,22 @@ class LockUser:
             self.report(phase="idle", session=self._zk.cnxn.session.id)
             await self._next_order()  # "acquire"
             self.report(phase="asking")
-            async with lock_class(self._zk, path) as token:
+            lock = lock_class(self._zk, path)
+            for rule in LOCK_RULES:
+                if hasattr(lock, rule.name):  # One of them is the store's.
+                    setattr(lock, rule.name, partial(self._call, rule.name, getattr(lock, rule.name)))
+            async with lock as token:
                 await self._hold(token)
         except SessionExpiredError:
             self.report(phase="expired")
         except (Exception, SystemExit, TimeLimit) as error:
             self.report(phase="failed", mistake=Mistake.of(error))
+
+    def _call(self, name: str, rule: Callable[..., object], /, *arguments: object, **keywords: object) -> object:
+        """Call a rule, and report that first. The visit must not blame a rule that has never run."""
+        if name not in self._last.called:
+            self.report(called=[*self._last.called, name])
+        return rule(*arguments, **keywords)
 
     async def _hold(self, token: int) -> None:
         """Write to the store at once, and again after each order "write" or "pause"."""

@@ -18,7 +18,7 @@ from consensus_lab.kernel import Context
 from consensus_lab.kernel.context import Send, TimeLimit
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.time_limit import rule_limit
-from consensus_lab.zookeeper.client import again
+from consensus_lab.zookeeper.client import SessionExpiredError, again
 from consensus_lab.zookeeper.connect.client import Client
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS
 from consensus_lab.zookeeper.serve.faults.child import END_OF_OUTPUT, Child
@@ -143,6 +143,13 @@ class Contest:
         for client in self.clients:
             client.kill()
 
+    def called_rules(self) -> set[str]:
+        """The names of the rules that the clients and the store have called so far."""
+        called = {name for client in self.clients for name in client.report.called}
+        if self.writes:
+            called.add("takes")
+        return called
+
     def owner_of(self, node: LockNode) -> Contender | None:
         return next((client for client in self.clients if node.session and client.report.session == node.session), None)
 
@@ -162,7 +169,12 @@ class Contest:
         while True:
             self._read_reports()
             # The servers are asked afterwards, so the line shows everything that the clients have reported.
-            await self._read_servers()
+            try:
+                await self._read_servers()
+            except SessionExpiredError:
+                # Our own client sends no pings while the learner has suspended the screen. The contenders run on.
+                self._reader = await self.servers.client_at(self.servers.numbers)
+                continue
             await self._refuse_harm()
             if condition():
                 return

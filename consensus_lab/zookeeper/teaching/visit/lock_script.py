@@ -50,7 +50,8 @@ class LockVisit:
     async def _tell_of_setback(self, error: Exception) -> None:
         written = {**self._contest.own.written, **self._servers.own.written}
         rule = written.get(error.rule) if isinstance(error, Harm) else None
-        sentence = await setback_sentence(self._servers, error, [] if rule else written.values())
+        candidates = [] if rule else written.values()
+        sentence = await setback_sentence(self._servers, error, candidates, self._contest.called_rules())
         rule = written.get(self._servers.show.failed_rule, rule)
         button = tr("Enter: stop the servers, and go on")
         if rule is not None and rule.asked in (*self._contest.own.ASKED, *self._servers.own.ASKED):

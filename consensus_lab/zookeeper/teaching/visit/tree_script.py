@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 
 from consensus_lab.language.sentences import tr
-from consensus_lab.zookeeper.client import BadVersionError, NodeExistsError, Watcher, again
+from consensus_lab.zookeeper.client import BadVersionError, NodeExistsError, SessionExpiredError, Watcher, again
 from consensus_lab.zookeeper.connect.client import Client
 from consensus_lab.zookeeper.teaching.visit.audience import Audience, Page, whose
 from consensus_lab.zookeeper.teaching.visit.servers import Servers
@@ -36,6 +36,8 @@ class TreeVisit:
         ]
         for title, experiment, button in experiments:
             self._audience.turn_to(self._servers, title)
+            for client in (self._client, self._other):
+                await self._servers.answer_to(_keep_or_renew_session(client))
             sentence, is_sound = await self._servers.answer_to(experiment())
             await self._servers.wait_until_applied(max(self._client.last_zxid, self._other.last_zxid))
             await self._audience.tell(Page(sentence, button, tone="ink" if is_sound else "red"))
@@ -150,3 +152,11 @@ class TreeVisit:
             sentence = "The session has ended, but {rule} has left `{path}` behind. The picture shows the correct tree."
             return tr(sentence, **names), False
         return tr("The session has ended, and {rule} has deleted `{path}`.", **names), True
+
+
+async def _keep_or_renew_session(client: Client) -> None:
+    """A session expires if the learner suspends the screen for long. The client finds that out only from a server."""
+    try:
+        await again(client.exists, "/")
+    except SessionExpiredError:
+        await client.restart()

@@ -246,3 +246,13 @@ def test_the_parts_show_each_verdict_and_fit_a_small_window(tmp_path: Path) -> N
         assert "✓✗????? 4 calls" in page.plain()
         assert all(rule.name in page.plain() for rule in part.rules)
         assert len(page.lines) < 24
+
+
+@on_screen
+async def test_the_experiments_on_the_tree_go_on_after_their_sessions_have_expired(tmp_path: Path) -> None:
+    async with visiting(solutions(tmp_path, "07_znodes")) as visitor:
+        while "next_version()" not in await visitor.enter():
+            assert not visitor.app.screen.page.is_setback
+        await visitor.lose_sessions()
+        await visitor.enter("all_or_nothing()")
+        assert visitor.app.screen.page.tone == "ink"

@@ -95,3 +95,21 @@ def test_zk_run_names_the_line_of_an_exception(tmp_path: Path) -> None:
     assert (result.returncode, result.stderr) == (1, "")
     assert "c1: holds the lock | c2: ✗ exception" in result.stdout
     assert f"(12_locks/exercise.py, line {line_with('exsts', book)})" in result.stdout
+
+
+@on_screen
+async def test_the_visit_outlives_its_own_session_and_blames_only_rules_that_have_run(tmp_path: Path) -> None:
+    own = solutions(tmp_path, "08_watches", "12_locks")
+    write(tmp_path, "stand_in_line", "async def stand_in_line(self):\n    await self.zk.sleep(3600)")
+    async with visiting(own, lock=lock_in([tmp_path])) as visitor:
+        contest = visitor.app.contest
+        await visitor.lose_sessions(*(client.report.session for client in contest.clients))
+        contest.clients[0].tell("acquire")
+        await contest.until(contest.called_rules, "No rule was called.")
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(servers, "PATIENCE", 0)
+            await visitor.enter()
+        page = visitor.app.screen.page
+    assert page.is_setback
+    suspects = page.sentence.rpartition(": ")[2]
+    assert suspects == "stand_in_line."

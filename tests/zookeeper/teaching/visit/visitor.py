@@ -65,6 +65,13 @@ class Visitor:
     async def sees(self, words: str) -> None:
         await self.until(lambda: words in " ".join(self.app.screen.canvas.sheet.plain().split()))
 
+    async def lose_sessions(self, *spared: int) -> None:
+        """Do to the screen's own clients what a long Ctrl-Z does."""
+        control = self.app.servers.ensemble.control
+        for session in await asyncio.to_thread(control.sessions):
+            if session.id not in spared:
+                await asyncio.to_thread(control.expire_session, session.id)
+
     async def enter(self, *expected: str) -> str:
         """Press Enter, wait for the next page, and return its text, which must have these words."""
         await self.pilot.press("enter")
