@@ -5,13 +5,14 @@ from __future__ import annotations
 import ast
 import shutil
 import tempfile
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import SOLUTIONS, STEPS, Lesson
-from consensus_lab.grading.reports import Report
-from consensus_lab.grading.workbook import start
+from consensus_lab.grading.reports import Report, Result
+from consensus_lab.grading.runner.control import NO_SUCH_NAME, is_crash
+from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.kernel import Address
 from consensus_lab.scenarios.catalogue import RECIPE
 from consensus_lab.scenarios.descriptor import descriptor_of
@@ -29,21 +30,19 @@ from consensus_lab.turns.stalls import misses_goal
 
 
 def problems_of(
-    lesson: Lesson, step: Step, grader: Callable[..., Report] = grade, *, only_runs: bool = False
+    lesson: Lesson, step: Step, grader: Callable[..., Report] = grade, *, searches: bool = True
 ) -> Iterator[str]:
     """Yield a sentence for each way in which a step would mislead a learner.
 
-    `only_runs` leaves out the two costly parts: the search after a turn's moves, and grading the starting code.
+    Without `searches`, the costly search for harm after a turn's moves is left out.
     """
     try:
         with rule_limit():
-            problems = list(_problems_of_runs(lesson, step, searches=not only_runs))
+            problems = list(_problems_of_runs(lesson, step, searches=searches))
         yield from problems
         if step.exercise:
             with tempfile.TemporaryDirectory() as folder:
-                yield from _problems_of_exercise(
-                    lesson, step, Path(folder) / lesson.name, None if only_runs else grader
-                )
+                yield from _problems_of_exercise(lesson, step, Path(folder) / lesson.name, grader)
     except BadInput as error:
         yield str(error)
 
@@ -68,9 +67,7 @@ def _problems_of_story(step: Step) -> Iterator[str]:
         yield f"the story {step.story} does no harm; {advice}"
 
 
-def _problems_of_exercise(
-    lesson: Lesson, step: Step, folder: Path, grader: Callable[..., Report] | None
-) -> Iterator[str]:
+def _problems_of_exercise(lesson: Lesson, step: Step, folder: Path, grader: Callable[..., Report]) -> Iterator[str]:
     try:
         ast.parse(step.start)
     except SyntaxError as error:
@@ -82,17 +79,7 @@ def _problems_of_exercise(
         advice = "run the story on a faulty recipe, and give commands only to clients without a job in its workload"
         yield f"the story gives commands to {', '.join(mixed)}, which would also run {step.exercise}; {advice}"
         return
-    if grader and all(result.status == "pass" for result in grader(book, only=step.exercise, briefly=True).results):
-        yield f"the starting code passes the tests of {step.exercise}"
-
-    is_same_story = step.story and not step.replay
-    if step.start and is_same_story:
-        faulty = replay(lesson, step, book.exercise)
-        assert faulty is not None
-        if faulty.error:
-            yield f"the starting code fails in the story: {faulty.error}"
-        elif not step.harmless and not _harm_in(faulty, step):
-            yield "the starting code does no harm in the story, so it is not the rule that the learner has seen fail"
+    yield from _problems_of_starting_code(step, book, grader)
 
     if (lesson.folder / SOLUTIONS).is_file():
         # The copy stands beside the learner's file, so that it imports the same copies of the lesson's modules.
@@ -100,6 +87,42 @@ def _problems_of_exercise(
         solved = replay(lesson, step, solution)
         if solved and (solved.error or _harm_in(solved, step)):
             yield f"the solution fails in the story: {solved.error or _harm_in(solved, step)}"
+
+
+def _problems_of_starting_code(step: Step, book: Workbook, grader: Callable[..., Report]) -> Iterator[str]:
+    # A blank fails its first test. A faulty rule takes all of them, because only a later one may reach a typo.
+    results = grader(book, only=step.exercise, briefly=not step.start, explain=False).results
+    if all(result.status == "pass" for result in results):
+        yield f"the starting code passes the tests of {step.exercise}"
+    if not step.start:
+        return
+
+    is_same_story = step.story and not step.replay
+    if is_same_story:
+        faulty = replay(book.lesson, step, book.exercise)
+        assert faulty is not None
+        if faulty.error:
+            yield f"the starting code fails in the story: {faulty.error}"
+            return
+        if not step.harmless and not _harm_in(faulty, step):
+            yield "the starting code does no harm in the story, so it is not the rule that the learner has seen fail"
+
+    crash = _unintended_crash(results)
+    if crash:
+        yield f"the starting code crashes instead of showing its mistake: {crash}"
+
+
+def _unintended_crash(results: Iterable[Result]) -> str:
+    """The first line of a failure that no author can have meant, or an empty text.
+
+    A name that does not exist is always a slip. Another error may follow from the intended mistake, as long as some
+    test also reports that mistake properly.
+    """
+    failures = [result.message.partition("\n")[0] for result in results if result.status in ("fail", "error")]
+    crashes = [failure for failure in failures if is_crash(failure)]
+    if crashes != failures:
+        crashes = [crash for crash in crashes if NO_SUCH_NAME.search(crash)]
+    return crashes[0] if crashes else ""
 
 
 def _commanded_recipes(step: Step, file: Path) -> list[Address]:

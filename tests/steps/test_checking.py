@@ -152,6 +152,24 @@ def test_starting_code_that_raises(lesson: Lesson):
     assert "Ballot" in problem
 
 
+@pytest.mark.parametrize("line", ["self.vote_for(candidat, ctx)", "self.candidat(ctx.sender, ctx)"])
+def test_starting_code_with_a_typo_in_a_step_without_a_story(lesson: Lesson, line: str):
+    without(lesson, "turn", "story", "harm")
+    assert problems_of_step(lesson) == []
+    edit(lesson, "steps.toml", "self.vote_for(ctx.sender, ctx)", line)
+    (problem,) = problems_of_step(lesson)
+    assert "the starting code crashes" in problem
+    assert "candidat" in problem
+
+
+def test_starting_code_with_a_typo_that_its_story_does_not_reach(lesson: Lesson):
+    without(lesson, "turn")
+    faulty = "    self.vote_for(ctx.sender, ctx)\n"
+    edit(lesson, "steps.toml", faulty, "    if self.voted_for == ctx.sender:\n        retrun\n" + faulty)
+    (problem,) = problems_of_step(lesson)
+    assert "retrun" in problem
+
+
 def test_a_solution_that_does_harm(lesson: Lesson):
     without(lesson, "turn")
     edit(lesson, "solution.py", *VOTES_FOR_ALL)

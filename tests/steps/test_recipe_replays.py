@@ -100,7 +100,7 @@ def test_no_word_says_that_a_node_is_deleted_which_a_faulty_tree_keeps(tmp_path)
 
 def test_the_check_refuses_commands_to_a_client_that_runs_the_learners_recipe():
     step = Step("trial", replay="zookeeper/rights", exercise="SturdyLock")
-    (problem,) = problems_of(LOCKS, step, only_runs=True)
+    (problem,) = problems_of(LOCKS, step, searches=False)
     assert "gives commands to c1, c2, which would also run SturdyLock" in problem
 
 

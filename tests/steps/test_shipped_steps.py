@@ -12,6 +12,7 @@ from consensus_lab.scenarios.releases import current_release
 from consensus_lab.steps import checking
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.replay import replay
+from consensus_lab.turns.checking import problems_of as problems_of_turn
 from consensus_lab.turns.files import FORMAT, load_turn, turns_of
 
 STEPS = {f"{lesson.short}/{step.name}": (lesson, step) for lesson in lessons() for step in steps_of(lesson).all}
@@ -29,16 +30,22 @@ TELLTALE_WORDS = {
 @pytest.mark.long
 @pytest.mark.parametrize("name", STEPS)
 def test_the_parts_of_a_step_show_what_they_claim(name):
-    assert list(checking.problems_of(*STEPS[name], only_runs=name in OF_ZOOKEEPER)) == []
+    assert list(checking.problems_of(*STEPS[name], searches=name not in OF_ZOOKEEPER)) == []
 
 
 @pytest.mark.soak(
     in_ci=["znodes/compare-and-set", "server/group-commit"],
     covering="a recipe without faults, and a part of the server with a crash",
 )
-@pytest.mark.parametrize("name", OF_ZOOKEEPER)
-def test_a_search_and_the_grader_agree_with_a_step_of_zookeeper(name):
-    assert list(checking.problems_of(*STEPS[name])) == []
+@pytest.mark.parametrize("name", [name for name in OF_ZOOKEEPER if STEPS[name][1].turn])
+def test_a_search_agrees_with_a_turn_of_zookeeper(name):
+    _, step = STEPS[name]
+    assert list(problems_of_turn(load_turn(step.turn))) == []
+
+
+@pytest.mark.parametrize("name", TURNS)
+def test_the_stored_runs_of_a_turn_support_its_verdicts(name):
+    assert list(problems_of_turn(load_turn(name), searches=False)) == []
 
 
 def test_steps_and_turns_play_todays_stories():
