@@ -20,9 +20,9 @@ class Sample(NamedTuple):
         return self.before + self.source + self.after
 
 
-def sample(*lines, before=TOP, after=NEXT, indent="    "):
+def sample(*lines, before=TOP, after=NEXT, indent="    ", above=()):
     """In `lines`, which follow the method's first line, > stands for the indentation that the editor doesn't show."""
-    marked = "".join(f"{line}\n" for line in (">def rule(self):", *lines))
+    marked = "".join(f"{line}\n" for line in (*above, ">def rule(self):", *lines))
     return Sample(before.replace("    ", indent), marked.replace(">", indent), after, marked.replace(">", ""))
 
 
@@ -45,6 +45,7 @@ VALID = {
     "decorator below": sample(">    return 1", after="\n@staticmethod\ndef helper():\n    pass\n" + NEXT),
     "old version in a string": sample(">    return 1", after=f"\n'''\nclass {NAME}:\n    pass\n'''\n" + NEXT),
     "defined twice": sample(">    return 1", before=f"class {NAME}:\n    pass\n\n\n" + TOP),
+    "odd comment at the top": sample(">    return 1", before=f"class {NAME}:\n", above=["  # mine"]),
     "long header": sample(">    return 1", before=f"class {NAME}(\n    object,  # note: mine\n):\n"),
 }
 HALF_WRITTEN = {

@@ -19,7 +19,7 @@ def test_the_editor_holds_the_whole_method_and_nothing_else(name):
             assert method_in(text, NAME) == sample.shown
             assert method_in(text, "Next") == NEXT_METHOD
     assert with_method(sample.text, LESSON, NAME, sample.shown) == sample.text
-    indent = sample.source.partition("def")[0]
+    indent = sample.source.partition("def")[0].rpartition("\n")[2]
     assert with_method(sample.text, LESSON, NAME, "pass") == f"{sample.before}{indent}pass\n{sample.after}"
     reset = with_exercise_of(sample.text, f"class {NAME}:\n    blank = 1\n", NAME)
     assert reset.endswith(f"class {NAME}:\n    blank = 1\n{sample.after}")

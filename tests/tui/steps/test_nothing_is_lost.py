@@ -91,7 +91,7 @@ class Desk:
 
     def edit_rule_outside(self) -> None:
         source = self.random.choice(list(SAMPLES.values())).source
-        indent = source.partition("def")[0]
+        indent = source.partition("def")[0].rpartition("\n")[2]
         self.save_outside(f'class {NAME}:\n{indent}"""Mine."""\n\n{source}')
 
     def edit_the_rest_outside(self) -> None:
