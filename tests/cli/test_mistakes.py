@@ -1,5 +1,6 @@
 """What a user gets wrong ends in a sentence: in a rule, a script, a name, a number, or where nothing can be written."""
 
+import shlex
 import socket
 import subprocess
 import sys
@@ -57,7 +58,7 @@ def test_an_error_in_a_users_code_is_a_sentence_with_its_line(what: str, tmp_pat
 def test_a_rule_that_exits_is_reported_with_the_line_of_the_scenario(tmp_path: Path) -> None:
     (tmp_path / "mine.py").write_text(SCRIPT.format(rule=VOTE_RULE + "sys.exit(7)", body="pass"))
     story = tmp_path / "story.txt"
-    cast = f"cast: participant={tmp_path}/mine.py:Mine"
+    cast = "cast: participant=mine.py:Mine"
     story.write_text(f"title: A story\nprotocol: two-phase-commit\n{cast}\n\nsubmit coordinator Begin\nrun\n")
     shown = invoke("run", str(story), "-q")
     assert shown.exit_code == 1
@@ -298,7 +299,7 @@ def test_a_syntax_error_without_a_line_names_none(tmp_path: Path) -> None:
 
 
 def shell(command: str) -> subprocess.CompletedProcess[str]:
-    words = ["sh", "-c", command.replace("consensus-lab", f"{sys.executable} -m consensus_lab")]
+    words = ["sh", "-c", command.replace("consensus-lab", f"{shlex.quote(sys.executable)} -m consensus_lab")]
     return subprocess.run(words, capture_output=True, text=True, timeout=60, check=False)
 
 

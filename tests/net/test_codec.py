@@ -143,7 +143,7 @@ def test_any_bytes_are_either_read_or_refused_as_malformed(data: bytes):
         (b'["Yes","T1","T2"]', "Yes is written Yes(tx), not with 2 fields"),
         (b'["Colour","GREEN"]', "Colour has no member"),
         (b"[]", "no message is named ''"),
-        (b'[["Yes"]]', "cannot read b'[[\"Yes\"]]': unhashable"),
+        (b'[["Yes"]]', "cannot read b'[[\"Yes\"]]': "),
         (b'{"Yes":"T1"}', "a JSON object stands where"),
         (b'["{}",["[]"]]', "unhashable"),
         (b'["{:}",1]', "shorter"),

@@ -25,7 +25,7 @@ def python_without(tmp_path: Path, refused: str) -> Path:
     """A python3 that fails whatever mentions `refused`, as an interpreter without that part does."""
     python = tmp_path / "bin" / "python3"
     python.parent.mkdir()
-    python.write_text(f'#!/bin/sh\ncase "$*" in *{refused}*) exit 1;; esac\nexec {sys.executable} "$@"\n', "utf-8")
+    python.write_text(f'#!/bin/sh\ncase "$*" in *{refused}*) exit 1;; esac\nexec "{sys.executable}" "$@"\n', "utf-8")
     python.chmod(0o755)
     return python
 

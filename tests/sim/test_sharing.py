@@ -126,7 +126,7 @@ def test_equal_messages_of_different_types_are_two_choices() -> None:
 @pytest.mark.parametrize(
     ("number", "says"),
     [
-        (0, r"it sends to 'nobody', which is neither 'client' nor one of a, b \(\S*test_sharing.py, line \d+\)"),
+        (0, r"it sends to 'nobody', which is neither 'client' nor one of a, b \(.*test_sharing.py, line \d+\)"),
         (-1, "broadcast takes a collection"),
         (-2, r"Flag is a class, not a message: write Flag\(value\)"),
     ],

@@ -71,7 +71,10 @@ def driver_of(browser: str):
         options.binary_location = shutil.which("firefox") or needs("firefox-esr")
         options.add_argument("-headless")
         options.set_preference("network.dns.disabled", True)  # nobody else has a name
-        return webdriver.Firefox(options, webdriver.FirefoxService(needs("geckodriver")))
+        service = webdriver.FirefoxService(needs("geckodriver"))
+        # geckodriver refuses this request, and Python 3.14 warns that Selenium leaves the reply open. A signal ends it.
+        service.send_remote_shutdown_command = lambda: None
+        return webdriver.Firefox(options, service)
     if browser == "webkit":
         return webdriver.WebKitGTK(webdriver.WebKitGTKOptions(), webdriver.WebKitGTKService(needs("WebKitWebDriver")))
     options = webdriver.ChromeOptions()

@@ -12,6 +12,18 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
 DAY = timedelta(days=1)
+USAGE_OF_AN_AUTHORITY = x509.KeyUsage(
+    key_cert_sign=True,
+    crl_sign=True,
+    digital_signature=False,
+    content_commitment=False,
+    key_encipherment=False,
+    data_encipherment=False,
+    key_agreement=False,
+    encipher_only=False,
+    decipher_only=False,
+)
+"""Since Python 3.13, a default context rejects an authority that does not state this."""
 
 
 def named(name: str) -> x509.Name:
@@ -43,6 +55,8 @@ class Authority:
         ):
             builder = builder.add_extension(extension, critical=False)
         builder = builder.add_extension(x509.BasicConstraints(ca=key is self._key, path_length=None), critical=True)
+        if key is self._key:
+            builder = builder.add_extension(USAGE_OF_AN_AUTHORITY, critical=True)
         return builder.sign(self._key, SHA256())
 
     def issue(self, name: str) -> Path:
