@@ -36,7 +36,7 @@ jobs:
         with:
           fetch-depth: 0 # the tests install earlier releases from the history
           persist-credentials: false
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - name: Install the Pythons that Debian lacks
@@ -46,7 +46,7 @@ jobs:
             ln -s "/opt/python$version/bin/python$version" /usr/local/bin/
           done
       - name: Fetch the results of an earlier attempt
-        uses: actions/cache/restore@v4
+        uses: actions/cache/restore@v5
         with:
           path: /tmp/cache/consensus-lab/soak
           key: soak-${{ github.run_id }}-${{ matrix.part }}-${{ github.run_attempt }}
@@ -58,7 +58,7 @@ jobs:
           bash .ci/run soak "$PART"
       - name: Keep the results for the next attempt
         if: ${{ failure() }}
-        uses: actions/cache/save@v4
+        uses: actions/cache/save@v5
         with:
           path: /tmp/cache/consensus-lab/soak
           key: soak-${{ github.run_id }}-${{ matrix.part }}-${{ github.run_attempt }}

@@ -22,7 +22,7 @@ TOOLS = ("freezegun", "pyfakefs")
 
 
 def lowest(requirement: str) -> str:
-    """`textual>=8.2.5,<9` allows `textual==8.2.5`."""
+    """`textual>=8.2.8,<9` allows `textual==8.2.8`."""
     name, version = re.fullmatch(r"([\w-]+)[>=]=([\w.]+)(?:[,;].*)?", requirement).groups()
     return f"{name}=={version}"
 

@@ -2,7 +2,7 @@
 # Runs once, when Gradescope builds the image. consensus_lab needs Python 3.11 or newer, which 22.04 must install.
 set -eu
 apt-get update
-python=$(command -v python3.13 || command -v python3.12 || command -v python3.11 || true)
+python=$(command -v python3.13 || command -v python3.12 || command -v python3.11 || command -v python3.14 || command -v python3.15 || true)
 if [ -z "$python" ]; then
     apt-get install -y python3.11
     python=$(command -v python3.11)
