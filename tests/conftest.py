@@ -27,7 +27,7 @@ os.environ["CONSENSUS_LAB_LANG"] = "en"  # whatever the locale of this machine i
 os.environ["CONSENSUS_LAB_MIRROR"] = "off"  # no test downloads from the real CDN, even if npm fails
 
 REPO = Path(__file__).resolve().parents[1]
-NUMBERED = ("3.11", "3.12", "3.13")
+NUMBERED = ("3.11", "3.12", "3.13", "3.14")
 VERSIONS = (*NUMBERED, "newest")
 NEWEST = "CONSENSUS_LAB_NEWEST_PYTHON"
 """The variable with the path of the newest Python. `.ci/run` installs it, and sets this."""
@@ -155,7 +155,9 @@ def candidates(version: str) -> list[str]:
     pyenv = Path(os.environ.get("PYENV_ROOT", Path.home() / ".pyenv"))
     installed = sorted(str(python) for python in pyenv.glob(f"versions/{version}.*/bin/python"))
     on_path = shutil.which(f"python{version}")
-    return installed + ([on_path] if on_path else [])
+    # The system's Python is usually faster than one of pyenv, and other users can run it, too.
+    of_the_system = shutil.which(f"python{version}", path=os.defpath)
+    return installed + [python for python in (on_path, of_the_system) if python]
 
 
 def answers(python: str, version: str) -> bool:

@@ -38,3 +38,10 @@ def environment(folder: Path, version: str, *wanted: str, by_its_pip: bool = Fal
     if done.returncode != 0:
         missing(f"needs packages that pip could not install; is there a network? {done.stderr.strip()[-1000:]}")
     return python
+
+
+def built_wheel(folder: Path) -> Path:
+    """Build the wheel of this working tree in a folder, without a download."""
+    options = ["--quiet", "--no-deps", "--no-index", "--no-build-isolation", "--wheel-dir", folder]
+    subprocess.run([sys.executable, "-m", "pip", "wheel", *options, REPO], timeout=600, check=True)
+    return next(folder.glob("consensus_lab-*.whl"))

@@ -22,6 +22,7 @@ from hatchling.builders.wheel import WheelBuilder
 from packaging.requirements import Requirement
 
 from consensus_lab import __version__
+from tests.compatibility.environments import built_wheel
 from tests.conftest import REPO, needs
 from tests.cpu_time import meter
 from tests.site.local_server import fetch, local_site
@@ -40,9 +41,7 @@ def pip(*arguments: str | Path) -> None:
 @pytest.fixture(scope="module")
 def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The wheel of this working tree."""
-    folder = tmp_path_factory.mktemp("wheel")
-    pip("wheel", "--quiet", "--no-deps", "--no-index", "--no-build-isolation", "--wheel-dir", folder, REPO)
-    return next(folder.glob("consensus_lab-*.whl"))
+    return built_wheel(tmp_path_factory.mktemp("wheel"))
 
 
 @pytest.fixture(scope="module")
