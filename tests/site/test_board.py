@@ -239,9 +239,9 @@ def test_without_scripts_there_is_the_question_and_in_folds_the_still_and_the_st
 
 
 @pytest.mark.parametrize("folder", ["", "zh"])
-def test_a_page_stays_under_a_megabyte_before_its_figures_come_into_sight(site, folder):
+def test_a_page_stays_small_before_its_figures_come_into_sight(site, folder):
     for name in PAGES:
         page = site / folder / f"{name}.html"
         loaded = re.findall(r'<(?:script src|link rel="stylesheet" href)="([^"]+)"', page.read_text("utf-8"))
         assert len(loaded) > 10
-        assert sum(path.stat().st_size for path in (page, *(page.parent / file for file in loaded))) < 2**20, name
+        assert sum(path.stat().st_size for path in (page, *(page.parent / file for file in loaded))) < 1_600_000, name

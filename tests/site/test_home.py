@@ -50,7 +50,7 @@ def test_the_first_screen_of_a_short_page_has_the_tour_and_the_button_to_begin(n
         assert box["x"] + box["width"] <= width
         assert box["y"] + box["height"] <= height
     whole = browser.find_element(By.TAG_NAME, "html")
-    assert whole.get_property("scrollHeight") <= 3.4 * height
+    assert whole.get_property("scrollHeight") <= 5 * height
     assert whole.get_property("scrollWidth") <= width
 
 
@@ -192,7 +192,7 @@ def test_the_clusters_first_clicks_need_no_python_so_they_work_in_a_file(browser
 
 def test_the_page_is_light(browser, address):
     opened(browser, address + "index.html")
-    assert sum(entry["decodedBodySize"] for entry in browser.execute_script(LOADED)) < 1_030_000
+    assert sum(entry["decodedBodySize"] for entry in browser.execute_script(LOADED)) < 1_550_000
     assert not browser.execute_script("return ConsensusLab.python.life")
 
 

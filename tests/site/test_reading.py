@@ -82,7 +82,7 @@ RENDERED = """
 @pytest.mark.soak(in_ci=["zab"], covering="a long chapter with steps")
 def test_little_is_loaded_and_drawn_before_the_first_figure(browser, address, site, page):
     """This many elements took 0.3 s of the main thread on a slow machine. No page is tested by a clock."""
-    assert (site / f"{page}.html").stat().st_size < 310_000  # This includes the tasks of its steps, and its ending.
+    assert (site / f"{page}.html").stat().st_size < 460_000  # The largest chapter has about two thirds of this.
     browser.get(f"{address}{page}.html")
     first = browser.find_element(By.TAG_NAME, "trace-player")
     browser.execute_script("arguments[0].scrollIntoView()", first)

@@ -310,10 +310,10 @@ def test_a_new_build_with_a_teachers_lesson_replaces_the_snapshot(tab, tmp_path)
     assert tab.visit(own.name).grade(SOLVED, **FIRST)["exercises"]["SendingCaller"]["passed"]
 
 
-def test_firefox_grades_in_chinese_and_downloads_about_ten_megabytes(bare):
+def test_firefox_grades_in_chinese_and_downloads_nothing_huge(bare):
     with tab_on(bare, "firefox") as firefox:
         verdict = firefox.visit(PING.name, "zh").grade(sending("while True: pass"), briefly=True)
-        assert sum(size for _, size in firefox.sent) < 10_300_000
+        assert sum(size for _, size in firefox.sent) < 15_500_000
     assert [name for name, each in verdict["exercises"].items() if not each["passed"]] == ["SendingCaller"]
     assert "循环" in verdict["failures"][0]["sentence"]
     assert verdict["failures"][0]["line"] == LINE

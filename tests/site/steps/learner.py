@@ -1,5 +1,7 @@
 """A learner at a page with steps."""
 
+import re
+
 from selenium.webdriver import ActionChains
 
 from tests.site.waiting import until
@@ -45,6 +47,10 @@ class Place:
 
     def find(self, selector: str):
         return until(lambda: self.all(selector), PATIENCE)[0]
+
+    def numbers(self, selector: str) -> list[int]:
+        """The numbers in an element's text. Unlike the sentence around them, they survive a rewording."""
+        return [int(digits) for digits in re.findall(r"\d+", self.read(selector))]
 
     def read(self, selector: str) -> str:
         return until(lambda: self.find(selector).text, PATIENCE)

@@ -42,8 +42,8 @@ def take_the_turn(card: StepOnPage, step: Step, *, errs: bool) -> None:
     turn = load_turn(step.turn)
     if errs:
         verdicts = (card.move(move.name) for move in turn.moves if not move.is_protocols)
-        assert any(verdict.startswith("✗ This move can") for verdict in verdicts)
-    assert card.move(turn.protocols_move.name).startswith("✓ This is the protocol's move.")
+        assert any(verdict.startswith("✗") for verdict in verdicts)
+    assert card.move(turn.protocols_move.name).startswith("✓")
 
 
 def write_the_rule(card: StepOnPage, lesson: Lesson, step: Step, *, errs: bool) -> None:
@@ -51,13 +51,13 @@ def write_the_rule(card: StepOnPage, lesson: Lesson, step: Step, *, errs: bool) 
         card.click(".step-onward")
     assert card.text == starting_method(lesson, step).rstrip()
     if errs:
-        assert card.run().startswith("✗ Your rule fails a test.")
+        assert card.run().startswith("✗")
         assert not card.all(".step-onward")
         card.find(".step-failed svg")
         assert not card.out_of_sight("code-editor", VERDICT, ".step-result-title")
 
     card.write(lesson.solution(step.exercise_in(lesson)).rule)
-    assert card.run().startswith("✓ Your rule passes")
+    assert card.run().startswith("✓")
     assert not card.out_of_sight("code-editor", VERDICT)
     if step.replayed_story:
         card.find(".step-result .tp-board svg")
@@ -66,7 +66,7 @@ def write_the_rule(card: StepOnPage, lesson: Lesson, step: Step, *, errs: bool) 
 def take_the_step(browser, lesson: Lesson, step: Step, *, errs: bool) -> None:
     card = StepOnPage(browser, step.name)
     main = steps_of(lesson).main
-    assert card.read(".step-place") == f"Step {main.index(step) + 1} of {len(main)}"
+    assert card.numbers(".step-place") == [main.index(step) + 1, len(main)]
     if step.story:
         answer_the_story(card)
     if step.turn:
@@ -82,7 +82,7 @@ def run_my_protocol(browser, lesson: Lesson) -> None:
     ending = Place(browser, f"#run-my-{lesson.short}")
     assert browser.switch_to.active_element.get_attribute("id") == f"run-my-{lesson.short}"
     rule_count = sum(bool(step.exercise) for step in steps_of(lesson).main)
-    assert ending.read(".step-words") == "All of these rules are yours, and they pass their tests."
+    ending.find("li[data-state=passed]")
     assert len(ending.all("li[data-state=passed]")) == rule_count
     assert ending.read(".step-run-mine") == own_boards(lesson)[0].offer
     ending.click(".step-run-mine")
@@ -111,8 +111,9 @@ def test_a_newcomer_gets_from_the_tour_to_their_own_paxos(newcomer, address):
     newcomer.refresh()
     ending = Place(newcomer, "lesson-ending")
     ending.click(".step-words")
-    assert ending.read(".step-words").startswith("All of these rules are yours")
-    assert ending.read(".step-remaining") == "3 graded exercises remain."
+    ending.find("li[data-state=passed]")
+    assert not ending.all("li[data-state]:not([data-state=passed])")
+    assert ending.numbers(".step-remaining") == [3]
     assert "three-phase-commit.html" in ending.find(".step-next").get_attribute("href")
     ending.click("a.step-link")  # This skips three-phase commit.
     take_the_lesson(newcomer, find_lesson("paxos"))

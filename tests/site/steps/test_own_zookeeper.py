@@ -1,5 +1,6 @@
 """From the rules that a learner types into ZAB's chapter to a write on real servers that run them."""
 
+import re
 import shlex
 import sys
 from contextlib import closing
@@ -36,7 +37,7 @@ def write_rules(browser, card: Place) -> None:
     untouched.write(untouched.text + "\n")  # The faulty rule is in the file now, but it is not the learner's.
     commit = editor_of(browser, "when-to-commit")
     commit.write(f"{MAY_COMMIT}    return True")
-    assert "This run uses your may_commit, and the library's" in simulate(card)
+    assert re.findall("may_commit|truncate", simulate(card)) == ["may_commit"]
     card.find(".tp-broken")
     card.find(".system-part [data-state=untested]")
 
@@ -64,7 +65,7 @@ def write_to_real_servers(command: str, folder: Path) -> None:
     line = f"cd {shlex.quote(str(folder))}; {command.replace('consensus-lab', program, 1)}; cat"
     with closing(Terminal(needs("tmux"), folder, 80, 24, line)) as terminal:
         picture = terminal.wait(lambda text: "Enter: visit" in text)
-        assert "4 of this server's 32 rules" in picture
+        assert re.search(r"\b4 of\D+32\b", picture)
         for words in ("Enter: write to them", "Created /"):
             terminal.keys("Enter")
             terminal.wait(lambda text, words=words: words in text)
@@ -82,11 +83,11 @@ def is_alive(process: psutil.Process) -> bool:
 def test_one_download_and_one_command_start_real_servers_on_the_rules_of_a_browser(newcomer, address, tmp_path):
     newcomer.get(f"{address}zab.html#run-my-zookeeper")
     card = Place(newcomer, "#run-my-zookeeper")
-    assert "0 of the 32 rules" in card.read(".system-count")
+    assert card.numbers(".system-count")[:2] == [0, 32]
     assert card.all(".system-part[href^='tree.html#step-']")
     predict_with_a_key(newcomer)
     write_rules(newcomer, card)
-    until(lambda: "4 of the 32 rules" in card.read(".system-count"))
+    until(lambda: card.numbers(".system-count")[:2] == [4, 32])
     assert len(card.all(".system-part [data-state=passed]")) == 1
     assert card.find(".step-next").get_dom_attribute("href") == "tree.html"
 

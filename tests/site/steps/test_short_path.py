@@ -32,7 +32,7 @@ def take_the_unit(browser, name: str) -> None:
     steps = unit_named(name).main
     for number, (lesson, step) in enumerate(steps, 1):
         card = StepOnPage(browser, step.name)
-        assert card.read(".step-place") == f"Step {number} of {len(steps)}"
+        assert card.numbers(".step-place") == [number, len(steps)]
         if step.shell:
             try_the_shell(card, step)
         if step.story:
@@ -46,11 +46,11 @@ def take_the_unit(browser, name: str) -> None:
 
 def run_my_lock(card: Place) -> None:
     card.click(".trial .step-words")
-    until(lambda: "3 of its 3" in card.read(".system-count"))
+    until(lambda: card.numbers(".system-count")[:2] == [3, 3])
     for action, holder in [("Play the simulation", "c1"), ("Kill the holder", "c2"), ("Kill the leader", "c2")]:
         assert card.read(".trial-next.step-primary") == action
         card.click(".trial-next")
-        assert card.read(".trial .step-heading") == f"{holder} holds the lock."
+        assert card.read(".trial .step-heading").startswith(f"{holder} holds")
         assert not card.out_of_sight(".trial-picture", ".trial-next")
     assert "stand_in_line, before, takes" in card.read(".trial .step-words")
     assert "zk show --lock --peer progress-" in card.read(".system-real pre code")
@@ -62,7 +62,7 @@ def a_syntax_error_is_not_my_rule(browser, card: Place) -> None:
     ending.click(".step-ending")
     assert "The library's" in ending.read("li[data-state=broken]")
     card.click(".trial .step-words")
-    until(lambda: "2 of its 3" in card.read(".system-count"))
+    until(lambda: card.numbers(".system-count")[:2] == [2, 3])
 
 
 def test_a_newcomer_gets_from_the_first_znode_to_their_own_lock(newcomer, address):
@@ -74,7 +74,7 @@ def test_a_newcomer_gets_from_the_first_znode_to_their_own_lock(newcomer, addres
 
     newcomer.get(f"{address}index.html")
     assert page.read(".path-progress").startswith("1 of")
-    assert page.read(".home-continue") == "Continue: Sessions, step 1"
+    assert "sessions.html" in page.find(".home-continue").get_attribute("href")
     page.click(".home-continue")
     for name in ("sessions", "watches"):
         take_the_unit(newcomer, name)

@@ -39,15 +39,8 @@ def patient_visit(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("NO_COLOR", raising=False)
 
 
-SOUND_TREE = (
-    "your rule next_version() rejected the second",
-    "your rule all_or_nothing() did neither",
-    "your rule numbered() still gave the third a higher number",
-    "your rule concerned() fired the watch once",
-    "your rule missed() fired the watch",
-    "ephemeral node /pizza/cook",
-    "your rule close_session() has deleted",
-)
+TREE_RULES = ("next_version", "all_or_nothing", "numbered", "concerned", "missed")
+SOUND_TREE = (*(f"your rule {rule}()" for rule in TREE_RULES), "/pizza/cook", "your rule close_session()")
 
 
 async def write_survives_its_leader(
@@ -59,10 +52,10 @@ async def write_survives_its_leader(
     text = await visitor.enter("Created /pizza", "pizza 'hot'", f"★ n{leader}")
     assert ("two of the three servers" in text) == is_new
     for words in tree_pages:
-        await visitor.enter(words)
+        await visitor.enter(words, tone="ink" if tree_pages is SOUND_TREE else "")
     await visitor.enter(f"n{leader}'s process is gone", "✗ down")
     assert not visitor.app.servers.ensemble.servers[int(leader)].runs
-    await visitor.enter("get /pizza → 'hot'", "the write has survived")
+    await visitor.enter("get /pizza → 'hot'", tone="green")
     await visitor.enter(f"n{leader} is back")
 
 
@@ -100,12 +93,12 @@ async def test_a_sound_rule_prevents_the_loss_that_the_faulty_one_causes(rules: 
             screenshot = visitor.app.export_screenshot(title="Run my ZooKeeper", simplify=True)
             PICTURE.write_bytes(self_contained(screenshot).encode())
         await picture_waits_for_a_slow_reader(visitor)
-        await visitor.enter(f"thanks to {rule}", "Node does not exist: /soup")
+        await visitor.enter(rule, "Node does not exist: /soup", tone="green")
 
         await visitor.enter("three spare servers")
         text = await visitor.enter("Created /soup", "soup 'hot'", "the faulty may_commit said yes")
         assert text.count("Not durable") == 1
-        await visitor.enter("soup LOST", "the faulty may_commit has lost a confirmed write")
+        await visitor.enter("soup LOST", "faulty may_commit", tone="red")
 
         await visitor.enter("run your truncate" if own.written else "adopted the new leader's log")
         await visitor.enter("zk shell 127.0.0.1:", "zkCli.sh -server 127.0.0.1:", "pizza 'hot'")
@@ -129,7 +122,7 @@ def test_the_picture_in_the_readme_has_the_words_of_the_visit() -> None:
 async def loses_a_write(visitor: Visitor) -> None:
     await write_survives_its_leader(visitor)
     await visitor.enter("Created /soup", "your may_commit said yes")
-    await visitor.enter("soup LOST", "your may_commit has lost a confirmed write", "Enter: heal the network")
+    await visitor.enter("soup LOST", "your may_commit", "Enter: heal", tone="red")
     await visitor.pilot.press("escape")
     await visitor.sees("A committed write is lost")
     assert visitor.text.count("Not durable") == 1
@@ -156,8 +149,8 @@ async def never_commits(visitor: Visitor) -> None:
 async def keeps_a_lone_write(visitor: Visitor) -> None:
     await write_survives_its_leader(visitor)
     await visitor.enter("Created /soup")
-    await visitor.enter("has lost a confirmed write")
-    await visitor.enter("get /soup → 'hot'", "does your truncate remove it?")
+    await visitor.enter("soup LOST", tone="red")
+    await visitor.enter("get /soup → 'hot'", "your truncate", tone="red")
 
 
 WRONG_RULES = {
@@ -214,7 +207,7 @@ async def test_a_learner_who_knows_no_protocol_sees_the_harms_of_the_tree_watche
     )
     async with visiting(rules_in([tmp_path])) as visitor:
         await write_survives_its_leader(visitor, harms, is_new=True)
-        await visitor.enter("Any ZooKeeper client can use your servers")
+        await visitor.enter("zk shell 127.0.0.1:")
 
 
 FORGETFUL_TREE = """from consensus_lab.zookeeper.core.data_tree import DataTree
@@ -254,5 +247,4 @@ async def test_the_experiments_on_the_tree_go_on_after_their_sessions_have_expir
         while "next_version()" not in await visitor.enter():
             assert not visitor.app.screen.page.is_setback
         await visitor.lose_sessions()
-        await visitor.enter("all_or_nothing()")
-        assert visitor.app.screen.page.tone == "ink"
+        await visitor.enter("all_or_nothing()", tone="ink")

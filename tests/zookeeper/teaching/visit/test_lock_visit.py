@@ -35,14 +35,17 @@ async def test_the_learners_lock_survives_four_faults_on_the_learners_servers(tm
     async with visiting(own, lock=lock_in([tmp_path])) as visitor:
         ensemble = visitor.app.servers.ensemble
         # The step on waiting in line already begins with the solution's `wait_until_gone`.
-        assert "run your rules: stand_in_line, before, takes." in visitor.text
+        assert "stand_in_line, before, takes." in visitor.text
         leader = re.search(r"★ leader n(\d)", visitor.text)[1]
         await visitor.enter("c1 holds the lock", "waits for c1", "waits for c2", "#0 c1 #1 c2 #2 c3")
-        text = await visitor.enter("✗ killed", "c2 now holds the lock", "/lock: #1 c2 #2 c3")
+        text = await visitor.enter("✗ killed", "/lock: #1 c2 #2 c3", tone="green")
         assert "needless" not in text
         assert not visitor.app.contest.clients[0].runs
-        await visitor.enter(f"✗ n{leader} is down", "c2 still holds the lock", "✓ c2 #1 ✓ c2 #1")
-        await visitor.enter("your rule stand_in_line(), c4 is in line exactly once", "waits for c3")
+        await visitor.enter(f"✗ n{leader} is down", "✓ c2 #1 ✓ c2 #1")
+        await visitor.enter("your rule stand_in_line()", "waits for c3")
+        contest = visitor.app.contest
+        assert [contest.owner_of(node).name for node in contest.line] == ["c2", "c3", "c4"]
+        assert [client.name for client in contest.clients if client.holds] == ["c2"]
         await visitor.enter("thinks it holds", "c3 holds the lock")
         await visitor.enter("your rule takes() rejected", "✓ c3 #2 ✗ c2 #1 rejected", "session expired")
         await visitor.enter("c4 has it", "have not passed their tests")

@@ -72,13 +72,14 @@ class Visitor:
             if session.id not in spared:
                 await asyncio.to_thread(control.expire_session, session.id)
 
-    async def enter(self, *expected: str) -> str:
-        """Press Enter, wait for the next page, and return its text, which must have these words."""
+    async def enter(self, *expected: str, tone: str = "") -> str:
+        """Press Enter, wait for the next page, and return its text, which must have these words and this tone."""
         await self.pilot.press("enter")
         await self.until(lambda: isinstance(self.app.screen, PartsScreen) or self.app.screen.page)
         text = self.text
         assert all(words in text for words in expected), screen_text(self.app)
         assert not any(words in text for words in ("0x", "too small", "lost track")), screen_text(self.app)
+        assert not tone or self.app.screen.page.tone == tone, screen_text(self.app)
         return text
 
 
