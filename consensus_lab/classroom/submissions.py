@@ -550,9 +550,9 @@ def _unzip(path: Path, target: Path, max_bytes: int) -> None:
             parts = _path_of_member(member)
             if parts:
                 member_paths[member] = parts
-        # Folders that enclose all files are dropped. `commonprefix` compares whole names here, because it gets lists.
+        # Folders that enclose all files are dropped.
         member_folders = [parts[:-1] for parts in member_paths.values()]
-        enclosing_depth = len(os.path.commonprefix(member_folders))  # noqa: RUF071
+        enclosing_depth = _shared_depth(member_folders)
 
         total_bytes = 0
         for member, parts in member_paths.items():
@@ -574,6 +574,16 @@ def _extract(archive: zipfile.ZipFile, member: zipfile.ZipInfo, destination: Pat
         shutil.copyfileobj(source, sink)
     modification_time = time.mktime((*member.date_time, 0, 0, -1))  # -1 lets the system work out daylight saving time
     os.utime(destination, (time.time(), modification_time))
+
+
+def _shared_depth(folders: Iterable[Sequence[str]]) -> int:
+    """The number of names with which all of these paths begin."""
+    depth = 0
+    for names in zip(*folders, strict=False):
+        if len(set(names)) > 1:
+            break
+        depth += 1
+    return depth
 
 
 def _path_of_member(member: zipfile.ZipInfo) -> list[str]:
