@@ -80,11 +80,12 @@ def leave_with_the_terminal() -> None:
 
 @contextmanager
 def default_job_control() -> Iterator[None]:
-    """Remove Textual's handlers for stopping and continuing during this block.
+    """Remove the handlers for stopping, continuing and terminating during this block.
 
-    They stop the process even if no shell is there to continue it, whereas the system then ignores the signal.
+    Textual's would stop the process even if no shell is there to continue it, whereas the system then ignores the
+    signal. A live board's handler for SIGTERM needs the terminal, so `kill %1` would leave its servers running.
     """
-    numbers = (signal.SIGTSTP, signal.SIGCONT) if hasattr(signal, "SIGTSTP") else ()
+    numbers = (signal.SIGTSTP, signal.SIGCONT, signal.SIGTERM) if hasattr(signal, "SIGTSTP") else ()
     handlers = {number: signal.signal(number, signal.SIG_DFL) for number in numbers}
     try:
         yield
@@ -124,6 +125,10 @@ class KeysInOrder(App[None]):
         if hasattr(signal, "SIGTSTP"):  # Windows has no job control.
             with suppress(SuspendNotSupported), self.suspend():
                 os.kill(0, signal.SIGTSTP)
+
+    def action_explain_undo(self) -> None:
+        """Whoever presses Ctrl-Z outside a step's editor may expect a shell, and must not lose code instead."""
+        self._warn(tr("Within the steps, Ctrl-Z only undoes changes in the editor. To leave, press q."))
 
     def get_line_filters(self) -> Sequence[LineFilter]:
         return [*super().get_line_filters(), WITHOUT_CONTROLS]

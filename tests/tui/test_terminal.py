@@ -8,15 +8,19 @@ import select
 import shlex
 import subprocess
 import sys
+from contextlib import closing
 from pathlib import Path
 
+import psutil
 import pytest
 
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.preferences import Preferences
-from tests.patience import PATIENCE
+from tests.conftest import needs
+from tests.patience import PATIENCE, until
+from tests.site.local_server import is_alive
 from tests.tui.screens import size_id
-from tests.tui.terminal import PLAY, terminal
+from tests.tui.terminal import PLAY, Terminal, terminal
 
 pytestmark = pytest.mark.long
 
@@ -87,6 +91,21 @@ def test_ctrl_z_returns_to_the_shell_and_fg_to_the_screen(tmp_path: Path, parent
         lab.wait(lambda text: "Stopped" in text and "step" not in text)
         lab.keys("Enter")
         lab.wait(lambda text: "step 1/15" in text and "[coordinator]" in text and "? help" in text)
+
+
+def test_a_suspended_visit_can_be_killed_with_its_servers(tmp_path: Path) -> None:
+    visit = [sys.executable, "-m", "consensus_lab", "zk", "show", "--guided"]
+    script = '"$@"; read -r; kill %1; read -r'
+    command = shlex.join(["env", f"XDG_CONFIG_HOME={tmp_path}", "bash", "--norc", "-ic", script, "bash", *visit])
+    with closing(Terminal(needs("tmux"), tmp_path, 100, 30, command)) as lab:
+        lab.wait(lambda text: "Enter: visit" in text)
+        processes = psutil.Process(lab.server_pid).children(recursive=True)
+        servers = [process for process in processes if "serve" in process.cmdline()]
+        assert len(servers) == 3
+        lab.keys("C-z")
+        lab.wait(lambda text: "Stopped" in text)
+        lab.keys("Enter")
+        until(lambda: not any(map(is_alive, servers)))
 
 
 FAILS = f"from consensus_lab.tui.view_model import ViewModel as M; M.heal_all = lambda self: 1 / 0; {PLAY}"

@@ -55,7 +55,6 @@ def writing_keys() -> Groups:
         Key("e", "edit", "e", tr("edit your rule")),
         Key("ctrl+r,f5", "run", "Ctrl-R", tr("run your rule, and its tests")),
         Key("x", "start_over", "x", tr("start over, which can be undone")),
-        Key("ctrl+z", "undo", "Ctrl-Z", tr("undo your last edit")),
         Key("v", "versions", "v", tr("show the earlier versions of your rule, to bring one back")),
         Key("t", "show('task')", "t", tr("show the task")),
         Key("u", "show('calls')", "u", tr("show what you can use")),
@@ -94,4 +93,6 @@ def prediction_keys() -> Groups:
 
 def bindings_of(groups: Groups) -> list[BindingType]:
     bindings: list[BindingType] = [Binding(key.keys, key.action) for key in every_key(groups) if key.action]
+    if all(key.keys != "ctrl+z" for key in every_key(groups)):
+        bindings.append(Binding("ctrl+z", "app.explain_undo"))
     return bindings + [Binding(digit, f"choose({digit})") for digit in "0123456789"]

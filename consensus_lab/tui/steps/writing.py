@@ -240,11 +240,6 @@ class WritingScreen(ExerciseScreen):
     def action_edit(self) -> None:
         self._set_editing(True)
 
-    async def action_undo(self) -> None:
-        """Return to the editor, so that the learner sees what is undone."""
-        self.action_edit()
-        await self.take_key(events.Key("ctrl+z", None))
-
     def action_leave_editor(self) -> None:
         self._set_editing(False)
 

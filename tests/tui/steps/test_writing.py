@@ -241,7 +241,10 @@ async def test_a_step_is_judged_beside_a_half_written_one_and_can_be_started_ove
         assert learner.screen.projector.film.slides
         await learner.press("x")
         assert (saved(), book.verdicts[STEP.exercise]) == (STEP.start, "untested")
-        await learner.press("escape", "ctrl+z")  # Outside the editor, the key has the same meaning.
+        await learner.press("escape", "ctrl+z")  # Outside the editor, the key changes nothing.
+        assert saved() == STEP.start
+        assert ["Ctrl-Z" in note.message for note in learner.screen.app._notifications] == [True]
+        await learner.press("e", "ctrl+z")
         assert (saved(), book.verdicts[STEP.exercise]) == (RIGHT, "passed")
         await learner.press("escape", "x", "escape", "v", "right", "enter")
         assert "pass#self" in saved()
