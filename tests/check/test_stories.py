@@ -1,5 +1,6 @@
 """A counterexample teaches: the shortest trail, causes next to effects, in sentences, as a trace that replays."""
 
+import re
 from dataclasses import replace
 from itertools import count
 from pathlib import Path
@@ -55,7 +56,7 @@ def test_the_message_contains_the_claim_the_bound_the_story_and_the_command() ->
     assert "The shortest run takes 9 steps:" in details
     assert details[-2].startswith("   9. The coordinator's disk has caught up: it decides Commit(T1) and sends Commit")
     assert details[-1].startswith("Look at it: consensus-lab play ")
-    assert details[-1].endswith("refuted.trace --step 9")
+    assert re.search(r"refuted\.trace['\"]? --step 9$", details[-1])  # A path with a space is quoted.
 
 
 def test_a_trace_that_cannot_be_kept_hides_no_story(traces: Path) -> None:

@@ -1,5 +1,6 @@
 """Printing the book comes to an end, although Chrome on macOS may write the PDF and then never exit."""
 
+import shlex
 import sys
 from pathlib import Path
 
@@ -12,7 +13,7 @@ from consensus_lab.site.sources import BuildFailed
 pytestmark = pytest.mark.long
 
 WHOLE, HALF = b"%PDF-1.4 pages\n%%EOF\n", b"%PDF-1.4 pa"
-BROWSER = """#!{python}
+BROWSER = """
 import pathlib, signal, sys
 book = next(word for word in sys.argv if word.startswith("--print-to-pdf=")).partition("=")[2]
 pathlib.Path(book).write_bytes({written!r})
@@ -25,7 +26,8 @@ def print_with(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     """Prints with a browser that writes these bytes and then runs this code. The browser must be gone afterwards."""
 
     def printed(written: bytes, then: str) -> bytes:
-        browser.write_text(BROWSER.format(python=sys.executable, written=written, then=then))
+        command = shlex.join([sys.executable, "-c", BROWSER.format(written=written, then=then)])
+        browser.write_text(f'#!/bin/sh\nexec {command} "$@"\n')  # A path after #! could not have a space.
         browser.chmod(0o755)
         printing._print("<p>text", tmp_path / "book.pdf", "--flag")
         return (tmp_path / "book.pdf").read_bytes()

@@ -25,14 +25,20 @@ if hasattr(asyncio, "eager_task_factory"):  # since Python 3.12
     TASK_FACTORIES["eager"] = asyncio.eager_task_factory
 
 
-@pytest.fixture(autouse=True, params=TASK_FACTORIES)
-def kind_of_task(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.fixture(scope="module", params=TASK_FACTORIES)
+def kind_of_task(request: pytest.FixtureRequest) -> str:
+    """A module's server asks for this if its tests use fixed paths, so that each kind gets an empty tree."""
+    return request.param
+
+
+@pytest.fixture(autouse=True)
+def task_factory(kind_of_task: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """The client runs on its user's event loop. That loop may start a task inside `create_task`, as Textual's does."""
     usual_loop = asyncio.events.new_event_loop
 
     def new_loop() -> asyncio.AbstractEventLoop:
         loop = usual_loop()
-        loop.set_task_factory(TASK_FACTORIES[request.param])
+        loop.set_task_factory(TASK_FACTORIES[kind_of_task])
         return loop
 
     monkeypatch.setattr(asyncio.events, "new_event_loop", new_loop)  # `asyncio.run` calls this one.

@@ -234,7 +234,7 @@ def test_the_pauses_of_a_retry_grow_until_it_gives_up(settings: dict[str, Any], 
     assert slept == pauses
 
 
-def test_a_callback_begins_only_after_the_code_that_has_caused_it(request: pytest.FixtureRequest) -> None:
+def test_a_callback_begins_only_after_the_code_that_has_caused_it(kind_of_task: str) -> None:
     queue = CallbackQueue("a listener", logging.getLogger(__name__))
     steps = []
 
@@ -247,7 +247,7 @@ def test_a_callback_begins_only_after_the_code_that_has_caused_it(request: pytes
 
     async def story() -> None:
         has_factory = asyncio.get_running_loop().get_task_factory() is not None
-        assert has_factory == (request.node.callspec.id == "eager"), "the fixture kind_of_task has no effect"
+        assert has_factory == (kind_of_task == "eager"), "the fixture task_factory has no effect"
         queue.add(first())
         steps.append("queued")
         await queue.task

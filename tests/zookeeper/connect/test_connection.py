@@ -41,7 +41,7 @@ from tests.zookeeper.serve.serving import Running, serving
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Running]:
+def server(tmp_path_factory: pytest.TempPathFactory, kind_of_task: str) -> Iterator[Running]:
     with serving(tmp_path_factory.mktemp("client"), "tickTime=100", "maxSessionTimeout=60000") as running:
         yield running
 

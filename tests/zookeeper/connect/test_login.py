@@ -25,7 +25,7 @@ BOB = {"mechanism": "DIGEST-MD5", "username": "bob", "password": "sécret"}
 
 
 @pytest.fixture(scope="module")
-def port(tmp_path_factory: pytest.TempPathFactory) -> Iterator[int]:
+def port(tmp_path_factory: pytest.TempPathFactory, kind_of_task: str) -> Iterator[int]:
     folder = tmp_path_factory.mktemp("sasl")
     (folder / "jaas.conf").write_text(JAAS)
     login = f"java.security.auth.login.config={folder / 'jaas.conf'}"
@@ -83,10 +83,12 @@ def test_an_option_that_cannot_be_used_is_named(options: dict[str, str], sentenc
         asyncio.run(story())
 
 
-def test_the_shell_logs_in_with_the_jaas_file_of_zkcli(port: int, tmp_path: Path) -> None:
+def test_the_shell_logs_in_with_the_jaas_file_of_zkcli(port: int, tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.chdir(tmp_path)  # JVMFLAGS is split at spaces, which the whole path may have.
+
     def say(password: str) -> Result:
         (tmp_path / "jaas.conf").write_text(CLIENT % password)
-        flags = f"-Djava.security.auth.login.config={tmp_path / 'jaas.conf'}"
+        flags = "-Djava.security.auth.login.config=jaas.conf"
         arguments = ["zk", "shell", f"127.0.0.1:{port}", "-c", "whoami"]
         return CliRunner().invoke(main, arguments, env={"JVMFLAGS": flags, "CLIENT_JVMFLAGS": ""})
 
@@ -111,8 +113,8 @@ def test_the_shell_uses_tls_with_the_settings_of_zkcli(tmp_path: Path) -> None:
     assert "x509: CN=client one" in by_file.output
 
 
-def test_a_store_that_is_missing_is_named(tmp_path: Path) -> None:
-    flags = f"-Dzookeeper.client.secure=true -Dzookeeper.ssl.trustStore.location={tmp_path / 'none.pem'}"
+def test_a_store_that_is_missing_is_named() -> None:
+    flags = "-Dzookeeper.client.secure=true -Dzookeeper.ssl.trustStore.location=none.pem"
     refused = CliRunner().invoke(main, ["zk", "shell"], env={"JVMFLAGS": flags, "CLIENT_JVMFLAGS": ""})
     assert refused.exit_code == 1
     assert "ssl.trustStore.location" in refused.output

@@ -192,16 +192,17 @@ def test_a_byte_order_mark_is_no_part_of_the_first_key(tmp_path: Path, encoding:
     assert read_config(path).settings.data_dir == Path("data")
 
 
-def test_a_path_with_accents_is_read_as_utf8_unless_only_apaches_folder_exists(tmp_path: Path) -> None:
+def test_a_path_with_accents_is_read_as_utf8_unless_only_apaches_folder_exists(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.chdir(tmp_path)  # The whole path may have accents of its own.
     path = tmp_path / "zoo.cfg"
     path.write_text("dataDir=/voilà \nclientPort=2181\n", encoding="utf-8")
     assert read_config(path).settings.data_dir == Path("/voilà")
-    path.write_text(f"dataDir={tmp_path}/josé\nclientPort=2181\n", encoding="utf-8")
-    assert read_config(path).settings.data_dir == tmp_path / "josé"
+    path.write_text("dataDir=josé\nclientPort=2181\n", encoding="utf-8")
+    assert read_config(path).settings.data_dir.absolute() == tmp_path / "josé"
     (tmp_path / "josÃ©").mkdir()
-    assert read_config(path).settings.data_dir == tmp_path / "josÃ©"
+    assert read_config(path).settings.data_dir.absolute() == tmp_path / "josÃ©"
     (tmp_path / "josé").mkdir()
-    assert read_config(path).settings.data_dir == tmp_path / "josé"
+    assert read_config(path).settings.data_dir.absolute() == tmp_path / "josé"
 
 
 @pytest.mark.parametrize("value", ["~/zk", '"/var/zk"', "/var/zk # data"])

@@ -15,6 +15,7 @@ from consensus_lab.board.deck import Deck, StoryNarration
 from consensus_lab.cli import main
 from consensus_lab.kernel.trace import header_for
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.language.command_lines import shell_word
 from consensus_lab.presentation.picture import remembered
 from consensus_lab.protocols.zab.messages import Elected, State, Txn, Zxid
 from consensus_lab.scenarios.replay import load_trace, replay
@@ -61,7 +62,7 @@ def test_the_trace_of_a_recording_can_be_replayed(tmp_path: Path) -> None:
     trace = tmp_path / "run.trace"
     told = CliRunner().invoke(main, ["zk", "merge", *map(str, RECORDED), "--trace", str(trace)])
     assert told.exit_code == 0, told.output
-    assert f"consensus-lab play {trace}" in told.output
+    assert f"consensus-lab play {shell_word(str(trace))}" in told.output
     replayed = replay(*load_trace(trace))
     assert replayed.diverged is None
     assert replayed.changed is None
