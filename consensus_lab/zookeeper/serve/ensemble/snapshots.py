@@ -166,7 +166,6 @@ class Sent:
         """
         if self._failure is not None:
             raise self._failure
-        loop = asyncio.get_running_loop()
         child_has_ended = False
         status = 0
         try:
@@ -176,8 +175,10 @@ class Sent:
                     if not child_has_ended:
                         ended_pid, status = os.waitpid(self._child, os.WNOHANG)  # noqa: ASYNC222 - it does not wait
                         child_has_ended = ended_pid != 0
-                    piece = await loop.run_in_executor(None, file.read, PIECE)  # up to PIECE bytes
+                    piece = await asyncio.to_thread(file.read, PIECE)  # up to PIECE bytes
                     if piece:
+                        # Let the clients be served. A newer Python skips the wait above if the thread is done already.
+                        await asyncio.sleep(0)
                         yield piece
                         self.transfer.size += len(piece)
                     elif child_has_ended:
@@ -192,7 +193,7 @@ class Sent:
             if child_has_ended:
                 delete(path)
             else:  # the learner is gone
-                loop.run_in_executor(None, give_up, self._child, path)
+                asyncio.get_running_loop().run_in_executor(None, give_up, self._child, path)
 
 
 def give_up(child: int, path: Path) -> None:

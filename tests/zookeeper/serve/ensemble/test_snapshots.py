@@ -39,6 +39,15 @@ async def turn_until(happened: Callable[[], bool]) -> None:
         await asyncio.sleep(0)
 
 
+class InstantThreads(ThreadPoolExecutor):
+    """Each call has ended before anyone waits for it, as it may on a busy machine."""
+
+    def submit(self, *call):
+        future = super().submit(*call)
+        future.result()
+        return future
+
+
 @pytest.mark.long
 def test_the_event_loop_turns_between_the_pieces_of_a_tree(tmp_path: Path) -> None:
     folder, database = DataDir(tmp_path, tmp_path), Database()
@@ -46,6 +55,7 @@ def test_the_event_loop_turns_between_the_pieces_of_a_tree(tmp_path: Path) -> No
         database.tree.create(f"/{number}", bytes(1000), None, 0, -1, number + 1, 0)
 
     async def story() -> None:
+        asyncio.get_running_loop().set_default_executor(InstantThreads())
         turns = 0
 
         async def serve() -> None:
