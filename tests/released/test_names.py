@@ -4,7 +4,7 @@ import importlib
 import inspect
 import re
 from collections import defaultdict
-from typing import Any, get_origin
+from typing import Any
 from unittest.mock import patch
 
 import pytest
@@ -48,9 +48,7 @@ def is_kept(line: str) -> None:
         assert set(re.findall(r"\w+", signature)) <= set(dir(found[name])) | set(found[name].__dataclass_fields__)
     elif signature:
         exec(f"def recorded{signature}: pass", found)
-        # Before Python 3.13, an alias such as `tuple[Id, ...]` does not show the signature of its class.
-        offered = get_origin(found[name]) or found[name]
-        accepts(inspect.signature(offered), inspect.signature(found["recorded"]))
+        accepts(inspect.signature(found[name]), inspect.signature(found["recorded"]))
 
 
 def accepts(now: inspect.Signature, before: inspect.Signature) -> None:
