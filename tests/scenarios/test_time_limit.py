@@ -75,7 +75,7 @@ def test_only_rules_and_limited_blocks_are_stopped(monkeypatch: pytest.MonkeyPat
 def test_without_a_system_timer_a_thread_checks_the_time() -> None:
     watch = time_limit._Watch(set(), 0.2, (), None)
     with pytest.raises(TimeLimit, match=r"it ran for 0\.2 seconds"), ticking_by_thread(watch.look, watch.pause):
-        all(True for _ in itertools.count())
+        loop_forever()
 
 
 def test_only_processor_time_counts(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -96,7 +96,7 @@ def test_only_processor_time_counts(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.long
 def test_other_code_is_stopped_when_the_total_time_is_over() -> None:
     with pytest.raises(TimeLimit, match=r"it ran for 0\.2 seconds"), rule_limit(in_all=0.2):
-        all(True for _ in itertools.count())
+        loop_forever()
 
 
 class Looking:
@@ -145,3 +145,11 @@ def test_the_time_that_a_server_is_idle_is_not_charged_to_its_next_rule(monkeypa
     Looking().rule(watch, clock, [0.0])
     with pytest.raises(TimeLimit, match="it waited"):
         Looking().rule(watch, clock, [0.0] * looks)
+
+
+def loop_forever() -> None:
+    """The loop needs a frame of its own, as a user's code has.
+
+    Python 3.14 inlines `all`, and an error that a signal raises in that loop can bypass a `with` of the same frame.
+    """
+    all(True for _ in itertools.count())
