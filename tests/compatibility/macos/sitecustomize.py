@@ -126,3 +126,6 @@ vars(fcntl).update(F_FULLFSYNC=F_FULLFSYNC, fcntl=control_file)
 vars(resource).update(getrusage=usage_in_bytes)
 sys.__class__ = Sys
 sys.addaudithook(audit)
+
+if hasattr(os, "process_cpu_count"):  # since Python 3.13
+    os.process_cpu_count = os.cpu_count  # Python itself does this on a system without `sched_getaffinity`.
