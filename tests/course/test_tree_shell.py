@@ -39,6 +39,26 @@ def test_a_refused_command_changes_nothing_and_says_why():
     assert found["nodes"] == found["before"]
 
 
+@pytest.mark.parametrize(
+    ("line", "beginnings"),
+    [
+        ("create /app hello world", ["Data with spaces needs quotes"]),
+        ("create -e /app one two three", ["Data with spaces needs quotes"]),
+        ("set -v 0 /app hello world", ["Data with spaces needs quotes"]),
+        ("create /app “hello world”", ["'“hello world”' is in curly quotes"]),
+        ("create /app x world:anyone", ["'world:anyone' does not have the form", "Data with spaces needs quotes"]),
+        ("create /app x world:anyone:x", ["'world:anyone:x' has an unknown permission"]),
+        ("set /app", ["set [-s]"]),
+        ("set -v", ["-v needs its version"]),
+    ],
+)
+def test_a_learner_who_forgets_quotes_is_told_so(line, beginnings):
+    found = after(line)
+    assert found["refused"]
+    for said, beginning in zip(found["said"], beginnings, strict=True):
+        assert said.startswith(beginning)
+
+
 def test_each_kind_of_node_goes_in_its_own_way():
     made = ("create -e /e", "create -c /c", "create /c/x", "delete /c/x", "create -t 5000 /t", "create /p")
     assert [node["kind"] for node in after(*made)["nodes"].values()] == ["", "container", "ephemeral", "", "TTL"]

@@ -30,7 +30,7 @@ from consensus_lab.zookeeper.connect.connection import served_zxid, status_of
 from consensus_lab.zookeeper.connect.options import parse_hosts
 from consensus_lab.zookeeper.shell import text
 from consensus_lab.zookeeper.shell.commands import COMMANDS, Command, Context, command, walk
-from consensus_lab.zookeeper.shell.usage import ParsedArguments, curly_quoted, words_of
+from consensus_lab.zookeeper.shell.usage import ParsedArguments, advice_on_curly_quotes, advice_on_spaces, words_of
 from consensus_lab.zookeeper.wire.numbers import zxid_text
 from consensus_lab.zookeeper.wire.paths import ROOT
 
@@ -291,16 +291,12 @@ class Shell:
                 error.args = (connection.unchroot(error.subject),)
             raise
         except ValueError as error:
-            quoted = curly_quoted(words)
-            if quoted:
-                problem = tr(
-                    "{text} is in curly quotes, which are ordinary characters here: use ' or \"", text=cited(quoted)
-                )
+            problem = advice_on_curly_quotes(words)
+            if problem:
                 raise ValueError(problem) from None
             if not needs_hint or not isinstance(error, BadInput):
                 raise
-            hint = tr("Data with spaces needs quotes, as in: 'two words'")
-            raise ValueError(f"{error}\n{hint}") from None
+            raise ValueError(f"{error}\n{advice_on_spaces()}") from None
 
     @staticmethod
     def help(name: str = "", width: int = 80) -> str:

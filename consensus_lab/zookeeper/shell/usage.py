@@ -15,6 +15,7 @@ from itertools import chain
 from typing import BinaryIO
 
 from consensus_lab.language.bad_input import MOST_CITED, BadInput, cited
+from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.wire.numbers import MAX_INT, MAX_LONG
 
 PART = re.compile(
@@ -214,3 +215,16 @@ def curly_quoted(words: Sequence[str]) -> str:
                 return " ".join(words[first : last + 1]) if is_path or last > first else ""
         return ""
     return ""
+
+
+def advice_on_curly_quotes(words: Sequence[str]) -> str:
+    """Return a sentence for a user who seems to have typed curly quotes instead of straight ones, or else ""."""
+    quoted = curly_quoted(words)
+    if not quoted:
+        return ""
+    return tr("{text} is in curly quotes, which are ordinary characters here: use ' or \"", text=cited(quoted))
+
+
+def advice_on_spaces() -> str:
+    """Return a sentence for a user whose data is several words without quotes."""
+    return tr("Data with spaces needs quotes, as in: 'two words'")

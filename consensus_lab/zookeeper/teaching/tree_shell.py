@@ -20,7 +20,7 @@ from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.server import Server
 from consensus_lab.zookeeper.core.settings import Now, Settings
 from consensus_lab.zookeeper.shell import commands, text
-from consensus_lab.zookeeper.shell.usage import words_of
+from consensus_lab.zookeeper.shell.usage import Usage, advice_on_curly_quotes, advice_on_spaces, words_of
 from consensus_lab.zookeeper.teaching.in_memory import InMemory
 
 LEFT_OUT = ("tree", "reconfig", "config")
@@ -63,7 +63,7 @@ class TreeShell:
                 self.output.append(tr("Create its parent first."))
         except ValueError as error:
             self.refused = True
-            self.output.append(str(error))
+            self.output += str(error).split("\n")
 
     def _run_command(self, name: str, arguments: list[str]) -> None:
         """Run a command of `zk shell`, or one of the four that this shell handles itself. Raises ValueError."""
@@ -116,8 +116,11 @@ class TreeShell:
         if self.system.cnxn.state in ENDED:
             raise ValueError("Not connected: 'connect' begins a new session")
         self.context.zk = self.system.zk  # each new session has a new client
-        coroutine = command.run(self.context, command.usage.read(arguments))
-        self.system.finish(coroutine)  # type: ignore[arg-type]
+        try:
+            coroutine = command.run(self.context, command.usage.read(arguments))
+            self.system.finish(coroutine)  # type: ignore[arg-type]
+        except ValueError as error:
+            raise ValueError(_explanation_of(error, command.usage, arguments)) from None
 
     def nodes(self) -> dict[str, dict[str, Any]]:
         """Describe all nodes except those of /zookeeper, by their paths. Each node follows its parent.
@@ -157,6 +160,19 @@ class TreeShell:
         data = (node.data or b"").decode("utf-8", "replace")
         stat_fields = {name: _format_stat_field(name, value) for name, value in stat._asdict().items()}
         return {"data": data, "kind": kind, "stat": stat_fields}
+
+
+def _explanation_of(error: ValueError, usage: Usage, arguments: list[str]) -> str:
+    """Say what is wrong with a command's arguments. A newcomer is more likely to forget quotes than to give an ACL."""
+    advice = advice_on_curly_quotes(arguments)
+    if advice:
+        return advice
+    if not usage.has_split_data(arguments):
+        return str(error)
+    may_end_in_acl = "acl" in usage.optional and ":" in arguments[-1]
+    if may_end_in_acl:
+        return f"{error}\n{advice_on_spaces()}"
+    return advice_on_spaces()
 
 
 def _format_stat_field(name: str, value: int) -> str:
