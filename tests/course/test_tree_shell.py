@@ -77,3 +77,24 @@ def test_no_command_stops_the_shell(name):
     lines = [f"{name} {words}" for words in ("", "/", "a", "/a b c d e", "/a x", "-1", "digest x")]
     found = json.loads(answer(json.dumps({"ask": "shell", "lines": [*lines, "connect", "stat /"], "wall": 0}), print))
     assert found["said"][0] == "cZxid = 0x0"
+
+
+@pytest.mark.parametrize(
+    ("lines", "followed"),
+    [
+        (["create /app hello world"], 0),
+        (["close", "create /app hello"], 0),
+        (["create /other hello"], 0),
+        (["create  /app 'hello world'"], 1),
+        (["create '/app'", "create /app hello"], 1),
+        (["create /app", "set -v 7 /app two words"], 1),
+        (["create /app", "set -v 7 /app mine"], 2),
+        (["create /app", "delete /app", "set -v 7 /app bye"], 1),
+        (["create /app", "set -v 7 /app bye", "delete /app", "ls /"], 3),
+        (["create /app", "set -v 7 /app bye", "deleteall /app", "delete /app"], 3),
+    ],
+)
+def test_a_refused_command_counts_only_if_the_next_suggestions_can_build_on_it(lines, followed):
+    suggestions = ["create /app hello", "set -v 7 /app bye", "delete /app"]  # The second is meant to be refused.
+    question = {"ask": "shell", "lines": lines, "wall": 0, "suggestions": suggestions}
+    assert json.loads(answer(json.dumps(question), print))["followed"] == followed

@@ -22,10 +22,14 @@ PROMPT = "> "
 
 
 class Interpreter(Protocol):
-    """Runs commands on a server in memory. Its class takes the time at which it starts, in ms since 1970."""
+    """Runs commands on a server in memory.
+
+    Its class takes the time at which it starts, in ms since 1970, and the commands that the step suggests.
+    """
 
     output: list[str]  # of the last command
     refused: bool  # whether that command has failed
+    followed: int  # the number of suggestions that are done
 
     def run(self, line: str) -> None: ...
 
@@ -46,9 +50,8 @@ class Shell:
         subject = next((subject for subject in built_in().values() if subject.shell), None)
         if subject is None:
             raise BadInput("no installed subject has a shell")
-        self._interpreter: Interpreter = subject.code(subject.shell)(int(time.time() * 1000))
+        self._interpreter: Interpreter = subject.code(subject.shell)(int(time.time() * 1000), suggestions)
         self._suggestions = suggestions
-        self._followed = 0  # the number of suggestions that the learner has run
         self._exchanges: list[Exchange] = []
         self._outline = self._interpreter.outline()
         self._outline_before = self._outline  # the last command
@@ -60,7 +63,8 @@ class Shell:
     @property
     def suggestion(self) -> str:
         """Empty once all have been run."""
-        return self._suggestions[self._followed] if self._followed < len(self._suggestions) else ""
+        followed = self._interpreter.followed
+        return self._suggestions[followed] if followed < len(self._suggestions) else ""
 
     @property
     def command(self) -> str:
@@ -74,8 +78,6 @@ class Shell:
         self._exchanges.append(Exchange(command, output, self._interpreter.refused))
         self._outline_before = self._outline
         self._outline = self._interpreter.outline()
-        if _follows(command, self.suggestion):
-            self._followed += 1
         self._recalled = 0
         self._scrolled = 0
         self._set_line("")
@@ -127,7 +129,8 @@ class Shell:
 
     def sheet(self, width: int, height: int, *, has_cursor: bool) -> Sheet:
         if self.suggestion:
-            values = {"number": self._followed + 1, "count": len(self._suggestions), "command": self.suggestion}
+            number = self._interpreter.followed + 1
+            values = {"number": number, "count": len(self._suggestions), "command": self.suggestion}
             advice = tr("Try this ({number} of {count}): {command}", **values)
         else:
             advice = tr("Now try your own commands, or go on. For a list, type help.")
@@ -177,10 +180,3 @@ class Shell:
         first = max(end_of_change - room, 0)
         sheet.add(Sheet(items.lines[first : first + room]))
         return sheet.say(tr("... {count} more lines", count=len(items.lines) - room), width, "grey")
-
-
-def _follows(command: str, suggestion: str) -> bool:
-    """A learner may store other data than we suggest, so the last word of a long command need not match."""
-    words = suggestion.split()
-    essential = words[:-1] if len(words) > 2 else words
-    return bool(words) and command.split()[: len(essential)] == essential

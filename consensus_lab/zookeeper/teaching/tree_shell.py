@@ -8,11 +8,12 @@ from __future__ import annotations
 
 import time
 from collections.abc import Sequence
+from functools import cached_property
 from typing import Any
 
 from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.language.sentences import tr
-from consensus_lab.zookeeper.client import NoNodeError, ZnodeStat, ZookeeperError
+from consensus_lab.zookeeper.client import NodeExistsError, NoNodeError, ZnodeStat, ZookeeperError
 from consensus_lab.zookeeper.client.cnxn import ENDED
 from consensus_lab.zookeeper.core.data_node import STAT, DataNode
 from consensus_lab.zookeeper.core.data_tree import DataTree
@@ -32,38 +33,77 @@ TIMEOUT = 30_000
 
 
 class TreeShell:
-    """A shell with its own server, which starts at the time `wall`, in ms since 1970."""
+    """A shell with its own server, which starts at the time `wall`, in ms since 1970.
 
-    def __init__(self, wall: int) -> None:
+    `suggestions` are the commands that a step asks the learner to run, in their order.
+    """
+
+    def __init__(self, wall: int, suggestions: Sequence[str] = ()) -> None:
+        self._wall = wall
+        self._suggestions = suggestions
+        self.followed = 0  # the number of suggestions that are done
         self.tree = DataTree(digests=False, extended=True)
         settings = Settings(digest_enabled=False, extended_types=True)
         server = Server(Database(self.tree), settings, Now(wall, elapsed=0))
         self.system = InMemory(server, TIMEOUT)  # the server and a client, joined without a socket
         self.system.greet()  # opens the client's session
         self.output: list[str] = []  # what the latest line has printed
-        self.refused = False  # whether the latest line has failed
+        self._refusal: ZookeeperError | ValueError | None = None  # why the latest line has failed
         self.context = commands.Context(self.system.zk, self._print)
+
+    @property
+    def refused(self) -> bool:
+        """Whether the latest line has failed."""
+        return self._refusal is not None
 
     def _print(self, value: object) -> None:
         self.output.append(str(value))
 
     def run(self, line: str) -> None:
-        """Run one line, and leave its result in `output` and `refused`."""
+        """Run one line, and leave its result in `output`, `refused` and `followed`."""
         self.output = []
-        self.refused = False
+        self._refusal = None
         self.system.wait(1)  # so that the times in a Stat differ from one command to the next
         try:
             words = [] if line.lstrip().startswith("#") else words_of(line)
             if words:
                 self._run_command(words[0], words[1:])
         except ZookeeperError as error:
-            self.refused = True
+            self._refusal = error
             self.output.append(text.refusal(error))
             if isinstance(error, NoNodeError) and words[0] == "create":  # zkCli's message names the wrong node.
                 self.output.append(tr("Create its parent first."))
         except ValueError as error:
-            self.refused = True
+            self._refusal = error
             self.output += str(error).split("\n")
+        if self._has_done_suggestion(line):
+            self.followed += 1
+
+    def _has_done_suggestion(self, line: str) -> bool:
+        """Whether the latest line has done what the current suggestion is for."""
+        if self.followed == len(self._suggestions):
+            return False
+        gist = _gist_of(self._suggestions[self.followed])
+        if line.split()[: len(gist)] != gist:
+            return False
+        if self._refusal is None:
+            return True
+        # If the learner has already created or deleted this node, the suggestion would be refused again and again.
+        if isinstance(self._refusal, NodeExistsError):
+            return True
+        if isinstance(self._refusal, NoNodeError) and line.split()[0] in ("delete", "deleteall"):
+            return True
+        return repr(self._refusal) == repr(self._intended_refusals[self.followed])
+
+    @cached_property
+    def _intended_refusals(self) -> list[ZookeeperError | ValueError | None]:
+        """How each suggestion fails for a learner who types nothing else. A step may want to show such a failure."""
+        rehearsal = TreeShell(self._wall)
+        refusals = []
+        for suggestion in self._suggestions:
+            rehearsal.run(suggestion)
+            refusals.append(rehearsal._refusal)
+        return refusals
 
     def _run_command(self, name: str, arguments: list[str]) -> None:
         """Run a command of `zk shell`, or one of the four that this shell handles itself. Raises ValueError."""
@@ -162,6 +202,15 @@ class TreeShell:
         return {"data": data, "kind": kind, "stat": stat_fields}
 
 
+def _gist_of(suggestion: str) -> list[str]:
+    """The words of a suggestion up to its path. The others don't matter, because a learner may store other data."""
+    words = suggestion.split()
+    for position, word in enumerate(words):
+        if word.startswith("/"):
+            return words[: position + 1]
+    return words
+
+
 def _explanation_of(error: ValueError, usage: Usage, arguments: list[str]) -> str:
     """Say what is wrong with a command's arguments. A newcomer is more likely to forget quotes than to give an ACL."""
     advice = advice_on_curly_quotes(arguments)
@@ -184,22 +233,29 @@ def _format_stat_field(name: str, value: int) -> str:
     return str(value)
 
 
-def after_lines(lines: Sequence[str], wall: int) -> dict[str, Any]:
+def after_lines(lines: Sequence[str], wall: int, suggestions: Sequence[str] = ()) -> dict[str, Any]:
     """Run all lines. Returns the output of the last one, and the tree before and after it, for the page's script.
 
-    `wall` is the time at which the server starts, in ms since 1970.
+    `wall` is the time at which the server starts, in ms since 1970. The result also says how many of the
+    `suggestions` are done.
     """
     if len(lines) > MOST_LINES:
         raise BadInput(tr("This shell accepts at most {most} commands. Start over.", most=MOST_LINES))
-    shell = TreeShell(wall)
+    shell = TreeShell(wall, suggestions)
     for line in lines[:-1]:
         shell.run(line)
     nodes_before = shell.nodes()
     if lines:
         shell.run(lines[-1])
-    return {"said": shell.output, "refused": shell.refused, "before": nodes_before, "nodes": shell.nodes()}
+    return {
+        "said": shell.output,
+        "refused": shell.refused,
+        "before": nodes_before,
+        "nodes": shell.nodes(),
+        "followed": shell.followed,
+    }
 
 
 def answer(question: dict[str, Any]) -> dict[str, Any]:
-    """Answer a request of the web page's script. It sends all `lines` typed so far, and the start time, `wall`."""
-    return after_lines(question["lines"], question["wall"])
+    """Answer a request of the web page's script. It sends the arguments of `after_lines`."""
+    return after_lines(question["lines"], question["wall"], question.get("suggestions", ()))

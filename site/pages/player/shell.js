@@ -7,6 +7,7 @@
 
   class TreeShell extends HTMLElement {
     suggestion = ""; // what an empty line runs
+    suggestions = []; // the commands of a step, of which `followed` are done
 
     connectedCallback() {
       this.output = lab.focusable("shell-output");
@@ -29,7 +30,7 @@
     }
 
     begin() {
-      Object.assign(this, { lines: [], place: 0, wall: Date.now() });
+      Object.assign(this, { lines: [], place: 0, followed: 0, wall: Date.now() });
       this.output.replaceChildren(lab.element("div", "shell-note", lab.tr("Type a command, or paste several. help lists them.")));
       this.show({ nodes: { "/": { data: "", kind: "", stat: {} } } }, []);
       if (!lab.mayPrefetch()) this.print("shell-note", lab.tr("Runs the simulator in your browser. The first use downloads 7 MB."));
@@ -72,9 +73,10 @@
       const explain = ({ detail: { sentence } }) => { if (waiting.textContent !== sentence) waiting.textContent = sentence; };
       addEventListener("python-arriving", explain);
       try {
-        const answer = await lab.python.ask({ ask: "shell", lines: [...lines, line], wall });
+        const answer = await lab.python.ask({ ask: "shell", lines: [...lines, line], wall, suggestions: this.suggestions });
         if (lines !== this.lines) return; // the reader has started again
         this.place = lines.push(line);
+        this.followed = answer.followed;
         for (const output of answer.said) this.print(answer.refused ? "shell-refused" : "", output);
         this.show(answer, line.split(/\s+/));
       } catch (error) {

@@ -15,13 +15,15 @@ pytestmark = pytest.mark.long
 
 def try_the_shell(card: StepOnPage, step: Step) -> None:
     assert "znodes" in card.read(".shell-welcome")
-    for count, command in enumerate(step.shell, 1):
+    card.press("create /app hello world\n")
+    assert "needs quotes" in card.read(".shell-refused")
+    for count, command in enumerate(step.shell, 2):
         assert command in card.read(".step-words")
         card.press(Keys.ENTER)
         card.find(f"tree-shell[data-commands='{count}']")
     card.find(".step-tab[data-done]")
     card.press("create /mine x\nset /mine <b>bold</b>\n")
-    card.find(f"tree-shell[data-commands='{len(step.shell) + 2}']")
+    card.find(f"tree-shell[data-commands='{len(step.shell) + 3}']")
     assert [field.text for field in card.all("tr:has(mark) th")] == ["mzxid", "mtime", "version", "dataLength"]
     assert "<b>bold</b>" in card.find(".shell-tree").get_property("textContent")
     card.click(".step-onward")

@@ -130,7 +130,7 @@ def test_a_name_means_a_folder_before_a_unit_and_a_unit_before_a_lesson():
 
 def test_the_shell_follows_a_learner_who_stores_other_data_and_fits_its_window():
     shell = Shell(["create /app hello", "get /app"])
-    for line in ("help", "create '", "create /app " + "你好" * 200):
+    for line in ("help", "create '", "create /app hello world", "create /app " + "你好" * 200):
         assert shell.suggestion == "create /app hello"
         shell.type(line)
         shell.run()

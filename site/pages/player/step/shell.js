@@ -4,14 +4,10 @@
 
   const { make } = lab.lesson;
 
-  /** A line counts as a suggested one even if the reader has chosen other data. @param {string} line */
-  const gistOf = (line) => line.trim().replace(/\s+/g, " ").replace(/( \/\S*).*/, "$1");
-
   class ShellPart {
     name = "shell";
     title = lab.tr("Try it");
     bar = new lab.step.Bar();
-    #count = 0; // of the suggested commands that this shell has run
 
     /** @param {any} card */
     constructor(card) {
@@ -22,10 +18,9 @@
       this.box = card.element.querySelector(".step-shell");
       this.box.append(this.bar.box);
       this.shell = this.box.querySelector("tree-shell");
+      this.shell.suggestions = this.commands;
       this.shell.addEventListener("changed", () => {
-        this.#count = 0;
-        for (const line of this.shell.lines) this.#countLine(line);
-        if (this.shell.lines.length > 0) card.note({ commands: Math.max(this.#count, card.progress.commands ?? 0) });
+        if (this.shell.lines.length > 0) card.note({ commands: Math.max(this.shell.followed, card.progress.commands ?? 0) });
         this.#suggest();
       });
       if (location.hash === `#${card.frame.id}`) this.#welcome();
@@ -47,15 +42,10 @@
       this.card.frame.addEventListener("focus", focusInput);
     }
 
-    /** @param {string} line */
-    #countLine(line) {
-      if (gistOf(line) === gistOf(this.commands[this.#count] ?? "")) this.#count += 1;
-    }
-
     #suggest() {
-      const command = this.commands[this.#count] ?? "";
+      const command = this.commands[this.shell.followed] ?? "";
       this.shell.suggest(command);
-      const place = lab.tr("Command {number} of {count}:", { number: this.#count + 1, count: this.commands.length });
+      const place = lab.tr("Command {number} of {count}:", { number: this.shell.followed + 1, count: this.commands.length });
       const words = command
         ? [make("p", place, " ", make("code", command)), make("p.step-aside", lab.tr("Type it, or just press Enter."))]
         : [make("p", lab.tr("Try commands of your own, or read on."))];
