@@ -124,7 +124,7 @@ class StepsScreen(SheetScreen):
         if shell is None or not self.walk.is_typing:
             return False
         if isinstance(event, events.Paste):
-            shell.type(event.text)
+            shell.paste(event.text)
         elif event.key in ("enter", "ctrl+q"):
             return False
         elif event.key == "escape" or (event.key in ("ctrl+c", "ctrl+d") and not shell.line):

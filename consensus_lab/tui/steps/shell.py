@@ -88,6 +88,18 @@ class Shell:
         plain = "".join(character if character.isprintable() else " " for character in text)
         self._set_line(self.line[: self._cursor] + plain, self.line[self._cursor :])
 
+    def paste(self, text: str) -> None:
+        """Insert a single line. If the text has several lines, run each of them, as the site's shell does."""
+        if len(text.strip().splitlines()) < 2:
+            self.type(text)
+            return
+        whole = self.line[: self._cursor] + text + self.line[self._cursor :]
+        self._set_line("")
+        for line in whole.splitlines():
+            if line.strip():  # An empty line would run the suggestion.
+                self.type(line)
+                self.run()
+
     def press(self, key: str) -> None:
         """Take a key that types nothing."""
         before = self.line[: self._cursor]

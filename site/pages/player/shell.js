@@ -4,6 +4,7 @@
   "use strict";
 
   const COLUMNS = 2; // a command changes a node and its parent
+  const LINE_BREAK = /[\r\n]+/;
 
   class TreeShell extends HTMLElement {
     suggestion = ""; // what an empty line runs
@@ -51,10 +52,12 @@
     }
 
     paste(event) {
-      const lines = event.clipboardData.getData("text").trim().split(/\r?\n/);
-      if (lines.length < 2) return;
+      const text = event.clipboardData.getData("text");
+      if (!LINE_BREAK.test(text.trim())) return;
       event.preventDefault();
-      this.enter(lines);
+      const { value, selectionStart, selectionEnd } = this.input;
+      const whole = value.slice(0, selectionStart) + text + value.slice(selectionEnd);
+      this.enter(whole.split(LINE_BREAK));
     }
 
     enter(lines) {

@@ -12,6 +12,12 @@ from tests.site.waiting import until
 
 pytestmark = pytest.mark.long
 
+PASTE_INTO_SHELL = """
+  const clipboardData = new DataTransfer();
+  clipboardData.setData("text/plain", arguments[1]);
+  arguments[0].dispatchEvent(new ClipboardEvent("paste", { clipboardData, cancelable: true }));
+"""
+
 
 def try_the_shell(card: StepOnPage, step: Step) -> None:
     assert "znodes" in card.read(".shell-welcome")
@@ -22,7 +28,8 @@ def try_the_shell(card: StepOnPage, step: Step) -> None:
         card.press(Keys.ENTER)
         card.find(f"tree-shell[data-commands='{count}']")
     card.find(".step-tab[data-done]")
-    card.press("create /mine x\nset /mine <b>bold</b>\n")
+    card.press("create ")
+    card.browser.execute_script(PASTE_INTO_SHELL, card.find("input"), "/mine x\rset /mine <b>bold</b>\r\n")
     card.find(f"tree-shell[data-commands='{len(step.shell) + 3}']")
     assert [field.text for field in card.all("tr:has(mark) th")] == ["mzxid", "mtime", "version", "dataLength"]
     assert "<b>bold</b>" in card.find(".shell-tree").get_property("textContent")

@@ -5,6 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
+from textual import events
 
 from consensus_lab.cli.learn import unit_or_workbook
 from consensus_lab.cli.learn_session import LearnSession
@@ -141,6 +142,20 @@ def test_the_shell_follows_a_learner_who_stores_other_data_and_fits_its_window()
         assert max(map(columns, lines)) <= 80
         shell.press("down")
     assert shell.command == "get /app"
+
+
+@on_screen
+async def test_each_pasted_line_is_a_command() -> None:
+    async with running(open_session(), (80, 24), view="start") as (app, pilot):
+        await typed(app, pilot, "3", "slash", *"first znode", "enter", "enter")
+        shell = app.screen.walk.shell
+        for text in ("create ", "/app hello\rset /app bye\r\n\n  \ncreate /b\n", "get /b\n"):
+            app.post_message(events.Paste(text))
+        await pilot.pause()
+        assert '"bye"  version 1' in screen_text(app)
+        assert "Created /b" in screen_text(app)
+        assert shell.suggestion == "get /app"  # An empty line has not run it.
+        assert shell.command == "get /b"  # A single line can still be edited.
 
 
 @pytest.mark.parametrize(
