@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
@@ -26,11 +26,23 @@ class Filled(NamedTuple):
     """A file after some of its blanks were filled in. What the learner has written in it is unchanged."""
 
     text: str
-    rules: tuple[str, ...] = ()  # those blanks, each as Class.method
+    rules: tuple[str, ...]  # those blanks, each as Class.method
+    report: str  # what the learner is told about it
 
 
 Filler = Callable[[Lesson, str, Mapping[str, EarlierFile]], Filled]
 """Gets a lesson, the text of the learner's file, and the files of other lessons by the names of those."""
+
+
+def report_on(filled: Sequence[str], begun: Sequence[str]) -> str:
+    """Say which rules were filled in, and which were not, because the learner has begun to write in them."""
+    sentences = []
+    if filled:
+        sentences.append(tr("Filled in from your earlier work: {rules}.", rules=", ".join(filled)))
+    if begun:
+        sentence = "These rules were left as they are, because you have begun to write in them: {rules}."
+        sentences.append(tr(sentence, rules=", ".join(begun)))
+    return " ".join(sentences) or tr("Nothing in this lesson can be filled in from your earlier work.")
 
 
 def filler_of(lesson: Lesson) -> Filler | None:
@@ -45,7 +57,7 @@ def filled_in(book: Workbook, others: Iterable[Workbook]) -> Filled:
     """What the learner's file would become. Nothing is written. Raises BadInput."""
     filler = filler_of(book.lesson)
     if filler is None:
-        return Filled(book.text)
+        return Filled(book.text, (), report_on([], []))
     earlier = {}
     for other in others:
         folder = other.exercise.absolute().parent
@@ -57,10 +69,9 @@ def filled_in(book: Workbook, others: Iterable[Workbook]) -> Filled:
 
 
 def fill_in(book: Workbook, others: Iterable[Workbook]) -> str:
-    """Fill in the learner's file, after making a backup. Returns a sentence on what was done. Raises BadInput."""
+    """Fill in the learner's file, after making a backup. Returns a report on what was done. Raises BadInput."""
     filled = filled_in(book, others)
-    if not filled.rules:
-        return tr("Nothing in this lesson can be filled in from your earlier work.")
-    book.back_up(book.exercise)
-    book.write(filled.text)
-    return tr("Filled in from your earlier work: {rules}.", rules=", ".join(filled.rules))
+    if filled.rules:
+        book.back_up(book.exercise)
+        book.write(filled.text)
+    return filled.report

@@ -5,10 +5,13 @@ from __future__ import annotations
 import ast
 import re
 import textwrap
+import tokenize
 
-from consensus_lab.grading.exercise_text import Function, first_line_of, parse, set_aside_broken
+from consensus_lab.grading.exercise_text import Function, first_line_of, lines_of, parse, set_aside_broken, tokens_of
 from consensus_lab.grading.lessons import Lesson
+from consensus_lab.old_versions.blanks import is_released_blank
 from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.methods import QUESTION
 
 
 class ExerciseCode:
@@ -26,12 +29,32 @@ class ExerciseCode:
     def written_rules(self, exercise: str, names: list[str]) -> list[str]:
         """Those of an exercise's rules that are neither blank nor a step's faulty start."""
         methods = methods_of(self.module, exercise)
+        untouched = {essence_of(method) for method in self._given_methods(exercise)}
+        return [name for name in names if name in methods and essence_of(methods[name]) not in untouched]
+
+    def is_as_given(self, exercise: str, name: str) -> bool:
+        """Whether a rule is its blank or a step's faulty start, without even a comment of the learner's."""
+        method = methods_of(self.module, exercise).get(name)
+        if method is None:
+            return False
+        if all(ast.dump(method) != ast.dump(given) for given in self._given_methods(exercise)):
+            return False
+        source = _source_of(method, self._text)
+        if all(token.type != tokenize.COMMENT for token in tokens_of(lines_of(source))):
+            return True
+        # The blank of an earlier release may have a comment of ours. Such blanks are recognized as whole classes.
+        shipped_text = self._lesson.read("exercise.py")
+        sources = {key: _source_of(blank, shipped_text) for key, blank in methods_of(self._shipped, exercise).items()}
+        sources[name] = source
+        return is_released_blank(exercise, QUESTION.sub("", "".join(sources.values())))
+
+    def _given_methods(self, exercise: str) -> list[Function]:
+        """An exercise's blanks, and the faulty rules with which its steps start."""
         given = list(methods_of(self._shipped, exercise).values())
         for step in self._steps:
             if step.exercise == exercise:
                 given += [node for node in parse(textwrap.dedent(step.start)).body if isinstance(node, Function)]
-        untouched = {essence_of(method) for method in given}
-        return [name for name in names if name in methods and essence_of(methods[name]) not in untouched]
+        return given
 
     def needed_by(self, exercise: str) -> str:
         """The file without the exercises and the imports of ours that this exercise doesn't use.
@@ -68,6 +91,10 @@ def methods_of(module: ast.Module, class_name: str) -> dict[str, Function]:
         if isinstance(node, ast.ClassDef) and node.name == class_name:
             return {part.name: part for part in node.body if isinstance(part, Function)}
     return {}
+
+
+def _source_of(method: Function, text: str) -> str:
+    return "".join(lines_of(text)[first_line_of(method) - 1 : method.end_lineno])
 
 
 def essence_of(method: Function) -> tuple[str, ...]:

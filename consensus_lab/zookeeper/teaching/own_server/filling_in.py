@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping
 
 from consensus_lab.grading.exercise_text import first_line_of, parse
 from consensus_lab.grading.lessons import Lesson, find_lesson
-from consensus_lab.steps.earlier_work import EarlierFile, Filled
+from consensus_lab.steps.earlier_work import EarlierFile, Filled, report_on
 from consensus_lab.steps.methods import indent_in, is_unwritten, method_in, reindented, with_method
 from consensus_lab.zookeeper.teaching.own_server.exercise_code import ExerciseCode, methods_of
 from consensus_lab.zookeeper.teaching.own_server.parts import REPEATED, RULES, ServerRule
@@ -41,7 +41,9 @@ def rules(self) -> Sequence[type]:
 
 def fill_in(lesson: Lesson, text: str, earlier: Mapping[str, EarlierFile]) -> Filled:
     """Fill in whichever of the two rules of `MyPeer` and the list of `MyEnsemble` are still blank."""
+    own_code = ExerciseCode(lesson, text)
     filled = []
+    begun = []
     listed: dict[str, list[str]] = {}  # the names of the classes in each folder
     for name in EARLIER_LESSONS:
         if name not in earlier:
@@ -52,14 +54,25 @@ def fill_in(lesson: Lesson, text: str, earlier: Mapping[str, EarlierFile]) -> Fi
                 continue
             if all(rule.name != repeated.name for repeated in REPEATED):
                 listed.setdefault(earlier[name].folder, []).append(rule.exercise)
-            elif changed := _with_copy_of(rule, code.needed_by(rule.exercise), lesson, text):
-                text = changed
-                filled.append(f"{PEER}.{rule.name}")
-    if is_unwritten(text, lesson, ENSEMBLE):
+            elif own_code.is_as_given(PEER, rule.name):
+                changed = _with_copy_of(rule, code.needed_by(rule.exercise), lesson, text)
+                if changed:
+                    text = changed
+                    filled.append(f"{PEER}.{rule.name}")
+            elif rule.name in methods_of(own_code.module, PEER) and not own_code.written_rules(PEER, [rule.name]):
+                begun.append(f"{PEER}.{rule.name}")
+    if _has_blank_list(lesson, text):
         method = reindented(_method_that_lists(listed), "    ", indent_in(text, ENSEMBLE))
         text = with_method(text, lesson, ENSEMBLE, method)
         filled.append(f"{ENSEMBLE}.rules")
-    return Filled(text, tuple(filled))
+    return Filled(text, tuple(filled), report_on(filled, begun))
+
+
+def _has_blank_list(lesson: Lesson, text: str) -> bool:
+    if method_in(text, ENSEMBLE) is None:
+        return True
+    # `is_unwritten` alone would overlook a note in place of the blank's question.
+    return is_unwritten(text, lesson, ENSEMBLE) and ExerciseCode(lesson, text).is_as_given(ENSEMBLE, "rules")
 
 
 def _method_that_lists(classes: Mapping[str, list[str]]) -> str:
@@ -72,14 +85,12 @@ def _method_that_lists(classes: Mapping[str, list[str]]) -> str:
 
 
 def _with_copy_of(rule: ServerRule, source: str, lesson: Lesson, text: str) -> str | None:
-    """Copy a rule with its helpers and imports from `source` into `MyPeer`.
+    """Copy a rule with its helpers and imports from `source` into `MyPeer`, in place of its blank.
 
-    Returns None if the rule there is not blank, or if the copy would need a name that already has another meaning.
+    Returns None if the copy would need a name that already has another meaning.
     """
     code = ExerciseCode(lesson, text)
     present = methods_of(code.module, PEER)
-    if rule.name not in present or code.written_rules(PEER, [rule.name]):
-        return None
     body = method_in(source, rule.exercise) or ""
     definitions = _missing_definitions(body, source, code.module)
     if definitions is None or present.keys() & methods_of(parse(source), rule.exercise).keys() != {rule.name}:
@@ -87,7 +98,8 @@ def _with_copy_of(rule: ServerRule, source: str, lesson: Lesson, text: str) -> s
 
     body = reindented(body, indent_in(source, rule.exercise), indent_in(text, PEER))
     old_body = method_in(text, PEER) or ""
-    blank = next(node for node in parse(old_body).body if getattr(node, "name", "") == rule.name)
+    # If the rule is defined twice, the last definition is the blank, and the other is the learner's.
+    blank = next(node for node in reversed(parse(old_body).body) if getattr(node, "name", "") == rule.name)
     body_lines = old_body.split("\n")
     body_lines[first_line_of(blank) - 1 : blank.end_lineno] = body.rstrip("\n").split("\n")
     lines = with_method(text, lesson, PEER, "\n".join(body_lines)).split("\n")

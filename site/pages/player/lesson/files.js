@@ -133,9 +133,9 @@
 
   async function fillIn(bench) {
     const earlier = Object.fromEntries(Object.entries(lab.storage.all()).map(([name, { files }]) => [name, files["exercise.py"]]));
-    const { rules } = await rewrite(bench, "import", (text) => bench.engine.grader.fillIn(text, earlier));
-    if (rules.length) bench.tell(lab.tr("Filled in from your earlier work: {rules}.", { rules: rules.join(", ") }), bench.versionsButton());
-    else bench.tell(lab.tr("Nothing in this lesson can be filled in from your earlier work."));
+    const { rules, report } = await rewrite(bench, "import", (text) => bench.engine.grader.fillIn(text, earlier));
+    if (rules.length) bench.tell(report, bench.versionsButton());
+    else bench.tell(report);
   }
 
   lab.lesson.files = { offerDownload, offerOpen, exportAll, chooseExport, rewrite, update, reset, fillIn };

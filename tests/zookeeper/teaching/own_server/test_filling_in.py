@@ -3,15 +3,18 @@
 import shutil
 from pathlib import Path
 
+import pytest
 from click.testing import CliRunner
 
 from consensus_lab.cli.learn import command
 from consensus_lab.cli.learn_session import LearnSession
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.steps.earlier_work import fill_in, filled_in
+from consensus_lab.steps.methods import with_method
 from tests.zookeeper.teaching.own_server.learner import write
 
 WITH_HELPERS = "def may_commit(self, zxid):\n    return self.twice(zxid)\n\ndef twice(self, x):\n    return double(x)\n"
+HEADER = "def may_commit(self, zxid: Zxid) -> bool:\n"
 
 
 def classes_of(file: Path) -> list[str]:
@@ -56,3 +59,48 @@ def test_a_rule_is_not_copied_if_its_helper_would_mean_something_else(tmp_path: 
     book = write(tmp_path, "forward")
     book.write(book.text + "\ndouble = float\n")
     assert filled_in(book, [zab]).rules == ("MyEnsemble.rules",)
+
+
+@pytest.mark.parametrize(
+    ("given", "written"),
+    [
+        (HEADER, HEADER + "        # Count the acknowledgments.\n"),
+        (HEADER, HEADER + "        assert zxid in self.outstanding\n"),
+        (HEADER, HEADER + '        """Count the acknowledgments."""\n'),
+        (HEADER, HEADER.replace("\n", "  # Ask on Monday.\n")),
+        (HEADER, HEADER.replace("Zxid)", "Zxid, spare=0)")),
+        ("Are all earlier writes committed?", "I think that a majority is needed."),
+    ],
+)
+def test_a_rule_that_the_learner_has_begun_is_left_as_it_is(tmp_path: Path, given: str, written: str):
+    earlier = [write(tmp_path, "succeeds"), write(tmp_path, "may_commit")]
+    book = write(tmp_path, "forward")
+    book.write(book.text.replace(given, written))
+    said = fill_in(book, earlier)
+    assert written in book.text
+    assert "earlier work: MyPeer.succeeds, MyEnsemble.rules." in said
+    assert "begun to write in them: MyPeer.may_commit." in said
+
+
+def test_a_note_in_the_question_of_the_list_and_a_second_definition_stay(tmp_path: Path):
+    book = write(tmp_path, "forward")
+    draft = HEADER + "        return 'draft'\n\n    "
+    book.write(book.text.replace(HEADER, draft + HEADER).replace("do the servers use?", "? All, I think."))
+    fill_in(book, [write(tmp_path, "may_commit")])
+    assert draft in book.text
+    assert "All, I think." in book.text
+
+
+def test_a_first_attempt_and_the_comment_of_an_old_blank_are_not_the_learners(tmp_path: Path):
+    election = write(tmp_path, "succeeds")
+    book = write(tmp_path, "forward")
+    header = "old: Vote) -> bool:\n"
+    old_comment = (
+        "        # With this line, a server without the latest writes can win. Repair it:\n"
+        "        #     return new.sid > old.sid\n"
+    )
+    old_blank = book.text.replace(header, header + old_comment).replace(HEADER, HEADER + "        # Mine.\n")
+    attempt = "def succeeds(self, new: Vote, old: Vote) -> bool:\n    return new.sid > old.sid\n"
+    for text in (old_blank, with_method(book.text, book.lesson, "MyPeer", attempt)):
+        book.write(text)
+        assert "MyPeer.succeeds" in filled_in(book, [election]).rules
