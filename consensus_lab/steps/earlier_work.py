@@ -34,11 +34,14 @@ Filler = Callable[[Lesson, str, Mapping[str, EarlierFile]], Filled]
 """Gets a lesson, the text of the learner's file, and the files of other lessons by the names of those."""
 
 
-def report_on(filled: Sequence[str], begun: Sequence[str]) -> str:
+def report_on(filled: Sequence[str], begun: Sequence[str], *, uses_earlier_work: bool = True) -> str:
     """Say which rules were filled in, and which were not, because the learner has begun to write in them."""
     sentences = []
-    if filled:
+    if filled and uses_earlier_work:
         sentences.append(tr("Filled in from your earlier work: {rules}.", rules=", ".join(filled)))
+    elif filled:
+        sentence = "Filled in from this lesson alone, because none of your earlier work could be used: {rules}."
+        sentences.append(tr(sentence, rules=", ".join(filled)))
     if begun:
         sentence = "These rules were left as they are, because you have begun to write in them: {rules}."
         sentences.append(tr(sentence, rules=", ".join(begun)))

@@ -61,11 +61,12 @@ def fill_in(lesson: Lesson, text: str, earlier: Mapping[str, EarlierFile]) -> Fi
                     filled.append(f"{PEER}.{rule.name}")
             elif rule.name in methods_of(own_code.module, PEER) and not own_code.written_rules(PEER, [rule.name]):
                 begun.append(f"{PEER}.{rule.name}")
+    uses_earlier_work = bool(filled or listed)
     if _has_blank_list(lesson, text):
         method = reindented(_method_that_lists(listed), "    ", indent_in(text, ENSEMBLE))
         text = with_method(text, lesson, ENSEMBLE, method)
         filled.append(f"{ENSEMBLE}.rules")
-    return Filled(text, tuple(filled), report_on(filled, begun))
+    return Filled(text, tuple(filled), report_on(filled, begun, uses_earlier_work=uses_earlier_work))
 
 
 def _has_blank_list(lesson: Lesson, text: str) -> bool:

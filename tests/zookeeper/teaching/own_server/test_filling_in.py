@@ -9,6 +9,7 @@ from click.testing import CliRunner
 from consensus_lab.cli.learn import command
 from consensus_lab.cli.learn_session import LearnSession
 from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.site.browser.grading import folders
 from consensus_lab.steps.earlier_work import fill_in, filled_in
 from consensus_lab.steps.methods import with_method
 from tests.zookeeper.teaching.own_server.learner import write
@@ -104,3 +105,11 @@ def test_a_first_attempt_and_the_comment_of_an_old_blank_are_not_the_learners(tm
     for text in (old_blank, with_method(book.text, book.lesson, "MyPeer", attempt)):
         book.write(text)
         assert "MyPeer.succeeds" in filled_in(book, [election]).rules
+
+
+def test_without_earlier_work_the_report_does_not_claim_any(tmp_path: Path):
+    book = write(tmp_path, "forward")
+    on_the_site = folders.filled(book, {})["report"]
+    assert fill_in(book, []) == on_the_site
+    assert "none of your earlier work" in on_the_site
+    assert classes_of(book.exercise) == ["MyPeer", "AnyServer"]
