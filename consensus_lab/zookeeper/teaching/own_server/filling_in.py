@@ -7,66 +7,64 @@ rules are copied, and the other classes are loaded with `from_lesson` only where
 from __future__ import annotations
 
 import ast
-import json
 from collections.abc import Iterator, Mapping
 
 from consensus_lab.grading.exercise_text import first_line_of, parse
 from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.steps.earlier_work import EarlierFile, Filled, report_on
-from consensus_lab.steps.methods import indent_in, is_unwritten, method_in, reindented, with_method
+from consensus_lab.steps.methods import INDENT, indent_in, is_unwritten, method_in, reindented, with_method
+from consensus_lab.zookeeper.teaching.own_server.class_list import (
+    EARLIER_LESSONS,
+    Entry,
+    extended,
+    listable_classes,
+    method_that_lists,
+)
 from consensus_lab.zookeeper.teaching.own_server.exercise_code import ExerciseCode, methods_of
-from consensus_lab.zookeeper.teaching.own_server.parts import REPEATED, RULES, ServerRule
+from consensus_lab.zookeeper.teaching.own_server.parts import RULES, ServerRule
 
-EARLIER_LESSONS = ("05_election", "06_zab")
 PEER = "MyPeer"
 ENSEMBLE = "MyEnsemble"
 
-ONLY_THIS_LESSON = """\
-def rules(self) -> Sequence[type]:
-    return MyPeer, AnyServer
-"""
-WITH_EARLIER_LESSONS = """\
-def rules(self) -> Sequence[type]:
-    lessons = {{
-{entries}    }}
-    earlier = []
-    for folder, names in lessons.items():
-        try:
-            earlier += self.from_lesson(folder, *names)
-        except ValueError:
-            continue  # If this file is handed in alone, the library's rules run.
-    return *earlier, MyPeer, AnyServer
-"""
-
 
 def fill_in(lesson: Lesson, text: str, earlier: Mapping[str, EarlierFile]) -> Filled:
-    """Fill in whichever of the two rules of `MyPeer` and the list of `MyEnsemble` are still blank."""
+    """Fill in the blank rules of `MyPeer`, and write the list of `MyEnsemble` or extend an earlier fill's list."""
+    codes = {name: ExerciseCode(find_lesson(name), earlier[name].text) for name in EARLIER_LESSONS if name in earlier}
     own_code = ExerciseCode(lesson, text)
     filled = []
     begun = []
-    listed: dict[str, list[str]] = {}  # the names of the classes in each folder
-    for name in EARLIER_LESSONS:
-        if name not in earlier:
+    listed: dict[str, Entry] = {}  # by the name of the lesson
+    for rule in RULES:
+        code = codes.get(rule.lesson)
+        if code is None or not code.written_rules(rule.exercise, [rule.name]):
             continue
-        code = ExerciseCode(find_lesson(name), earlier[name].text)
-        for rule in RULES:
-            if rule.lesson != name or not code.written_rules(rule.exercise, [rule.name]):
-                continue
-            if all(rule.name != repeated.name for repeated in REPEATED):
-                listed.setdefault(earlier[name].folder, []).append(rule.exercise)
-            elif own_code.is_as_given(PEER, rule.name):
-                changed = _with_copy_of(rule, code.needed_by(rule.exercise), lesson, text)
-                if changed:
-                    text = changed
-                    filled.append(f"{PEER}.{rule.name}")
-            elif rule.name in methods_of(own_code.module, PEER) and not own_code.written_rules(PEER, [rule.name]):
-                begun.append(f"{PEER}.{rule.name}")
+        if rule.exercise in listable_classes(rule.lesson):
+            entry = listed.setdefault(rule.lesson, Entry(earlier[rule.lesson].folder, set()))
+            entry.classes.add(rule.exercise)
+        elif own_code.is_as_given(PEER, rule.name):
+            changed = _with_copy_of(rule, code.needed_by(rule.exercise), lesson, text)
+            if changed:
+                text = changed
+                filled.append(f"{PEER}.{rule.name}")
+        elif rule.name in methods_of(own_code.module, PEER) and not own_code.written_rules(PEER, [rule.name]):
+            begun.append(f"{PEER}.{rule.name}")
+
     uses_earlier_work = bool(filled or listed)
-    if _has_blank_list(lesson, text):
-        method = reindented(_method_that_lists(listed), "    ", indent_in(text, ENSEMBLE))
+    method = _new_list(lesson, text, listed)
+    if method:
         text = with_method(text, lesson, ENSEMBLE, method)
         filled.append(f"{ENSEMBLE}.rules")
     return Filled(text, tuple(filled), report_on(filled, begun, uses_earlier_work=uses_earlier_work))
+
+
+def _new_list(lesson: Lesson, text: str, listed: Mapping[str, Entry]) -> str | None:
+    """The new method of `MyEnsemble`, indented like the file. None if the present one must stay."""
+    indent = indent_in(text, ENSEMBLE)
+    if _has_blank_list(lesson, text):
+        return reindented(method_that_lists(listed), INDENT, indent)
+    present = reindented(method_in(text, ENSEMBLE) or "", indent, INDENT)
+    method = extended(present, listed)
+    return reindented(method, INDENT, indent) if method else None
 
 
 def _has_blank_list(lesson: Lesson, text: str) -> bool:
@@ -74,15 +72,6 @@ def _has_blank_list(lesson: Lesson, text: str) -> bool:
         return True
     # `is_unwritten` alone would overlook a note in place of the blank's question.
     return is_unwritten(text, lesson, ENSEMBLE) and ExerciseCode(lesson, text).is_as_given(ENSEMBLE, "rules")
-
-
-def _method_that_lists(classes: Mapping[str, list[str]]) -> str:
-    entries = ""
-    for folder, names in classes.items():
-        entries += f"        {json.dumps(folder, ensure_ascii=False)}: [\n"
-        entries += "".join(f'            "{name}",\n' for name in names)
-        entries += "        ],\n"
-    return WITH_EARLIER_LESSONS.format(entries=entries) if classes else ONLY_THIS_LESSON
 
 
 def _with_copy_of(rule: ServerRule, source: str, lesson: Lesson, text: str) -> str | None:

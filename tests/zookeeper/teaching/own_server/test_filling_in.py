@@ -15,6 +15,21 @@ from consensus_lab.steps.methods import with_method
 from tests.zookeeper.teaching.own_server.learner import write
 
 WITH_HELPERS = "def may_commit(self, zxid):\n    return self.twice(zxid)\n\ndef twice(self, x):\n    return double(x)\n"
+LIST_OF_0_8 = """\
+def rules(self) -> Sequence[type]:
+    lessons = {
+        "../05_election": [
+            "JoiningPeer",
+        ],
+    }
+    earlier = []
+    for folder, names in lessons.items():
+        try:
+            earlier += self.from_lesson(folder, *names)
+        except ValueError:
+            continue  # If this file is handed in alone, the library's rules run.
+    return *earlier, MyPeer, AnyServer
+"""
 HEADER = "def may_commit(self, zxid: Zxid) -> bool:\n"
 
 
@@ -113,3 +128,39 @@ def test_without_earlier_work_the_report_does_not_claim_any(tmp_path: Path):
     assert fill_in(book, []) == on_the_site
     assert "none of your earlier work" in on_the_site
     assert classes_of(book.exercise) == ["MyPeer", "AnyServer"]
+
+
+@pytest.mark.parametrize("indent", ["    ", "\t"])
+def test_a_later_fill_adds_the_classes_that_were_written_since(tmp_path: Path, indent: str):
+    book = write(tmp_path, "forward")
+    book.write(book.text.replace("    ", indent))
+    fill_in(book, [])
+    fill_in(book, [write(tmp_path, "truncate")])
+    election = write(tmp_path, "join")
+    assert "earlier work: MyEnsemble.rules" in fill_in(book, [election])  # The other lesson is not found this time.
+    assert classes_of(book.exercise) == ["JoiningPeer", "TruncatingFollower", "MyPeer", "AnyServer"]
+    assert not filled_in(book, [election]).rules
+
+    book.write(book.text.replace(f'{indent * 4}"JoiningPeer",\n', f'{indent * 4}"CheckingPeer",\n'))
+    assert not filled_in(book, [election]).rules
+
+
+@pytest.mark.parametrize(
+    ("given", "written"),
+    [
+        ("MyPeer, AnyServer", "MyPeer, AnyServer, HonestTree"),
+        ("earlier = []", "earlier = []  # Mine."),
+        ("JoiningPeer", "MyOwnPeer"),
+        ("../05_election", "../second_try"),
+        ('"JoiningPeer"', "*NAMES"),
+        ('"JoiningPeer"', '["JoiningPeer"'),
+    ],
+)
+def test_the_list_of_release_0_8_grows_unless_it_was_edited(tmp_path: Path, given: str, written: str):
+    earlier = [write(tmp_path, "join"), write(tmp_path, "truncate")]
+    book = write(tmp_path, "forward")
+    book.write(with_method(book.text, book.lesson, "MyEnsemble", LIST_OF_0_8))
+    assert "TruncatingFollower" in filled_in(book, earlier).text
+
+    book.write(with_method(book.text, book.lesson, "MyEnsemble", LIST_OF_0_8.replace(given, written)))
+    assert filled_in(book, earlier).text == book.text
