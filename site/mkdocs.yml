@@ -34,7 +34,9 @@ extra_javascript: # in this order: plain scripts, because modules do not load fr
   - player/loading.js
   - player/access.js
   - player/keys.js
+  - player/code/source.js
   - player/lesson/storage.js
+  - player/lesson/passes.js
   - player/course.js
   - player/progress.js
   - player/story.js

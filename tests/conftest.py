@@ -6,6 +6,8 @@ import re
 import shutil
 import signal
 import subprocess
+import tempfile
+import uuid
 from collections import defaultdict
 from collections.abc import Callable, Iterator
 from functools import cache
@@ -52,6 +54,15 @@ def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginMa
     if os.name == "nt":
         pluginmanager.import_plugin("tests.on_windows")
     parser.addoption("--record", action="store_true", help="write golden files anew; then read the diff before commit")
+
+
+@pytest.fixture(autouse=True)
+def own_settings(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+    """A lesson's name leads to the work that the settings remember, which must be neither yours nor another test's."""
+    folder = Path(tempfile.gettempdir(), f"consensus-lab-settings-{uuid.uuid4().hex}")  # Few tests ever create it.
+    monkeypatch.setenv("WIN_PD_OVERRIDE_LOCAL_APPDATA" if os.name == "nt" else "XDG_CONFIG_HOME", str(folder))
+    yield
+    shutil.rmtree(folder, ignore_errors=True)
 
 
 @pytest.fixture

@@ -5,6 +5,7 @@
 - `worksheet` recognizes Moodle's grading worksheet in any language.
 - `class_list` reads the students in the table, without the `summary_rows`, and matches submissions to them.
 - `gradebook` writes the marks for the upload.
+- `autograder` grades one submission on Gradescope.
 
 The package `sweep` grades the submissions in parallel.
 """

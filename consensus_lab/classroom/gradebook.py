@@ -131,7 +131,7 @@ class Gradebook:
                 writer.writerow([spreadsheet_cell(cell) for cell in cells])
                 marked_accounts.append(result["account"])
             else:
-                omissions.append(tr("not in the gradebook: {student}", student=result["student"]))
+                omissions.append(tr("no grade to upload for {student}", student=result["student"]))
         return output.getvalue(), self._notes(lesson, marked_accounts) + omissions
 
     def _notes(self, lesson: str | None, marked_accounts: list[str]) -> list[str]:

@@ -1,50 +1,55 @@
 """Finds the submissions of a class, in folders or in a download from Moodle or Canvas.
 
-A submission is a Python file with a student's answers, or a *pack*, which is the zip file that a student makes to hand
-in a lesson. The class's folder may hold packs, files named STUDENT.py, and folders named STUDENT.
+This module only decides whose each file or folder is. `work.reader` finds the answers in it. A *submission* is one
+student's file for one lesson, so a student who hands in several lessons has several submissions.
 """
 
 from __future__ import annotations
 
-import hashlib
-import os
 import re
 import shutil
 import tempfile
-import time
 import zipfile
-import zlib
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass, replace
-from datetime import UTC, datetime
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from consensus_lab.classroom import Row
-from consensus_lab.grading.lessons import DEFINED, find_lesson, lesson_of, recognized
-from consensus_lab.grading.packs import ABOUT, read_pack
 from consensus_lab.grading.projects.used_files import companions
-from consensus_lab.grading.workbook import PRIVATE, Workbook, writing
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import (
-    MOST_CHARACTERS,
-    BadInput,
-    python_name,
-    python_text,
-    read_text,
-    read_whole,
+from consensus_lab.scenarios.user_files import BadInput, python_name, read_text
+from consensus_lab.work.archives import ABOUT, ZIP_ERRORS, Allowance, destination_for, path_of_member, unzip
+from consensus_lab.work.reader import Answers, Work, is_named_exercise, may_be_work, read_work
+
+NAME_ENDING = re.compile(r"(\.json)?\.\w+$", re.IGNORECASE)  # Windows may have added .txt to the name of an export.
+NO_SUBMISSION = (
+    "there is no submission here: expected packs, files named STUDENT.py, or folders that contain STUDENT/exercise.py"
 )
 
 
 @dataclass(frozen=True)
-class Submissions:
-    """The files of a class, by student. Each is read when its turn comes, so a large class needs no more memory."""
+class Unreadable:
+    """A file that a student has handed in, and that cannot be read. It gets a result that says why."""
 
-    files: dict[str, Path]
-    shown: Callable[[Path], str] = str  # gives the name under which a file appears in reports
+    shown: Path
+    reason: str
+    lesson: str = ""
+
+
+@dataclass(frozen=True)
+class Submissions:
+    """The files of a class, by student. Each is read when its turn comes, so a large class needs no more memory.
+
+    If a student has several, their names are numbered, as in ``ada / 2``.
+    """
+
+    files: dict[str, Answers | Unreadable]
+    shown: Callable[[Path | str], str] = str  # turns the paths in a text into those that the user knows
     left_out: tuple[Path, ...] = ()  # other versions of a student's answers, which are not graded
     ignored: tuple[Path, ...] = ()  # files and folders that hold no submission
     late: frozenset[str] = frozenset()  # the students whom Canvas marks as late
+    without_assigned_work: dict[str, Path] = field(default_factory=dict)  # those who have only done other lessons
 
     def __len__(self) -> int:
         return len(self.files)
@@ -53,43 +58,134 @@ class Submissions:
         return (self.of(student) for student in self.files)
 
     def of(self, student: str) -> Row:
-        """Read a student's submission. Raises BadInput."""
-        file = self.files[student]
-        submission = _read_submission(student, file)
-        submission["file"] = self.shown(file)
-        return submission
+        """Read a submission into a row for a worker. The row's "beside" has the texts of a project's other files."""
+        answers = self.files[student]
+        row: Row = {"student": student, "file": self.shown(answers.shown), "timestamp": "", "text": ""}
+        if isinstance(answers, Unreadable):
+            return row | {"unreadable": self.shown(answers.reason)}
+        try:
+            row |= {"text": read_text(answers.file, "replace"), "timestamp": answers.timestamp}
+        except (BadInput, OSError) as error:
+            return row | {"unreadable": self.shown(str(error))}
+        row["lesson"] = answers.lesson
+        other_files = _companions_of(answers, author(student))
+        return row | {"beside": other_files} if other_files else row
 
 
-def submissions(paths: Sequence[Path], shown: Callable[[Path], str] = str, several: bool = False) -> Submissions:
-    """Find the submissions in these files and folders. Raises BadInput if there is none, or if one cannot be read.
+def _companions_of(answers: Answers, student: str) -> dict[str, str]:
+    """Return the texts of the other files that belong to a project, by their names."""
+    # Nearby files are surely this student's only in an archive, or inside a folder with the student's name.
+    if answers.archive is None and student not in answers.file.parts[:-1]:
+        return {}
+    try:
+        files = companions(answers.book.lesson, answers.file)
+        return {name: read_text(file, errors="replace") for name, file in files.items()}
+    except BadInput:  # Grading will say what is wrong with the submission.
+        return {}
 
-    `shown` gives the name under which a file appears in reports. With `several`, which is for downloads from Moodle or
-    Canvas, a student may have several submissions. They are then numbered, as in ``ada / 2``. Without it, a student who
-    has two submissions causes BadInput.
+
+@dataclass
+class _Class:
+    """Collects the work of each student."""
+
+    scratch: Path
+    work: dict[str, Work] = field(default_factory=dict)
+    unreadable: dict[str, list[Unreadable]] = field(default_factory=dict)
+    ignored: list[Path] = field(default_factory=list)
+    _seen: set[Path] = field(default_factory=set)
+
+    def add_path(self, path: Path, *, trusts_packs: bool) -> None:
+        """Add a student's file or a class's folder. With `trusts_packs`, a pack counts for the student named in it."""
+        if path.is_file():
+            self._add(path, trusts_packs=trusts_packs)
+            return
+        if not path.is_dir():
+            raise BadInput(f"there is no file or folder {path}")
+        for entry in sorted(path.glob("[!.]*")):
+            if entry.name == "__pycache__":
+                continue
+            if entry.is_dir() or may_be_work(entry):
+                self._add(entry, trusts_packs=trusts_packs)
+            else:
+                self.ignored.append(entry)
+
+    def _add(self, entry: Path, *, trusts_packs: bool) -> None:
+        if entry.resolve() in self._seen:  # The paths may overlap.
+            return
+        self._seen.add(entry.resolve())
+        owner = author(_owner_of(entry))
+        try:
+            found = read_work(entry, self.scratch)
+        except BadInput as error:
+            found = Work(entry, troubles=[str(error)])
+        if not found.answers and not found.troubles:
+            self.ignored.append(entry)
+        self.unreadable.setdefault(owner, []).extend(Unreadable(entry, reason) for reason in found.troubles)
+        names = [answers.archive.student if answers.archive else "" for answers in found.answers]
+        for answers, name in zip(found.answers, names, strict=True):
+            student = author(name) if trusts_packs and all(names) else owner
+            self.work.setdefault(student, Work(entry)).answers.append(answers)
+
+
+def _owner_of(entry: Path) -> str:
+    """The student after whom a file or folder is named. An exercise.py belongs to the owner of its folder."""
+    if entry.is_dir():
+        return entry.name
+    if is_named_exercise(entry):
+        return entry.absolute().parent.name
+    return python_name(entry) or NAME_ENDING.sub("", entry.name)
+
+
+def submissions(
+    paths: Sequence[Path],
+    scratch: Path,
+    *,
+    several: bool = False,
+    uploads: Collection[Path] = (),
+    assigned: Collection[str] = (),
+) -> Submissions:
+    """Find the submissions in these files and folders. Raises BadInput if there is none that can be read.
+
+    - Archives are extracted below `scratch`.
+    - With `several`, which is for downloads from Moodle or Canvas, every version of a student's answers is graded.
+      Otherwise only the likeliest is, or all that are equally likely.
+    - In those of the paths that are `uploads`, a pack counts for its uploader, whatever name is inside it.
+    - If any lessons are `assigned`, the others are not graded.
     """
-    files_by_student = _files_by_student(paths)
-    if not files_by_student:
-        raise BadInput(
-            "there is no submission here: expected packs, files named STUDENT.py, or folders that contain "
-            "STUDENT/exercise.py"
-        )
+    everyone = _Class(scratch)
+    for path in paths:
+        everyone.add_path(path, trusts_packs=path not in uploads)
+    if not everyone.work:
+        reasons = [file.reason for files in everyone.unreadable.values() for file in files]
+        raise BadInput(reasons[0] if reasons else NO_SUBMISSION)
 
-    graded: dict[str, Path] = {}
+    graded: dict[str, Answers | Unreadable] = {}
     left_out: list[Path] = []
-    for student, files in files_by_student.items():
-        if several:
-            files = files + _other_versions(files, paths)
-        else:
-            files = _prefer_exercise_py(files)
-            left_out += _other_versions(files, paths)
-            if len(files) > 1:
-                raise BadInput(f"{student} has two submissions, {files[0]} and {files[1]}: name one of them")
-        if len(files) == 1:
-            graded[student] = files[0]
-        else:
-            for number, file in enumerate(files, start=1):
-                graded[f"{student} / {number}"] = file
-    return Submissions(dict(sorted(graded.items())), shown, tuple(left_out))
+    without_assigned_work = {}
+    for student in sorted({*everyone.work, *everyone.unreadable}):
+        work = everyone.work.get(student, Work(Path()))
+        files: list[Answers | Unreadable] = []
+        for lesson in [name for name in work.lessons if name in ("", *assigned)] if assigned else work.main_lessons:
+            counting = _versions_to_grade(work, lesson, several=several, is_assigned=bool(assigned))
+            files += counting
+            left_out += [answers.shown for answers in work.versions(lesson) if answers not in counting]
+        files += everyone.unreadable.get(student, [])
+        if work.answers and not files:
+            without_assigned_work[student] = work.source
+        for number, file in enumerate(files, start=1):
+            graded[student if len(files) == 1 else f"{student} / {number}"] = file
+    return Submissions(graded, str, tuple(left_out), tuple(everyone.ignored), frozenset(), without_assigned_work)
+
+
+def _versions_to_grade(work: Work, lesson: str, *, several: bool, is_assigned: bool) -> list[Answers]:
+    if not several:
+        return work.likeliest(lesson)
+    versions = work.versions(lesson)
+    # A pack inside a zipped folder is an earlier submission, and not a second upload.
+    versions = [each for each in versions if each.archive is None or each.archive.nesting == 0] or versions
+    if is_assigned and len(versions) > 1:
+        return [each for each in versions if not each.is_untouched] or versions[:1]
+    return versions
 
 
 def author(name: str) -> str:
@@ -108,212 +204,9 @@ def name_and_number(student: str) -> tuple[str, str]:
     return match["name"], number
 
 
-def passed_over(paths: Iterable[Path]) -> list[Path]:
-    """List the entries of these folders that hold no submission. Each may be a student who would get no grade."""
-    empty_entries = []
-    for path in paths:
-        if not path.is_dir():
-            continue
-        for entry in _visible_entries(path):
-            if entry.name != "__pycache__" and not _submissions_in(entry):
-                empty_entries.append(entry)
-    return empty_entries
-
-
-# -- finding each student's file ---------------------------------------------------------------------------------------
-
-
-def _files_by_student(paths: Sequence[Path]) -> dict[str, list[Path]]:
-    """Collect the files of each student. Raises BadInput if one cannot be read, before any student is graded."""
-    named_files: list[tuple[str, Path]] = []
-    for path in paths:
-        named_files += _named_files_in(path)
-    files_by_student: dict[str, list[Path]] = {}
-    for student, file in dict.fromkeys(named_files):  # the paths may overlap, so drop duplicates
-        _read_submission(student, file)  # called only to raise BadInput early
-        files_by_student.setdefault(author(student), []).append(file)  # `author` turns "ada / 2" into "ada"
-    return files_by_student
-
-
-def _named_files_in(path: Path) -> Iterator[tuple[str, Path]]:
-    """Yield the student and the file of each submission in a path, which is one submission or a class's folder."""
-    if path.is_file():
-        yield _student_of_file(path), path
-        return
-    if not path.is_dir():
-        raise BadInput(f"there is no file or folder {path}")
-    for entry in _visible_entries(path):
-        for file in _submissions_in(entry):
-            # A pack is the zip file that a student makes to hand in a lesson. It has the student's name inside.
-            if entry.is_dir() and not _is_pack(file):
-                yield entry.name, file  # the folder is named after the student
-            else:
-                yield _student_of_file(file), file
-
-
-def _student_of_file(file: Path) -> str:
-    """Return the student's name: from inside a pack, from the folder of an exercise.py, or else from the file name."""
-    if _is_pack(file):
-        return read_pack(file).student
-    if _is_exercise_py(file):
-        return file.parent.name
-    return python_name(file) or file.stem
-
-
-def _submissions_in(entry: Path) -> list[Path]:
-    """Return the submissions in one file or folder of the class's folder."""
-    if entry.is_dir():
-        return _answers_in(entry)
-    if _is_pack(entry) or python_name(entry):
-        return [entry]
-    return []
-
-
-def _answers_in(folder: Path) -> list[Path]:
-    """Find the answers in one student's folder. Students hand in all sorts of things, so try five places in turn.
-
-    At each step, `_without_companions` drops the files of earlier lessons that merely accompany a project.
-    """
-    entries = _visible_entries(folder)
-    python_files = [entry for entry in entries if python_name(entry)]
-    subfolders = [entry for entry in entries if entry.is_dir()]
-
-    # 1. Files whose names begin with "exercise".
-    answers = _without_companions([file for file in python_files if file.name.lower().startswith("exercise")])
-    # 2. Python files that are recognized as a lesson's, or else any Python files.
-    if not answers:
-        recognized_files = [file for file in python_files if recognized(file)]
-        answers = _without_companions(recognized_files or python_files)
-    # 3. The exercise.py in a subfolder, which is probably the lesson's folder.
-    if not answers:
-        exercise_files = []
-        for subfolder in subfolders:
-            exercise_files += [file for file in _visible_entries(subfolder) if _is_exercise_py(file)]
-        answers = _without_companions(exercise_files)
-    # 4. Packs, which are the zip files that `learn pack` makes.
-    if not answers:
-        answers = [entry for entry in entries if _is_pack(entry)]
-    # 5. Files at any depth that are recognized as a lesson's.
-    if not answers:
-        nested_files = []
-        for subfolder in subfolders:
-            nested_files += [file for file in _answers_in(subfolder) if recognized(file)]
-        answers = _without_companions(nested_files)
-    return answers
-
-
-def _without_companions(files: list[Path]) -> list[Path]:
-    """Drop the files that only accompany a project among these files, so that they are not graded by themselves.
-
-    A project may build on the student's answers to earlier lessons, which are then handed in with it.
-    """
-    if len(files) <= 1:
-        return files
-    used_lessons: set[str] = set()
-    for file in files:
-        with suppress(BadInput):  # the file belongs to no lesson
-            used_lessons.update(lesson_of(file).uses)  # the earlier lessons on which this project builds
-    if not used_lessons:
-        return files
-    # `recognized` names the lesson that a file answers.
-    return [file for file in files if recognized(file) not in used_lessons]
-
-
-def _prefer_exercise_py(files: list[Path]) -> list[Path]:
-    """Drop every file that lies beside an exercise.py, such as "exercise (copy).py"."""
-    folders_with_exercise_py = {file.parent for file in files if _is_exercise_py(file)}
-    return [file for file in files if _is_exercise_py(file) or file.parent not in folders_with_exercise_py]
-
-
-def _other_versions(chosen: list[Path], class_folders: Sequence[Path]) -> list[Path]:
-    """Find further answers of the student whose files were `chosen`, such as final.py beside an untouched exercise.py.
-
-    The search covers the student's whole folder. A file with the same text as an earlier one does not count.
-    """
-    student_folders: set[Path] = set()
-    for file in chosen:
-        student_folders.update(folder for folder in file.parents if folder.parent in class_folders)
-    files_by_text = {read_text(file, "replace"): file for file in chosen if python_name(file)}
-
-    folders_to_search = sorted(student_folders)
-    while folders_to_search:
-        for entry in _visible_entries(folders_to_search.pop(0)):
-            if entry.is_dir() and not entry.is_symlink() and entry.name != "site-packages":
-                folders_to_search.append(entry)
-            elif entry not in chosen and python_name(entry) and _has_answers(entry):
-                files_by_text.setdefault(read_text(entry, "replace"), entry)
-    versions = _without_companions(list(files_by_text.values()))
-    return [file for file in versions if file not in chosen]
-
-
-def _has_answers(file: Path) -> bool:
-    """Whether a file defines something that its lesson asks for. A student's tests or notes may name a lesson, too."""
-    try:
-        template = read_text(lesson_of(file).folder / "exercise.py", "replace")
-        defined_names = DEFINED.findall(read_text(file, "replace"))
-    except BadInput:
-        return False
-    required_names = set(DEFINED.findall(template))  # the top-level classes and functions of the blank exercise
-    return not required_names.isdisjoint(defined_names)
-
-
-def _visible_entries(folder: Path) -> list[Path]:
-    """Return the files and folders in a folder in alphabetical order, without the hidden ones."""
-    return sorted(folder.glob("[!.]*"))
-
-
-def _is_exercise_py(file: Path) -> bool:
-    return python_name(file).lower() == "exercise"
-
-
-def _is_pack(file: Path) -> bool:
-    """Whether a file may be a pack, which is the zip file that `learn pack` makes for handing in a lesson."""
-    return file.suffix.lower() == ".zip"
-
-
-# -- reading a submission ----------------------------------------------------------------------------------------------
-
-
-def _read_submission(student: str, file: Path) -> Row:
-    """Read a submission into a row for a worker. The row's "beside" has the texts of a project's other files."""
-    submission: Row = {"student": student, "file": str(file)}
-    if _is_pack(file):
-        pack = read_pack(file)
-        submission["text"] = pack.text
-        submission["timestamp"] = pack.packed
-        if pack.beside:
-            submission["beside"] = pack.beside
-        return submission
-
-    try:
-        modification_time = datetime.fromtimestamp(os.stat(file).st_mtime, UTC)
-    except OSError as error:
-        raise BadInput(f"cannot read {file}: {error.strerror}") from None
-    submission["text"] = python_text(read_whole(file, MOST_CHARACTERS))  # whatever the name of the file ends with
-    submission["timestamp"] = modification_time.strftime("%Y-%m-%d %H:%M:%S UTC")
-    # A project may have further files nearby. They are surely this student's only inside a folder with the student's
-    # name, as in ada/exercise.py or ada/work/21_log/exercise.py.
-    enclosing_folders = file.parts[-4:-1]  # the names of the three folders above the file
-    if author(student) in enclosing_folders:
-        companion_texts = _read_companions(file)
-        if companion_texts:
-            submission["beside"] = companion_texts
-    return submission
-
-
-def _read_companions(file: Path) -> dict[str, str]:
-    """Return the texts of the other files that belong to a project, by their names."""
-    try:
-        companion_files = companions(lesson_of(file), file)
-    except BadInput:  # grading will say what is wrong with the submission
-        return {}
-    return {name: read_text(companion, errors="replace") for name, companion in companion_files.items()}
-
-
 # -- downloads from Moodle or Canvas -----------------------------------------------------------------------------------
 # "Download all submissions" gives one zip file, in which the name of each file includes the name of its student. We
-# sort these files into a folder for each student. Only Python files and packs are written, in small pieces and under
-# names that are made here. So a malicious zip can neither fill the memory nor write outside its folder.
+# sort these files into a folder for each student.
 
 MOODLE_NAME = r"(?P<name>.+?)(?:_(?P<number>\d+))?_assignsubmission_[a-z]+_?(?P<file>.*)(?P<end>)"
 """Matches ``Ada_17_assignsubmission_file_exercise.py``. The name and the number are those of a student or of a group,
@@ -335,58 +228,45 @@ MAX_NAME_LENGTH = 500
 
 MOST_OF_A_CLASS = 2_000_000_000
 """The bytes that may be unzipped from a whole download."""
-MOST_OF_A_STUDENT = 5_000_000
-"""The bytes that may be unzipped from one student's zip file."""
-ZIP_ERRORS = (OSError, zipfile.BadZipFile, zlib.error, EOFError, RuntimeError, ValueError, OverflowError)
-"""Everything that reading a damaged zip file can raise."""
-UTF8_NAME_FLAG = 0x800
-"""The bit with which a zip file says that the name of a member is in UTF-8."""
-TOO_LARGE = "it is too large when unzipped: the limit is {megabytes} MB of Python files and packs"
-NOT_ONE = (
-    "{path} contains {count} answer files, but grade takes only one. For a whole class, use: consensus-lab sweep "
-    "submissions"
-)
+MOST_FILES_OF_A_CLASS = 1_000_000
 
 
 @contextmanager
-def downloaded(paths: Sequence[Path], open_packs: bool) -> Iterator[Submissions]:
+def downloaded(paths: Sequence[Path], open_packs: bool, assigned: Collection[str] = ()) -> Iterator[Submissions]:
     """Provide the submissions in these paths. A download from Moodle or Canvas is sorted into a temporary folder first.
 
-    With `open_packs`, a student's zip file counts for its uploader, whatever name is written inside it.
+    With `open_packs`, a pack in a download counts for its uploader, whatever name is written inside it.
     """
     with tempfile.TemporaryDirectory(prefix="consensus-lab-class-") as scratch:
+        folders = [sorted_out(path, Path(scratch, f"{index}.download")) for index, path in enumerate(paths)]
+        downloads = {folder: path for folder, path in zip(folders, paths, strict=True) if folder != path}
 
-        def original_name(file: Path) -> str:
-            """Name a file for a report by the path that the user gave: SCRATCH/0/Ada becomes `paths[0]`/Ada."""
-            if not file.is_relative_to(scratch):
-                return str(file)
-            path_index, *rest = file.relative_to(scratch).parts
-            return str(paths[int(path_index)].joinpath(*rest))
+        def with_original_paths(text: Path | str) -> str:
+            for folder, path in downloads.items():
+                text = str(text).replace(str(folder), str(path))
+            return str(text)
 
-        folders = [sorted_out(path, Path(scratch, str(index)), open_packs) for index, path in enumerate(paths)]
-        downloads = [path for path in paths if path not in folders]  # `sorted_out` returns any other path as it is
-        # In a download, a student may have uploaded several submissions.
-        class_submissions = submissions(folders, original_name, several=bool(downloads))
-        late_students: set[str] = set()
-        for download in downloads:
-            late_students |= late_in(download)
-        ignored = tuple(Path(original_name(entry)) for entry in passed_over(folders))  # entries without a submission
-        yield replace(class_submissions, ignored=ignored, late=frozenset(late_students))
+        uploads = list(downloads) if open_packs else []
+        try:
+            everyone = submissions(folders, Path(scratch), several=bool(downloads), uploads=uploads, assigned=assigned)
+        except BadInput as error:
+            raise BadInput(with_original_paths(str(error))) from None
+        late_students = frozenset(student for path in downloads.values() for student in late_in(path))
+        ignored = tuple(Path(with_original_paths(entry)) for entry in everyone.ignored)
+        yield replace(everyone, shown=with_original_paths, ignored=ignored, late=late_students)
 
 
-def sorted_out(path: Path, target: Path, open_packs: bool) -> Path:
+def sorted_out(path: Path, target: Path) -> Path:
     """Sort a download from Moodle or Canvas into one folder for each student below `target`, and return `target`.
 
-    The download may be zipped or not. Any other path is returned unchanged. Raises BadInput.
-
-    A pack is the zip file that a student makes to hand in a lesson, and it normally counts for the student named in it.
-    With `open_packs` it is unzipped instead, so that it counts for whoever has uploaded it.
+    The download may be zipped or not, and any other zip of a class is unzipped, too. Any other path is returned
+    unchanged. Raises BadInput.
     """
     try:
         if _is_unzipped_download(path):
             _copy_sorted(path, target)
-        elif path.is_file() and zipfile.is_zipfile(path) and not _holds_a_pack(path):
-            _unzip(path, target, max_bytes=MOST_OF_A_CLASS)
+        elif _is_zip_of_a_class(path):
+            unzip(path, target, Allowance(MOST_OF_A_CLASS, MOST_OF_A_CLASS, MOST_FILES_OF_A_CLASS), _sorted_path)
         else:
             return path
     except UnicodeEncodeError:
@@ -394,8 +274,20 @@ def sorted_out(path: Path, target: Path, open_packs: bool) -> Path:
     except ZIP_ERRORS as error:
         raise BadInput(f"cannot read {path}: {error}") from None
     target.mkdir(exist_ok=True)
-    _unzip_uploads(target, open_packs)
     return target
+
+
+def _is_zip_of_a_class(path: Path) -> bool:
+    """False for one student's zip: a pack, or the folder of a lesson as the site downloads it."""
+    if not path.is_file():
+        return False
+    with suppress(*ZIP_ERRORS), zipfile.ZipFile(path) as archive:
+        paths = [parts for parts in map(path_of_member, archive.infolist()) if parts]
+        top_folders = {parts[0] for parts in paths}
+        is_lesson_folder = len(top_folders) == 1 and [*top_folders, "test_exercise.py"] in paths
+        is_from_download = any(_sorted_path(parts) != parts for parts in paths)
+        return [ABOUT] not in paths and (is_from_download or not is_lesson_folder)
+    return False
 
 
 def _is_unzipped_download(path: Path) -> bool:
@@ -410,24 +302,9 @@ def _copy_sorted(download: Path, target: Path) -> None:
         if not file.is_file():
             continue
         parts = list(file.relative_to(download).parts)
-        destination = _prepare_destination(target, _sorted_path(parts))
+        destination = destination_for(target, _sorted_path(parts))
         if destination:
             shutil.copy2(file, destination)
-
-
-def _unzip_uploads(class_folder: Path, open_packs: bool) -> None:
-    """Replace each zip file that a student has uploaded by a folder with its contents.
-
-    A pack, which is a zip file that our own command has made, is unzipped only with `open_packs`.
-    """
-    uploads = [file for file in class_folder.glob("*/*.[zZ][iI][pP]") if file.is_file()]
-    for upload in uploads:
-        # A damaged upload is simply deleted. The report then names its student, and the others are still graded.
-        with suppress(*ZIP_ERRORS):
-            if _holds_a_pack(upload) and not open_packs:
-                continue  # It stays zipped, and is later graded under the student's name inside it.
-            _unzip(upload, upload.with_name(f"{upload.name} unzipped"), max_bytes=MOST_OF_A_STUDENT)
-        upload.unlink()
 
 
 def late_in(download: Path) -> set[str]:
@@ -438,7 +315,7 @@ def late_in(download: Path) -> set[str]:
     else:
         with zipfile.ZipFile(download) as archive:
             for member in archive.infolist():
-                names += _path_of_member(member)
+                names += path_of_member(member)
 
     late_students = set()
     for name in names:
@@ -475,126 +352,3 @@ def _sorted_path(parts: list[str]) -> list[str]:
         new_parts = [student_folder, match["file"] + match["end"], *parts[depth + 1 :]]
         return [new_part for new_part in new_parts if new_part]
     return parts
-
-
-def _prepare_destination(target: Path, parts: list[str]) -> Path | None:
-    """Create the folder for a file of a download, and return a safe path for the file. Return None to skip the file.
-
-    If a student has uploaded only files of other types, an empty folder remains, which the report then names.
-    """
-    is_hidden = any(part.strip().startswith(".") for part in parts)  # this also rejects ".."
-    if is_hidden or "site-packages" in parts:
-        return None
-    safe_parts = [re.sub(r'[\0-\x1f<>:"|?*]', "_", part) for part in parts]  # Windows forbids these characters
-    file = target.joinpath(*safe_parts)
-    if file.is_file():
-        # Canvas lets a student upload two files with the same name. The second becomes "exercise (file 2).py".
-        file_number = len(os.listdir(file.parent)) + 1
-        file = file.with_name(file.name.replace(".", f" (file {file_number}).", 1))
-
-    if python_name(file) or _is_pack(file):
-        file.parent.mkdir(parents=True, exist_ok=True)
-        return file
-    student_folder = target / safe_parts[0]
-    student_folder.mkdir(parents=True, exist_ok=True)
-    return None
-
-
-# -- zip files ---------------------------------------------------------------------------------------------------------
-
-
-def unpacked(path: Path) -> Path:
-    """Extract the answers from one student's zip file, and return the path of their exercise.py. Raises BadInput.
-
-    The files stay in a hidden folder, because the commands that show a failure need them after the grading.
-    """
-    with tempfile.TemporaryDirectory(prefix="consensus-lab-") as scratch:
-        try:
-            if _holds_a_pack(path):
-                read_pack(path)  # this rejects a pack of a newer version
-            _unzip(path, Path(scratch), max_bytes=MOST_OF_A_STUDENT)
-        except ZIP_ERRORS as error:
-            raise BadInput(f"cannot read {path}: {error}") from None
-        # `recognized` returns the name of the lesson that a file answers, or "".
-        candidates = [file for file in _answers_in(Path(scratch)) if not _is_pack(file) and recognized(file)]
-        if len(candidates) != 1:
-            raise BadInput(tr(NOT_ONE, path=path, count=len(candidates)))
-        answers = candidates[0]
-        lesson = find_lesson(recognized(answers))  # the installed lesson, so that tests inside the zip never count
-        files = companions(lesson, answers) | {"exercise.py": answers}
-        contents = {name: file.read_bytes() for name, file in sorted(files.items())}
-
-    content_hash = hashlib.sha256(repr(contents).encode()).hexdigest()[:8]
-    folder = Path(PRIVATE, content_hash, lesson.name)
-    with writing(folder):  # turns an error of the file system into BadInput
-        folder.mkdir(parents=True, exist_ok=True)
-        for name, data in contents.items():
-            file = folder / name
-            if file.exists() and file.read_bytes() != data:  # somebody has edited the copy from an earlier grading
-                Workbook(lesson, folder / "exercise.py").back_up(file)
-            file.write_bytes(data)
-    return folder / "exercise.py"
-
-
-def _holds_a_pack(path: Path) -> bool:
-    """Whether a zip file was made by `learn pack`, which adds the file ABOUT, and is not just a zipped folder."""
-    with zipfile.ZipFile(path) as archive:
-        return ABOUT in archive.namelist()
-
-
-def _unzip(path: Path, target: Path, max_bytes: int) -> None:
-    """Extract the Python files and packs from a zip file. Raises BadInput if they have more than `max_bytes`."""
-    with zipfile.ZipFile(path) as archive:
-        member_paths: dict[zipfile.ZipInfo, list[str]] = {}
-        for member in archive.infolist():
-            parts = _path_of_member(member)
-            if parts:
-                member_paths[member] = parts
-        # Folders that enclose all files are dropped.
-        member_folders = [parts[:-1] for parts in member_paths.values()]
-        enclosing_depth = _shared_depth(member_folders)
-
-        total_bytes = 0
-        for member, parts in member_paths.items():
-            new_parts = _sorted_path(parts)
-            if new_parts == parts:  # the file has no name from Moodle or Canvas
-                new_parts = parts[enclosing_depth:]
-            destination = _prepare_destination(target, new_parts)
-            if not destination:
-                continue
-            total_bytes += member.file_size
-            if total_bytes > max_bytes:
-                raise BadInput(tr(TOO_LARGE, megabytes=max_bytes // 1_000_000))
-            _extract(archive, member, destination)
-
-
-def _extract(archive: zipfile.ZipFile, member: zipfile.ZipInfo, destination: Path) -> None:
-    """Extract one file. It keeps its modification time, because that is the timestamp of the submission."""
-    with archive.open(member) as source, destination.open("wb") as sink:
-        shutil.copyfileobj(source, sink)
-    modification_time = time.mktime((*member.date_time, 0, 0, -1))  # -1 lets the system work out daylight saving time
-    os.utime(destination, (time.time(), modification_time))
-
-
-def _shared_depth(folders: Iterable[Sequence[str]]) -> int:
-    """The number of names with which all of these paths begin."""
-    depth = 0
-    for names in zip(*folders, strict=False):
-        if len(set(names)) > 1:
-            break
-        depth += 1
-    return depth
-
-
-def _path_of_member(member: zipfile.ZipInfo) -> list[str]:
-    """Return the parts of a file's path in a zip file. Return [] for a folder and for the metadata of macOS."""
-    name = member.filename
-    if not member.flag_bits & UTF8_NAME_FLAG:
-        # macOS and a Chinese Windows do not say how they have encoded a name, so Python has decoded it as cp437. Undo
-        # that and try their encodings. If both of them work, the later one wins.
-        for encoding in ("gb18030", "utf-8"):
-            with suppress(UnicodeError):
-                name = member.filename.encode("cp437").decode(encoding)
-    if member.is_dir() or name.startswith("__MACOSX"):
-        return []
-    return re.findall(r"[^/\\]+", name)  # Windows may have written backslashes

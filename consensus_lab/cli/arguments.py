@@ -4,17 +4,21 @@ from __future__ import annotations
 
 import math
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 from click.shell_completion import CompletionItem
 
 from consensus_lab.kernel.trace import VERSION
 from consensus_lab.language.escaping import escaped
+from consensus_lab.language.sentences import tr
 from consensus_lab.language.typed_text import newer, version_in
 from consensus_lab.scenarios.user_files import MOST_DIGITS, BadInput, decoded
+
+if TYPE_CHECKING:
+    from consensus_lab.work.assignments import Assignment
 
 Function = TypeVar("Function", bound=Callable[..., Any])
 
@@ -124,9 +128,39 @@ target_with_cast = together(click.argument("target", type=TARGET), cast_option)
 hidden_tests_option = click.option(
     "--tests", type=EXISTING_FILE, metavar="FILE", help="A file of hidden tests, which also count toward the grade."
 )
+assignment_options = together(
+    click.option(
+        "--path",
+        "whole_path",
+        is_flag=True,
+        help="Grade the main steps of every unit on the course's path, including an optional one.",
+    ),
+    click.option(
+        "--unit",
+        "units",
+        multiple=True,
+        metavar="NAME",
+        help="Grade the main steps of this unit, such as paxos or tree. Separate several names with commas.",
+    ),
+)
+"""The options with which a teacher assigns units instead of a lesson. `assignment_from` reads them."""
 coverage_option = click.option(
     "--coverage", is_flag=True, help="Also list which rules ran, in which states, and what they did."
 )
+
+
+def assignment_from(whole_path: bool, units: Sequence[str], hidden_tests: Path | None = None) -> Assignment | None:
+    """The assignment that `assignment_options` name, if any. Raises BadInput."""
+    if not whole_path and not units:
+        return None
+    if hidden_tests is not None:
+        raise BadInput(tr("hidden tests belong to one lesson, so --tests does not go with --path or --unit"))
+    from consensus_lab.work.assignments import Assignment  # Most commands need no lessons.
+
+    names = ",".join(units).replace("，", ",").split(",") if units else []
+    if not all(name.strip() for name in names):
+        raise BadInput(tr("separate the units with commas but no spaces, as in --unit paxos,zab"))
+    return Assignment.of(names, with_path=whole_path)
 
 
 def refuse_unwritable(path: Path) -> None:

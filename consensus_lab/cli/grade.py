@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import sys
 from pathlib import Path
 from typing import Any, NoReturn
@@ -11,8 +10,18 @@ import click
 
 from consensus_lab.check.engine.select_engine import usable_cores
 from consensus_lab.cli import EARLY_PROCESS_KEY, command_with_examples, exit_on, fail
-from consensus_lab.cli.arguments import COUNT, EXISTING_FILE, MEGABYTES, PROCESSOR_TIME, OutputFile, write
-from consensus_lab.cli.grade_report import StagePrinter, own_test_lines, point_out_missing_dot, print_lines
+from consensus_lab.cli.arguments import (
+    COUNT,
+    EXISTING_FILE,
+    MEGABYTES,
+    PROCESSOR_TIME,
+    OutputFile,
+    assignment_from,
+    assignment_options,
+    write,
+)
+from consensus_lab.cli.assignment_report import assignment_lines, grade_assignment
+from consensus_lab.cli.grade_report import StagePrinter, own_test_lines, point_out_missing_dot, print_lines, tell
 from consensus_lab.cli.report import print_later_output, print_output, print_steps
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.failing_case import play_again
@@ -20,8 +29,10 @@ from consensus_lab.grading.grade import MEMORY, PATIENCE, GraderFailed, grade, g
 from consensus_lab.grading.reports import FORMATS, STRICT, Report, suspicion
 from consensus_lab.grading.runner.child_process import Start, started
 from consensus_lab.grading.runner.warm_process import early_start
-from consensus_lab.grading.workbook import Workbook, open_workbook
+from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
+from consensus_lab.work.assignments import Assignment
+from consensus_lab.work.opening import all_workbooks, open_workbook, open_workbooks
 
 EXIT_CODES = {"pass": ExitCode.SUCCESS, "incomplete": ExitCode.SUCCESS, "unjudged": ExitCode.INCONCLUSIVE}
 """The exit code for the status of a report. Any other status is a failure.
@@ -30,19 +41,23 @@ A report is "incomplete" if the student's file lacks some exercises, and all the
 """
 OPTIONS_FOR_MARKS = ("json_file", "reports", "tests", "own_tests", "coverage")
 """These options need a whole grading, so they do not go with --again."""
+OPTIONS_FOR_ONE_LESSON = ("exercise", "tests", "own_tests", "coverage", "again", "debug", "step")
 
 
 @command_with_examples(
     "grade two-phase-commit",
     "grade two-phase-commit 2",
     "grade commit Crashes",
+    "grade --path",
+    "grade Ada-consensus-lab.zip --unit paxos,zab",
     "grade 01_two_phase_commit/exercise.py --json grade.json",
     "grade two-phase-commit --own-tests my_tests.py",
     "grade submission.py --report gradescope results.json --report junit junit.xml",
     context_settings={"show_default": True},
 )
-@click.argument("lesson", metavar="LESSON_OR_FILE")
+@click.argument("lesson", metavar="LESSON_OR_FILE", default="")
 @click.argument("exercise", metavar="[EXERCISE]", default="")
+@assignment_options
 @click.option(
     "--json",
     "json_file",
@@ -97,55 +112,98 @@ OPTIONS_FOR_MARKS = ("json_file", "reports", "tests", "own_tests", "coverage")
     "gradescope and junit reports are strict.",
 )
 @exit_on(GraderFailed, code=ExitCode.INCONCLUSIVE)
-def command(
-    lesson: str,
-    exercise: str,
-    json_file: Path | None,
-    reports: tuple[tuple[str, Path], ...],
-    tests: Path | None,
-    own_tests: Path | None,
-    every: bool,
-    coverage: bool,
-    workers: int | None,
-    strict: bool | None,
-    **options: Any,
-) -> None:
+def command(lesson: str, whole_path: bool, units: tuple[str, ...], **options: Any) -> None:
     """Grade LESSON_OR_FILE, which is a lesson's name, the folder in which you started it, or a file of exercises.
 
-    You can also give a zip file downloaded from the site: either the file to hand in or the lesson's whole folder.
+    You can also give a folder of lessons, a file that was packed for handing in, or a zip or an export from the site.
 
     EXERCISE selects a single exercise by number or class name. In a project, it selects a stage by number or name.
 
+    With --path or --unit, only the exercises in the main steps of those units count, and extra credit among them counts
+    like any other exercise. If you then leave out LESSON_OR_FILE, your own work is graded, wherever the steps saved it.
+
     The exit code is 0 if all exercises pass, 1 if an exercise fails or has not been started, 2 if there is no such
     lesson, and 3 if some exercises could not be graded. If the folder comes from an earlier version and lacks an
-    exercise, that exercise earns no points, but it counts as a failure only with --strict.
+    exercise, that exercise earns no points, but it counts as a failure only with --strict or in an assigned unit.
     """
-    workbook = open_lesson_or_zip(lesson)
-    if not exercise:
-        point_out_missing_dot("grade", lesson, workbook)
-    only = workbook.lesson.exercise_named(exercise).name if exercise else ""
-    if options["again"] or options["debug"] or options["step"] is not None:
-        repeat_failing_case(workbook, only or first_failed(workbook), options["debug"], options["step"], every)
+    assignment = assignment_from(whole_path, units, options["tests"])
+    if assignment is not None:
+        sys.exit(grade_units(assignment, lesson, options))
+    if not lesson:
+        raise click.UsageError("Missing argument 'LESSON_OR_FILE'.")
+    needs_one_lesson = any(options[name] for name in (*OPTIONS_FOR_ONE_LESSON, *OPTIONS_FOR_MARKS))
+    workbooks = (
+        [open_workbook(lesson, tell, exercise=options["exercise"])]
+        if needs_one_lesson
+        else open_workbooks(lesson, tell)
+    )
+    if len(workbooks) == 1:
+        sys.exit(grade_lesson(workbooks[0], lesson, options, quickest_start()))
+    codes = set()
+    for workbook in workbooks:
+        codes.add(grade_lesson(workbook, lesson, options, started))
+        click.echo()
+    print_lines(tr("Each lesson was graded whole. To grade only the main steps, add --path or --unit NAME."))
+    sys.exit(ExitCode.FAILED if ExitCode.FAILED in codes else max(codes))
 
-    # Without --strict or --lenient, grade strictly if a report for an autograder is requested, since its marks count.
-    is_for_credit = any(format_name in STRICT for format_name, _ in reports) if strict is None else strict
+
+def counts_for_credit(options: dict[str, Any]) -> bool:
+    """Without --strict or --lenient, grading is strict if a report for an autograder is requested."""
+    if options["strict"] is None:
+        return any(format_name in STRICT for format_name, _ in options["reports"])
+    return bool(options["strict"])
+
+
+def grade_lesson(workbook: Workbook, typed: str, options: dict[str, Any], start: Start) -> ExitCode:
+    """Grade and print one lesson, which the user has named as `typed`."""
+    strict, tests, own_tests = options["strict"], options["tests"], options["own_tests"]
+    if not options["exercise"]:
+        point_out_missing_dot("grade", typed, workbook)
+    only = workbook.lesson.exercise_named(options["exercise"]).name if options["exercise"] else ""
+    if options["again"] or options["debug"] or options["step"] is not None:
+        exercise = only or first_failed(workbook)
+        repeat_failing_case(workbook, exercise, options["debug"], options["step"], options["every"])
+
+    is_for_credit = counts_for_credit(options)
     limits: dict[str, Any] = {"only": only, "patience": options["timeout"], "memory": options["memory"]}
-    prints_json = str(json_file) == "-"
-    printer = StagePrinter(workbook, only, every, strict=strict, is_silent=prints_json)
+    prints_json = str(options["json_file"]) == "-"
+    printer = StagePrinter(workbook, only, options["every"], strict=strict, is_silent=prints_json)
     if own_tests is not None:
         from consensus_lab.grading.authoring.own_tests import grade_own_tests  # Only this option needs the fuzzer.
 
         report = grade_own_tests(workbook.lesson, own_tests, **limits)
-    elif workbook.lesson.is_project and not (tests or coverage):
+    elif workbook.lesson.is_project and not (tests or options["coverage"]):
         with printer:
-            report = grade_stages(workbook, printer, workers=usable_cores(workers), strict=is_for_credit, **limits)
+            workers = usable_cores(options["workers"])
+            report = grade_stages(workbook, printer, workers=workers, strict=is_for_credit, **limits)
     else:
-        report = grade(workbook, start=quickest_start(), coverage=coverage, tests=tests, strict=is_for_credit, **limits)
+        report = grade(workbook, start=start, coverage=options["coverage"], tests=tests, strict=is_for_credit, **limits)
     report = report if strict is False else report.own_work()  # Only --lenient gives points for calling our solution.
     storage_error = "" if own_tests else workbook.remember_report(report)
-    write_reports(report, reports, None if prints_json else json_file, strict)
+    write_reports(report, options["reports"], None if prints_json else options["json_file"], strict)
     notes = closing_notes(report, is_for_credit, storage_error)
-    finish(report.strict() if strict else report, notes, printer, as_json=prints_json, of_own_tests=bool(own_tests))
+    report = report.strict() if strict else report
+    return finish(report, notes, printer, as_json=prints_json, of_own_tests=bool(own_tests))
+
+
+def grade_units(assignment: Assignment, work: str, options: dict[str, Any]) -> ExitCode:
+    """Grade and print the assigned units of the work in a path, or else of the user's own work."""
+    if any(options[name] for name in OPTIONS_FOR_ONE_LESSON):
+        sentence = "--path and --unit don't go with an EXERCISE, --own-tests, --coverage or a rerun of one case"
+        fail(tr(sentence), ExitCode.BAD_INPUT)
+    books = all_workbooks(work, tell, assignment.lessons)
+    is_for_credit = counts_for_credit(options)
+    limits = {"patience": options["timeout"], "memory": options["memory"]}
+    reports = grade_assignment(assignment, books, is_lenient=options["strict"] is False, strict=is_for_credit, **limits)
+    whole = assignment.joined(reports, work)
+    prints_json = str(options["json_file"]) == "-"
+    # Each lesson's report is already as strict as it should be.
+    write_reports(whole, options["reports"], None if prints_json else options["json_file"], strict=False)
+    if prints_json:
+        click.echo(FORMATS["own"](whole), nl=False)
+    else:
+        print_lines(*assignment_lines(assignment, reports, books, closing_notes(whole, is_for_credit, ""), source=work))
+    return EXIT_CODES.get(whole.status, ExitCode.FAILED)
 
 
 def quickest_start() -> Start:
@@ -154,24 +212,15 @@ def quickest_start() -> Start:
     return started if early_process is None else early_start(early_process)
 
 
-def finish(report: Report, notes: list[str], printer: StagePrinter, *, as_json: bool, of_own_tests: bool) -> NoReturn:
-    """Print all of the report that the `printer` has not printed yet, and exit with its verdict."""
+def finish(report: Report, notes: list[str], printer: StagePrinter, *, as_json: bool, of_own_tests: bool) -> ExitCode:
+    """Print all of the report that the `printer` has not printed yet, and return the code of its verdict."""
     if as_json:
         click.echo(FORMATS["own"](report), nl=False)  # "own" is our JSON format
     elif of_own_tests:
         print_lines(*own_test_lines(report, notes))
     else:
         printer.finish(report, notes)
-    sys.exit(EXIT_CODES.get(report.status, ExitCode.FAILED))
-
-
-def open_lesson_or_zip(lesson: str) -> Workbook:
-    """Open the workbook that the command's argument names. A zip is unpacked first."""
-    if lesson.lower().endswith(".zip") and os.path.isfile(lesson):
-        from consensus_lab.classroom.submissions import unpacked  # Only a zip pays for the imports of sweeps.
-
-        lesson = str(unpacked(Path(lesson)))
-    return open_workbook(lesson)
+    return EXIT_CODES.get(report.status, ExitCode.FAILED)
 
 
 def write_reports(

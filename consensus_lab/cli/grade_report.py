@@ -405,7 +405,7 @@ def advice(book: Workbook, report: Report) -> Iterator[str]:
             yield from _after_a_failure(book, report, exercise, first_failure)
             return
     if book.started and (report.passed or book.lesson.is_project):  # `started`: it is a student's copy
-        passed = {*book.passed, *report.passed}
+        passed = {*book.once_passed, *report.passed}
         remaining = [exercise for exercise in required if exercise.name not in passed and exercise not in book.absent]
         yield from indented(_after_a_pass(book, report, remaining))
 
@@ -531,7 +531,7 @@ def survived_lines(book: Workbook, report: Report | None) -> Iterator[str]:
 
 def open_extras(book: Workbook) -> list[Exercise]:
     """Return the optional exercises or stages that have not passed yet."""
-    return [stage for stage in book.lesson.exercises if stage.extra and stage.name not in book.passed]
+    return [stage for stage in book.lesson.exercises if stage.extra and stage.name not in book.once_passed]
 
 
 def offer_absent_exercises(book: Workbook) -> Iterator[str]:
@@ -638,6 +638,11 @@ def with_blank_line(lines: Iterable[str]) -> list[str]:
     if block:
         block.append("")
     return block
+
+
+def tell(sentence: str) -> None:
+    """Say which file a command has taken. That is no part of its output, which may be JSON."""
+    click.echo(sentence, err=True)
 
 
 def print_lines(*lines: str) -> None:

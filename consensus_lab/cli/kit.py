@@ -2,70 +2,128 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 
 import click
 
 from consensus_lab.cli import exit_on, group_with_examples
-from consensus_lab.cli.arguments import FOLDER, OutputFile, hidden_tests_option
+from consensus_lab.cli.arguments import FOLDER, OutputFile, assignment_from, assignment_options, hidden_tests_option
 from consensus_lab.exit_codes import ExitCode
-from consensus_lab.grading.authoring.kits import WHEEL, github_repository, gradescope_zip, wheel
+from consensus_lab.grading.authoring.kits import (
+    WHEEL,
+    github_repository,
+    github_repository_for_units,
+    gradescope_zip,
+    gradescope_zip_for_units,
+    wheel,
+)
 from consensus_lab.grading.grade import GraderFailed, try_tests
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import writing
+from consensus_lab.language.sentences import tr
 from consensus_lab.sim.trace_files import write_whole
+from consensus_lab.work.assignments import Assignment
+from consensus_lab.work.opening import lesson_named
+
+INSTRUCTIONS = (
+    "The main steps of these units count:\n\n{units}\n"
+    "To do them in this folder, run `consensus-lab learn steps .` here. If you work on the course's site, press Hand "
+    "in there, and add that file to this folder instead. To see your points before you push, run `{command}`.\n"
+)
 
 
 @group_with_examples(
     "kit gradescope two-phase-commit autograder.zip", "kit github two-phase-commit assignment/", "kit package handout/"
 )
 def command() -> None:
-    """Create an autograder for your class from a lesson."""
+    """Create an autograder for your class from a lesson, or from units of the course."""
 
 
 @command.subcommand(
-    "Create an autograder to upload to Gradescope.", "kit gradescope 01 autograder.zip --tests hidden.py"
+    "Create an autograder to upload to Gradescope.",
+    "kit gradescope 01 autograder.zip --tests hidden.py",
+    "kit gradescope --unit paxos,zab autograder.zip",
 )
-@click.argument("lesson")
-@click.argument("file", type=OutputFile())
+@click.argument("lesson", metavar="[LESSON]", default="")
+@click.argument("file", metavar="FILE", required=False)
 @hidden_tests_option
-def gradescope(lesson: str, file: Path, tests: Path | None) -> None:
+@assignment_options
+def gradescope(lesson: str, file: str | None, tests: Path | None, whole_path: bool, units: tuple[str, ...]) -> None:
     """Create an autograder for LESSON, and write it to FILE as a zip that you can upload to Gradescope.
 
-    The autograder needs Ubuntu 22.04 or newer as its base image. Students hand in their exercise.py, which runs as the
-    user 'nobody'.
+    With --path or --unit in place of LESSON, it grades the main steps of those units.
+
+    The autograder needs Ubuntu 22.04 or newer as its base image. Students hand in the file that "learn pack" or the
+    site has made, or their exercise.py. Their code runs as the user 'nobody'.
     """
-    chosen_lesson = find_lesson(lesson)
-    if tests is not None:
-        with exit_on(GraderFailed, code=ExitCode.INCONCLUSIVE):
-            try_tests(chosen_lesson, tests)  # Broken hidden tests would cost every student all points.
-    with writing(file):
-        write_whole(file, gradescope_zip(chosen_lesson, tests))
-    click.echo(
-        f"{file} grades {chosen_lesson.name}. Upload it to Gradescope, and choose Ubuntu 22.04 or newer as the base "
-        "image."
-    )
+    assignment = assignment_from(whole_path, units, tests)
+    target = target_of(lesson, file, "FILE", OutputFile(), assignment)
+    if assignment is not None:
+        name = assignment.name
+        kit = gradescope_zip_for_units(assignment.lessons, assignment.options)
+    else:
+        chosen_lesson = lesson_named(lesson)
+        if tests is not None:
+            with exit_on(GraderFailed, code=ExitCode.INCONCLUSIVE):
+                try_tests(chosen_lesson, tests)  # Broken hidden tests would cost every student all points.
+        name = chosen_lesson.name
+        kit = gradescope_zip(chosen_lesson, tests)
+    with writing(target):
+        write_whole(target, kit)
+    click.echo(f"{target} grades {name}. Upload it to Gradescope, and choose Ubuntu 22.04 or newer as the base image.")
 
 
-@command.subcommand("Create a starter repository that GitHub grades.", "kit github 01 assignment/")
-@click.argument("lesson")
-@click.argument("folder", type=FOLDER)
+def target_of(first: str, second: str | None, name: str, kind: click.Path, assignment: Assignment | None) -> Path:
+    """The path of the kit, which is the second argument, or the only one if there is an assignment."""
+    if assignment is not None and second is not None:
+        raise click.UsageError("Give either a LESSON, or --path or --unit.")
+    if not first or (assignment is None and second is None):
+        raise click.UsageError(f"Missing argument '{name}'.")
+    context = click.get_current_context()
+    parameter = next(parameter for parameter in context.command.params if parameter.name == name.lower())
+    return Path(os.fsdecode(kind.convert(first if second is None else second, parameter, context)))
+
+
+@command.subcommand(
+    "Create a starter repository that GitHub grades.", "kit github 01 assignment/", "kit github --path assignment/"
+)
+@click.argument("lesson", metavar="[LESSON]", default="")
+@click.argument("folder", metavar="FOLDER", required=False)
 @click.option(
     "--package",
     metavar="REQUIREMENT",
     help="The requirement that pip installs on GitHub, such as git+https://... (default: this version, which is added "
     "to FOLDER).",
 )
-def github(lesson: str, folder: Path, package: str | None) -> None:
+@assignment_options
+def github(lesson: str, folder: str | None, package: str | None, whole_path: bool, units: tuple[str, ...]) -> None:
     """Write LESSON's files and a workflow to FOLDER, which you can push as an assignment's starter repository.
+
+    With --path or --unit in place of LESSON, the repository has a folder for each lesson of those units.
 
     GitHub Actions grades each push and shows the points in the run's summary. Because students can change the workflow,
     use 'sweep submissions' when you grade for credit.
     """
-    chosen_lesson = find_lesson(lesson)
-    with writing(folder):
-        github_repository(chosen_lesson, folder, package)
-    click.echo(f"{folder} is the starter repository for {chosen_lesson.name}. Make it a template repository on GitHub.")
+    assignment = assignment_from(whole_path, units)
+    target = target_of(lesson, folder, "FOLDER", FOLDER, assignment)
+    with writing(target):
+        if assignment is not None:
+            name = assignment.name
+            github_repository_for_units(assignment.lessons, assignment.options, target, package)
+            write_whole(target / "README.md", instructions_for(assignment))
+        else:
+            chosen_lesson = lesson_named(lesson)
+            name = chosen_lesson.name
+            github_repository(chosen_lesson, target, package)
+    click.echo(f"{target} is the starter repository for {name}. Make it a template repository on GitHub.")
+
+
+def instructions_for(assignment: Assignment) -> str:
+    """The README of a starter repository, which tells students what counts."""
+    units = "".join(f"- {unit.title}\n" for unit in assignment.units)
+    command_line = " ".join(["consensus-lab grade .", *assignment.options])
+    return tr(INSTRUCTIONS, units=units, command=command_line)
 
 
 @command.subcommand(

@@ -10,36 +10,45 @@ from pathlib import Path
 
 import click
 
-from consensus_lab.cli import Group, fail, group_with_examples, is_terminal, paragraphs
-from consensus_lab.cli.arguments import FOLDER
+from consensus_lab.cli import Group, exit_on, fail, group_with_examples, is_terminal, paragraphs
+from consensus_lab.cli.arguments import FOLDER, assignment_from, assignment_options
 from consensus_lab.cli.grade_report import (
     added_lines,
     indented,
     offer_absent_exercises,
     point_out_missing_dot,
     print_lines,
+    tell,
 )
 from consensus_lab.cli.learn_session import LearnSession, how_to_begin, run_dialogue
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.failure import LOOK
+from consensus_lab.grading.grade import GraderFailed
 from consensus_lab.grading.lessons import course, find_lesson, lessons, names_of
-from consensus_lab.grading.packs import name_of_pack, pack
-from consensus_lab.grading.projects.used_files import used_files
-from consensus_lab.grading.workbook import Workbook, open_workbook, start, workbook_of, writing
+from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.installation import python_command
 from consensus_lab.language.line_breaks import padded
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.debugging import breakpoints
 from consensus_lab.scenarios.user_files import BadInput, nearest
 from consensus_lab.sim.trace_files import command as play_command
-from consensus_lab.sim.trace_files import write_whole
 from consensus_lab.steps.earlier_work import fill_in
 from consensus_lab.steps.first_attempts import give_attempt
 from consensus_lab.steps.own_rules import own_board, own_command
 from consensus_lab.steps.path import lesson_after, path_lessons, stops
+from consensus_lab.steps.preferences import Preferences
 from consensus_lab.steps.units import Unit, listed_units
-from consensus_lab.tui.preferences import Preferences
-from consensus_lab.tui.steps.folders import Folders
+from consensus_lab.work.folders import Folders
+from consensus_lab.work.merging import is_untouched
+from consensus_lab.work.opening import all_workbooks, open_workbook, open_workbooks, workbook_of
+from consensus_lab.work.progress import Count
+from consensus_lab.work.reader import is_archive, opened
+from consensus_lab.work.unpacking import Unpacked, unpack
+
+NOT_A_SOURCE = (
+    "there is no file or folder {path}. Put a name with spaces in quotes, and separate units with commas but no spaces"
+)
+OTHER_STUDENT = "{path} is the work of {student}, but your lessons' folders have that of {known}."
 
 
 class LearnGroup(Group):
@@ -73,7 +82,7 @@ def command(ctx: click.Context) -> None:
     'consensus-lab learn steps', which shows why each rule is needed, and has an editor of its own.
     """
     if ctx.invoked_subcommand is None:
-        work_on(present_workbook())
+        work_on(workbook_of(present_workbook().lesson, tell))
 
 
 @command.subcommand("Continue a lesson.", "learn continue two-phase-commit")
@@ -81,11 +90,45 @@ def command(ctx: click.Context) -> None:
 @click.option("--returns", is_flag=True, hidden=True)  # The screen passes it, because q leads back there.
 def continue_command(lesson: str, returns: bool) -> None:
     """Continue LESSON one exercise at a time. Your answer is graded whenever you save the file."""
-    work_on(open_workbook(lesson), returns=returns)
+    if is_archive(Path(lesson)):
+        books = unpack_archive(Path(lesson)).books
+        work_on(next((book for book in books if not book.is_finished), books[-1]), returns=returns)
+    else:
+        work_on(open_workbook(lesson, tell), returns=returns)
+
+
+def require_same_student(path: Path, student: str) -> None:
+    """Keep a teacher from mixing the answers of two students in one folder. Raises BadInput or click.Abort."""
+    preferences = Preferences.of_user()
+    known = preferences.get("student", student)
+    if known != student:
+        warning = tr(OTHER_STUDENT, path=path, student=student, known=known)
+        if not is_terminal(sys.stdin):
+            raise BadInput(warning)
+        click.confirm(f"{warning} {tr('Add its answers to them anyway?')}", abort=True)
+    preferences.remember("student", student)
+
+
+def unpack_archive(path: Path) -> Unpacked:
+    """Bring the work in an archive into the student's folders, and say what went where. Raises BadInput."""
+    with opened(path) as work:
+        for student in {answers.archive.student for answers in work.answers if answers.archive} - {""}:
+            require_same_student(path, student)
+        unpacked = unpack(work, Folders.of_user())
+    print_lines(*unpacked.notes)
+    if not unpacked.books:
+        raise BadInput(tr("{path} has no answers to unpack", path=path))
+    click.pause()  # The screen would cover these lines. Without a terminal, this does nothing.
+    return unpacked
 
 
 @command.subcommand(
-    "Learn by doing, in steps.", "learn steps", "learn steps paxos", "learn steps tree", "learn steps ."
+    "Learn by doing, in steps.",
+    "learn steps",
+    "learn steps paxos",
+    "learn steps tree",
+    "learn steps .",
+    "learn steps consensus-lab-progress.json",
 )
 @click.argument("lesson", required=False)
 def steps_command(lesson: str | None) -> None:
@@ -94,23 +137,35 @@ def steps_command(lesson: str | None) -> None:
     LESSON is the name of a lesson or of a unit, such as tree or tree-server, or a folder. Without it, you continue
     where you left off. Each rule is saved in its lesson's exercise.py, so the other commands and your own editor see
     it, too.
+
+    LESSON can also be a file from the site, or one that was packed for handing in. It is unpacked into your lessons'
+    folders without replacing any of your answers there, and you continue where that work ends.
     """
     from consensus_lab import tui
     from consensus_lab.cli.play import require_screen
+    from consensus_lab.tui.steps.progress import Progress
 
-    work = unit_or_workbook(lesson) if lesson else None
+    work: Unit | list[Workbook] | None = None
+    if lesson and is_archive(Path(lesson)):
+        unpacked = unpack_archive(Path(lesson))
+        Progress(Preferences.of_user()).continue_in(unpacked.books, unpacked.export)
+        if not is_terminal(sys.stdout):
+            return
+    elif lesson:
+        work = unit_or_workbooks(lesson)
     with breakpoints():  # No debugger can run while the screen has the terminal.
         require_screen()
         tui.learn(work)
 
 
-def unit_or_workbook(name: str) -> Unit | Workbook:
+def unit_or_workbooks(name: str) -> Unit | list[Workbook]:
     """A user's folder or lesson keeps its name, but a unit comes before a built-in lesson. Raises BadInput."""
     by_name = {unit.name: unit for unit in listed_units()}
     by_name |= {stop.entrance.lower(): by_name[stop.unit] for stop in stops() if stop.entrance and stop.unit in by_name}
     unit = by_name.get(name.lower())
+    may_hold_archives = os.path.isdir(name) and not os.path.isfile(Path(name, "exercise.py"))
     try:
-        book = open_workbook(name)
+        books = open_workbooks(name, to_change=may_hold_archives)
     except BadInput as error:
         if unit is not None:
             return unit
@@ -118,8 +173,8 @@ def unit_or_workbook(name: str) -> Unit | Workbook:
         if similar and not os.path.exists(name):
             raise BadInput(f"there is no lesson or unit {name!r}; did you mean {similar[0]}?") from error
         raise
-    is_users = os.path.exists(name) or book.lesson not in lessons()
-    return book if unit is None or is_users else unit
+    is_users = os.path.exists(name) or books[0].lesson not in lessons()
+    return books if unit is None or is_users else unit
 
 
 def present_workbook() -> Workbook:
@@ -153,6 +208,8 @@ def work_on(book: Workbook, *, returns: bool = False) -> None:
     session = LearnSession.of(book)
     session.returns = returns
     if has_terminal:
+        if not book.lesson.own:
+            Folders.of_user().remember(book)
         run_dialogue(session)
         return
     session.grade(asking=False)
@@ -180,24 +237,20 @@ def ask_to_start(book: Workbook) -> Workbook:
     help="Print JSON with the keys name, title, project, exercises, passed, absent and folder.",
 )
 def list_command(as_json: bool) -> None:
-    """List the lessons, and show your progress in the ones that you have started in this folder."""
+    """List the lessons, and show your progress in the ones that you have started."""
     books = [workbook_of(lesson) for lesson in course()]
     if as_json:
         click.echo(json.dumps([json_row(book) for book in books], indent=2, ensure_ascii=False))
         return
     for book in books:
         click.echo(f"{book.lesson.name:<24} {padded(progress_text(book), 18)} {book.lesson.title}")
+        if book.started and not book.exercise.resolve().is_relative_to(Path.cwd().resolve()):
+            click.echo("  " + tr("in {folder}", folder=book.exercise.parent))
         print_lines(*indented(offer_absent_exercises(book)))
 
 
 def progress_text(book: Workbook) -> str:
-    """Return a text such as ``3/5 passed``."""
-    if not book.started:
-        return tr("not started here")
-    passed = len(book.passed)
-    required = len(set(book.lesson.required) - set(book.absent))  # Absent ones are newer than the student's copy.
-    # With optional exercises, a student may have passed more than are required.
-    return tr("{passed}/{exercises} passed", passed=passed, exercises=max(passed, required))
+    return Count.of(book).short if book.started else tr("not started here")
 
 
 def json_row(book: Workbook) -> dict[str, object]:
@@ -250,6 +303,10 @@ def start_command(lesson: str, folder: Path | None, force: bool) -> None:
     # `book.typed` is what the student types to name this copy of the lesson, usually its folder.
     click.echo("  " + tr("Grade   consensus-lab grade {typed}", typed=book.typed))
     click.echo("  " + tr("Ask     consensus-lab learn hint {typed}", typed=book.typed))
+    earlier = workbook_of(chosen)
+    if earlier.started and not earlier.exercise.samefile(book.exercise) and not is_untouched(earlier):
+        sentence = "You already have work on this lesson in {folder}. The lesson's name still leads there."
+        click.echo("\n" + tr(sentence, folder=earlier.exercise.parent))
 
 
 @command.subcommand("Add the exercises that are missing from your copy.", "learn add election", "learn add .")
@@ -259,7 +316,7 @@ def add_command(lesson: str) -> None:
 
     The lesson's README, hints and tests are replaced with the current versions, and each file is backed up first.
     """
-    book = open_workbook(lesson)
+    book = open_workbook(lesson, tell, to_change=True)
     require_started(book)
     added = book.add_absent()
     if added:
@@ -272,7 +329,7 @@ def add_command(lesson: str) -> None:
 @click.argument("lesson")
 def fill_command(lesson: str) -> None:
     """Fill in the blanks of LESSON that repeat your work from earlier lessons. Your answers are not changed."""
-    book = open_workbook(lesson)
+    book = open_workbook(lesson, tell, to_change=True)
     require_started(book)
     print_lines(fill_in(book, LearnSession.of(book).all_work()))
 
@@ -286,7 +343,7 @@ def attempt_command(lesson: str, named: str) -> None:
     If you have already written something there, the rule is only printed. EXERCISE defaults to the first exercise that
     has not passed.
     """
-    book = open_workbook(lesson)
+    book = open_workbook(lesson, tell, to_change=True)
     require_started(book)
     click.echo("\n".join(give_attempt(book, book.lesson.exercise_named(named) if named else book.next)))
 
@@ -301,7 +358,7 @@ def hint(lesson: str, named: str, every: bool) -> None:
     If you have already graded the exercise, you also see the first step at which your rule behaved differently from the
     library's.
     """
-    book = open_workbook(lesson)
+    book = open_workbook(lesson, tell)
     if not named:
         point_out_missing_dot("learn hint", lesson, book)
     exercise = book.lesson.exercise_named(named) if named else book.next
@@ -342,7 +399,7 @@ def harm_command(lesson: str, named: str) -> None:
     """
     from consensus_lab.steps.harm import search_for_harm  # It loads the model checker.
 
-    book = open_workbook(lesson)
+    book = open_workbook(lesson, tell)
     require_started(book)
     harm = search_for_harm(book, book.lesson.exercise_named(named) if named else book.next)
     print_lines(harm.sentence)
@@ -364,7 +421,7 @@ def run_command(lesson: str, named: str) -> None:
     from consensus_lab.cli.play import require_screen
     from consensus_lab.tui.opening import free_session
 
-    book = open_workbook(lesson)
+    book = open_workbook(lesson, tell)
     require_started(book)
     if book.lesson.command:  # The student's code runs on real servers, which no free board shows.
         child = python_command("-m", "consensus_lab", *own_command(book), with_working_folder=True)
@@ -383,7 +440,7 @@ def run_command(lesson: str, named: str) -> None:
 @click.option("--yes", is_flag=True, help="Do not ask for confirmation.")
 def reset(lesson: str, named: str, yes: bool) -> None:
     """Restore exercise.py, or a single EXERCISE in it, to its original state. Your file is backed up first."""
-    book = open_workbook(lesson)
+    book = open_workbook(lesson, tell, to_change=True)
     only = book.lesson.exercise_named(named) if named else None
     if only and book.lesson.is_project:
         raise BadInput(f"all stages of {book.lesson.name} test the same file, so only the whole file can be reset")
@@ -415,14 +472,14 @@ def solution(lesson: str, named: str, anyway: bool) -> None:
     A project has a single solution for all of its stages, so you don't name an EXERCISE, and every stage must pass
     first.
     """
-    book = open_workbook(lesson)
+    book = open_workbook(lesson, tell)
     if book.lesson.is_project:
         show_whole_solution(book, anyway)
         return
     if not named:
         raise click.UsageError("Missing argument 'EXERCISE'.")
     exercise = book.lesson.exercise_named(named)
-    if exercise.name not in book.passed and not anyway:
+    if exercise.name not in book.once_passed and not anyway:
         grade_command = f"consensus-lab grade {lesson} {exercise.number}"
         sentence = "exercise {number} has not passed yet: run '{grading}' first, or add --anyway"
         fail(tr(sentence, number=exercise.number, grading=grade_command))
@@ -443,44 +500,45 @@ def show_whole_solution(book: Workbook, anyway: bool) -> None:
 
 
 @command.subcommand(
-    "Pack your answers into a file to hand in.", "learn pack two-phase-commit ada", "learn pack . 'Ada Lovelace'"
+    "Pack your answers into a file to hand in.",
+    "learn pack --all 'Ada Lovelace'",
+    "learn pack --unit paxos,zab 'Ada Lovelace'",
+    "learn pack two-phase-commit ada",
+    "learn pack . 'Ada Lovelace'",
 )
-@click.argument("lesson")
-@click.argument("name")
-def pack_command(lesson: str, name: str) -> None:
-    """Pack your answers to LESSON, together with your NAME, into a single file to hand in.
+@click.argument("lesson", metavar="[LESSON]", default="")
+@click.argument("name", metavar="NAME", required=False)
+@click.option("--all", "every", is_flag=True, help="Pack your answers to all lessons.")
+@assignment_options
+def pack_command(lesson: str, name: str | None, every: bool, whole_path: bool, units: tuple[str, ...]) -> None:
+    """Pack your answers, together with your NAME, into a single file to hand in.
+
+    LESSON is a lesson's name, a folder, or a file from the site. With --all you can leave it out, and the file gets
+    your answers to all lessons. The same goes for --path and --unit, which also show the points that your teacher's
+    grader will give for those units.
 
     Teachers grade these files with "consensus-lab sweep submissions".
     """
-    book = open_workbook(lesson)
-    require_started(book)
-    file_name = name_of_pack(book, name)
-    if not file_name:
-        raise BadInput("give your name: consensus-lab learn pack LESSON NAME")
-    file = Path(file_name)
-    with writing(file):
-        write_whole(file, pack(book, name))
+    from consensus_lab.cli.learn_pack import pack_all_lessons, pack_one_lesson, require_a_name
 
-    counts = {"passed": len(book.passed), "exercises": len(book.lesson.exercises)}
-    if book.lesson.is_project:
-        progress = tr("{passed} of {exercises} stages have passed", **counts)
-    else:
-        progress = tr("{passed} of {exercises} exercises have passed", **counts)
-    newer_copy = Folders(Preferences.of_user()).newer_copy(book)
-    if newer_copy is None:
-        click.echo(tr("{file} is ready to hand in; {done}.", file=file, done=progress))
-    else:
-        sentence = (
-            "{file} has been packed, but the steps have saved newer work in {folder}. "
-            "To hand that in, name that folder instead."
-        )
-        click.echo(tr(sentence, file=file, folder=newer_copy.parent))
-
-    # A project may build on the student's answers to earlier lessons, which belong in the pack.
-    missing_lessons = set(book.lesson.uses) - used_files(book.lesson, book.exercise).keys()
-    for missing in sorted(missing_lessons):
-        print_lines(tr("It is missing your file from lesson {lesson}, which some stages need.", lesson=missing))
-    print_lines(*offer_absent_exercises(book))
+    assignment = assignment_from(whole_path, units)
+    if every or assignment:
+        source, student = ("", lesson) if name is None else (lesson, name)
+        if source and not os.path.exists(source):
+            raise BadInput(tr(NOT_A_SOURCE, path=source))
+        require_a_name(student)
+        with exit_on(GraderFailed, code=ExitCode.INCONCLUSIVE):
+            pack_all_lessons(all_workbooks(source, tell), student, source, assignment)
+        return
+    if name is None:
+        raise click.UsageError("Give a LESSON and your NAME, or pack all lessons with: learn pack --all NAME")
+    require_a_name(name)
+    books = open_workbooks(lesson, tell)
+    if len(books) > 1:
+        pack_all_lessons({book.lesson.name: book for book in books}, name, lesson, assignment=None)
+        return
+    require_started(books[0])
+    pack_one_lesson(books[0], name, lesson)
 
 
 def require_started(book: Workbook) -> None:

@@ -39,11 +39,10 @@ from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.first_attempts import can_take_attempt, give_attempt
 from consensus_lab.steps.own_rules import board_for, own_boards
 from consensus_lab.steps.path import is_optional, lesson_after, side_lessons, system_for
-from consensus_lab.tui.preferences import Preferences
 from consensus_lab.tui.screens.again import in_terminal
 from consensus_lab.tui.screens.single_keys import ReadKey, single_keys
 from consensus_lab.tui.steps.child_commands import run_own_system, workbooks_beside
-from consensus_lab.tui.steps.folders import Folders
+from consensus_lab.work.folders import Folders
 
 PAUSE = 0.1
 """The seconds between two checks whether the file has changed."""
@@ -101,7 +100,7 @@ class LearnSession:
         if self.is_absent:  # the file is older than this exercise, so there is nothing to grade
             return
         has_open_questions = self.questions is not None and self.questions.open_indexes
-        if has_open_questions and self.exercise.name not in self.book.passed:
+        if has_open_questions and self.exercise.name not in self.book.once_passed:
             return  # The exercise cannot pass yet, and the quiz already shows a verdict on each choice.
         self._run_grader()
 
@@ -249,9 +248,10 @@ class LearnSession:
 
     def _folders(self) -> Folders:
         """Return where the student's lessons are: beside this one, or else where the steps have saved them."""
-        folders = Folders(Preferences.of_user())
-        for book in (*workbooks_beside(self.book), self.book):
-            folders.choose(book)
+        folders = Folders.of_user()
+        for book in workbooks_beside(self.book):
+            folders.suggest(book)
+        folders.choose(self.book)
         return folders
 
     def all_work(self) -> list[Workbook]:
@@ -280,7 +280,10 @@ class LearnSession:
         return self.is_saved
 
     def _workbook_beside(self, lesson: Lesson) -> Workbook:
-        """Return the student's copy of a lesson beside this one, and start it if necessary. Raises BadInput."""
+        """Return the student's copy of a lesson. If there is none, start it beside this one. Raises BadInput."""
+        book = None if lesson.own else self._folders().find(lesson)
+        if book is not None:
+            return book
         folder = Path(os.path.normpath(self.book.exercise.parent / os.pardir / lesson.name))
         if (folder / "exercise.py").is_file():
             return Workbook(lesson, folder / "exercise.py")
@@ -292,7 +295,7 @@ class LearnSession:
         place = run_own_system(system, self._folders()) if system else None
         if place is None:
             return False
-        self.book = self._folders().find(place.lesson) or self._workbook_beside(place.lesson)
+        self.book = self._workbook_beside(place.lesson)
         exercises = {step.name: step.exercise_in(place.lesson) for step in steps_of(place.lesson).all}
         self._go_to(exercises.get(place.step) or self.book.next)
         return True
@@ -351,7 +354,7 @@ class LearnSession:
 
     def _quiz(self, questions: PredictionQuiz, width: int, free_rows: int) -> list[str]:
         """Return the quiz. If it opens a lesson without steps, the handout is named above it, if there is room."""
-        if not self.book.passed and not self.book.lesson_has_steps:
+        if not self.book.once_passed and not self.book.lesson_has_steps:
             advice = rows_of([how_to_begin(self.book)], width)
             lines = [*advice, *questions.lines(width, free_rows - len(advice))]
             if len(advice) == 1 and len(rows_of(lines, width)) <= free_rows:
@@ -418,7 +421,7 @@ class LearnSession:
         """Yield what the student is asked to do."""
         lesson = self.book.lesson
         yield ""
-        if not self.book.passed:  # The student has passed nothing yet.
+        if not self.book.once_passed:  # The student has passed nothing yet.
             yield from (*how_to_begin(self.book).splitlines(), "")
         if lesson.is_project:
             yield from (self._stages_line(), "")
@@ -427,7 +430,7 @@ class LearnSession:
             # `asked` names what to write, as in "Acceptor.promise".
             yield from (f"{self.exercise.asked}: {self.exercise.question}", "")
         if self._can_be_filled_in():
-            yield from (tr("You don't have to type this. Press f to fill it in from your earlier work."), "")
+            yield from (tr("You don't have to type this. Press f to fill it in."), "")
         elif self.exercise.warm_up and not self.has_passed:
             yield from (tr("This is a warm-up. Press n to skip it; you can come back for its points."), "")
         if self.is_absent:
@@ -437,11 +440,14 @@ class LearnSession:
     def _stages_line(self) -> str:
         """Return a line such as ``✓ 1   ✓ 2   [· 3 Crashes]   · 4   + 5``: passed, current, still to do, and extra."""
         labels = []
+        verdicts = self.book.verdicts
         for stage in self.book.lesson.exercises:
-            has_passed = stage.name in self.book.passed
+            has_passed = verdicts[stage.name] == "passed"
             is_current = stage == self.exercise
             if has_passed:
                 sign = "✓"
+            elif stage.name in self.book.once_passed:
+                sign = "?"  # The code has changed since it passed.
             elif stage.extra:
                 sign = "+"
             else:
@@ -504,6 +510,7 @@ class LearnSession:
         else:
             sentence = "Passed. You have finished this lesson. Press n for the next one: {title}."
             yield tr(sentence, title=next_lesson.title)
+        yield tr('To hand in: consensus-lab learn pack --all "Your Name"')
         after_next = lesson_after(next_lesson) if next_lesson and is_optional(next_lesson) else None
         if after_next is not None:
             yield tr("You may skip it: consensus-lab learn continue {name}", name=after_next.short)
@@ -579,9 +586,10 @@ class LearnSession:
 
     def _exercise_list(self) -> Iterator[str]:
         """List the exercises of the lesson, and mark the current one and those that have passed."""
+        signs = dict.fromkeys(self.book.once_passed, "?") | dict.fromkeys(self.book.passed, "✓")
         for exercise in self.book.lesson.exercises:
             pointer = ">" if exercise == self.exercise else " "
-            sign = "✓" if exercise.name in self.book.passed else "·"
+            sign = signs.get(exercise.name, "·")
             name = tr("{name} (warm-up)", name=exercise.name) if exercise.warm_up else exercise.name
             label = f"{pointer} {exercise.number} {sign} "
             first, *rest = rows_of([f"{name}: {exercise.question}"], terminal_width() - len(label))

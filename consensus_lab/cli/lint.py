@@ -41,10 +41,9 @@ def command(target: str, parameters: str) -> None:
     The exit code is 0 if nothing is found, 1 if something is found, and 2 if the input is invalid.
     """
     if os.path.isdir(target):
-        # Imported here, because `check` and `fuzz` use this module and need no grader.
-        from consensus_lab.grading.workbook import open_workbook
-
-        target = str(open_workbook(target).exercise)
+        if not os.path.isfile(os.path.join(target, "exercise.py")):
+            raise BadInput(f"the folder {target} has no exercise.py; 'consensus-lab learn start LESSON' creates one")
+        target = os.path.normpath(os.path.join(target, "exercise.py"))
     cast_parameters = read_parameters(parameters)
     findings = lint(target, cast_parameters)
     print_findings(findings)

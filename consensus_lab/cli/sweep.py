@@ -24,6 +24,8 @@ from consensus_lab.cli.arguments import (
     PROCESSOR_TIME,
     SECONDS,
     OutputFile,
+    assignment_from,
+    assignment_options,
     hidden_tests_option,
     target_with_cast,
     together,
@@ -43,11 +45,13 @@ from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput, read_text, whole_number
 from consensus_lab.sweep import Engine, Pool, Serial, Sweep, Tally, Work
+from consensus_lab.sweep.assigned import by_student
 from consensus_lab.sweep.class_page import class_page
 from consensus_lab.sweep.kinds import BOUNDS, common_row
 from consensus_lab.sweep.report import as_csv, as_json, report_lines
 from consensus_lab.sweep.resume import KeptResults
 from consensus_lab.sweep.work import Row
+from consensus_lab.work.assignments import Assignment
 
 MOST_SEEDS = 10_000_000
 PEM_FILE = click.Path(exists=True, dir_okay=False)
@@ -162,8 +166,13 @@ def mutants(protocol_name: str, **options: Any) -> None:
     run_checks_and_exit(Work("mutants", common), names, options)
 
 
-@command.subcommand("Grade a class's submissions.", "sweep submissions class/ --csv grades.csv --html class.html")
+@command.subcommand(
+    "Grade a class's submissions.",
+    "sweep submissions class/ --csv grades.csv --html class.html",
+    "sweep submissions class/ --unit paxos,zab --csv grades.csv",
+)
 @click.argument("paths", nargs=-1, required=True, type=PATH)
+@assignment_options
 @click.option(
     "--timeout", default=PATIENCE, show_default=True, type=PROCESSOR_TIME, help="CPU time limit for each submission."
 )
@@ -206,26 +215,30 @@ def submissions(
 ) -> None:
     """Grade a class's submissions.
 
-    Each of the PATHS can be a pack (see "learn pack"), a file named STUDENT.py, a folder that contains such files or
-    one subfolder per student, or the zip of all submissions from Moodle or Canvas. Each submission is graded in its own
-    process, with limits on CPU time and memory. The CSV report has the same columns as nbgrader's export, plus one for
-    each exercise.
+    Each of the PATHS can be a pack (see "learn pack"), the site's export, a file named STUDENT.py, a folder that
+    contains such files or one subfolder per student, or the zip of all submissions from Moodle or Canvas. Each lesson
+    is graded in its own process, with limits on CPU time and memory. The CSV report has a row for each student and
+    lesson, with the same columns as nbgrader's export, plus one for each exercise.
+
+    With --path or --unit, each student gets one row, with a column for each unit and their total as the score.
 
     If you are root, the submissions run as the user 'nobody'. Otherwise they run under your account, and can do
     anything that you can do.
     """
-    settings = grading_settings(tests, options)
+    units = assignment_from(options["whole_path"], options["units"], tests)
+    settings = grading_settings(tests, units, options)
     students = read_class_list(class_list, lambda note: click.echo(one_line(note), err=True)) if class_list else []
     gradebook = open_gradebook(class_list, assignment, options["gradebook"])
 
     # With a class list, a pack (a student's zip file) counts for whoever uploaded it, whatever name is inside it.
-    with downloaded(paths, open_packs=bool(students)) as everyone:
+    with downloaded(paths, open_packs=bool(students), assigned=settings.get("assigned", ())) as everyone:
         # With --resume, only the submissions without a stored result are graded.
         stored_results = KeptResults(options["resume"], settings) if options["resume"] else None
         ungraded = stored_results.left(everyone) if stored_results else everyone
         options["batch"] = options["batch"] or 1  # Grading one submission takes long enough to fill a batch.
-        sweep = run_sweep(Work("submissions", settings), ungraded, options, stored_results)
-        mark_late_submissions(sweep, everyone)
+        by_file = run_sweep(Work("submissions", settings), ungraded, options, stored_results)
+        mark_late_submissions(by_file, everyone)
+        sweep = by_student(by_file, everyone, units) if units else by_file
         # Match the results with the class list, to find the students who have no result.
         sweep.missing = identify(sweep.tally.rows, students) if students else None
 
@@ -240,16 +253,20 @@ def submissions(
         page = options["html"]
         if page:
             runs_folder = page.with_name(f"{page.stem}-runs")
-            write(page, class_page(sweep, everyone, runs_folder))
+            if units and students:
+                identify(by_file.tally.rows, students)  # The page must know the details that it may not reveal.
+            write(page, class_page(by_file, everyone, runs_folder))
     sys.exit(exit_code_of(sweep))
 
 
 # -- grading a class ---------------------------------------------------------------------------------------------------
 
 
-def grading_settings(tests: Path | None, options: dict[str, Any]) -> Row:
+def grading_settings(tests: Path | None, units: Assignment | None, options: dict[str, Any]) -> Row:
     """Return what a worker needs to grade any submission. It may run on another machine, so it gets the tests' text."""
     settings: Row = {"patience": options["timeout"], "strict": options["strict"], "memory": options["memory"]}
+    if units:
+        settings["assigned"] = units.exercises
     if tests:
         settings["tests"] = read_text(tests, errors="replace")
         settings["tests_file"] = str(tests.resolve())

@@ -236,7 +236,7 @@ class Flaw:
     name: str  # of the class or function that has it, or empty
     line: int  # its number in the file
     code: str  # the text of that line
-    error: SyntaxError | NameError
+    error: Exception
 
     @property
     def message(self) -> str:
@@ -254,10 +254,11 @@ class Remainder:
 
 
 @lru_cache(maxsize=16)
-def set_aside_broken(text: str) -> Remainder:
+def set_aside_broken(text: str, known_flaws: tuple[Flaw, ...] = ()) -> Remainder:
     """Make a file loadable, without running any of it.
 
     A statement is broken if it has a syntax error, or if loading it would look up a name that the file never defines.
+    The `known_flaws` are further ones, which an attempt to load the file has shown.
     """
     lines = lines_of(with_plain_line_ends(text))
     blocks = blocks_of(text)
@@ -265,7 +266,8 @@ def set_aside_broken(text: str) -> Remainder:
     known = {*dir(builtins), *chain.from_iterable(names.values())}
     blamed: dict[Block, Flaw] = {}
     for block in blocks:
-        flaw = _syntax_flaw(block) or _unknown_name(block, known)
+        known_flaw = next((flaw for flaw in known_flaws if flaw.line - 1 in block.rows), None)
+        flaw = known_flaw or _syntax_flaw(block) or _unknown_name(block, known)
         if flaw is not None:
             blamed[block] = flaw
     if not blamed:
@@ -285,6 +287,17 @@ def set_aside_broken(text: str) -> Remainder:
                 blamed[block] = blamed[broken]
                 waiting.append(block)
     return Remainder("".join(lines), flaws, lost)
+
+
+def flaw_on_loading(text: str, line: int, message: str) -> Flaw | None:
+    """The flaw for an error that loading has raised in this line. None unless the line is in a class."""
+    for block in blocks_of(text):
+        header = HEADER.search(block.source)
+        is_class = bool(block.name) and header is not None and header[0].startswith("class")
+        if is_class and line - 1 in block.rows:
+            code = lines_of(block.source)[line - 1 - block.rows.start].strip()
+            return Flaw(block.name, line, code, RuntimeError(message))
+    return None
 
 
 def _names_bound_by(block: Block) -> set[str]:
@@ -424,22 +437,17 @@ def _missing_imports(original: str, text: str) -> str:
 def _missing_helpers(original: str, class_name: str, text: str) -> list[str]:
     """The source of each helper that a class of the `original` needs and the student's `text` lacks.
 
-    A helper is a constant, function or class above it that it uses, directly or through another helper.
+    A helper is a constant, function or class that it uses, directly or through another helper.
     """
     lines = original.split("\n")
-    needed = {class_name}
     sources: list[str] = []
-    # A helper is defined above its users. So going from the bottom up, we know whether it is needed when we reach it.
-    for node in reversed(parse(original).body):
-        defined = _defined_names(node) & needed
-        is_missing = not all(_has_definition(text, name) for name in defined)
-        if is_missing and isinstance(node, ast.Try):
-            # This is an import with a fallback for older kits, so the name is assigned in an indented line.
-            is_missing = not all(_has_fallback(text, name) for name in defined)
-        if is_missing or class_name in defined:
-            needed |= _used_names(node)
-        if is_missing:
-            sources.insert(0, "\n".join(lines[first_line_of(node) - 1 : node.end_lineno]))
+    for node in definitions_of(parse(original), {class_name}).body:
+        # An import with a fallback for older kits assigns its name in an indented line.
+        lacking = [name for name in _defined_names(node) if not _has_definition(text, name)]
+        if isinstance(node, ast.Try):
+            lacking = [name for name in lacking if not _has_fallback(text, name)]
+        if lacking:
+            sources.append("\n".join(lines[first_line_of(node) - 1 : node.end_lineno]))
     return sources
 
 
@@ -462,18 +470,20 @@ def first_line_of(node: ast.stmt) -> int:
 
 def definitions_of(module: ast.Module, names: set[str]) -> ast.Module:
     """Reduce a module to the statements that define or import these names, and whatever those use in turn."""
+    provided = {node: _provided_names(node) for node in module.body}
     needed = set(names)
-    kept: list[ast.stmt] = []
-    # A name is defined above its users. So going from the bottom up, we know whether it is needed when we reach it.
-    for node in reversed(module.body):
-        if isinstance(node, ast.Import | ast.ImportFrom):
-            provided = {_bound_name(alias) for alias in node.names}
-        else:
-            provided = _defined_names(node)
-        if provided & needed:
-            needed |= _used_names(node)
-            kept.insert(0, node)
-    return ast.Module(kept, [])
+    kept: set[ast.stmt] = set()
+    # A method may call a helper that stands below its class, so one pass through the file is not enough.
+    while more := [node for node in module.body if node not in kept and provided[node] & needed]:
+        kept.update(more)
+        needed.update(*map(_used_names, more))
+    return ast.Module([node for node in module.body if node in kept], [])
+
+
+def _provided_names(node: ast.stmt) -> set[str]:
+    if isinstance(node, ast.Import | ast.ImportFrom):
+        return {_bound_name(alias) for alias in node.names}
+    return _defined_names(node)
 
 
 def _bound_name(alias: ast.alias) -> str:

@@ -56,10 +56,12 @@ def play_again(book: Workbook, exercise: str, debug: bool, step: int | None) -> 
     With `debug`, a debugger stops in that code, at the given `step` or else where the run seems to go wrong. If no case
     is stored, the exercise is graded first. Raises BadInput if the student's file does not load.
     """
+    students_book = book
+    book = book.runnable()  # The grader has run this copy, if another exercise is half-written.
     path = book.traces / f"{exercise}.case"
     record = stored(path, book.exercise)  # `book.exercise` is the path of the student's file
     if record is None:
-        report = grade(book, only=exercise, briefly=True)  # stops at the first failure, and stores its case
+        report = grade(students_book, only=exercise, briefly=True)  # stops at the first failure, and stores its case
         record = stored(path, book.exercise)
         if record is None:
             return ReplayedCase(_verdict_without_case(report), printed={})

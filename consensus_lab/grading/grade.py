@@ -24,6 +24,7 @@ from typing import Any, Protocol
 from consensus_lab.grading.credit.internals import borrowed, reaches_in
 from consensus_lab.grading.credit.other_user import let_read, other_user
 from consensus_lab.grading.credit.signed_log import Orders, orders_for
+from consensus_lab.grading.half_written import JudgedFile
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.reports import Report, with_safety_first, without_repeats
 from consensus_lab.grading.runner.child_process import ChildProcesses, Start, last_line, started
@@ -102,10 +103,8 @@ def grade(
     plain_orders = orders_for(book.lesson, **options)
     # With `own`, the user is trying out the file `tests`, so there is nothing to hide.
     hidden_files = [str(tests.absolute())] if tests and not own else []
+    grading = Grading(book, typed="" if own or credit else book.typed, tests=tests, is_copy=credit is not None)
     orders = _with_precautions(plain_orders, book, hidden_files, credit, strict)
-    # `typed` is how a command names the student's file. We leave it empty, and the report then suggests no commands,
-    # if the student could not repeat this grading with the same file and tests.
-    grading = Grading(book, typed="" if own or credit else book.typed)
     credit = credit or Credit()
     on_progress = partial(grading.tell, credit.tell) if credit.tell else None
 
@@ -114,9 +113,8 @@ def grade(
         is_additional = name != LESSON_TESTS
         deadline = time.monotonic() + credit.seconds / len(test_files)
         file_orders = replace(orders, is_additional=is_additional)
-        children = ChildProcesses(book, file_orders, start, name=name, text=text, deadline=deadline, tell=on_progress)
-        events = children.run()
-        grading.runs.append(events)
+        children = grading.run(ChildProcesses(book, file_orders, start, name, text, deadline, tell=on_progress))
+        events = children.events
         _require_started(children, events, tests)
         if orders.explain and not own and has_control(book):
             # If an error recurs with our own solution in a control run, it is not the student's fault.
@@ -246,21 +244,42 @@ def control_run(original: ChildProcesses, orders: Orders, tests: list[str]) -> E
 
 
 class Grading:
-    """Collects what is known about one submission while its tests run, and makes the report."""
+    """Collects what is known about one submission while its tests run, and makes the report.
 
-    def __init__(self, book: Workbook, typed: str) -> None:
+    `typed` is how a command names the student's file. If the student could not repeat this grading with the same file
+    and tests, it is empty, and the report suggests no commands. `is_copy` says that the file may be changed.
+    """
+
+    def __init__(self, book: Workbook, typed: str, tests: Path | None = None, *, is_copy: bool = False) -> None:
         self._book = book
-        self._typed = typed  # the argument that names the student's file in a command
+        self._typed = typed
         self.runs: list[Events] = []  # the log of the visible tests, and then the log of the hidden ones
         self._began = time.monotonic()
         # The text of the submission is examined before it runs, because it could rewrite itself.
         self._versions = book.versions  # a checksum of the code of each exercise
-        self._borrowed = set(borrowed(book))  # the exercises that leave their work to the library's solution
+        self._judged = JudgedFile(book, secret_files=[tests] if tests else [], is_disposable=is_copy)
+        loadable = self._judged.book
+        # These exercises leave their work to the library's solution.
+        self._borrowed = set(borrowed(loadable)) - self._judged.remainder.lost.keys()
         try:
             # These are remarks for the teacher on lines that use the grader's internals.
-            self._suspicious = reaches_in(python_source(book.exercise.read_bytes()), book.lesson.read("exercise.py"))
+            source = python_source(loadable.exercise.read_bytes())
+            self._suspicious = reaches_in(source, book.lesson.read("exercise.py"))
         except (SyntaxError, ValueError):
             self._suspicious = []
+
+    def run(self, template: ChildProcesses) -> ChildProcesses:
+        """Run a file of tests on all of the submission that can be loaded. Return the processes that have done it."""
+        while True:
+            book = self._judged.book
+            orders = template.orders if book == self._book else replace(template.orders, modules=modules_for(book))
+            children = ChildProcesses(book, orders, template.start, template.name, template.text, template.deadline)
+            children.tell = template.tell
+            events = children.run()
+            # What hidden tests find must not change the results that the student has been shown.
+            if self.runs or not self._judged.set_aside_more(events):
+                self.runs.append(events)
+                return children
 
     def tell(self, listener: Callable[[Report], None], so_far: Events) -> None:
         """Give the listener an interim report. `so_far` has the events of the file of tests that is still running."""
@@ -273,8 +292,9 @@ class Grading:
         hidden = runs[1] if len(runs) > 1 else Events()
         # `collected` has an entry for each test. Mark those of the hidden tests as such.
         hidden.collected = [entry | {"hidden": True} for entry in hidden.collected]
-        excuse_absent(self._book, visible)
-        excuse_absent(self._book, hidden)
+        for events in (visible, hidden):
+            self._judged.explain(events)
+            excuse_absent(self._book, events)
 
         results = with_safety_first(list(results_of(lesson, [visible, hidden])))
         errors = [result.message for result in results_of(lesson, [visible]) if result.status == "error"]
@@ -291,7 +311,7 @@ class Grading:
             borrowed=tuple(name for name in present if name in visibly_borrowed),
             coverage=tuple(visible.coverage),
             left_out=tuple(visible.left_out),
-            warnings=tuple(visible.warnings),
+            warnings=(*visible.warnings, *self._judged.notes(errors)),
             borrowed_in_hidden=tuple(name for name in present if name in hidden.borrowed),
             suspicious=without_repeats([*self._suspicious, *visible.suspicious, *hidden.suspicious]),
             versions=self._versions,

@@ -19,12 +19,12 @@ import re
 import tomllib
 from collections.abc import Iterator
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cached_property, lru_cache
 from pathlib import Path
 from typing import NamedTuple
 
 import consensus_lab
-from consensus_lab.grading.exercise_text import Function, Solution, parse, solution_in
+from consensus_lab.grading.exercise_text import Function, Solution, definitions_of, parse, solution_in
 from consensus_lab.grading.projects.outline import names_in, stages_in
 from consensus_lab.installation import LESSONS, PROTOCOLS, offered
 from consensus_lab.language.line_breaks import summary_line
@@ -237,6 +237,10 @@ class Lesson:
                     exercises.append(_read_exercise(len(exercises) + 1, node))
         return tuple(exercises)
 
+    def needed_by_tests(self, exercise: str) -> tuple[str, ...]:
+        """The names of the other exercises whose classes the tests of this one run, too."""
+        return _exercises_in_tests(self.read("test_exercise.py"), exercise, self.exercises)
+
     def exercise(self, number: int) -> Exercise:
         """The exercise with this number, counted from 1. Raises BadInput if there is none."""
         if 1 <= number <= len(self.exercises):
@@ -305,6 +309,20 @@ class Lesson:
         code_lines = self.read(SOLUTIONS).splitlines()[docstring_end:]
         reasons = docstring.partition("\n\n")[2]
         return Solution(in_paragraphs(reasons), "\n".join(code_lines).strip("\n"))
+
+
+_parsed_tests = lru_cache(maxsize=1)(parse)
+
+
+@lru_cache(maxsize=256)
+def _exercises_in_tests(tests: str, name: str, exercises: tuple[Exercise, ...]) -> tuple[str, ...]:
+    """A test gets the student's classes as attributes, as in `submission.Voter`."""
+    try:
+        its_tests = definitions_of(_parsed_tests(tests), {f"Test{name}"})
+    except SyntaxError:
+        return ()  # Whoever runs the tests reports their mistake.
+    attributes = {node.attr for node in ast.walk(its_tests) if isinstance(node, ast.Attribute)}
+    return tuple(other.name for other in exercises if other.name in attributes and other.name != name)
 
 
 def _files_named_in(file: Path) -> list[str]:

@@ -136,6 +136,7 @@ class Report:
     suspicious: tuple[str, ...] = ()  # how the submission reached for the grader's internals, which costs no points
     versions: dict[str, str] = field(default_factory=dict)  # by exercise: a checksum of its code when grading began
     warnings: tuple[str, ...] = ()  # why the same file may get other marks on another machine
+    units: tuple[dict[str, Any], ...] = ()  # for an assignment: each "unit" with its "score" and "max_score"
     typed: str = field(default="", compare=False)  # the argument that names the file in a command, if the user has it
 
     @property
@@ -272,8 +273,11 @@ class Report:
 
     def strict(self) -> Report:
         """The report for official marks: exercises that the file lacks, or that the library solves, have failed."""
+        return self.with_absent_failed().own_work()
+
+    def with_absent_failed(self) -> Report:
         results = [replace(result, status="fail") if result.status == "absent" else result for result in self.results]
-        return replace(self, results=tuple(results)).own_work()
+        return replace(self, results=tuple(results))
 
     def own_work(self) -> Report:
         """The same report without points for exercises that the library solves. This is what a student is shown."""
@@ -363,6 +367,7 @@ def own(report: Report) -> str:
             "score": report.score,
             "max_score": report.max_score,
             "rubric": report.rubric(),
+            **({"units": list(report.units)} if report.units else {}),
             "tests": [result.as_json() for result in report.results],
             "again": report.again,
             "errors": list(report.errors),

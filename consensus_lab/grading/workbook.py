@@ -13,7 +13,7 @@ import re
 import shutil
 import time
 import tomllib
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from itertools import count
@@ -28,7 +28,7 @@ from consensus_lab.grading.exercise_text import (
     with_plain_line_ends,
 )
 from consensus_lab.grading.judged import summed, survived
-from consensus_lab.grading.lessons import STEPS, Exercise, Lesson, find_lesson, lesson_of
+from consensus_lab.grading.lessons import STEPS, Exercise, Lesson, is_secret, lesson_of
 from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.reports import Report
 from consensus_lab.language.command_lines import shell_word
@@ -40,6 +40,8 @@ from consensus_lab.sim.trace_files import write_whole
 PRIVATE = ".consensus-lab"
 ORIGINAL = "original_exercise.py"
 """The file in the private folder that has the blanks of a lesson which is not installed."""
+RUNNABLE = "runnable"
+"""The folder among the traces that has a copy of the student's file without its half-written code."""
 RETRY_PAUSES = (0.01, 0.03, 0.06)
 """The seconds to wait before each repetition of a refused save. They are short, because the learner is typing."""
 BYTE_ORDER_MARK = "\N{BYTE ORDER MARK}"
@@ -54,6 +56,7 @@ class Workbook:
 
     lesson: Lesson
     exercise: Path  # the student's file, usually exercise.py
+    original: Workbook | None = None  # if this is only a copy that Python can load: see `runnable`
 
     @property
     def started(self) -> bool:
@@ -69,6 +72,8 @@ class Workbook:
         instead, because nothing may be written into an installed lesson. If the working directory is a student's folder
         for another lesson, this lesson gets a subfolder there, so that the files of the two don't mix.
         """
+        if self.original is not None:
+            return self.original.private
         if self.started:
             return self.exercise.parent / PRIVATE
         local_file = Path("exercise.py")
@@ -86,6 +91,8 @@ class Workbook:
     @property
     def typed(self) -> str:
         """The argument that a user types to name this workbook in a command: its folder, its file or its lesson."""
+        if self.original is not None:
+            return self.original.typed
         if not self.started:
             return self.lesson.name
         return shell_word(self.exercise.parent if self.exercise.name == "exercise.py" else self.exercise)
@@ -98,6 +105,7 @@ class Workbook:
     #   unsafe       the optional stages of a project that have found a fault in the required work, or were cut short
     #   hints        by exercise: how many hints were shown
     #   versions     by exercise: a checksum of the code with which it passed
+    #   points       by exercise: the points that it earned then
     #   failed       by exercise: a checksum of the code with which it failed when it was last graded
     #   differences  by exercise: the lines that say where it first acted differently from the library's solution
     #   judged       by exercise: how many runs, cases and faults its tests have played (see `grading.judged`)
@@ -172,11 +180,13 @@ class Workbook:
         # A version is a checksum of the exercise's code.
         passing_versions = {name: version for name, version in report.versions.items() if name in report.passed}
         entries["versions"] = old.get("versions", {}) | passing_versions
-        # An "error" means that the file did not load, which may be the fault of another exercise.
+        points = {name: sum(result.earned for result in report.exercises[name]) for name in report.passed}
+        entries["points"] = old_values("points") | points
+        # An "error" means that the code did not load, which may be the fault of another exercise.
         refuted = {result.exercise for result in report.results if result.status == "fail"}
         failing_versions = {name: version for name, version in report.versions.items() if name in refuted}
         entries["failed"] = old_values("failed") | failing_versions
-        passed = (self.passed - decided) | set(report.passed)
+        passed = (self.once_passed - decided) | set(report.passed)
         entries["passed"] = [exercise.name for exercise in self.lesson.exercises if exercise.name in passed]
         entries["differences"] = old_values("differences") | _differences_in(report)
         entries["judged"] = old_values("judged") | report.judged
@@ -194,25 +204,33 @@ class Workbook:
         The counts come from state.json. Those of a new `report` replace them, in case that report could not be stored.
         """
         stored = self.progress.get("judged", {})
-        by_exercise = {name: counts for name, counts in stored.items() if name in self.passed}
+        passed = self.passed
+        by_exercise = {name: counts for name, counts in stored.items() if name in passed}
         if report:
             by_exercise |= report.judged
         return survived(summed(by_exercise.values()))
 
     @property
     def passed(self) -> frozenset[str]:
-        """The names of the exercises that passed when they were last graded."""
+        """The names of the exercises that have passed as they are now. Whatever shows progress counts these."""
+        if not self.once_passed:
+            return frozenset()
+        return frozenset(name for name, verdict in self.verdicts.items() if verdict == "passed")
+
+    @property
+    def once_passed(self) -> frozenset[str]:
+        """The names of the exercises that passed when they were last graded. Their code may have changed since."""
         return frozenset(self.progress.get("passed", ()))
 
     @property
     def done(self) -> frozenset[str]:
         """The exercises that `learn` does not lead back to: those that have passed, and skipped warm-ups."""
-        return self.passed | frozenset(self.progress.get("skipped", ()))
+        return self.once_passed | frozenset(self.progress.get("skipped", ()))
 
     def skip(self, exercise: Exercise) -> None:
         """Note that the student moves on from an exercise. A warm-up then counts as done, but earns no points."""
         if exercise.warm_up and exercise.name not in self.done:
-            skipped = self.done - self.passed
+            skipped = self.done - self.once_passed
             self.remember(skipped=sorted(skipped | {exercise.name}))
 
     @property
@@ -245,9 +263,12 @@ class Workbook:
     def versions(self) -> dict[str, str]:
         """For each exercise, a checksum of the student's code that it depends on. Empty if the file cannot be read.
 
-        In a lesson, that code is the exercise's class and the definitions that it uses. In a project, each stage tests
-        all of the student's files, so all stages have the same checksum.
+        In a lesson, that code is the exercise's class, any other class that its tests run, and the definitions that
+        those use. In a project, each stage tests all of the student's files, so all stages have the same checksum.
         """
+        return self._checksums(with_classes_of_tests=True)
+
+    def _checksums(self, *, with_classes_of_tests: bool) -> dict[str, str]:
         names = [exercise.name for exercise in self.lesson.exercises]
         try:
             if self.lesson.is_project:
@@ -256,10 +277,13 @@ class Workbook:
                 checksum = _checksum(b"\0".join(file.read_bytes() for file in files))
                 return dict.fromkeys(names, checksum)
             # A half-written exercise counts as changed, and leaves the checksums of the others as they are.
-            module = parse(set_aside_broken(python_text(self.exercise.read_bytes())).text.encode())
+            remainder = set_aside_broken(python_text(self.exercise.read_bytes()))
+            module = parse(remainder.text.encode())
             checksums = {}
             for name in names:
-                code = ast.unparse(definitions_of(module, {name}))  # Comments and layout do not count as changes.
+                others = self.lesson.needed_by_tests(name) if with_classes_of_tests else ()
+                needed = set() if remainder.lost.keys() & {name, *others} else {name, *others}
+                code = ast.unparse(definitions_of(module, needed))  # Comments and layout do not count as changes.
                 checksums[name] = _checksum(code.encode())
             return checksums
         except (OSError, SyntaxError, ValueError, RecursionError, MemoryError):
@@ -268,9 +292,7 @@ class Workbook:
     @property
     def stale(self) -> tuple[Exercise, ...]:
         """The exercises whose code has changed since they passed, so that they may be broken by now."""
-        stored = self.progress.get("versions", {})
-        changed = {name for name, checksum in self.versions.items() if name in stored and stored[name] != checksum}
-        stale = changed & self.passed
+        stale = self.once_passed - self.passed
         return tuple(exercise for exercise in self.lesson.exercises if exercise.name in stale)
 
     @property
@@ -281,8 +303,11 @@ class Workbook:
         for name, version in self.versions.items():
             if version == _checksum(b""):
                 continue  # Its class is missing or half-written.
-            # The earliest releases stored no checksums.
-            if name in progress.get("passed", ()) and progress.get("versions", {}).get(name, version) == version:
+            stored = progress.get("versions", {}).get(name, version)  # The earliest releases stored no checksums.
+            if stored != version and self.lesson.needed_by_tests(name):
+                # Up to release 0.8.0, a checksum left out the other classes that the tests run.
+                stored = version if stored == self._checksums(with_classes_of_tests=False).get(name) else stored
+            if name in progress.get("passed", ()) and stored == version:
                 verdicts[name] = "passed"
             elif progress.get("failed", {}).get(name) == version:
                 verdicts[name] = "failed"
@@ -302,7 +327,7 @@ class Workbook:
             text = read_text(self.exercise, "replace") + self._tests.replace("class Test", "class ")
         except BadInput:
             return ()
-        known_names = set(re.findall(r"\w+", text)) | self.passed
+        known_names = set(re.findall(r"\w+", text)) | self.once_passed
         return tuple(exercise for exercise in self.lesson.exercises if exercise.name not in known_names)
 
     @property
@@ -327,26 +352,35 @@ class Workbook:
 
     # -- files -------------------------------------------------------------------------------------------------------
 
-    def runnable(self) -> Workbook:
-        """This workbook, or a copy without the half-written code that keeps its file from loading. Raises BadInput.
+    def runnable(self, secret_files: Sequence[Path] = ()) -> Workbook:
+        """This workbook, or a copy without the half-written code that keeps its file from loading. Raises BadInput."""
+        if self.lesson.is_project:
+            return self  # Every stage tests the whole file.
+        remainder = set_aside_broken(read_text(self.exercise))
+        return self.copy_with(remainder.text, secret_files) if remainder.flaws else self
 
-        The copy has the same name and line numbers, and the modules and stories beside the file are copied with it.
+    def copy_with(self, text: str, secret_files: Sequence[Path] = ()) -> Workbook:
+        """A copy that has this text, under the same name. Raises BadInput.
+
+        The modules and stories beside the file are copied with it, except for solutions and the `secret_files`.
         """
-        remainder = set_aside_broken(self.text)
-        if not remainder.flaws:
-            return self
-        folder = self.traces / "runnable"
+        secrets = {file.resolve() for file in secret_files}
+        folder = self.traces / RUNNABLE
         with writing(folder):
-            folder.mkdir(parents=True, exist_ok=True)
-            for outdated in folder.glob("*.py"):
-                if not self.exercise.with_name(outdated.name).exists():
-                    outdated.unlink()
+            neighbors = {}
             for file in self.exercise.parent.iterdir():
                 is_needed = file.suffix == ".py" or file.name in self.lesson.files
-                if is_needed and file.is_file() and file.name != self.exercise.name:
-                    write_whole(folder / file.name, file.read_bytes())
-            write_whole(folder / self.exercise.name, self._encoded(remainder.text))
-        return Workbook(self.lesson, folder / self.exercise.name)
+                if is_needed and file.is_file() and not is_secret(file.name) and file.resolve() not in secrets:
+                    neighbors[file.name] = file
+            folder.mkdir(parents=True, exist_ok=True)
+            for outdated in folder.glob("*.py"):
+                if outdated.name not in neighbors:
+                    outdated.unlink()
+            for name, file in neighbors.items():
+                if name != self.exercise.name:
+                    write_whole(folder / name, file.read_bytes())
+            write_whole(folder / self.exercise.name, text)
+        return Workbook(self.lesson, folder / self.exercise.name, original=self.original or self)
 
     def reset(self, only: Exercise | None = None) -> Path:
         """Restore the file, or `only` one exercise in it, as it was shipped. Returns the path of the backup.
@@ -371,7 +405,7 @@ class Workbook:
         if only is None:
             self.remember(**self.blank)  # This erases all stored results.
         else:
-            self.remember(passed=sorted(self.passed - {only.name}))
+            self.remember(passed=sorted(self.once_passed - {only.name}))
         return backup
 
     def add_absent(self) -> tuple[Exercise, ...]:
@@ -578,30 +612,13 @@ def writing(path: Path) -> Iterator[None]:
         raise BadInput(f"cannot write {error.filename or path}: {error.strerror}") from None
 
 
-def open_workbook(name: str) -> Workbook:
-    """Find a workbook by the path of a folder or a file, or by the name of a lesson. Raises BadInput."""
-    path = Path(name)
-    if os.path.isdir(path):  # Unlike `Path.is_dir`, this does not raise an error if the name is too long.
-        path = path / "exercise.py"
-        if not path.is_file():
-            subfolders = sorted(str(file.parent) for file in Path(name).glob("*/exercise.py"))
-            if subfolders:
-                advice = f"name the lesson's folder instead: {', '.join(subfolders)}"
-            else:
-                advice = "'consensus-lab learn start LESSON' creates one"
-            raise BadInput(f"the folder {name} has no exercise.py; {advice}")
-    if os.path.isfile(path):
-        return Workbook(lesson_of(path), path)
-    return workbook_of(find_lesson(name))
-
-
-def workbook_of(lesson: Lesson) -> Workbook:
-    """The copy of a lesson that was started in the working folder, or else the lesson as it is shipped."""
+def local_copy(lesson: Lesson) -> Workbook | None:
+    """The copy of a lesson that was started in the working folder, or that is the working folder."""
     for file in (Path(lesson.name, "exercise.py"), Path("exercise.py")):
         with suppress(BadInput):  # `lesson_of` raises this if it cannot tell which lesson the file belongs to.
             if file.is_file() and lesson_of(file).name == lesson.name:
                 return Workbook(lesson, file)
-    return Workbook(lesson, lesson.folder / "exercise.py")
+    return None
 
 
 def lesson_meant_instead(typed: str, opened: Workbook) -> Lesson | None:
@@ -609,7 +626,7 @@ def lesson_meant_instead(typed: str, opened: Workbook) -> Lesson | None:
 
     That happens when a student types ``grade 3`` for ``grade . 3``.
     """
-    if opened.started or typed.startswith("0"):  # Only lessons have numbers such as 03.
+    if local_copy(opened.lesson) or typed.startswith("0"):  # Only lessons have numbers such as 03.
         return None
     local_file = Path("exercise.py")
     if not local_file.is_file():
@@ -629,6 +646,8 @@ def _is_valid_entry(name: str, value: object) -> bool:
             return value == VERSION
         case "passed" | "skipped" | "unsafe":
             return _is_list_of_strings(value)
+        case "points":
+            return isinstance(value, dict) and all(isinstance(points, int | float) for points in value.values())
         case "hints":
             return _is_dict_of_counts(value)
         case "judged":

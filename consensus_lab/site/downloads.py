@@ -35,6 +35,7 @@ ENGINES = {
     Role.GRADER: """
         steps.files steps.harm steps.methods steps.own_rules steps.replay turns.__init__ turns.files turns.roles
         steps.path steps.units
+        work.__init__ work.archives work.exports work.merging work.packs work.progress work.reader
         steps.earlier_work old_versions.blanks old_versions.project_search old_versions.failure_messages
         grading net check.lint old_versions.single_call site.browser.grading site.browser.lesson_boards
         check.fuzz.adversary check.fuzz.duel check.fuzz.relay check.fuzz.scene check.fuzz.storms
@@ -46,7 +47,7 @@ ENGINES = {
         board.svg.still_table
         check.engine.numpy_search check.engine.hash_tables check.engine.parallel
         check.lint.targets check.lint.trial check.lint.second_interpreter
-        grading.authoring grading.autograder grading.projects.project_check
+        grading.authoring grading.projects.project_check
     """,
 }
 """The modules and packages of each role, below `consensus_lab`. Whatever no entry covers is left out."""

@@ -36,6 +36,7 @@ from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim.pickers import Seeded
 from consensus_lab.sim.trace_files import Filing, filing
+from consensus_lab.steps.methods import blocking_flaw
 from consensus_lab.steps.own_rules import PART, Part, casts_of, class_in_role, further_casts_of, parts_of
 
 NO_RUNS = "The simulator has no place for {name}, so there is no whole run to search."
@@ -62,7 +63,8 @@ def search_for_harm(book: Workbook, exercise: Exercise) -> Harm:
     token = filing.set(place)
     try:
         with unnoticed(), rule_limit(), writing(place.path):
-            return _Search(book, exercise).result()
+            is_half_written = blocking_flaw(book.text, book.lesson, exercise.name) is not None
+            return _Search(book if is_half_written else book.runnable(), exercise).result()
     finally:
         filing.reset(token)
 

@@ -19,7 +19,6 @@ from consensus_lab.grading.exercise_text import (
     Flaw,
     Function,
     class_block,
-    definitions_of,
     is_code,
     lines_of,
     long_strings,
@@ -298,11 +297,7 @@ def blocking_flaw(text: str, lesson: Lesson, exercise: str) -> Flaw | None:
     lost = set_aside_broken(text).lost
     if not lost or exercise in lost:
         return lost.get(exercise)
-    # A test gets the learner's classes as attributes, as in `submission.Voter`.
-    tests = definitions_of(lesson.parsed("test_exercise.py"), {f"Test{exercise}"})
-    attributes = {node.attr for node in ast.walk(tests) if isinstance(node, ast.Attribute)}
-    needed = [other.name for other in lesson.exercises if other.name in attributes]
-    return next((lost[name] for name in needed if name in lost), None)
+    return next((lost[name] for name in lesson.needed_by_tests(exercise) if name in lost), None)
 
 
 def missing_def_advice(text: str, lesson: Lesson, exercise: str) -> str:
@@ -325,6 +320,6 @@ def hand_in_notice(text: str) -> str:
     if not flaws:
         return ""
     if not flaws[0].name:
-        return tr("The file can't be handed in yet, because Python cannot run line {line}.", line=flaws[0].line)
-    sentence = "The file can't be handed in yet, because Python cannot run line {line}, in {name}."
+        return tr("Python cannot run line {line}. Repair it before you hand in the file.", line=flaws[0].line)
+    sentence = "Python cannot run line {line}, in {name}. Repair it before you hand in the file."
     return tr(sentence, line=flaws[0].line, name=flaws[0].name)

@@ -55,7 +55,11 @@ def class_page(sweep: Sweep, submissions: Submissions, runs: Path) -> str:
     return template.substitute(
         language=language(),
         title=tr("What the class got wrong"),
-        count=tr("Submissions graded: {graded} of {count}.", graded=graded_count, count=len(submissions)),
+        count=tr(
+            "Files graded: {graded} of {count}, one for each student and lesson.",
+            graded=graded_count,
+            count=len(submissions),
+        ),
         headings="".join(f"<th>{heading}</th>" for heading in headings),
         shares="\n".join(_table_row(attempts) for attempts in _group_by_exercise(rows)),
         frequent=tr("The most frequent failures") if frequent_failures else "",
@@ -200,7 +204,13 @@ def _anonymous_copy(attempts: list[Attempt], submissions: Submissions) -> Row | 
         all_text = " ".join([text, *other_files.keys(), *other_files.values()])
         if not _mentions_student(all_text, row):
             # The file's name and the time of submission could identify the student, too. "beside" has the other files.
-            return exercise | {"file": "exercise.py", "timestamp": "", "text": text, "beside": other_files}
+            return exercise | {
+                "file": "exercise.py",
+                "timestamp": "",
+                "lesson": row["lesson"],
+                "text": text,
+                "beside": other_files,
+            }
     return None
 
 

@@ -28,8 +28,9 @@ from consensus_lab.check.idle_claims import unlisted
 from consensus_lab.check.wrong_variants import bank
 from consensus_lab.grading.exercise_checks import Refuted, script
 from consensus_lab.grading.grade import MEMORY, Credit, GraderFailed, grade
+from consensus_lab.grading.lessons import find_lesson, lesson_of
 from consensus_lab.grading.reports import LENT, Report, suspicion
-from consensus_lab.grading.workbook import open_workbook
+from consensus_lab.grading.workbook import Workbook
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.trace import read_parameters
@@ -261,7 +262,7 @@ def grade_submission(common: Row, submission: Row) -> Tally:
             hidden_tests.write_text(common["tests"], encoding="utf-8", newline="")
         answers_file = _write_submission(submission, Path(student_folder))
         try:
-            workbook = open_workbook(str(answers_file))
+            workbook = _workbook_of(submission, answers_file)
             # The student's code must not open the teacher's original file of hidden tests.
             closed_files = (Path(common["tests_file"]),) if "tests" in common else ()
             report = grade(
@@ -271,6 +272,7 @@ def grade_submission(common: Row, submission: Row) -> Tally:
                 tests=hidden_tests,
                 credit=Credit(closed=closed_files),
                 selected=selected_tests,
+                assigned=common.get("assigned", {}).get(workbook.lesson.name, []),
             )
         except (BadInput, GraderFailed) as error:
             status = "unjudged" if isinstance(error, GraderFailed) else "error"
@@ -278,7 +280,8 @@ def grade_submission(common: Row, submission: Row) -> Tally:
             return _tally_of_student(row, str(error).replace(str(answers_file), submission["file"]))
 
         # If strict, a missing exercise counts as failed.
-        counted_report = report.strict() if common["strict"] else report
+        counted_report = report.with_absent_failed() if "assigned" in common else report
+        counted_report = counted_report.strict() if common["strict"] else counted_report
         row.update(lesson=report.lesson, score=counted_report.score, max_score=counted_report.max_score)
         row["exercises"] = list(exercises_of(counted_report, report.absent))
         if selected_tests:
@@ -286,9 +289,17 @@ def grade_submission(common: Row, submission: Row) -> Tally:
         if report.suspicious:
             row["suspicious"] = suspicion(report)[0]  # a sentence on the signs of cheating
         if report.warnings:
-            row["warnings"] = list(report.warnings)
+            row["warnings"] = [warning.replace(str(answers_file), submission["file"]) for warning in report.warnings]
         row["status"] = counted_report.status
         return _tally_of_student(row, _first_error(counted_report).replace(str(answers_file), submission["file"]))
+
+
+def _workbook_of(submission: Row, answers_file: Path) -> Workbook:
+    """Raises BadInput if the submission could not be read, or belongs to no lesson."""
+    if "unreadable" in submission:
+        raise BadInput(submission["unreadable"])
+    lesson = find_lesson(submission["lesson"]) if submission.get("lesson") else lesson_of(answers_file)
+    return Workbook(lesson, answers_file)
 
 
 def _write_submission(submission: Row, folder: Path) -> Path:

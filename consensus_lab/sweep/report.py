@@ -5,10 +5,12 @@ from __future__ import annotations
 import csv
 import io
 import json
+from collections import Counter
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from consensus_lab.classroom.class_list import for_each_student
+from consensus_lab.classroom.submissions import author
 from consensus_lab.language.escaping import one_line, shortened, spreadsheet_cell
 from consensus_lab.language.line_breaks import columns, padded
 from consensus_lab.language.sentences import tr
@@ -106,18 +108,30 @@ def _rows_of_students(tally: Tally) -> list[Row]:
     lessons = {row["lesson"] for row in tally.rows if row["lesson"] != ""}
     points_by_student = {}
     for row in tally.rows:
-        points = f"{row['score']:g}/{row['max_score']:g}"
+        is_provisional = "units" in row and row["status"] == "unjudged"
+        points = "?" if is_provisional else f"{row['score']:g}/{row['max_score']:g}"
         points_by_student[row["student"]] = f"{row['lesson']} {points:>6}" if len(lessons) > 1 else points
     errors_by_student = {failure["item"]: failure["what"] for failure in tally.failures}
 
+    names = plain_names(tally.rows)
     points_width = max((len(points) for points in points_by_student.values()), default=0)
     rows = []
     # Go through the keys of both dicts. If the grading itself has raised, a student has an error but no points.
     for student in points_by_student | errors_by_student:
         points = points_by_student.get(student, "")
         error = errors_by_student.get(student, "")
-        rows.append({"item": student, "what": f"{points:>{points_width}}  {error}"})
+        rows.append({"item": names.get(student, student), "what": f"{points:>{points_width}}  {error}"})
     return in_order(rows)
+
+
+def plain_names(rows: list[Row]) -> dict[str, str]:
+    """The name to show for each submission. It keeps its number only if the student has several for its lesson."""
+    counts = Counter((author(row["student"]), row["lesson"]) for row in rows)
+    names = {}
+    for row in rows:
+        student = author(row["student"])
+        names[row["student"]] = student if counts[student, row["lesson"]] == 1 else row["student"]
+    return names
 
 
 def _notes_on_rows(rows: list[Row]) -> Iterator[str]:
@@ -132,7 +146,8 @@ def _notes_on_rows(rows: list[Row]) -> Iterator[str]:
     yield from dict.fromkeys(warnings)  # each distinct warning once
 
     # Several submissions of one student are numbered, as in "ada / 2".
-    numbered = [(row["student"], row["file"]) for row in rows if " / " in row.get("student", "")]
+    names = plain_names([row for row in rows if "student" in row])
+    numbered = [(row["student"], row["file"]) for row in rows if " / " in names.get(row.get("student", ""), "")]
     for student, file in sorted(numbered):
         yield one_line(tr("{student} is one of several submissions: {file}", student=student, file=file))
 
@@ -194,7 +209,8 @@ def as_csv(sweep: Sweep) -> str:
         return _csv_text(["item", "what"], in_order(sweep.tally.failures))
 
     results = sorted(for_each_student(sweep.tally.rows), key=lambda result: result["student"])
-    rows = [grade_row(result) for result in results]
+    names = plain_names(sweep.tally.rows)
+    rows = [grade_row(result | {"student": names.get(result["student"], result["student"])}) for result in results]
     column_names = list(NBGRADER)
     for row in rows:
         column_names += [name for name in row if name not in column_names]
@@ -218,7 +234,7 @@ def _csv_text(column_names: list[str], rows: list[Row]) -> str:
 
 
 def grade_row(result: Row) -> Row:
-    """Put a student's result into nbgrader's columns, and add a column for each exercise.
+    """Put a student's result into nbgrader's columns, and add a column for each exercise, or for each assigned unit.
 
     A cell stays empty if its value is unknown or not final.
     """
@@ -235,7 +251,9 @@ def grade_row(result: Row) -> Row:
         "max_score": result["max_score"],
     }
     lesson_number = result["lesson"][:2]  # "03" for "03_paxos"
-    for exercise in result["exercises"]:
+    for unit in result.get("units", ()):
+        row[unit["unit"]] = "" if result["status"] == "unjudged" else unit["score"]
+    for exercise in () if "units" in result else result["exercises"]:
         if exercise["status"] != "unjudged":
             row[f"{lesson_number}.{exercise['number']} {exercise['exercise']}"] = exercise["score"]
     if result.get("late"):

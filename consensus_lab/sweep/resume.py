@@ -91,7 +91,8 @@ class KeptResults:
         """Hash everything that determines a grade: the student's file, the grading options, and any other files."""
         options = sorted(self.common.items())  # the grading options, which all submissions have in common
         other_files = submission.get("beside", {})  # the texts of a project's further files
-        inputs = json.dumps([submission["text"], options, *other_files.items()])
+        text = submission.get("unreadable") or submission["text"]
+        inputs = json.dumps([text, options, *other_files.items()])
         return hashlib.sha256(inputs.encode(errors="surrogatepass")).hexdigest()
 
     def tally(self) -> Tally:

@@ -51,8 +51,8 @@ def show(session: Session, *, view: str = "board", talk: Talk | None = None) -> 
 
     `talk` is a lecture to present, if any. Raises SystemExit if the screen fails.
     """
+    from consensus_lab.steps.preferences import Preferences
     from consensus_lab.tui.app import SteppingApp
-    from consensus_lab.tui.preferences import Preferences
 
     # The app calls `when_read` once it has loaded all steps of the run. They stay in memory until the program ends, so
     # `gc.freeze` spares the garbage collector from scanning them again.
@@ -60,18 +60,22 @@ def show(session: Session, *, view: str = "board", talk: Talk | None = None) -> 
     _run(app)
 
 
-def learn(book: Workbook | Unit | None = None) -> None:
-    """Open the steps of a unit or of a workbook's lesson, or else the place where the learner has stopped.
+def learn(work: list[Workbook] | Unit | None = None) -> None:
+    """Open the steps of a unit or of these workbooks' lessons, or else the place where the learner has stopped.
 
     Raises BadInput if there are no such steps, and SystemExit if the screen fails.
     """
+    from consensus_lab.steps.preferences import Preferences
     from consensus_lab.tui.app import SteppingApp
     from consensus_lab.tui.opening import open_session
-    from consensus_lab.tui.preferences import Preferences
     from consensus_lab.tui.steps.entries import walk_for
 
     app = SteppingApp(open_session(), view="board", preferences=Preferences.of_user(), when_read=gc.freeze)
-    app.walk = walk_for(book, app.progress)
+    if isinstance(work, list) and len(work) > 1:
+        app.progress.continue_in(work, export=None)
+        app.walk = walk_for(None, app.progress)
+    else:
+        app.walk = walk_for(work[0] if isinstance(work, list) else work, app.progress)
     _run(app)
 
 
@@ -86,8 +90,8 @@ def follow(
     # A live board draws often, and a key that follows a picture waits for up to two of Textual's frames. Shorter frames
     # cost nothing while the screen is still. Textual reads this setting when it is imported.
     os.environ.setdefault("TEXTUAL_FPS", "240")
+    from consensus_lab.steps.preferences import Preferences
     from consensus_lab.tui.live import LiveApp
-    from consensus_lab.tui.preferences import Preferences
 
     _run(LiveApp(session, journeys, real, warnings, view=view, preferences=Preferences.of_user()))
 

@@ -29,6 +29,7 @@ from consensus_lab.scenarios.claims import BadClaim
 from consensus_lab.scenarios.descriptor import OwnSystem
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Choice
+from consensus_lab.steps.preferences import Preferences
 from consensus_lab.tui.board.lecture import SlideScreen, Talk
 from consensus_lab.tui.board.menus import requests
 from consensus_lab.tui.board.model import BoardModel
@@ -41,7 +42,6 @@ from consensus_lab.tui.comparison import CompareBoards, CompareScreen, Partner, 
 from consensus_lab.tui.keys import GROUPS, bindings
 from consensus_lab.tui.next_steps import NextStep
 from consensus_lab.tui.opening import load_again, open_session
-from consensus_lab.tui.preferences import Preferences
 from consensus_lab.tui.questions import Question, answer, questions
 from consensus_lab.tui.quiz import VOTING_KEYS, Votes
 from consensus_lab.tui.saving import how_to_open, rescue, save, save_as_test, save_as_text, unsaved, why_not_saved

@@ -11,12 +11,14 @@ from consensus_lab.cli import grade_report
 from consensus_lab.cli.learn_session import LearnSession, Question, rows_of, short_failure
 from consensus_lab.grading.failure import Failure, SavedRun
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
-from consensus_lab.grading.packs import pack, read_pack
 from consensus_lab.grading.reports import FORMATS, STRICT, Report, Result
-from consensus_lab.grading.workbook import open_workbook, start
+from consensus_lab.grading.workbook import start
 from consensus_lab.presentation.comparison import Action, CodePath, Comparison, Panel, PathLine
 from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.work.opening import open_workbook
+from consensus_lab.work.packs import pack
 from consensus_lab.zookeeper.teaching.exercises.stories import ZNODES
+from tests.work.students import found_in
 
 CAUSE = "Increment.add fails: " + "c1 wrote twice. " * 12 + "Once is right."
 TRACE = f"07_znodes/{'long-' * 20}name.trace"
@@ -132,7 +134,9 @@ def test_a_command_fits_the_terminal(session: LearnSession, monkeypatch: pytest.
     assert Path("07_znodes/4.2.trace").read_text("utf-8") == "the run"
 
 
-def test_a_lesson_in_the_folder_is_named(session: LearnSession):
+def test_the_only_lesson_in_a_folder_is_taken_and_several_are_named(session: LearnSession):
+    assert open_workbook(".").lesson == session.book.lesson
+    start(find_lesson("watches"), Path("08_watches"))
     with pytest.raises(BadInput, match="name the lesson's folder instead: 07_znodes"):
         open_workbook(".")
 
@@ -167,5 +171,5 @@ def test_a_file_without_its_first_lines_is_of_the_lesson_that_was_started_in_its
     book.exercise.write_text("x = 1\n", "utf-8")
     assert open_workbook(str(tmp_path / "mine")).lesson == book.lesson
     (tmp_path / "bo.zip").write_bytes(pack(book, "Bo"))
-    (tmp_path / "handed_in.py").write_text(read_pack(tmp_path / "bo.zip").text, "utf-8")
+    (tmp_path / "handed_in.py").write_text(found_in(tmp_path / "bo.zip").rows[0]["text"], "utf-8")
     assert open_workbook(str(tmp_path / "handed_in.py")).lesson == book.lesson

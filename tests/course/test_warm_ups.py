@@ -7,7 +7,8 @@ import pytest
 from consensus_lab.cli.learn_session import LearnSession
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.grading.tasks import task_of
-from consensus_lab.grading.workbook import Workbook, open_workbook, start
+from consensus_lab.grading.workbook import Workbook, start
+from consensus_lab.work.opening import open_workbook
 
 
 def test_the_handouts_call_exactly_the_six_warm_ups_so():

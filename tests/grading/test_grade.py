@@ -142,7 +142,6 @@ def test_partial_credit_is_kept_though_the_test_fails(report: Report):
 @pytest.mark.parametrize(
     ("damage", "said"),
     [
-        ("def (", "submission.py, line 1: SyntaxError"),
         ("1 / 0", "submission.py, line 1: ZeroDivisionError: division by zero"),
         ("import nothing_of_that_name", "No module named 'nothing_of_that_name'"),
         ("raise SystemExit(0)", "SystemExit: 0"),
@@ -155,6 +154,12 @@ def test_a_file_that_does_not_run_is_an_error_and_every_test_is_listed(tiny: Les
     assert len(report.errors) == 1
     assert said in report.errors[0]
     assert "Traceback" not in report.errors[0]
+
+
+def test_a_syntax_error_that_no_exercise_needs_costs_no_points_but_is_named(tiny: Lesson):
+    report = graded(tiny, "return n", before="def (")
+    assert report.status == "pass"
+    assert "submission.py, line 1: SyntaxError" in report.notes[0]
 
 
 def test_a_class_that_was_renamed_is_missed_by_name(tiny: Lesson):
@@ -363,7 +368,7 @@ def test_a_file_alone_is_graded_by_the_lesson_it_names(here: Path):
     assert "mine.py, line " in said.output
     assert "SyntaxError" in said.output
     told = json.loads((here / "a.json").read_text("utf-8"))
-    assert (told["status"], told["score"]) == ("error", 0.0)
+    assert (told["status"], told["score"]) == ("fail", 0.0)
     assert len(told["tests"]) == len(json.loads((here / "c.json").read_text("utf-8"))["tests"]) > 20
     assert ElementTree.parse(here / "b.xml").getroot().tag == "testsuites"
 
@@ -372,7 +377,7 @@ def test_a_file_alone_is_graded_by_the_lesson_it_names(here: Path):
     ("argument", "said"),
     [
         ("no-such-lesson", "lessons: 00_ping, 01_two_phase_commit, "),
-        ("empty", "the folder empty has no exercise.py"),
+        ("empty", "empty has no exercise.py"),
         ("stray.py", "stray.py does not say which lesson it belongs to"),
         ("stray.py", "'consensus-lab learn start NAME FOLDER --force' restores them"),
     ],

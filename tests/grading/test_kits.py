@@ -17,12 +17,12 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
+from consensus_lab.classroom.autograder import answers_for, results
 from consensus_lab.cli import main
 from consensus_lab.grading.authoring import kits
-from consensus_lab.grading.autograder import results, submission_in
 from consensus_lab.grading.lessons import CHINESE, FILES, find_lesson, lessons
 from consensus_lab.grading.reports import Report, Result, classroom
-from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.work.reader import opened
 
 LESSON = find_lesson("00")
 HIDDEN = '''
@@ -79,7 +79,7 @@ def test_the_gradescope_kit_has_all_dependencies_and_gives_a_result_for_each_tes
 
 @pytest.mark.long
 def test_gradescope_gets_a_message_for_an_invalid_submission(home: Path):
-    assert grade(home)["output"] == "It could not be graded: hand in a single file, exercise.py; found no Python file"
+    assert grade(home)["output"] == "It could not be graded: submission has no exercise.py, and no other Python file"
     (home / "submission" / "mine.py").write_text("def (\n", "utf-8")
     assert "mine.py, line 1: SyntaxError" in json.loads(results(home, LESSON.name))["output"]
 
@@ -162,15 +162,16 @@ def test_a_folder_with_files_in_it_is_left_alone(tmp_path: Path):
 def test_the_autograder_finds_the_answers_however_they_were_saved(tmp_path: Path, name: str) -> None:
     for each in (name, "notes.py", "notes.txt"):
         (tmp_path / each).touch()
-    assert submission_in(tmp_path) == tmp_path / name
+    with opened(tmp_path) as work:
+        assert answers_for(LESSON, work).file == tmp_path / name
 
 
 def test_a_link_is_not_a_submission(tmp_path: Path) -> None:
     """Root would follow it to the hidden tests."""
     (tmp_path / "hidden.txt").touch()
-    (tmp_path / "exercise.py").symlink_to(tmp_path / "hidden.txt")
-    with pytest.raises(BadInput, match="no Python file"):
-        submission_in(tmp_path)
+    (tmp_path / "submission").mkdir()
+    (tmp_path / "submission" / "exercise.py").symlink_to(tmp_path / "hidden.txt")
+    assert "no other Python file" in results(tmp_path, LESSON.name)
 
 
 def test_the_wheel_has_the_version_of_the_code_and_not_of_its_installation(monkeypatch: pytest.MonkeyPatch):

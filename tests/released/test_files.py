@@ -5,20 +5,20 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.grading.packs import read_pack
 from consensus_lab.kernel.notation import render, same_values
 from consensus_lab.net.codec import Codec
 from consensus_lab.net.journal import Journal
 from consensus_lab.scenarios.catalogue import words_of
 from consensus_lab.scenarios.replay import load_trace, replay
 from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.tui.preferences import Preferences
+from consensus_lab.steps.preferences import Preferences
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.serve.storage.data_dir import DataDir
 from consensus_lab.zookeeper.serve.storage.recovery import recover
 from consensus_lab.zookeeper.teaching.recordings.merging import merge
 from consensus_lab.zookeeper.teaching.recordings.recording import read_recordings
 from tests.cli.test_commands import invoke
+from tests.work.students import found_in
 
 STORED = Path(__file__).parent / "0.1.0"
 SECOND = STORED.with_name("0.2.0")
@@ -86,8 +86,8 @@ def test_the_recordings_of_an_ensemble_become_the_run_that_they_were():
 
 @pytest.mark.parametrize(("release", "lesson"), [(SECOND, "15_server"), (THIRD, "20_commit")], ids=["0.2.0", "0.3.0"])
 def test_a_pack_holds_its_student_and_her_answers(release: Path, lesson: str):
-    pack = read_pack(release / f"ada-{lesson}.zip")
-    assert (pack.student, pack.lesson) == ("ada", lesson)
+    (row,) = found_in(release / f"ada-{lesson}.zip").rows
+    assert (row["student"], row["lesson"]) == ("ada", lesson)
 
 
 def test_the_settings_of_the_screen_are_read():

@@ -15,8 +15,8 @@ from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.steps.checking import problems_of
 from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.preferences import Preferences
 from consensus_lab.steps.units import LessonStep
-from consensus_lab.tui.preferences import Preferences
 from consensus_lab.tui.steps.draft import Draft
 from consensus_lab.tui.steps.progress import Place, Progress
 from consensus_lab.turns.files import load_turn

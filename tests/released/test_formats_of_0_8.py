@@ -12,8 +12,8 @@ from consensus_lab.scenarios.replay import load_trace, replay
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.steps.checking import problems_of
 from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.preferences import Preferences
 from consensus_lab.steps.units import unit_named
-from consensus_lab.tui.preferences import Preferences
 from consensus_lab.tui.steps.draft import Draft
 from consensus_lab.tui.steps.progress import ENDING, Place, Progress
 from consensus_lab.turns.files import load_turn

@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 from textual.theme import BUILTIN_THEMES
 
+from consensus_lab.steps.preferences import Preferences
 from consensus_lab.tui.app import SteppingApp
 from consensus_lab.tui.colours import Colours
-from consensus_lab.tui.preferences import Preferences
 from tests.remembered.damage import DAMAGE, ENCODINGS, damage, forbid_writing, is_kept, save_again
 from tests.tui.screens import do, on_screen, scenario, screen_text, settled
 

@@ -8,12 +8,12 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from consensus_lab.classroom.submissions import submissions
-from consensus_lab.grading.packs import ABOUT, FORMAT, VERSION, read_pack
 from consensus_lab.language.legacy_encodings import guess_text
 from consensus_lab.scenarios.user_files import python_source, python_text, read_text
 from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.work.packs import ABOUT, FORMAT, ONE_LESSON
 from tests.cli.test_commands import invoke
+from tests.work.students import found_in
 
 CHINESE = [
     "张伟", "李娜", "王玥", "陶喆", "陳偉", "欧阳倩", "阿依·古丽", "Email地址", "计科A班", "QQ号", "2026—2027学年", "√",
@@ -87,12 +87,12 @@ def test_every_reader_of_python_files_sees_the_same_code(tmp_path, declaration, 
     file.write_text(declaration + code, encoding, newline="\r\n")
     with zipfile.ZipFile(tmp_path / "pack.zip", "w") as archive:
         archive.write(file, "exercise.py")
-        archive.writestr(ABOUT, f'{{"format": "{FORMAT}", "version": {VERSION}, "student": "Ada"}}')
+        archive.writestr(ABOUT, f'{{"format": "{FORMAT}", "version": {ONE_LESSON}, "student": "Ada"}}')
 
     text = read_text(file)
     assert text.endswith(code)
-    assert submissions([file]).of("ada")["text"] == text
-    assert read_pack(tmp_path / "pack.zip").text == text
+    assert found_in(file).rows[0]["text"] == text
+    assert found_in(tmp_path / "pack.zip").rows[0]["text"] == text
     function = load_module(file).seat
     assert f'"{function()}"' in code
     assert inspect.getsource(function) == code

@@ -153,7 +153,8 @@ def test_the_main_button_continues_after_the_rules_that_have_passed(newcomer, ad
     def after_passing(name: str, count: int | None = None) -> tuple[str, str]:
         lesson = find_lesson(name)
         exercises = [step.exercise for step in steps_of(lesson).main]
-        marks = {exercise: {"passed": True, "earned": 1} for exercise in exercises[:count] if exercise}
+        # The stamp identifies the code that has passed, which here is the empty file.
+        marks = {exercise: {"passed": True, "earned": 1, "stamp": 0} for exercise in exercises[:count] if exercise}
         record = {"version": 1, "files": {"exercise.py": ""}, "edition": "", "known": [], "marks": marks}
         record |= {"hints": {}, "writes": {}, "points": 9, "earlier": []}
         script = "ConsensusLab.storage.write(...arguments); dispatchEvent(new Event('storage'))"

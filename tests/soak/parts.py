@@ -9,7 +9,7 @@ NAMED_PARTS = {
     "ensembles": ("ensemble", "interop"),
     "checker": ("check",),
     "protocols": ("conformance", "kernel", "protocols", "scenarios", "sim", "stories"),
-    "grader": ("grading", "narrator", "problems", "sweep"),
+    "grader": ("grading", "narrator", "problems", "sweep", "work"),
     "boards": ("board", "lectures"),
     "screen": ("text", "tui"),
     "site": ("course", "site"),

@@ -1,7 +1,6 @@
 """From the download of Moodle or Canvas to the points of each exercise, and the page for the next lecture."""
 
 import csv
-import io
 import json
 import re
 import tracemalloc
@@ -10,24 +9,18 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.classroom.submissions import MOST_OF_A_STUDENT, passed_over, sorted_out, submissions
+from consensus_lab.classroom.submissions import sorted_out
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.sweep.kinds import broken_promise
+from consensus_lab.work.archives import MOST_OF_A_STUDENT
 from tests.cli.test_commands import invoke
 from tests.sweep.test_submissions import BLANK, sweep
+from tests.work.students import found_in, zipped
 
 
 @pytest.fixture(autouse=True)
 def elsewhere(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-
-
-def zipped(files):
-    whole = io.BytesIO()
-    with zipfile.ZipFile(whole, "w", zipfile.ZIP_DEFLATED) as archive:
-        for name, content in files.items():
-            archive.writestr(name, content)
-    return whole.getvalue()
 
 
 def download(files):
@@ -53,15 +46,18 @@ def test_each_student_of_a_download_is_found(is_unzipped):
     if is_unzipped:
         with zipfile.ZipFile(path) as archive:
             archive.extractall(path := Path("all"))
-    folder = sorted_out(path, Path("sorted"), open_packs=False)
-    found = {row["student"]: row["text"] for row in submissions([folder])}
+    rows, ignored = found_in(path)
+    found = {row["student"]: row["text"] for row in rows if "unreadable" not in row}
     assert found == dict.fromkeys(["Ada Li (1)", "Ada Li (2)", "kaybob (4)", "李娜 (3)"], BLANK)
-    assert [each.name for each in passed_over([folder])] == ["oddcem (5)", "raydan (6)", "woeeve (7)"]
+    assert ignored == ["oddcem (5)"]
+    cut, huge = (row["unreadable"] for row in rows if "unreadable" in row)
+    assert cut.startswith(f"cannot read {path / 'raydan (6)' / 'cut.zip'}: it is not a complete zip file")
+    assert "too large" in huge
 
 
 def test_a_zip_writes_nothing_outside_its_folder(tmp_path):
     names = ["../a.py", "x/../../b.py", "..\\c.py", f"{tmp_path}/d.py", "A_1_assignsubmission_file_../../e.py"]
-    sorted_out(download(dict.fromkeys(names, "")), Path("sorted"), open_packs=False)
+    sorted_out(download(dict.fromkeys(names, "")), Path("sorted"))
     assert {path.name for path in tmp_path.iterdir()} == {"all.zip", "sorted"}
 
 
@@ -99,7 +95,7 @@ def test_a_class_gets_points_by_exercise_and_a_nameless_run_of_its_mistake():
     files = {
         "lovelaceada_1_100_exercise.py": f"{wrong}\nAUTHOR = 'Ada'\n",
         "lynchnancy_2_200_exercise.py": f"# Nancy Lynch\n{wrong}",
-        "nobody_3_300_exercise.py": f"{wrong})",
+        "nobody_3_300_exercise.py": f"{wrong}import no_such_module",
     }
     Path("list.csv").write_text('Student,ID,SIS User ID\n"Lovelace, Ada",1,A1\n"Lynch, Nancy",2,N2\n=cmd,4,\n')
     outputs = ("--csv", "g.csv", "--json", "g.json", "--html", "class.html")
@@ -135,21 +131,20 @@ def test_a_class_gets_points_by_exercise_and_a_nameless_run_of_its_mistake():
     ],
 )
 def test_no_answer_of_a_student_is_dropped_or_stops_the_class(files):
-    folder = sorted_out(download(files | {"bob_2_200_exercise.py": ""}), Path("sorted"), open_packs=False)
-    found = submissions([folder], several=True)
-    assert list(found.files) == ["ada (1) / 1", "ada (1) / 2", "bob (2)"]
+    found = found_in(download(files | {"bob_2_200_exercise.py": ""})).rows
+    assert [row["student"] for row in found] == ["ada (1) / 1", "ada (1) / 2", "bob (2)"]
     assert {row["text"][-2:] for row in found} == {"#a", "#b", ""}
 
 
 @pytest.mark.long
 def test_two_lessons_give_two_marks_but_two_versions_are_left_to_the_teacher():
-    ping, commit = find_lesson("ping").read("exercise.py") + ")", BLANK + ")"
-    files = {"ada_1_100_a.py": ping, "ada_1_101_b.py": commit, "bob_2_200_a.py": ping, "bob_2_201_b.py": ping}
+    ping, commit = (text + "import no_such_module" for text in (find_lesson("ping").read("exercise.py"), BLANK))
+    files = {"ada_1_100_a.py": ping, "ada_1_101_b.py": commit, "bob_2_200_a.py": ping, "bob_2_201_b.py": ping + "s"}
     Path("list.csv").write_text("Student,ID,SIS User ID\nAda,1,A1\nBob,2,B2\n")
     shown = sweep("submissions", download(files), "--class", "list.csv", "--workers", 1, "--csv", "g.csv").output
     rows = csv.DictReader(Path("g.csv").read_text().splitlines())
     assert [(row["student_id"], row["assignment"][:2]) for row in rows] == [
         ("A1", "00"), ("A1", "01"), ("bob (2) / 1", "00"), ("bob (2) / 2", "00"), ("B2", "")
     ]  # fmt: skip
-    assert re.search(r"ada \(1\) / 2 +01_two_phase_commit +0/", shown)
+    assert re.search(r"ada \(1\) +01_two_phase_commit +0/", shown)
     assert f"bob (2) / 2 is one of several submissions: {Path('all.zip/bob (2)/b.py')}" in shown

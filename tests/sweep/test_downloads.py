@@ -15,16 +15,18 @@ import pytest
 
 from consensus_lab.classroom.class_list import for_each_student, identify, read_class_list
 from consensus_lab.classroom.gradebook import Gradebook
-from consensus_lab.classroom.submissions import MOST_OF_A_STUDENT, passed_over, sorted_out, submissions, unpacked
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.grading.packs import pack
 from consensus_lab.grading.rerun import graded_as
 from consensus_lab.grading.workbook import start
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sweep.report import unmatched
+from consensus_lab.work.archives import MOST_OF_A_STUDENT
+from consensus_lab.work.opening import open_workbook
+from consensus_lab.work.packs import pack
 from tests.cli.test_commands import invoke
 from tests.sweep.test_class_results import download, elsewhere, zipped  # noqa: F401 - a fixture
 from tests.sweep.test_submissions import sweep
+from tests.work.students import found_in
 
 PING = find_lesson("ping")
 WORKSHEET = """\
@@ -57,9 +59,9 @@ def listed(text: str) -> Path:
 
 def matched(text: str, *names: str) -> tuple[list[dict], list[str]]:
     """The rows of a download with these files, and what the summary says of them."""
-    folder = sorted_out(download(dict.fromkeys(names, "")), Path("sorted"), open_packs=True)
+    found = found_in(download(dict.fromkeys(names, "")), open_packs=True)
     graded = {"lesson": PING.name, "score": 3.0, "max_score": 9.0, "status": "fail"}
-    rows = [row | graded for row in submissions([folder], several=True)]
+    rows = [row | graded for row in found.rows]
     return rows, list(unmatched(rows, identify(rows, read_class_list(listed(text)))))
 
 
@@ -134,10 +136,8 @@ def test_the_ids_of_a_teachers_own_list_are_not_moodles_numbers():
 
 
 def test_a_text_or_a_link_is_named_by_its_student():
-    path = download({"tarncy_7_text.html": "", "fenndee_LATE_8_link.html": ""})
-    assert [each.name for each in passed_over([sorted_out(path, Path("sorted"), True)])] == [
-        "fenndee (8)", "tarncy (7)"
-    ]  # fmt: skip
+    path = download({"tarncy_7_text.html": "", "fenndee_LATE_8_link.html": "", "al_9_100_exercise.py": ""})
+    assert found_in(path).ignored == ["fenndee (8)", "tarncy (7)"]
 
 
 # -- the way back ----------------------------------------------------------------------------------------------------
@@ -167,13 +167,13 @@ def test_canvas_gets_only_final_marks_of_one_lesson():
     rows = [jose, pat | {"lesson": "03_paxos"}, na | {"status": "unjudged"}]
     text, lines = Gradebook.of(Path("class.csv"), "Ping").filled(rows)
     assert text == 'Student,ID,Section,Ping (51)\n"Müller, José",7,A,333.33\n'
-    assert lines[-2:] == ["not in the gradebook: o_neilraypat (8)", "not in the gradebook: 李娜 (9)"]
+    assert lines[-2:] == ["no grade to upload for o_neilraypat (8)", "no grade to upload for 李娜 (9)"]
 
 
 def test_a_mark_does_not_replace_canvas_excuse():
     rows, _ = matched(GRADEBOOK.replace("8,po,A,,", "8,po,A,EX,"), "müllerjosé_7_100_a.py", "o_neilraypat_8_101_a.py")
     text, lines = Gradebook.of(Path("class.csv"), "Ping").filled(rows)
-    assert ("Pat" in text, lines[-1]) == (False, "not in the gradebook: o_neilraypat (8)")
+    assert ("Pat" in text, lines[-1]) == (False, "no grade to upload for o_neilraypat (8)")
     assert "Pat" in Gradebook.of(Path("class.csv"), "Paxos").filled(rows)[0]
 
 
@@ -227,10 +227,10 @@ def test_a_pack_keeps_the_other_files_of_its_project_and_work_on_the_copy_is_not
     book = start(find_lesson("commit"), Path("work"))
     Path("work/helper.py").write_text("LIMIT = 3\n")
     Path("mine.zip").write_bytes(pack(book, "Ada"))
-    copy = unpacked(Path("mine.zip"))
+    copy = open_workbook("mine.zip").exercise
     assert copy.with_name("helper.py").read_text() == "LIMIT = 3\n"
     copy.write_text("# a fix")
-    assert unpacked(Path("mine.zip")).read_bytes() == book.exercise.read_bytes()
+    assert open_workbook("mine.zip").exercise.read_bytes() == book.exercise.read_bytes()
     assert [file.read_text() for file in copy.parent.glob("*/backups/*")] == ["# a fix"]
 
 
@@ -238,8 +238,8 @@ def test_a_pack_keeps_the_other_files_of_its_project_and_work_on_the_copy_is_not
     ("data", "says"),
     [
         (b"PK", "cannot read"),
-        (zipped({"essay.pdf": ""}), "contains 0 answer files"),
-        (zipped({f"{who}/exercise.py": PING.read("exercise.py") for who in "ab"}), "sweep submissions"),
+        (zipped({"essay.pdf": ""}), "no other Python file"),
+        (zipped({f"{who}/exercise.py": f"# {who}\n" + PING.read("solution.py") for who in "ab"}), "several files"),
         (zipped({"exercise.py": " " * (MOST_OF_A_STUDENT + 1)}), "too large when unzipped: the limit is 5 MB"),
         (zipped({"exercise.py": "", "pack.json": '{"format": "consensus-lab-pack", "student": ""}'}), "newer version"),
     ],

@@ -7,13 +7,13 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner, Result
 
-from consensus_lab.classroom.submissions import submissions
 from consensus_lab.cli import main
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.grading.packs import pack
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sweep.report import NBGRADER
+from consensus_lab.work.packs import pack
+from tests.work.students import found_in
 
 BLANK = (find_lesson("two-phase-commit").folder / "exercise.py").read_text()
 
@@ -35,30 +35,29 @@ def test_a_folder_holds_files_or_folders_called_after_students(tmp_path: Path) -
     hand_in(tmp_path / "bob" / "notes.py")
     hand_in(tmp_path / "bob" / "exercise_old.py")
     hand_in(tmp_path / "cem" / "answer.py")
-    found = submissions([tmp_path])
+    found = found_in(tmp_path).rows
     assert [row["student"] for row in found] == ["ada", "bob", "cem"]
     assert [Path(row["file"]).name for row in found] == ["ada.py", "exercise.py", "answer.py"]
-    assert found.of("ada")["timestamp"] == "2023-11-14 22:13:20 UTC"
-    assert next(iter(submissions([tmp_path / "bob"])))["student"] == "bob"
+    assert found[0]["timestamp"] == "2023-11-14 22:13:20 UTC"
+    assert found_in(tmp_path / "bob").rows[0]["student"] == "bob"
 
 
-def test_two_files_of_one_student_are_refused(tmp_path: Path) -> None:
-    hand_in(tmp_path / "ada.py")
-    hand_in(tmp_path / "more" / "ada.py")
-    with pytest.raises(BadInput, match="ada has two submissions"):
-        submissions([tmp_path / "ada.py", tmp_path / "more" / "ada.py"])
+def test_two_files_of_one_student_that_are_equally_likely_are_both_graded(tmp_path: Path) -> None:
+    solution = find_lesson("two-phase-commit").read("solution.py")
+    files = hand_in(tmp_path / "ada.py", solution), hand_in(tmp_path / "more" / "ada.py", solution + "# later\n")
+    assert [row["student"] for row in found_in(*files).rows] == ["ada / 1", "ada / 2"]
 
 
 def test_nothing_handed_in_is_refused(tmp_path: Path) -> None:
     with pytest.raises(BadInput, match="there is no submission"):
-        submissions([tmp_path])
+        found_in(tmp_path)
     assert sweep("submissions", tmp_path / "nowhere").exit_code == 2
 
 
 @pytest.mark.long
 def test_a_class_is_graded_into_the_columns_of_nbgrader(tmp_path: Path) -> None:
     hand_in(tmp_path / "class" / "ada.py")
-    hand_in(tmp_path / "class" / "bob.py", BLANK + "\n)\n")
+    hand_in(tmp_path / "class" / "bob.py", BLANK + "\nimport no_such_module\n")
     hand_in(tmp_path / "class" / "cem.py", "x = 1\n")
     grades = tmp_path / "grades.csv"
     shown = sweep("submissions", tmp_path / "class", "--csv", grades, "--workers", 2)
@@ -121,11 +120,12 @@ def test_a_pack_is_graded_under_the_name_in_it(tmp_path: Path, monkeypatch: pyte
     monkeypatch.chdir(tmp_path)
     for words in (["start", "two-phase-commit"], ["pack", "two-phase-commit", "Ada L."]):
         assert CliRunner().invoke(main, ["learn", *words]).exit_code == 0
-    (row,) = submissions([tmp_path / "Ada-L-01_two_phase_commit.zip"])
+    (row,) = found_in(tmp_path / "Ada-L-01_two_phase_commit.zip").rows
     assert (row["student"], row["text"]) == ("Ada L.", BLANK)
     (tmp_path / "other.zip").write_text("no zip at all")
-    with pytest.raises(BadInput, match=r"other\.zip is not a pack: 'consensus-lab learn pack' creates one"):
-        submissions([tmp_path])
+    *others, damaged = found_in(tmp_path).rows
+    assert row in others, "one bad file does not stop the class"
+    assert "other.zip: it is not a complete zip file" in damaged["unreadable"]
 
 
 def test_nobody_is_left_out_for_the_way_in_which_the_file_was_handed_in(tmp_path: Path) -> None:
@@ -138,7 +138,7 @@ def test_nobody_is_left_out_for_the_way_in_which_the_file_was_handed_in(tmp_path
     (tmp_path / "class" / "Eve_17_assignsubmission" / "eve.zip").write_bytes(pack(book, "eve"))
     book.exercise.write_text(BLANK, "utf-16")
     (tmp_path / "class" / "fay.ZIP").write_bytes(pack(book, "fay"))
-    found = submissions([tmp_path / "class"])
+    found = found_in(tmp_path / "class").rows
     assert [row["student"] for row in found] == ["ada", "bob", "cem", "dan", "eve", "fay"]
     assert {row["text"] for row in found} == {BLANK}
 

@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.classroom.submissions import sorted_out, submissions
 from tests.sweep.test_class_results import download, elsewhere, zipped  # noqa: F401 - a fixture
 from tests.sweep.test_downloads import GRADEBOOK, PING, WORKSHEET, listed
 from tests.sweep.test_submissions import hand_in, sweep
+from tests.work.students import found_in
 
 BLANK = (PING.folder / "exercise.py").read_text(encoding="utf-8")
 CY = "Cy Tarn_7_assignsubmission_file/"
@@ -19,7 +19,7 @@ def test_answers_beside_the_handout_are_a_second_version_whatever_their_name(nam
     mine = zipped({"mine.py": BLANK + "# mine"}) if name.endswith(".zip") else BLANK + "# mine"
     others = {"copy.py": BLANK, "notes.py": '"""Lesson 00_ping: notes"""'}
     files = {CY + each: text for each, text in ({"exercise.py": BLANK, name: mine} | others).items()}
-    found = submissions([sorted_out(download(files), Path("sorted"), True)], several=True)
+    found = found_in(download(files), open_packs=True).rows
     assert [row["text"] for row in found] == [BLANK, BLANK + "# mine"]
 
 

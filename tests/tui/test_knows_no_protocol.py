@@ -15,7 +15,9 @@ from consensus_lab.scenarios.catalogue import protocols, words_of
 pytestmark = pytest.mark.long
 
 SOURCES = sorted(Path(consensus_lab.tui.__file__).parent.rglob("*.py"))
-BELOW = "language installation kernel presentation sim scenarios narrator net.platforms board grading turns steps tui"
+BELOW = (
+    "language installation kernel presentation sim scenarios narrator net.platforms board grading turns steps work tui"
+)
 ALLOWED = tuple(f"consensus_lab.{floor}" for floor in BELOW.split())
 OF_STEPS = {"Lock", "Part", "Report", "Turn"}
 """The classes in `tui/steps` that only share their names with messages."""

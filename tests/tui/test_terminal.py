@@ -14,8 +14,8 @@ from pathlib import Path
 import psutil
 import pytest
 
+from consensus_lab.steps.preferences import Preferences
 from consensus_lab.tui.opening import open_session
-from consensus_lab.tui.preferences import Preferences
 from tests.conftest import needs
 from tests.patience import PATIENCE, until
 from tests.site.local_server import is_alive

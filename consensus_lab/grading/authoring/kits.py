@@ -10,10 +10,11 @@ import base64
 import hashlib
 import io
 import re
+import shlex
 import shutil
 import tomllib
 import zipfile
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from importlib.metadata import PackageNotFoundError, distribution, requires
 from pathlib import Path
@@ -42,15 +43,24 @@ SKIPPED_FOLDERS = frozenset({"__pycache__", "_lessons", "_site"})
 
 def gradescope_zip(lesson: Lesson, hidden: Path | None = None) -> bytes:
     """Build an autograder to upload to Gradescope. `hidden` is a file of further tests, which also count."""
+    return _autograder([lesson], [lesson.name], hidden)
+
+
+def gradescope_zip_for_units(its_lessons: Sequence[Lesson], options: Sequence[str]) -> bytes:
+    """The same for an assignment, which these `options` name."""
+    return _autograder(its_lessons, options, hidden=None)
+
+
+def _autograder(its_lessons: Sequence[Lesson], arguments: Sequence[str], hidden: Path | None) -> bytes:
     texts = {
         "setup.sh": _template("setup.sh"),
-        "run_autograder": _template("run_autograder.sh").replace("@LESSON@", lesson.name),
+        "run_autograder": _template("run_autograder.sh").replace("@ASSIGNED@", shlex.join(arguments)),
         "requirements.txt": "\n".join(requirements()) + "\n",
     }
     if hidden is not None:
         texts["hidden_tests.py"] = read_text(hidden, errors="replace")
     files = {name: text.encode() for name, text in texts.items()}
-    files.update(_package_with([lesson]))
+    files.update(_package_with(its_lessons))
     return _zipped(files)
 
 
@@ -59,18 +69,31 @@ def github_repository(lesson: Lesson, folder: Path, package: str | None = None) 
 
     `package` is what the workflow asks pip to install. By default, the repository gets a wheel of this package.
     """
+    _write_repository({lesson: folder}, folder, package, graded=["exercise.py"])
+
+
+def github_repository_for_units(
+    its_lessons: Sequence[Lesson], options: Sequence[str], folder: Path, package: str | None = None
+) -> None:
+    """The same for an assignment, which these `options` name. Each lesson gets a folder of its own."""
+    _write_repository({lesson: folder / lesson.name for lesson in its_lessons}, folder, package, [".", *options])
+
+
+def _write_repository(places: Mapping[Lesson, Path], folder: Path, package: str | None, graded: Sequence[str]) -> None:
     if folder.exists() and any(folder.iterdir()):
         raise BadInput(f"{folder} is not empty; choose a new folder")
     workflow_file = folder / ".github" / "workflows" / "classroom.yml"
     workflow_file.parent.mkdir(parents=True)
     if package is None:
         package = f".github/{WHEEL}"
-        (folder / package).write_bytes(wheel(lesson))
-    workflow = _template("workflow.yml").replace("@PACKAGE@", package)
+        (folder / package).write_bytes(wheel(*places))
+    workflow = _template("workflow.yml").replace("@GRADED@", shlex.join(graded)).replace("@PACKAGE@", package)
     workflow_file.write_text(workflow, encoding="utf-8")
     (folder / ".gitignore").write_text(".consensus-lab/\n__pycache__/\n", encoding="utf-8")
-    for name in lesson.files:
-        shutil.copyfile(lesson.folder / name, folder / name)
+    for lesson, place in places.items():
+        place.mkdir(exist_ok=True)
+        for name in lesson.files:
+            shutil.copyfile(lesson.folder / name, place / name)
 
 
 def _template(name: str) -> str:

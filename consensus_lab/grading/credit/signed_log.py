@@ -80,6 +80,7 @@ class Orders:
 
     # Which tests to run, and how
     only: str = ""  # the class of the one exercise to test; if it is empty, all are tested
+    assigned: list[str] = field(default_factory=list)  # if any, only these exercises count, and none as an extra
     selected: list[str] = field(default_factory=list)  # the ids of the tests to run; if it is empty, all are run
     done: list[str] = field(default_factory=list)  # the ids of the tests that an earlier process has run
     is_additional: bool = False  # The tests are not the lesson's. They need no `points` mark, and are kept secret.

@@ -24,11 +24,11 @@ import pytest
 from consensus_lab.grading.credit.signed_log import Orders, orders_for
 from consensus_lab.grading.findings import title
 from consensus_lab.grading.lessons import lesson_of
-from consensus_lab.grading.pytest_plugin.items import describe_test, trace_name
+from consensus_lab.grading.pytest_plugin.items import describe_test, exercise_of, trace_name
 from consensus_lab.grading.pytest_plugin.ledger import LIMIT, Ledger
 from consensus_lab.grading.pytest_plugin.logged_run import LoggedRun
 from consensus_lab.grading.pytest_plugin.plain_run import PlainRun
-from consensus_lab.grading.pytest_plugin.submission import Submission, exercise_beside, load
+from consensus_lab.grading.pytest_plugin.submission import Submission, exercise_beside, load_for
 from consensus_lab.language.catalogue import choose
 from consensus_lab.scenarios.time_limit import in_browser
 from consensus_lab.scenarios.user_files import BadInput
@@ -56,7 +56,7 @@ def exercise(request: pytest.FixtureRequest) -> Iterator[Submission]:
     # The submission can reach this copy of the orders, so it must not contain the key that signs the log.
     orders = Orders(lesson=all_orders.lesson, bases=all_orders.bases, rules=all_orders.rules)
     try:
-        module = logged_run.load(path) if logged_run else load(path)
+        module = logged_run.load(path) if logged_run else load_for(exercise_of(request.node), path)
         yield Submission(path, module, orders)
     finally:
         filing.reset(filing_token)

@@ -108,12 +108,16 @@ class LoggedRun:
         offered = _points_offered(items)
         if orders.only:  # the name of the one exercise to test
             items[:] = [item for item in items if exercise_of(item) == orders.only]
+        if orders.assigned:
+            items[:] = [item for item in items if exercise_of(item) in orders.assigned]
         if orders.selected:  # the ids of single tests
             items[:] = [item for item in items if item.nodeid in orders.selected]
         # The ledger's hook runs at this `yield`. It must list all selected tests, even those that have already run.
         yield
         items[:] = [item for item in items if item.nodeid not in orders.done]
         collected = list(self._ledger.graded_tests.values())
+        if orders.assigned:
+            collected = [test | {"extra": False} for test in collected]
         left_out = self._ledger.left_out
         self._log.write({"has_tests": has_tests, "offered": offered, "collected": collected, "left_out": left_out})
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
@@ -11,14 +12,15 @@ from typing import Any
 import pytest
 
 from consensus_lab.grading.credit.signed_log import Orders
+from consensus_lab.grading.exercise_text import set_aside_broken
 from consensus_lab.grading.findings import NotWritten
 from consensus_lab.grading.projects.guards import GUARDS
 from consensus_lab.grading.projects.used_files import handed_in_as, used_file
 from consensus_lab.grading.promises.common_errors import missing_rule
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.time_limit import in_browser, time_limit
-from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.scenarios.user_modules import MODULES, load_module
 
 LOADING = 2.0  # seconds of CPU time to import the file; less than the watchdog allows (process_limits.SPAN)
 NO_CLASS = "{file} has no class {kind}. Was it renamed or deleted?"
@@ -112,6 +114,24 @@ def load(path: Path) -> ModuleType:
     if error:
         raise Unloadable(str(error), pytrace=False) from error
     return load_module(path)
+
+
+def load_for(exercise: str, path: Path) -> ModuleType:
+    """Import a student's file in pytest's own process, without the half-written code that this exercise doesn't need.
+
+    The module keeps the path of the file, so that a debugger finds its breakpoints.
+    """
+    if why_it_does_not_load(path):
+        with suppress(BadInput), time_limit(LOADING):
+            module = _load_remainder(path)
+            if hasattr(module, exercise):
+                return module
+    return load(path)
+
+
+@cache
+def _load_remainder(path: Path) -> ModuleType:
+    return MODULES.run_text(set_aside_broken(read_text(path)).text, path, path.parent)
 
 
 @cache

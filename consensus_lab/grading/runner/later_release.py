@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import replace
+from itertools import product
 
 from consensus_lab import __version__
 from consensus_lab.grading.reports import Report
@@ -27,11 +28,11 @@ NOT_JUDGED = (
 
 def why_release_cannot_judge(report: Report) -> str:
     """Explain that the submission imports something which this release lacks. Empty if that is not what happened."""
-    if not report.results or report.results[0].status not in ("error", "unjudged"):
+    if any(result.status not in ("error", "unjudged") for result in report.results):
         return ""
-    # A file that can't be loaded has the same error in every test. It is the last line of the message.
-    error = report.results[0].message.rpartition("\n")[2]
-    for pattern in MISSING_IMPORTS:
+    # A file that can't be loaded has an error in every test. It is the last line of the message.
+    errors = [result.message.rpartition("\n")[2] for result in report.results]
+    for error, pattern in product(errors, MISSING_IMPORTS):
         found = pattern.search(error)
         if found:
             path = [found["module"], found.groupdict().get("name")]

@@ -24,7 +24,7 @@ from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.site.browser.completions import members_of
 from consensus_lab.site.handouts import CHAPTERS, convert_markdown, whole_handout
 from consensus_lab.steps.earlier_work import filler_of
-from consensus_lab.steps.files import Step
+from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.own_rules import own_boards
 from consensus_lab.steps.path import destination_of, stops, system_for, units_with
 
@@ -65,6 +65,7 @@ def described(lesson: Lesson) -> dict[str, Any]:
         "system": _link_to_system(lesson),
         "chapter": _chapter_of(lesson),
         "steps": addresses_of_steps(lesson),
+        "starts": {step.exercise: step.start for step in steps_of(lesson).all if step.start},
         "can_be_filled_in": filler_of(lesson) is not None,
         "uses": lesson.uses,
         "shipped": shipped_code,

@@ -37,6 +37,7 @@ from consensus_lab.steps.units import LessonStep, Unit, unit_of
 from consensus_lab.turns.files import load_turn
 from consensus_lab.turns.moments import moment_of
 from consensus_lab.turns.outcomes import outcome_of
+from consensus_lab.work.assignments import tasks_of
 
 Json = dict[str, Any]
 
@@ -201,8 +202,10 @@ def ending_html(unit_argument: str) -> str:
                 names["title"] = translated(step.title)
             rules.append(names | {"further": step.further, "isOnBoard": exercise in on_board})
     graded = _graded_exercises(unit)
-    lesson_names = sorted({each["lesson"] for each in (*rules, *graded)})
+    assigned = [{"lesson": task.lesson, "name": task.exercise} for task in tasks_of(unit)]
+    lesson_names = sorted({each["lesson"] for each in (*rules, *graded, *assigned)})
     facts: Json = {"lesson": home.name, "lessons": lesson_names, "rules": rules, "graded": graded}
+    facts |= {"assigned": assigned, "hasExercises": any(step.exercise for _, step in unit.all)}
 
     ahead = stops_after(unit)
     system_stop = system_stop_for(unit)

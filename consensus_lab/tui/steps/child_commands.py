@@ -12,8 +12,8 @@ from consensus_lab.scenarios.descriptor import OwnSystem
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.methods import is_unwritten
 from consensus_lab.tui.screens import again
-from consensus_lab.tui.steps.folders import FILE, Folders
 from consensus_lab.tui.steps.progress import Place
+from consensus_lab.work.folders import FILE, Folders
 
 
 def run_own_system(system: OwnSystem, folders: Folders) -> Place | None:
@@ -47,7 +47,7 @@ def run_learn(book: Workbook, folders: Folders) -> None:
     again.open_screen(["learn", "continue", str(book.exercise), "--returns"])
     for neighbor in workbooks_beside(book):
         if neighbor.lesson not in known:
-            folders.choose(neighbor)
+            folders.suggest(neighbor)
             folders.open(neighbor.lesson)
 
 

@@ -14,8 +14,8 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.steps.files import Step
 from consensus_lab.steps.methods import body_for_writing, editor_text, method_in, starting_method, tidy
-from consensus_lab.tui.steps.folders import Folders, LessonInPlace
 from consensus_lab.tui.steps.versions import Versions
+from consensus_lab.work.folders import Folders, LessonInPlace
 
 
 class Draft:
@@ -115,6 +115,7 @@ class Draft:
             self._versions.keep(self._body.method)  # What we take for its blank may have the learner's comments.
         body = self._body.holding(self.text)
         written = book.write(body.file_text)
+        self._folders.remember(book)  # It may have been untouched until now.
         self._replaced.add(self.in_file)
         self._body = body
         self.file_text = written

@@ -128,6 +128,8 @@ class Ending:
             yield Span(tr(unwritten, rules=rules), "amber")
         if self._unit.whole_lesson:
             yield from self._lesson_lines(self._unit.whole_lesson)
+        if any(step.exercise for _, step in self._unit.all):
+            yield Span(tr('To hand in: consensus-lab learn pack --all "Your Name"'), "grey")
 
     def _lesson_lines(self, lesson: Lesson) -> Iterator[Span]:
         remaining = self._remaining_in(lesson)

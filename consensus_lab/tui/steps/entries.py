@@ -16,7 +16,6 @@ from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.path import Destination, Stop, stops
 from consensus_lab.steps.units import LessonStep, Unit, has_steps, unit_named
 from consensus_lab.tui.steps import CONTINUE, ENTRANCE, PREFIX, SYSTEM
-from consensus_lab.tui.steps.folders import for_learner
 from consensus_lab.tui.steps.progress import (
     MARKS,
     Place,
@@ -28,6 +27,8 @@ from consensus_lab.tui.steps.progress import (
     place_in_words,
 )
 from consensus_lab.tui.steps.walk import Walk
+from consensus_lab.work.folders import for_learner
+from consensus_lab.work.progress import Count
 
 
 class StartRow(NamedTuple):
@@ -128,11 +129,8 @@ def _row_of(work: Unit | Lesson, progress: Progress) -> StartRow:
 
 
 def _row_without_steps(lesson: Lesson, progress: Progress) -> StartRow:
-    passed = progress.passed(lesson)
-    status = ""
-    if passed:
-        count = sum(exercise.name in passed for exercise in lesson.required)
-        status = tr("{passed}/{exercises} passed", passed=count, exercises=len(lesson.required))
+    book = progress.folders.find(lesson)
+    status = Count.of(book).short if book and book.passed else ""
     return StartRow(lesson.title, status, [_how_it_works(lesson)])
 
 

@@ -132,6 +132,7 @@ class PredictionScreen(ExerciseScreen):
             self._was_refused = True
             return False
         self.choices = answers
+        folders.remember(self.book)  # It may have been untouched until now.
         self.notice = folders.move_notice(self.book)
         self._show_question(self.index)
         self._test_if_complete()

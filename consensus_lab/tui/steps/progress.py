@@ -8,13 +8,16 @@ from typing import Literal, NamedTuple
 
 from consensus_lab.board.terminal import Span
 from consensus_lab.grading.lessons import Lesson, course, lesson_in
+from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.steps.files import Step, steps_of
+from consensus_lab.steps.methods import is_as_given
 from consensus_lab.steps.path import lesson_after, path_units, stops, units_with
+from consensus_lab.steps.preferences import Preferences
 from consensus_lab.steps.units import LessonStep, Unit, has_steps, unit_of, units
-from consensus_lab.tui.preferences import Preferences
-from consensus_lab.tui.steps.folders import Folders, for_learner
+from consensus_lab.work.exports import Export
+from consensus_lab.work.folders import Folders, for_learner
 
 ENDING = "(ending)"
 CONTENTS = "(contents)"
@@ -54,9 +57,7 @@ class Progress:
     def passed(self, lesson: Lesson) -> frozenset[str]:
         """The exercises that have passed their tests, and have not changed since."""
         book = self.folders.find(lesson)
-        if book is None or not book.passed:
-            return frozenset()
-        return frozenset(name for name, verdict in book.verdicts.items() if verdict == "passed")
+        return book.passed if book else frozenset()
 
     def statuses(self, steps: Sequence[LessonStep]) -> list[Status]:
         written = {lesson: self.passed(lesson) for lesson in {each.lesson for each in steps}}
@@ -104,6 +105,35 @@ class Progress:
         if not names or step not in (*names, ENDING):
             return None
         return Place(lesson, step, stored.get("writing") is True, str(stored.get("unit", "")))
+
+    def continue_in(self, books: Sequence[Workbook], export: Export | None) -> None:
+        """Use these copies of their lessons, and go on where their work ends. Raises BadInput.
+
+        The site's `export` also knows which steps were read, and in which unit the learner was last.
+        """
+        for book in books:
+            self.folders.choose(book)
+            self.folders.remember(book)
+        texts = {book.lesson: book.text for book in books}
+        read = set(export.read_steps if export else ())
+
+        def is_begun(each: LessonStep) -> bool:
+            has_answer = each.lesson in texts and bool(each.step.exercise)
+            return each.key in read or (has_answer and not is_as_given(texts[each.lesson], each.lesson, each.step))
+
+        self._preferences.remember("read", sorted(self._read | read))
+        begun = [unit for unit in dict.fromkeys([*units(), *path_units()]) if any(map(is_begun, unit.all))]
+        on_path = [unit for unit in path_units() if unit in begun]
+        last_unit = export.last_work.get("unit") if export else None
+        candidates = [unit for unit in begun if unit.name == last_unit] or on_path or begun
+        if not candidates:
+            self.visit(Place(books[0].lesson))
+            return
+        unit = candidates[-1]
+        # Watching a story leaves no trace in the work, so the steps before the last begun one count as read.
+        last = max((index for index, each in enumerate(unit.main) if is_begun(each)), default=0)
+        self._preferences.remember("read", sorted(self._read | {each.key for each in unit.main[: last + 1]}))
+        self.visit(self._first_open(unit.main[last:]) or Place.of_unit(unit, ENDING))
 
     def _first_open(self, steps: Sequence[LessonStep]) -> Place | None:
         for (lesson, step), status in zip(steps, self.statuses(steps), strict=True):

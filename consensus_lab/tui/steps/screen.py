@@ -28,11 +28,11 @@ from consensus_lab.tui.board.sheet import STAGE, Canvas, Sheet, SheetScreen, ton
 from consensus_lab.tui.opening import free_session
 from consensus_lab.tui.screens.reports import help_dialog
 from consensus_lab.tui.steps.ending import LOADING_SECONDS, Ending
-from consensus_lab.tui.steps.folders import for_learner
 from consensus_lab.tui.steps.keys import bindings_of, step_keys
 from consensus_lab.tui.steps.pages import broken_page, contents_page, ending_page, step_page
 from consensus_lab.tui.steps.progress import Place, Status
 from consensus_lab.tui.steps.walk import Part, Walk
+from consensus_lab.work.folders import for_learner
 
 if TYPE_CHECKING:
     from consensus_lab.grading.workbook import Workbook

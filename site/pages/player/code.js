@@ -40,7 +40,7 @@
    */
   async function loadEditor() {
     const bundle = loadScript("../laboratory/editor.js").catch(() => {});
-    await Promise.all([bundle, ...["code/source.js", "code/pasted.js", "code/rich.js", "code/plain.js"].map(loadScript)]);
+    await Promise.all([bundle, ...["code/pasted.js", "code/rich.js", "code/plain.js"].map(loadScript)]);
     return window.CodeMirror ? lab.RichField : lab.PlainField;
   }
 

@@ -44,12 +44,12 @@
       if (!Object.keys(record.marks).length) continue;
       const page = CSS.escape(`lesson-${name.slice(3).replaceAll("_", "-")}.html`);
       for (const place of document.querySelectorAll(`.course-path a[href$="${page}"], [data-lesson="${CSS.escape(name)}"] + span`))
-        place.after(lab.element("span", "course-points", lab.storage.pointsIn(record)));
+        place.after(lab.element("span", "course-points", lab.passes.pointsIn(record)));
       const ring = document.querySelector(`.map-lessons a[href$="${page}"]`);
       if (!ring || !record.points) continue;
-      const earned = Object.values(record.marks).reduce((sum, each) => sum + (each.extra ? 0 : each.earned), 0);
+      const { earned } = lab.passes.earnedIn(record);
       ring.style.setProperty("--share", `${earned / record.points}turn`);
-      ring.title = `${ring.getAttribute("aria-label")}\n${lab.storage.pointsIn(record)}`;
+      ring.title = `${ring.getAttribute("aria-label")}\n${lab.passes.pointsIn(record)}`;
     }
   }
 

@@ -119,13 +119,21 @@
 
     pack(files, { student, passed = [] }) { return this.#onFiles("packed", { files, student, passed }).then(zipped); }
 
-    async open(list) {
+    packLessons(records, student) { return this.#onFiles("packed_lessons", { records, student }).then(zipped); }
+
+    halfWritten(texts) { return this.#onFiles("half_written", { texts }); }
+
+    merge({ name, shipped, project, starts }, ours, theirs) { return this.#onFiles("merged_with", { lesson: { name, shipped, project, starts }, ours, theirs }); }
+
+    unpack(file) { return this.open([file], "unpacked"); }
+
+    async open(list, call = "opened") {
       const path = (file) => file.webkitRelativePath || file.name;
-      const files = [...list].filter((file) => /(\.py|\.py\.txt|\.zip|state\.json)$/i.test(file.name) && !path(file).includes("/site-packages/"));
+      const files = [...list].filter((file) => /(\.py|\.py\.txt|\.zip|\.json)$/i.test(file.name) && !path(file).includes("/site-packages/"));
       if (files.reduce((sum, file) => sum + file.size, 0) > MOST_MEGABYTES * 2 ** 20)
         throw new Error(lab.tr("That is more than {most} MB. Choose only your exercise.py or its folder.", { most: MOST_MEGABYTES }));
       const chosen = await Promise.all(files.map(async (file) => [path(file), await inBase64(file)]));
-      return this.#onFiles("opened", { chosen: Object.fromEntries(chosen) });
+      return this.#onFiles(call, { chosen: Object.fromEntries(chosen) });
     }
   }
 

@@ -48,7 +48,7 @@
 
     /** @param {string} lesson @param {string} exercise */
     #hasPassed(lesson, exercise) {
-      return Boolean(this.#records[lesson]?.marks[exercise]?.passed);
+      return lab.passes.hasPassed(this.#records[lesson], exercise);
     }
 
     /** @param {Task} task */

@@ -10,8 +10,8 @@ from consensus_lab.cli import main
 from consensus_lab.cli.grade_report import report_lines
 from consensus_lab.grading.lessons import Lesson, lessons
 from consensus_lab.grading.reports import Report
-from consensus_lab.grading.workbook import open_workbook
 from consensus_lab.scenarios.catalogue import protocols
+from consensus_lab.work.opening import open_workbook
 
 pytestmark = pytest.mark.long
 

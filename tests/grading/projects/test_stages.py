@@ -12,11 +12,10 @@ import pytest
 from click import unstyle
 from click.testing import CliRunner, Result
 
-from consensus_lab.classroom.submissions import submissions
+from consensus_lab.classroom.autograder import results
 from consensus_lab.cli import grade_report, main
 from consensus_lab.cli.learn import present_workbook
 from consensus_lab.cli.learn_session import LearnSession
-from consensus_lab.grading.autograder import results
 from consensus_lab.grading.grade import grade, grade_stages
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
 from consensus_lab.grading.projects import project_check
@@ -24,6 +23,7 @@ from consensus_lab.grading.reports import gradescope, junit
 from consensus_lab.grading.runner.child_process import started
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.sweep.kinds import grade_submission
+from tests.work.students import found_in
 
 long = pytest.mark.long
 SMALL = '''
@@ -224,7 +224,7 @@ def test_an_extra_stage_is_not_missed_and_a_used_file_is(small: Workbook):
 def test_all_files_reach_the_grader_in_a_pack_in_a_folder_and_on_gradescope(small: Workbook):
     assert invoke("learn", "pack", small.exercise.parent, "bob").exit_code == 0
     pack = Path(shutil.move("bob-02_small.zip", "class"))
-    ada, bob = submissions([Path("class")])
+    ada, bob = found_in(Path("class")).rows
     assert ada["beside"] == bob["beside"]
     assert set(bob["beside"]) == {"helper.py", "lesson_01_tickets.py"}
     (row,) = grade_submission({"patience": 60, "strict": True}, bob).rows

@@ -6,13 +6,14 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.classroom.submissions import submissions
-from consensus_lab.grading.autograder import submission_in
+from consensus_lab.classroom.autograder import answers_for
 from consensus_lab.grading.lessons import Lesson, find_lesson, lesson_of, lessons
-from consensus_lab.grading.packs import pack, read_pack
 from consensus_lab.grading.projects.used_files import used_file
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.site.browser.grading.folders import opened
+from consensus_lab.work import reader
+from consensus_lab.work.packs import pack
+from tests.work.students import found_in
 
 LOG, STORE = find_lesson("log"), find_lesson("store")
 
@@ -36,10 +37,11 @@ def test_a_store_finds_its_log_in_every_way_of_handing_in(names: tuple[str, str]
     store, log = bare(STORE, ada / names[0]), bare(LOG, ada / names[1])
     book, beside = Workbook(STORE, store), {"lesson_21_log.py": log.read_text("utf-8")}
     assert used_file(store, LOG.name) == log
-    assert submission_in(ada, STORE) == store
-    assert [row["beside"] for row in submissions([ada.parent])] == [beside]
+    with reader.opened(ada) as work:
+        assert answers_for(STORE, work).file == store
+    assert [row["beside"] for row in found_in(ada.parent).rows] == [beside]
     (tmp_path / "ada.zip").write_bytes(pack(book, "ada"))
-    assert read_pack(tmp_path / "ada.zip").beside == beside
+    assert found_in(tmp_path / "ada.zip").rows[0]["beside"] == beside
     for files in ([tmp_path / "ada.zip"], [store, log]):
         chosen = {file.relative_to(tmp_path).as_posix(): b64encode(file.read_bytes()).decode() for file in files}
         assert opened(book, chosen)["files"].keys() == {"exercise.py", *beside}

@@ -7,12 +7,13 @@ from base64 import b64decode, b64encode
 
 import pytest
 
-from consensus_lab.classroom.submissions import submissions
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.grading.workbook import open_workbook
 from consensus_lab.site.browser.grading.calls import answer
+from consensus_lab.work.opening import open_workbook
+from tests.work.students import found_in
 
 TEXT = find_lesson("ping").read("exercise.py") + "# café\n"
+SOLVED = find_lesson("ping").read("solution.py")
 LOG = find_lesson("21").read("exercise.py")
 STORE = {"exercise.py": find_lesson("22").read("exercise.py"), "lesson_21_log.py": LOG, "helper.py": "A = 1\n"}
 
@@ -48,8 +49,8 @@ def test_the_commands_take_a_projects_folder_and_pack_as_they_are(tmp_path):
     zipfile.ZipFile(io.BytesIO(folder)).extractall(tmp_path / "class" / "Ada")
     (tmp_path / "class" / "pack.zip").write_bytes(pack)
     book = open_workbook(str(tmp_path / "class" / "Ada" / "22_store"))
-    assert (book.passed, [each.name for each in book.stale]) == ({stage, older}, [older])
-    rows = submissions([tmp_path / "class"])
+    assert (book.passed, [each.name for each in book.stale]) == ({stage}, [older])
+    rows = found_in(tmp_path / "class").rows
     assert {row["student"]: {"exercise.py": row["text"]} | row["beside"] for row in rows} == {"Ada": STORE, "Bo": STORE}
     assert opened({"a.zip": folder}, "22_store") == {"files": STORE, "passed": sorted(book.passed), "hints": {stage: 1}}
     assert opened({"a.zip": pack}, "22_store")["files"] == STORE
@@ -81,10 +82,10 @@ def test_a_declared_encoding_is_read_and_declared_anew():
     ("files", "said"),
     [
         ({}, "no Python file"),
-        ({"a.zip": b"PK"}, "a.zip cannot be opened"),
+        ({"a.zip": b"PK"}, "cannot read a.zip: it is not a complete zip"),
         ({"exercise.py": LOG.encode()}, "belongs to lesson 21_log"),
         ({"exercise.py": TEXT.encode("utf-16-le")}, "Save it with the UTF-8 encoding"),
-        ({"a/exercise.py": TEXT.encode(), "b/exercise.py": TEXT.encode()}, "several files"),
+        ({"a/exercise.py": SOLVED.encode(), "b/exercise.py": SOLVED.encode() + b"# b"}, "several files"),
     ],
 )
 def test_what_cannot_be_opened_gets_its_cause(files, said):

@@ -1,18 +1,22 @@
 """One step in a browser: on a phone, with mistakes in the code, and with work that it shares with other pages."""
 
 import json
+from pathlib import Path
 
 import pytest
 from selenium.webdriver import ActionChains
 from selenium.webdriver.common.keys import Keys
 
 from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.grading.workbook import start
 from consensus_lab.steps.methods import is_unwritten, method_in, with_method
+from consensus_lab.work.reader import opened
 from tests.site.conftest import drain, look
 from tests.site.player import wait_for_picture
 from tests.site.steps.learner import WITHOUT_PYTHON, Place, StepOnPage
 from tests.site.waiting import until
 from tests.site.workbench.student import Student
+from tests.work.students import answer, hand_in
 
 pytestmark = pytest.mark.long
 
@@ -77,7 +81,7 @@ def make_mistakes(newcomer, card: StepOnPage) -> None:
     other.write(LESSON.solution(LESSON.exercise_named("CountingCoordinator")).rule)
     verdict = other.run()
     assert verdict.startswith("✓")
-    assert "can't be handed in yet" in verdict
+    assert "before you hand in" in verdict
     other.click(".step-elsewhere")
     until(lambda: card.all("code-editor:focus-within"))
 
@@ -126,7 +130,48 @@ def look_at_other_pictures(newcomer, player) -> None:
     wait_for_picture(player, "wide", details=True)
 
 
-def test_mistakes_get_clear_messages_and_a_pass_counts_until_the_code_changes(newcomer, address):
+def hand_in_a_half_written_step(student: Student, card: StepOnPage, folder: Path) -> None:
+    card.write(f"{INQUIRE}    if reason")
+    ending = Place(student.browser, "lesson-ending")
+    marks = stored(student.browser)["marks"]
+    assert ending.numbers(".step-points")[0] == marks["CountingCoordinator"]["earned"]
+    ending.click(".step-hand-in")
+    assert "DoubtfulParticipant" in student.read("dialog .work-unfinished p")
+    student.find("dialog input").send_keys("Ada")
+    pack = student.downloaded(folder, lambda: student.press(Keys.ENTER))
+    student.click(".work-close")
+    with opened(pack) as work:
+        book = work.chosen(LESSON.name).book
+        assert book.text == stored(student.browser)["files"]["exercise.py"]
+        assert book.passed == {"CountingCoordinator"}
+
+
+def import_the_terminals_pack(student: Student, folder: Path) -> None:
+    """It has another answer to an exercise that the browser has, a new one, and a lesson that this Python lacks."""
+    commit, paxos = (start(lesson, folder / lesson.name) for lesson in (LESSON, find_lesson("paxos")))
+    answer(commit, "DoubtfulParticipant", "wrong")
+    answer(commit, "PromisingParticipant")
+    commit.remember(points={"PromisingParticipant": 1})
+    answer(paxos, "VotingAcceptor")
+    student.menu("import")
+    assert student.upload(hand_in("pack", {book.lesson.name: book for book in (commit, paxos)}, "Ada", folder)) == ""
+    assert "DoubtfulParticipant" in student.read(".work-news")
+    assert method_in(student.text, "DoubtfulParticipant") == RIGHT + "\n"
+    assert len(student.all("[data-mark=passed]")) == 3
+    assert commit.text in [version["files"]["exercise.py"] for version in stored(student.browser)["earlier"]]
+    assert student.browser.execute_script("return ConsensusLab.storage.all()['03_paxos'].files") == {
+        "exercise.py": paxos.text
+    }
+
+
+def a_change_to_an_import_takes_the_points_away(student: Student) -> None:
+    assert not student.read(".work-points").startswith("0 ")
+    student.paste(student.text.replace("from consensus_lab.", "from consensus_lap."))
+    assert student.read(".work-points").startswith("0 ")
+    assert not student.all("[data-mark=passed]")
+
+
+def test_mistakes_get_clear_messages_and_a_pass_counts_until_the_code_changes(newcomer, address, tmp_path):
     """This is one test, because each new page would have to start Python again."""
     newcomer.get(f"{address}two-phase-commit.html")
     card = editor_of(newcomer, "in-doubt")
@@ -136,14 +181,16 @@ def test_mistakes_get_clear_messages_and_a_pass_counts_until_the_code_changes(ne
     card.write(f"{RIGHT}\n    return")
     assert card.verdict == "Your code has changed since it passed. Run it again."
     assert card.subtitle("exercise") == "Not tested yet"
+    student = Student(newcomer, address)
+    hand_in_a_half_written_step(student, card, tmp_path / "downloads")
     card.write(RIGHT)
     assert card.verdict.startswith("✓")
 
-    student = Student(newcomer, address)
     student.visit("lesson-two-phase-commit")
     passed = [LESSON.exercise(int(step.get_attribute("title")[0])).name for step in student.all("[data-mark=passed]")]
     assert sorted(passed) == ["CountingCoordinator", "DoubtfulParticipant"]
-    assert method_in(student.text, "DoubtfulParticipant") == RIGHT + "\n"
+    import_the_terminals_pack(student, tmp_path)
+    a_change_to_an_import_takes_the_points_away(student)
 
 
 def test_a_step_opens_older_work_and_never_overwrites_another_tab(newcomer, address):

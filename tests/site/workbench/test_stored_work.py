@@ -12,7 +12,8 @@ pytestmark = pytest.mark.long
 
 KEY = "consensus-lab:/course/:lesson:00_ping"
 NO_PYTHON = """window.ConsensusLab ??= {}; addEventListener("DOMContentLoaded", () => {
-    ConsensusLab.Grader = class { start() { return new Promise(() => {}); } offered() { return this.start(); } }; });"""
+    ConsensusLab.Grader = class { start() { return new Promise(() => {}); } offered() { return this.start(); }
+    halfWritten() { return this.start(); } }; });"""
 """Python never finishes loading."""
 FILL = """localStorage.rest = "";
     for (let n = 2 ** 23; n >= 1; n /= 2) try { localStorage[n > 1024 ? n : "rest"] += "x".repeat(n); } catch {}"""

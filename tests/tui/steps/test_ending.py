@@ -15,9 +15,9 @@ from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.methods import method_in, starting_method, with_method
+from consensus_lab.steps.preferences import Preferences
 from consensus_lab.tui.app import SteppingApp
 from consensus_lab.tui.opening import open_session
-from consensus_lab.tui.preferences import Preferences
 from consensus_lab.tui.screens import again
 from consensus_lab.tui.screens.catalogue import Catalogue
 from consensus_lab.tui.steps import CONTINUE, PREFIX, SYSTEM
@@ -177,14 +177,15 @@ def test_the_search_finds_lessons():
 
 
 def test_a_pack_is_not_called_ready_if_the_steps_have_newer_work_elsewhere():
-    begun("ping")
+    older = begun("ping")
+    older.write(older.lesson.read("solution.py") + "# older\n")
     assert "ready to hand in" in invoke("learn", "pack", "ping", "student").output
     newer = begun("ping", "elsewhere")
     newer.write(newer.lesson.read("solution.py"))
     folders = Progress(Preferences.of_user()).folders
     folders.choose(newer)
     folders.open(newer.lesson)
-    assert "newer work in" in invoke("learn", "pack", "ping", "student").output
+    assert "saved newer work" in invoke("learn", "pack", "ping", "student").output
 
 
 @pytest.mark.long

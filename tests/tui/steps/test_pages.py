@@ -16,10 +16,10 @@ from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import in_paragraphs, tr, translated
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.path import path_lessons
+from consensus_lab.steps.preferences import Preferences
 from consensus_lab.steps.units import LessonStep, Unit
 from consensus_lab.tui.board.sheet import Sheet
 from consensus_lab.tui.board.start import StartPage
-from consensus_lab.tui.preferences import Preferences
 from consensus_lab.tui.steps import PREFIX
 from consensus_lab.tui.steps.entries import entries
 from consensus_lab.tui.steps.pages import step_page

@@ -9,12 +9,13 @@ import pytest
 
 from consensus_lab.grading import workbook
 from consensus_lab.grading.lessons import HOMES, Lesson, find_lesson
-from consensus_lab.grading.workbook import open_workbook, start
+from consensus_lab.grading.workbook import start
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.methods import method_in, with_method
-from consensus_lab.tui.preferences import Preferences
+from consensus_lab.steps.preferences import Preferences
 from consensus_lab.tui.steps.draft import Draft
-from consensus_lab.tui.steps.folders import Folders, for_learner
+from consensus_lab.work.folders import Folders, for_learner
+from consensus_lab.work.opening import open_workbook
 
 LESSON = find_lesson("two-phase-commit")
 STEP = steps_of(LESSON).named("count-the-votes")

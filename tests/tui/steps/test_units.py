@@ -7,17 +7,17 @@ from pathlib import Path
 import pytest
 from textual import events
 
-from consensus_lab.cli.learn import unit_or_workbook
+from consensus_lab.cli.learn import unit_or_workbooks
 from consensus_lab.cli.learn_session import LearnSession
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.methods import is_unwritten, method_in, starting_method, with_method
+from consensus_lab.steps.preferences import Preferences
 from consensus_lab.steps.units import listed_units, unit_named
 from consensus_lab.tui.board.start import StartPage
 from consensus_lab.tui.opening import open_session
-from consensus_lab.tui.preferences import Preferences
 from consensus_lab.tui.steps import CONTINUE, ENTRANCE
 from consensus_lab.tui.steps.draft import Draft
 from consensus_lab.tui.steps.ending import Ending
@@ -122,10 +122,10 @@ async def test_the_search_finds_a_step_and_a_story_leads_back_to_it() -> None:
 
 
 def test_a_name_means_a_folder_before_a_unit_and_a_unit_before_a_lesson():
-    assert unit_or_workbook("zookeeper") == unit_named("tree")
-    assert unit_or_workbook("locks") == unit_named("locks")
-    book = start(unit_or_workbook("12").lesson, Path("locks"))
-    assert unit_or_workbook("locks") == book
+    assert unit_or_workbooks("zookeeper") == unit_named("tree")
+    assert unit_or_workbooks("locks") == unit_named("locks")
+    book = start(unit_or_workbooks("12")[0].lesson, Path("locks"))
+    assert unit_or_workbooks("locks") == [book]
     assert "did you mean tree-server" in invoke("learn", "steps", "tree-sever").output
 
 

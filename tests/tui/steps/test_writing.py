@@ -14,7 +14,7 @@ from textual.pilot import Pilot
 
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.runner import warm_process
-from consensus_lab.grading.workbook import open_workbook, start
+from consensus_lab.grading.workbook import start
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.scenarios.time_limit import ticking_by_thread
@@ -28,6 +28,7 @@ from consensus_lab.tui.steps.keys import prediction_keys, step_keys, writing_key
 from consensus_lab.tui.steps.progress import ENDING, Place, learners_units
 from consensus_lab.tui.steps.walk import Walk
 from consensus_lab.tui.steps.writing import WritingScreen
+from consensus_lab.work.opening import open_workbook
 from tests.patience import PATIENCE
 from tests.steps.own_lesson import invoke
 from tests.tui.screens import on_screen, running, screen_text, typed
@@ -237,7 +238,7 @@ async def test_a_step_is_judged_beside_a_half_written_one_and_can_be_started_ove
 
         shown = await learner.run(RIGHT)
         assert PASSES in shown
-        assert "can't be handed in yet" in shown
+        assert "before you hand in" in shown
         assert learner.screen.projector.film.slides
         await learner.press("x")
         assert (saved(), book.verdicts[STEP.exercise]) == (STEP.start, "untested")
@@ -249,7 +250,7 @@ async def test_a_step_is_judged_beside_a_half_written_one_and_can_be_started_ove
         await learner.press("escape", "x", "escape", "v", "right", "enter")
         assert "pass#self" in saved()
         learner.screen._examiner.judge(book, STEP.exercise).store_in(book)  # the whole file, as `grade` takes it
-        assert book.verdicts[STEP.exercise] == "untested"
+        assert book.verdicts[STEP.exercise] == "failed"
 
 
 @on_screen

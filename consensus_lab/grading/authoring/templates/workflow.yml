@@ -16,6 +16,6 @@ jobs:
       - name: Grade
         run: |
           status=0
-          consensus-lab grade exercise.py --strict > "$RUNNER_TEMP/marks.txt" || status=$?
+          consensus-lab grade @GRADED@ --strict > "$RUNNER_TEMP/marks.txt" || status=$?
           sed 's/^/    /' "$RUNNER_TEMP/marks.txt" | tee -a "$GITHUB_STEP_SUMMARY"
           exit $status

@@ -22,7 +22,6 @@ from typing import Any
 from consensus_lab.grading.grade import GraderFailed
 from consensus_lab.grading.judged import survived
 from consensus_lab.grading.lessons import Lesson, find_lesson
-from consensus_lab.grading.packs import MODULE
 from consensus_lab.grading.runner.ready_session import get_ready
 from consensus_lab.grading.runner.warm_process import warm_up
 from consensus_lab.grading.workbook import Workbook, start
@@ -32,6 +31,7 @@ from consensus_lab.scenarios.debugging import breakpoints
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import RuleFailed
+from consensus_lab.work.packs import MODULE
 
 HOME = Path("/home/pyodide")
 LATE_IMPORTS = (

@@ -3,24 +3,32 @@
 from __future__ import annotations
 
 import io
+import json
+import os
+import re
 import tempfile
 import zipfile
-import zlib
 from base64 import b64decode, b64encode
-from collections.abc import Iterator, Sequence
-from pathlib import Path, PurePosixPath
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from pathlib import Path
 from typing import Any
 
-from consensus_lab.grading.lessons import Lesson, is_secret, recognized
-from consensus_lab.grading.packs import ABOUT, ANSWERS, name_of_pack, pack, read_pack
-from consensus_lab.grading.projects.used_files import companions
+from consensus_lab.grading.lessons import FILES, Lesson
+from consensus_lab.grading.projects.used_files import companions, handed_in_as
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput, python_name, python_text
+from consensus_lab.scenarios import remembered
+from consensus_lab.scenarios.user_files import BadInput, python_text
 from consensus_lab.steps.earlier_work import EarlierFile, filler_of
+from consensus_lab.steps.files import Step
+from consensus_lab.work.archives import destination_for
+from consensus_lab.work.exports import Record, files_of_record, write_files
+from consensus_lab.work.merging import merged
+from consensus_lab.work.packs import ANSWERS, MODULE, PROGRESS, name_of_pack, pack, pack_lessons
+from consensus_lab.work.progress import cost_of_half_written, half_written_notes
+from consensus_lab.work.reader import Work, read_work
 
-MOST_MEGABYTES = 20
-"""The limit on the unpacked size of the Python files in a zip."""
 Json = dict[str, Any]
 
 
@@ -71,12 +79,30 @@ def folder(workbook: Workbook, passed: Sequence[str], hints: dict[str, int], ver
 
 
 def packed(workbook: Workbook, student: str, passed: Sequence[str]) -> Json:
-    """Return the name and the bytes (in base64) of the zip file that the student hands in, which is called a pack."""
-    name = name_of_pack(workbook, student)
+    """Return the name and the bytes (in base64) of the zip file that hands in this lesson, which is called a pack."""
+    workbook.remember(passed=list(passed))
+    return _download(name_of_pack(student, workbook.lesson.name), pack(workbook, student))
+
+
+def packed_lessons(workbook: Workbook, student: str, records: Mapping[str, Record]) -> Json:
+    """The same for all of these records, which the page has stored for each lesson."""
+    lessons = {name: files_of_record(name, record) for name, record in records.items()}
+    return _download(name_of_pack(student), pack_lessons(lessons, student))
+
+
+def _download(name: str, data: bytes) -> Json:
     if not name:
         raise BadInput(tr("Enter your name, so that your teacher knows whose file this is."))
-    workbook.remember(passed=list(passed))
-    return {"name": name, "bytes": b64encode(pack(workbook, student)).decode()}
+    return {"name": name, "bytes": b64encode(data).decode()}
+
+
+def half_written(workbook: Workbook, texts: Mapping[str, str]) -> list[str]:
+    """Return the warnings for a student who is about to hand in these files, which are given by lesson."""
+    notes = [note for lesson, text in texts.items() for note in half_written_notes(lesson, text)]
+    return [*notes, cost_of_half_written()] if notes else []
+
+
+# -- importing ---------------------------------------------------------------------------------------------------------
 
 
 def opened(workbook: Workbook, chosen: dict[str, str]) -> Json:
@@ -84,103 +110,81 @@ def opened(workbook: Workbook, chosen: dict[str, str]) -> Json:
 
     `chosen` maps the path of each uploaded file to its content in base64.
     """
-    with tempfile.TemporaryDirectory() as temporary:
-        root = Path(temporary)
-        for name, data in chosen.items():
-            if _is_wanted(name):
-                _write(root, name, b64decode(data))
-        # Unpack zip files only if no Python file was uploaded. A zip in a student's folder is an earlier submission,
-        # so it is older than the Python files beside it.
-        has_python_file = any(python_name(Path(name)) for name in chosen)
-        if not has_python_file:
-            zip_names = sorted(name for name in chosen if name.lower().endswith(".zip"))
-            scratch_file = root / "pack.zip"
-            for number, name in enumerate(zip_names):
-                folder_of_zip = root / str(number)  # Each zip gets a folder, because their files may have equal names.
-                for member_name, content in _unzipped(name, b64decode(chosen[name]), scratch_file):
-                    _write(folder_of_zip, member_name, content)
-
-        uploaded = Workbook(workbook.lesson, _file_of_answers(workbook.lesson, root))
+    with _uploaded(chosen) as work:
+        if workbook.lesson.name not in work.lessons and "" not in work.lessons:
+            sentence = "This file belongs to lesson {lesson}. Open it on that lesson's page."
+            raise BadInput(tr(sentence, lesson=work.lessons[0]))
+        uploaded = Workbook(workbook.lesson, work.answers_to(workbook.lesson).file)
         # ANSWERS is the name exercise.py. Its companions are the student's other modules that it uses.
         files = {ANSWERS: uploaded.exercise} | companions(workbook.lesson, uploaded.exercise)
         texts = {name: _read_text(file) for name, file in files.items()}
         return {"files": texts, "passed": sorted(uploaded.passed), "hints": uploaded.progress.get("hints", {})}
 
 
-def _is_wanted(name: str) -> bool:
-    """Return whether to import an uploaded file: state.json, which has the progress, or any visible Python file."""
-    path = PurePosixPath(name.replace("\\", "/"))
-    if path.is_absolute() or ".." in path.parts:
-        return False  # It would be written outside the temporary folder.
-    is_hidden = any(part.startswith((".", "__")) for part in path.parts)
-    is_python = bool(python_name(Path(path.name)))
-    return (is_python and not is_hidden) or path.name == "state.json"
+def unpacked(workbook: Workbook, chosen: dict[str, str]) -> Json:
+    """Return the files and the stored progress of every lesson in an uploaded zip, for `merged_with`."""
+    lessons = {}
+    with _uploaded(chosen) as work:
+        for answers in filter(None, map(work.chosen, filter(None, work.lessons))):
+            folder = answers.file.parent
+            # A copy of another lesson's file would hide later work on that lesson.
+            left_out = {answers.file.name, *FILES, *map(handed_in_as, work.lessons)}
+            modules = [file for file in sorted(folder.glob("*.py")) if file.name not in left_out]
+            files = {ANSWERS: answers.file} | {file.name: file for file in modules if MODULE.fullmatch(file.name)}
+            texts = {name: _read_text(file) for name, file in files.items()}
+            lessons[answers.lesson] = {"files": texts, "progress": remembered.recall(folder / PROGRESS) or {}}
+    return lessons
 
 
-def _write(root: Path, name: str, data: bytes) -> None:
-    """Write an uploaded file below `root`, under its proper name.
+def merged_with(workbook: Workbook, lesson: Json, ours: dict[str, str], theirs: Json) -> Json:
+    """Join the stored files of a lesson with those from `unpacked`, and return the passes that hold for the result.
 
-    Windows may have saved exercise.py as Exercise.PY or exercise.py.txt, and may have zipped it with backslashes.
+    This Python has only the files of its own lesson, so the page describes the `lesson`.
     """
-    file = root / name.replace("\\", "/")
-    if stem := python_name(file):
-        is_file_of_answers = f"{stem.lower()}.py" == ANSWERS
-        file = file.with_name(ANSWERS if is_file_of_answers else f"{stem}.py")
-    if file.exists() and file.read_bytes() != data:
-        raise BadInput(tr("There are several files for this lesson: {names}. Open one of them.", names=file.name))
-    file.parent.mkdir(parents=True, exist_ok=True)
-    file.write_bytes(data)
+    with tempfile.TemporaryDirectory() as temporary:
+        root = Path(temporary)
+        blank = root / "blank" / lesson["name"]
+        write_files({ANSWERS: lesson["shipped"].encode(), "test_exercise.py": b""}, blank)
+        described = _Project(blank) if lesson["project"] else Lesson(blank)
+        steps = [Step("", exercise=exercise, start=start) for exercise, start in lesson["starts"].items()]
+        result = merged(described, steps, ours[ANSWERS], theirs["files"][ANSWERS])
+        progress = json.dumps(theirs["progress"]).encode()
+        write_files({ANSWERS: result.text.encode(errors="replace"), PROGRESS: progress}, root)
+        book = Workbook(described, root / ANSWERS)
+        points = book.progress.get("points", {})
+        passed = {name: {"earned": points[name], "version": book.versions[name]} for name in book.passed & set(points)}
+        hints = book.progress.get("hints", {})
+    modules = theirs["files"] if lesson["project"] else {}
+    differing = [name for name in modules if name != ANSWERS and ours.get(name, modules[name]) != modules[name]]
+    new_modules = {name: text for name, text in modules.items() if name not in ours}
+    files = ours | new_modules | {ANSWERS: result.text}
+    return {"files": files, "conflicts": [*result.conflicts, *differing], "passed": passed, "hints": hints}
 
 
-def _unzipped(name: str, data: bytes, scratch_file: Path) -> Iterator[tuple[str, bytes]]:
-    """Yield the name and the content of each wanted file in a zip. Raises BadInput if the zip cannot be used."""
-    try:
-        with zipfile.ZipFile(io.BytesIO(data)) as archive:
-            wanted = [member for member in archive.infolist() if _is_wanted(member.filename)]
-            if sum(member.file_size for member in wanted) > MOST_MEGABYTES * 1024 * 1024:
-                raise ValueError(name)  # It is too large. The handler below words the error.
-            is_submission = ABOUT in archive.namelist()  # Only a pack, which a student hands in, has this file.
-            if is_submission:
-                # `read_pack` raises BadInput if a newer version made the pack. It can only read a real file.
-                scratch_file.write_bytes(data)
-                read_pack(scratch_file)
-            for member in wanted:
-                yield member.filename, archive.read(member)
-    except (BadInput, zipfile.BadZipFile, zlib.error, EOFError, RuntimeError, ValueError):
-        why = "{name} cannot be opened: it is damaged, locked, larger than {most} MB, or from a newer version."
-        raise BadInput(tr(why, name=name, most=MOST_MEGABYTES)) from None
+class _Project(Lesson):
+    """A project whose tests this Python does not have."""
+
+    is_project = True
 
 
-def _file_of_answers(lesson: Lesson, root: Path) -> Path:
-    """Return the one uploaded file that has the student's answers to this lesson. Raises BadInput."""
-    files = sorted(root.rglob("*.py"))
-    if len(files) > 1:
-        files = [file for file in files if not _is_course_material(file, lesson)]
-    lesson_of = {file: recognized(file) for file in files}  # the name of the lesson that it is work on, or ""
-    recognized_lessons = sorted(set(lesson_of.values()) - {""})
-
-    candidates = [file for file in files if lesson_of[file] == lesson.name]
-    if not candidates:
-        # Accept an unrecognized file if it is called exercise.py, or if no other lesson's work is among the files.
-        unrecognized = [file for file in files if not lesson_of[file]]
-        candidates = [file for file in unrecognized if file.name == ANSWERS or not recognized_lessons]
-    with_usual_name = [file for file in candidates if file.name == ANSWERS]
-    candidates = with_usual_name or candidates
-
-    if len(candidates) > 1:
-        names = ", ".join(file.relative_to(root).as_posix() for file in candidates[:5])
-        raise BadInput(tr("There are several files for this lesson: {names}. Open one of them.", names=names))
-    if candidates:
-        return candidates[0]
-    if recognized_lessons:
-        other = recognized_lessons[0]
-        raise BadInput(tr("This file belongs to lesson {lesson}. Open it on that lesson's page.", lesson=other))
-    raise BadInput(tr("There is no Python file in it. Choose your exercise.py, its folder, or a zip of it."))
-
-
-def _is_course_material(file: Path, lesson: Lesson) -> bool:
-    """Return whether a file is named like one that the lesson or its teacher provides, such as the tests."""
-    return file.name != ANSWERS and (file.name in lesson.files or is_secret(file.name))
+@contextmanager
+def _uploaded(chosen: dict[str, str]) -> Iterator[Work]:
+    """Provide the work in uploaded files. Raises BadInput, whose sentence names them as they were uploaded."""
+    with tempfile.TemporaryDirectory() as temporary:
+        root = Path(temporary)
+        for name, data in chosen.items():
+            file = destination_for(root, re.findall(r"[^/\\]+", name))
+            if file is not None:
+                file.write_bytes(b64decode(data))
+        try:
+            with tempfile.TemporaryDirectory() as scratch:
+                work = read_work(root, Path(scratch))
+                if not work.answers:
+                    nothing = tr("There is no Python file in it. Choose your exercise.py, its folder, or a zip of it.")
+                    raise BadInput(work.troubles[0] if work.troubles else nothing)
+                yield work
+        except BadInput as error:
+            raise BadInput(str(error).replace(f"{root}{os.sep}", "")) from None
 
 
 def _read_text(file: Path) -> str:

@@ -1,4 +1,4 @@
-"""Finds the server rules that a learner has written: in a file, in the folders of lessons, or in the site's export.
+"""Finds the server rules that a learner has written: in a file of classes, or in any form that `work.reader` reads.
 
 The work on a lesson is only read here, and none of its code runs before `OwnRules.classes` is called. Any other Python
 file has to be run, because only the bases of its classes tell which of them belong in a server.
@@ -6,14 +6,11 @@ file has to be run, because only the bases of its classes tell which of them bel
 
 from __future__ import annotations
 
-import json
 import os
-import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from tempfile import TemporaryDirectory
-from typing import Any, ClassVar, Literal, NamedTuple
+from typing import ClassVar, Literal, NamedTuple
 
 from consensus_lab.grading.lessons import Lesson, find_lesson, recognized
 from consensus_lab.grading.workbook import Workbook
@@ -24,14 +21,13 @@ from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.methods import with_method
 from consensus_lab.steps.path import stop_of
 from consensus_lab.steps.units import Unit, unit_of
+from consensus_lab.work.reader import Work, is_archive, opened
 from consensus_lab.zookeeper.serve.own_rules.sources import ClassSource, is_peer, is_server_class, load_classes
 from consensus_lab.zookeeper.teaching.own_server.exercise_code import ExerciseCode
 from consensus_lab.zookeeper.teaching.own_server.parts import PARTS, REPEATED, RULES, ServerPart, ServerRule
 
 Verdict = Literal["passed", "failed", "untested"]
 EXERCISE_FILE = "exercise.py"
-EXPORT_FORMAT = "consensus-lab-progress"
-EXPORT_VERSION = 1
 
 
 class WrittenRule(NamedTuple):
@@ -58,6 +54,7 @@ class OwnRules:
     sources: list[ClassSource] = field(default_factory=list)  # their classes, of which a later one takes precedence
     notes: list[str] = field(default_factory=list)  # sentences about the rules that are left out
     broken: list[ServerRule] = field(default_factory=list)  # the rules that Python cannot load
+    files: list[str] = field(default_factory=list)  # those that have given rules, if the user has not named them
 
     def of(self, part: ServerPart) -> list[WrittenRule]:
         return [self.written[rule.name] for rule in part.rules if rule.name in self.written]
@@ -103,7 +100,12 @@ class OwnRules:
             {name: rule for name, rule in self.written.items() if name not in names},
             [source for source in self.sources if source not in unused],
             [*self.notes, tr("A standalone server has no use for {rules}.", rules=", ".join(names))],
+            files=self.files,
         )
+
+    def origin(self) -> list[str]:
+        """A sentence that names the files which were found in a folder or an archive, if there are any."""
+        return [tr("Your rules come from {files}.", files=tr(", ").join(self.files))] if self.files else []
 
     def summary(self) -> list[str]:
         """Lines that say whose rules each part of the server runs."""
@@ -117,7 +119,7 @@ class OwnRules:
         other_classes = [source.class_name for source in self.sources if not source.rules]
         if other_classes:
             lines.append(f"other methods are replaced by {', '.join(other_classes)}")
-        return [*lines, *self.notes]
+        return [*lines, *self.origin(), *self.notes]
 
     # -- collecting ----------------------------------------------------------------------------------------------------
 
@@ -128,43 +130,42 @@ class OwnRules:
     def add_path(self, place: str) -> None:
         """Add the rules in whatever ``--peer`` names. Raises BadInput."""
         path = Path(place)
-        if os.path.isdir(path):
-            for file in _exercise_files(path, self._lessons):
-                self._add_lesson_file(file)
-        elif not os.path.isfile(path):
+        if not os.path.isdir(path) and not os.path.isfile(path):
             if ":" not in path.name:
                 raise BadInput(f"there is no file or folder {place}; a single class is written FILE.py:CLASS")
             self._add_class(place)
-        elif not python_name(path):
-            self.add_records(_read_export(path))
-        elif not self._add_lesson_file(path):
+        elif os.path.isdir(path) or not python_name(path) or is_archive(path) or recognized(path):
+            with opened(path) as work:
+                self._add_answers(work)
+        else:
             names = [name for name, kind in classes_in(load_module(path)).items() if is_server_class(kind)]
             if not names:
                 raise BadInput(f"{place} belongs to no lesson, and none of its classes extends a part of the server")
             for name in names:
                 self._add_class(f"{place}:{name}")
 
+    def _add_answers(self, work: Work) -> None:
+        self.notes += work.troubles
+        for answers in filter(None, map(work.chosen, self._lessons)):
+            self.notes += work.notes_on(answers)
+            book = answers.book
+            sources_before = list(self.sources)
+            if answers.archive is None:
+                self.add_workbook(book)
+            else:  # Its folder is only temporary, so the servers get the texts of its modules.
+                modules = [file for file in book.exercise.parent.glob("*.py") if file.name not in book.lesson.files]
+                helpers = {file.name: read_text(file) for file in modules}
+                file = f"{answers.lesson}/{EXERCISE_FILE}"
+                if answers.archive.export is None:  # Only work from the browser is repaired on the site.
+                    file = os.path.abspath(work.source / file)
+                self._add_work(book.lesson, file, read_text(book.exercise), book.verdicts, helpers)
+            if self.sources != sources_before and answers.shown != work.source:
+                self.files.append(str(answers.shown))
+
     def add_workbook(self, book: Workbook) -> None:
         if book.lesson.name in self._lessons:
             file = os.path.abspath(book.exercise)
             self._add_work(book.lesson, file, read_text(book.exercise), book.verdicts, helpers={})
-
-    def add_records(self, records: Mapping[str, Any]) -> None:
-        """Add the work that a browser has stored, which has one record for each lesson."""
-        for name in self._lessons:
-            if name in records:
-                lesson = find_lesson(name)
-                helpers = dict(records[name]["files"])
-                text = helpers.pop(EXERCISE_FILE)
-                verdicts = _verdicts_in_browser(lesson, text, records[name].get("marks", {}))
-                self._add_work(lesson, f"{name}/{EXERCISE_FILE}", text, verdicts, helpers)
-
-    def _add_lesson_file(self, file: Path) -> bool:
-        """Return False if the file belongs to no lesson."""
-        name = recognized(file)
-        if name in self._lessons:
-            self.add_workbook(Workbook(find_lesson(name), file))
-        return bool(name)
 
     def _add_class(self, reference: str) -> None:
         """Add a whole class. It is put on top of the earlier ones, so its rules can call theirs with ``super()``."""
@@ -280,56 +281,3 @@ def _is_repeated(rule: WrittenRule) -> bool:
 def _short(file: str) -> str:
     """A file's name with that of its folder, such as 06_zab/exercise.py."""
     return "/".join(Path(file).parts[-2:])
-
-
-def _exercise_files(folder: Path, lessons: list[str]) -> list[Path]:
-    """The file of a lesson's folder, or those in a folder of lessons. Raises BadInput if there is none."""
-    if os.path.isfile(folder / EXERCISE_FILE):
-        return [folder / EXERCISE_FILE]
-    files = [file for file in folder.glob(f"*/{EXERCISE_FILE}") if os.path.isfile(file)]
-    if not files:
-        raise BadInput(f"{folder} has no {EXERCISE_FILE}, and neither has any folder in it")
-    # A later file takes precedence, so 06_zab comes after a copy such as 06_zab-old.
-    return sorted(files, key=lambda file: (file.parent.name in lessons, file))
-
-
-# -- the site's export of all progress ---------------------------------------------------------------------------------
-
-
-def _verdicts_in_browser(lesson: Lesson, text: str, marks: Mapping[str, Any]) -> dict[str, Verdict]:
-    with TemporaryDirectory(prefix="consensus-lab-") as folder:
-        file = Path(folder, EXERCISE_FILE)
-        file.write_bytes(text.encode(errors="replace"))
-        versions = Workbook(lesson, file).versions
-    verdicts: dict[str, Verdict] = {}
-    for name, version in versions.items():
-        if name in marks and marks[name].get("version") == version:
-            verdicts[name] = "passed" if marks[name].get("passed") else "failed"
-    return verdicts
-
-
-def _read_export(file: Path) -> dict[str, Any]:
-    """The records in a file from "Export all progress", by the names of their lessons. Raises BadInput."""
-    text = read_text(file, "replace")
-    try:
-        export = json.loads(text)
-    except (ValueError, RecursionError):
-        export = None
-    if not isinstance(export, dict) or export.get("format") != EXPORT_FORMAT:
-        raise BadInput(f"{file} is neither a Python file nor a complete file from the site's Export all progress")
-    version = export.get("version")
-    if isinstance(version, int) and version > EXPORT_VERSION:
-        raise BadInput(f"{file} was exported by a newer version of the site: upgrade consensus-lab")
-    records = export.get("lessons")
-    if not isinstance(records, dict) or not all(map(_is_sound, records.values())):
-        raise BadInput(f"{file} is damaged: export your progress again")
-    return records
-
-
-def _is_sound(record: object) -> bool:
-    match record:
-        case {"files": dict(files), "marks": dict(marks)}:
-            has_plain_names = all(re.fullmatch(r"\w{1,80}\.py", name) for name in files)
-            has_texts = EXERCISE_FILE in files and all(isinstance(text, str) for text in files.values())
-            return has_plain_names and has_texts and all(isinstance(mark, dict) for mark in marks.values())
-    return False

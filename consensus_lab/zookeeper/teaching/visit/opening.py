@@ -14,7 +14,7 @@ import click
 from consensus_lab import tui
 from consensus_lab.language.escaping import one_line
 from consensus_lab.language.sentences import tr
-from consensus_lab.tui.preferences import Preferences
+from consensus_lab.steps.preferences import Preferences
 from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble
 from consensus_lab.zookeeper.teaching.own_server.own_lock import OwnLock
 from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, unit_with

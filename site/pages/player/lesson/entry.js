@@ -3,7 +3,7 @@
 (function (lab) {
   "use strict";
 
-  const PARTS = ["parts", "work", "marks", "engine", "task", "drawing", "clicks", "own-runs", "verdict", "files", "versions", "share", "layout", "workbench"];
+  const PARTS = ["parts", "work", "marks", "engine", "task", "drawing", "clicks", "own-runs", "verdict", "files", "handing-in", "versions", "share", "layout", "workbench"];
   let opened = null, openedWith = null;
   lab.lesson = {};
 

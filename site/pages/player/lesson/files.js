@@ -28,18 +28,12 @@
   }
 
   function offerDownload(bench) {
-    const { work, engine } = bench, name = make("input", { autocomplete: "name", maxlength: 100, value: work.record.student });
+    const { work, engine } = bench, { handingIn } = lab.lesson;
     const passed = bench.lesson.exercises.filter((each) => bench.markOf(each) === "passed").map((each) => each.name);
     const versions = Object.fromEntries(passed.map((each) => [each, work.record.marks[each].version])); // they also cover the helpers of a class
-    async function handIn() {
-      const student = name.value.trim();
-      if (!student) { name.focus(); throw new Error(lab.tr("Type your name first, so that your teacher knows whose file it is.")); }
-      work.change((record) => { record.student = student; });
-      save(await engine.grader.pack(bench.files, { student, passed }));
-    }
-    name.addEventListener("keydown", ({ key, isComposing }) => { if (key === "Enter" && !isComposing) name.closest("dialog").querySelector(".work-pack").click(); });
     offer(lab.tr("Download"), (doing) => [
-      make("h3", lab.tr("To hand in")), make("label", lab.tr("Your name"), name), button("work-pack.work-primary", lab.tr("Download the file to hand in"), doing(handIn)),
+      make("h3", lab.tr("To hand in")), handingIn.formForLesson(bench),
+      !work.linked && make("p", lab.tr("That file has only this lesson."), " ", button("work-pack-all.work-plain", lab.tr("Hand in all lessons"), doing(() => handingIn.offerAll(bench)))),
       make("h3", lab.tr("To keep, or to continue in a terminal")), make("p", lab.tr("The folder contains your code, your progress, the handout and the tests. Use Open to load it again.")),
       make("div.work-row", button("work-folder.work-plain", lab.tr("Download the folder as a zip"), doing(async () => save(await engine.grader.folder(bench.files, { passed, versions, hints: work.record.hints })))),
         button("work-single.work-quiet", lab.tr("Only {file}", { file: bench.file }), doing(() => save({ name: bench.file, blob: work.files[bench.file] }))))]);
@@ -61,7 +55,7 @@
   }
 
   function exportAll({ work }, name = `${FORMAT}.json`) {
-    const all = { format: FORMAT, version: lab.storage.VERSION, lessons: { ...lab.storage.all(), [work.name]: work.record }, pages: [...lab.course.done()] };
+    const all = { format: FORMAT, version: lab.storage.VERSION, lessons: { ...lab.storage.all(), [work.name]: work.record }, pages: [...lab.course.done()], last: lab.course.lastWork() };
     save({ name, blob: JSON.stringify(all) });
   }
 
@@ -77,6 +71,7 @@
 
   function chooseExport(bench) {
     async function take(chosen) {
+      if (/\.zip$/i.test(chosen[0].name)) return bench.tell((await lab.lesson.handingIn.importPack(bench, chosen[0])).join(" "), bench.versionsButton());
       const { lessons, pages } = await readExport(chosen[0]), unsaved = [];
       const begun = Object.entries(lessons).filter(([, record]) => Object.keys(record.writes).length); // not those that were only looked at
       for (const [name, theirs] of begun) {
@@ -91,7 +86,8 @@
     }
     offer(lab.tr("Import progress"), (doing) => [
       make("p", lab.tr("Choose a file that you created with Export all progress. Any code that it replaces is kept under Earlier versions.")),
-      picker("work-primary", lab.tr("Choose a file"), { accept: ".json" }, doing, take)]);
+      make("p", lab.tr("Or choose the zip that you have made to hand in, here or with learn pack. It only adds answers, and replaces none of yours.")),
+      picker("work-primary", lab.tr("Choose a file"), { accept: ".json,.zip" }, doing, take)]);
   }
 
   // Python takes a moment. If the student has typed meanwhile, it is asked again with the new text.
@@ -138,5 +134,5 @@
     else bench.tell(report);
   }
 
-  lab.lesson.files = { offerDownload, offerOpen, exportAll, chooseExport, rewrite, update, reset, fillIn };
+  lab.lesson.files = { save, offerDownload, offerOpen, exportAll, chooseExport, rewrite, update, reset, fillIn };
 })(window.ConsensusLab);

@@ -3,35 +3,23 @@
 (function (lab) {
   "use strict";
 
-  const MAIN = "exercise.py";
+  const { checksum, stamp, stampOfNeeds, isCurrent } = lab.passes;
   let hasAskedToPersist = false;
 
-  /** @param {string} text */
-  function checksum(text) {
-    let sum = 0;
-    for (let at = 0; at < text.length; at += 1) sum = (Math.imul(sum, 16777619) ^ text.charCodeAt(at)) >>> 0;
-    return sum;
-  }
-
-  /**
-   * Tells whether the code of an exercise is still that which was graded. All stages of a project judge the same files.
-   * @param {any} lesson @param {string} name @param {Record<string, string>} files
-   */
-  function stamp(lesson, name, files) {
-    const place = !lesson.project && lab.classIn(files[MAIN], name);
-    // The comments below a class count, as they do in the stamps that people have stored.
-    return checksum(place ? files[MAIN].slice(place.from, place.next).trimEnd() : Object.values(files).join("\0"));
+  /** What a mark stores of the code that was graded. @param {any} lesson @param {string} name @param {Record<string, string>} files */
+  function stampsOf(lesson, name, files) {
+    return { stamp: stamp(lesson, name, files), ...(!lesson.project && { needs: stampOfNeeds(name, files) }) };
   }
 
   /**
    * An exercise is "changed" if it has passed, but not with its present code.
-   * @param {any} lesson @param {any} record @param {string} name @param {Record<string, string>} files
+   * @param {any} record @param {string} name @param {Record<string, string>} files
    * @returns {"open" | "failed" | "passed" | "changed"}
    */
-  function markOf(lesson, record, name, files) {
+  function markOf(record, name, files) {
     const mark = record.marks[name];
     if (!mark?.passed) return mark?.written ? "failed" : "open";
-    return mark.stamp === stamp(lesson, name, files) ? "passed" : "changed";
+    return isCurrent(record, name, files) ? "passed" : "changed";
   }
 
   /**
@@ -40,10 +28,8 @@
    * @returns {"untested" | "failed" | "passed"}
    */
   function verdictOf(lesson, record, name) {
-    const mark = record.marks[name];
-    const isCurrent = record.edition === lesson.edition && mark?.stamp === stamp(lesson, name, record.files);
-    if (!isCurrent) return "untested";
-    return mark.passed ? "passed" : "failed";
+    if (record.edition !== lesson.edition || !isCurrent(record, name)) return "untested";
+    return record.marks[name].passed ? "passed" : "failed";
   }
 
   /** @param {any} lesson @param {any} record @param {object} offered */
@@ -61,14 +47,17 @@
    */
   function remember(lesson, record, report, files) {
     rememberPoints(lesson, record, report.offered);
+    if (lesson.uses.length > 0) record.uses = lesson.uses; // Pages that don't load the lesson need it for the stamps.
     for (const { name, extra } of lesson.exercises) {
       /** @type {any[]} */
       const tests = report.tests.filter((/** @type {any} */ test) => test.exercise === name);
       const has = (/** @type {string[]} */ ...kinds) => tests.some(({ status }) => kinds.includes(status));
       if (!tests.length || (has("unjudged") && !has("fail", "error"))) continue;
-      const { passed, earned } = report.exercises[name];
+      const { passed } = report.exercises[name];
+      // A step stops at the first failure. One of the skipped tests might have halved the points, so none are claimed.
+      const earned = has("skip") ? 0 : report.exercises[name].earned;
       const written = tests.some((test) => test.status !== "pass" && test.written);
-      record.marks[name] = { passed, earned, extra, written, stamp: stamp(lesson, name, files), version: report.versions[name] };
+      record.marks[name] = { passed, earned, extra, written, ...stampsOf(lesson, name, files), version: report.versions[name] };
       if (extra && tests.some((test) => test.unsafe)) record.marks[name].unsafe = true;
       if (!passed) continue;
       const ownFiles = Object.fromEntries(Object.entries(files).filter(([file]) => file in record.files));
@@ -98,5 +87,5 @@
     return graders.get(lesson.name);
   }
 
-  Object.assign(lab.lesson, { marks: { checksum, stamp, markOf, verdictOf, rememberPoints, remember }, workOn, graderOf });
+  Object.assign(lab.lesson, { marks: { checksum, stamp, stampsOf, markOf, verdictOf, rememberPoints, remember }, workOn, graderOf });
 })(window.ConsensusLab);

@@ -43,13 +43,5 @@
 
   const rounded = (points) => Math.round(points * 100) / 100;
 
-  // "80 of 100 points". Those of extra stages come on top, as on the command line.
-  function pointsIn({ marks, points }) {
-    const sum = (extra) => rounded(Object.values(marks).reduce((total, mark) => total + (Boolean(mark.extra) === extra ? mark.earned : 0), 0));
-    const values = { earned: sum(false), points, extra: sum(true) };
-    if (!points) return "";
-    return values.extra ? lab.tr("{earned} of {points} points, and {extra} extra", values) : lab.tr("{earned} of {points} points", values);
-  }
-
-  lab.storage = { VERSION, PREFIX, isSound, read, write, all, rounded, pointsIn };
+  lab.storage = { VERSION, PREFIX, isSound, read, write, all, rounded };
 })(window.ConsensusLab = window.ConsensusLab || {});

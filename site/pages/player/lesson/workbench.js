@@ -51,13 +51,7 @@
     // -- what is known ---------------------------------------------------------------------------------------------------
 
     // What is graded and handed in: a project may build on the student's files of other lessons.
-    get files() {
-      const used = (this.work.linked ? [] : this.lesson.uses).map((name) => {
-        const { record } = lab.storage.read(name), { [MAIN]: text, ...modules } = record?.files ?? {};
-        return Object.keys(record?.writes ?? {}).length ? { ...modules, [`lesson_${name}.py`]: text } : {};
-      });
-      return Object.assign({}, ...used, this.work.files);
-    }
+    get files() { return lab.passes.filesOf(this.work.record, this.work.linked ? [] : this.lesson.uses); }
 
     // An extra stage may stay open, but not once it has found a violation of safety.
     get required() {
@@ -72,7 +66,7 @@
 
     stamp(name, files) { return marks.stamp(this.lesson, name, files); }
 
-    markOf({ name }, files = this.files) { return marks.markOf(this.lesson, this.work.record, name, files); }
+    markOf({ name }, files = this.files) { return marks.markOf(this.work.record, name, files); }
 
     // -- what is shown ---------------------------------------------------------------------------------------------------
 
@@ -83,10 +77,10 @@
       fill(this.fileTabs, Object.keys(work.files).map((name) => button("work-tab", name, () => this.openFile(name), { "aria-pressed": String(name === this.file) })));
       this.lesson.exercises.forEach((exercise, at) => {
         const mark = this.steps[at].dataset.mark = this.markOf(exercise, files), title = `${at + 1}. ${exercise.question}${words[mark] && ` (${words[mark]})`}`;
-        const textContent = ["passed", "changed"].includes(mark) ? "✓" : at + 1;
+        const textContent = { passed: "✓", changed: "?" }[mark] ?? at + 1;
         Object.assign(this.steps[at], { textContent, title, ariaLabel: title, ariaCurrent: exercise === this.exercise ? "step" : null });
       });
-      fill(this.points, lab.storage.pointsIn(work.record), make("small", this.needsInstalling(this.lesson.exercises)));
+      fill(this.points, lab.passes.pointsIn(work.record, files), make("small", this.needsInstalling(this.lesson.exercises)));
       this.verdict.box.toggleAttribute("data-old", !same(this.verdict.files, files));
       this.task?.show();
       this.showButtons();

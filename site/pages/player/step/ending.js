@@ -82,12 +82,13 @@
   class Ending {
     remaining = make("p.step-remaining");
     elsewhere = make("p.step-aside");
+    points = make("span.step-points");
     list = make("ul.step-rules");
     bar = new Bar();
     board = make("div.step-own");
     #shownState = "";
 
-    /** @param {HTMLElement} element @param {{rules: Rule[], graded: Exercise[], lessons: string[], board?: any, onward: any[]}} facts @param {any} desk */
+    /** @param {HTMLElement} element @param {{rules: Rule[], graded: Exercise[], assigned: Exercise[], lessons: string[], hasExercises: boolean, board?: any, onward: any[]}} facts @param {any} desk */
     constructor(element, facts, desk) {
       this.desk = desk;
       this.rules = facts.rules;
@@ -95,8 +96,11 @@
       this.boardNumber = facts.board?.number;
       this.checkSyntaxSoon = whenCalmAndNear(element, () => this.#checkSyntax());
       this.graded = facts.graded;
+      this.assigned = facts.assigned;
       const ownRules = this.rules.length > 0 && [this.list, this.bar.box, this.board];
-      element.append(make("div.step-tally", ownRules, wayOnward(facts.onward, make("div", this.remaining, this.elsewhere))));
+      const handIn = facts.hasExercises && make("p.step-aside", this.points, " ",
+        button("step-hand-in.step-link", lab.tr("Hand in"), () => lab.lesson.handingIn.offerAll(desk)));
+      element.append(make("div.step-tally", ownRules, wayOnward(facts.onward, make("div", this.remaining, this.elsewhere, handIn))));
       keepPressedButtonInPlace(this.board);
       for (const lesson of facts.lessons) desks.get(lesson).onChange(() => this.#update());
       this.#update();
@@ -117,7 +121,27 @@
       this.checkSyntaxSoon();
     }
 
+    /** What a teacher who assigns this unit gives for the steps that pass. The tests tell their points at their first run. */
+    #pointsInWords() {
+      const total = { earned: 0, points: 0 };
+      let onRealServers = 0;
+      for (const exercise of this.assigned) {
+        const { worth, marks } = desks.get(exercise.lesson).work.record;
+        if (!worth?.[exercise.name]) return "";
+        const [here, elsewhere] = worth[exercise.name];
+        total.points += here;
+        onRealServers += elsewhere;
+        if (stateOf(exercise) === "passed") total.earned += marks[exercise.name].earned;
+      }
+      if (total.points === 0) return "";
+      const sentence = lab.tr("The main steps that pass earn {earned} of {points} points.", total);
+      if (onRealServers === 0) return sentence;
+      const rest = onRealServers === 1 ? lab.tr("One more point is for a test on real servers.") : lab.tr("{count} more points are for tests on real servers.", { count: onRealServers });
+      return `${sentence} ${rest}`;
+    }
+
     #show() {
+      this.points.textContent = this.#pointsInWords();
       const states = this.#listed.map(stateOf);
       const open = this.graded.filter((exercise) => stateOf(exercise) !== "passed");
       const state = JSON.stringify([states, open, this.#listed.map(({ lesson, step }) => desks.get(lesson).progressOf(step).read)]);

@@ -4,8 +4,7 @@
   "use strict";
 
   const SCRIPTS = [
-    "code/source.js",
-    ...["parts", "work", "marks", "files", "versions", "drawing", "clicks", "own-runs"].map((name) => `lesson/${name}.js`),
+    ...["parts", "work", "marks", "files", "handing-in", "versions", "drawing", "clicks", "own-runs"].map((name) => `lesson/${name}.js`),
     ...["methods", "desk", "runs", "shell", "story", "turn", "report", "writing", "clicking", "card", "ending", "trial", "system"].map((name) => `step/${name}.js`),
   ];
   lab.step = {};

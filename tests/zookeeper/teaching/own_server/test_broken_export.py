@@ -4,7 +4,8 @@ import json
 
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.steps.methods import with_method
-from consensus_lab.zookeeper.teaching.own_server.written import EXPORT_FORMAT, rules_in
+from consensus_lab.work.archives import EXPORT_FORMAT
+from consensus_lab.zookeeper.teaching.own_server.written import rules_in
 
 
 def test_the_notes_name_the_step_and_the_rule_that_runs_instead(tmp_path):

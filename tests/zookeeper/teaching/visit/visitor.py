@@ -12,7 +12,7 @@ from pathlib import Path
 import psutil
 from textual.pilot import Pilot
 
-from consensus_lab.tui.preferences import Preferences
+from consensus_lab.steps.preferences import Preferences
 from consensus_lab.zookeeper.teaching.own_server.own_lock import OwnLock
 from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, rules_in
 from consensus_lab.zookeeper.teaching.visit.lock_contest import Contest

@@ -28,7 +28,8 @@ from kazoo.handlers.threading import KazooTimeoutError
 
 from consensus_lab.grading.findings import ASKED, Refuted, not_written
 from consensus_lab.grading.judged import notes, tally
-from consensus_lab.grading.workbook import open_workbook
+from consensus_lab.grading.lessons import lesson_of
+from consensus_lab.grading.workbook import PRIVATE, RUNNABLE, Workbook
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
@@ -93,14 +94,17 @@ class Ensemble:
 
         Every lesson's file is called exercise.py, so `import` cannot tell them apart. Raises BadInput.
         """
-        file = Path(inspect.getfile(type(self))).parent / folder / "exercise.py"
+        own_folder = Path(inspect.getfile(type(self))).parent
+        if own_folder.name == RUNNABLE and PRIVATE in own_folder.parts:
+            own_folder = own_folder.parents[1]  # Another exercise is half-written, so a copy of the file is running.
+        file = own_folder / folder / "exercise.py"
         try:
             return tuple(load_class(f"{os.path.normpath(file)}:{name}") for name in names)
         except BadInput:
             if not file.is_file():
                 raise
         # Perhaps only another exercise of that lesson is half-written.
-        file = open_workbook(str(file)).runnable().exercise
+        file = Workbook(lesson_of(file), file).runnable().exercise
         return tuple(load_class(f"{os.path.normpath(file)}:{name}") for name in names)
 
 

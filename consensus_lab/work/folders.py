@@ -1,4 +1,4 @@
-"""Decides in which folder the steps save a learner's work, and creates that folder as `learn start` does."""
+"""Finds a learner's folder for a lesson by the lesson's name, and creates that folder as `learn start` does."""
 
 from __future__ import annotations
 
@@ -8,18 +8,19 @@ import os
 import shutil
 from collections.abc import Iterator
 from contextlib import suppress
-from itertools import count
+from itertools import chain, count
 from pathlib import Path
 from uuid import uuid4
 
 from consensus_lab.grading.lessons import DEFINED, HOMES, SOLUTIONS, Lesson, named_in
-from consensus_lab.grading.workbook import ORIGINAL, PRIVATE, Workbook, start, workbook_of, writing
+from consensus_lab.grading.workbook import ORIGINAL, PRIVATE, Workbook, local_copy, start, writing
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import BadInput, read_text
 from consensus_lab.sim.trace_files import write_whole
 from consensus_lab.steps.handed_out import refresh_authors_copy
 from consensus_lab.steps.methods import method_in
-from consensus_lab.tui.preferences import Preferences
+from consensus_lab.steps.preferences import Preferences
+from consensus_lab.work.merging import is_untouched
 
 FILE = "exercise.py"
 SPARE_HOME = "consensus-lab"
@@ -59,11 +60,23 @@ def for_learner(lesson: Lesson) -> Lesson:
 
 
 class Folders:
-    """Finds the work on each lesson: in the working folder, as `learn` does, or else where it was saved last."""
+    """Finds the work on each lesson: in the working folder, or else where it was saved last.
+
+    An untouched copy never hides a written one, unless the user has named its folder.
+    """
 
     def __init__(self, preferences: Preferences) -> None:
         self._preferences = preferences
         self._chosen: dict[str, Path] = {}  # the files that the user has named in a command, by lesson
+        self._nearby: dict[str, Path] = {}  # the files beside the lesson that the user is working on
+
+    @classmethod
+    def of_user(cls) -> Folders:
+        return cls(Preferences.of_user())
+
+    def suggest(self, book: Workbook) -> None:
+        """Prefer this copy of its lesson to any other that is no further along."""
+        self._nearby[book.lesson.name] = book.exercise
 
     def choose(self, book: Workbook) -> None:
         """Use this copy of its lesson, whatever other copies there are."""
@@ -72,12 +85,21 @@ class Folders:
 
     def find(self, lesson: Lesson) -> Workbook | None:
         """The learner's copy of a lesson. None if there is none yet."""
-        files = [self._after_move(file) for file in self._candidates(lesson) if os.path.isfile(file)]
-        if not files:
-            copies = _copies_under_other_names(lesson)
-            files = copies if len(copies) == 1 else []
-        writable = [file for file in files if is_writable(file)]
-        return Workbook(lesson, (writable or files)[0]) if files else None
+        chosen = self._chosen.get(lesson.name)
+        if chosen is not None and os.path.isfile(chosen):
+            return Workbook(lesson, self._after_move(chosen))
+        by_path: dict[Path, Path] = {}
+        for file in map(self._after_move, filter(os.path.isfile, self._candidates(lesson))):
+            by_path.setdefault(file.resolve(), file)
+        files = list(by_path.values())
+        renamed = [self._after_move(file) for file in _copies_under_other_names(lesson)]
+        if len(renamed) == 1 and renamed[0].resolve() not in by_path:
+            files += renamed
+        if len(files) < 2:
+            return Workbook(lesson, files[0]) if files else None
+        written = (file for file in files if not _is_blank(lesson, file))
+        writable = (file for file in files if is_writable(file))
+        return Workbook(lesson, next(chain(written, writable, files)))
 
     def open(self, lesson: Lesson) -> Workbook:
         """The learner's copy of a lesson, which is created if necessary. Raises BadInput."""
@@ -92,14 +114,32 @@ class Folders:
         elif lesson.own and book.exercise.parent.resolve() == self._usual_folder(lesson).resolve():
             with suppress(BadInput):
                 refresh_authors_copy(book)
-        self._remember(book)
+        self.remember(book)
         return book
+
+    def notice_of(self, book: Workbook) -> str:
+        """If `find` has returned a copy that is not in the usual place, a sentence that says where it is."""
+        local = local_copy(book.lesson)
+        if local is not None and local.exercise.resolve() == book.exercise.resolve():
+            return ""
+        return self._notice_of_hidden_blank(book) or tr("Using your work in {folder}.", folder=book.exercise.parent)
+
+    def _notice_of_hidden_blank(self, book: Workbook) -> str:
+        local = None if book.lesson.own else local_copy(book.lesson)
+        if local is None or not local.started or self._after_move(local.exercise).resolve() == book.exercise.resolve():
+            return ""
+        if not _is_blank(book.lesson, local.exercise) or _is_blank(book.lesson, book.exercise):
+            return ""
+        sentence = "Using your work in {folder}, because {file} has no answers yet."
+        return tr(sentence, folder=book.exercise.parent, file=local.exercise)
 
     def other_copies_notice(self, lesson: Lesson) -> str:
         """If the working folder has copies of a lesson besides the one in use, a sentence that names them."""
         book = self.find(lesson)
         in_use = book.exercise.resolve() if book else None
         others = [file for file in _copies_under_other_names(lesson) if self._after_move(file).resolve() != in_use]
+        if book is not None and (notice := self._notice_of_hidden_blank(book)):
+            return notice
         if not others or lesson.name in self._chosen:
             return ""
         sentence = "This lesson is also in {folders}. To work there, run: consensus-lab learn steps FOLDER"
@@ -123,7 +163,7 @@ class Folders:
         move = {os.path.abspath(book.exercise): str(moved.exercise)}
         self._preferences.remember("moved", self._remembered("moved") | move)
         self._chosen[book.lesson.name] = moved.exercise
-        self._remember(moved)
+        self.remember(moved)
         return moved
 
     def _after_move(self, file: Path) -> Path:
@@ -139,7 +179,7 @@ class Folders:
         other = Path(remembered)
         with suppress(OSError):
             is_newer = other.stat().st_mtime_ns >= book.exercise.stat().st_mtime_ns
-            if is_newer and other.read_bytes() != book.exercise.read_bytes():
+            if is_newer and other.read_bytes() != book.exercise.read_bytes() and not _is_blank(book.lesson, other):
                 return other
         return None
 
@@ -149,13 +189,13 @@ class Folders:
         return tr("Your file was read-only, so your work has moved. Hand in {file}.", file=book.exercise)
 
     def _candidates(self, lesson: Lesson) -> Iterator[Path]:
-        if lesson.name in self._chosen:
-            yield self._chosen[lesson.name]
+        if lesson.name in self._nearby:
+            yield self._nearby[lesson.name]
         if isinstance(lesson, LessonInPlace):
             yield lesson.folder / FILE
         elif not lesson.own:
-            local = workbook_of(lesson)
-            if local.started:
+            local = local_copy(lesson)
+            if local is not None and local.started:
                 yield local.exercise
         yield self._usual_folder(lesson) / FILE
         remembered = self._remembered("work").get(lesson.name)
@@ -179,10 +219,22 @@ class Folders:
         files = self._preferences.get(setting)
         return files if isinstance(files, dict) else {}
 
-    def _remember(self, book: Workbook) -> None:
+    def remember(self, book: Workbook) -> None:
+        """Note where the work on a lesson is. An untouched copy does not make us forget a written one."""
+        known = self._remembered("work").get(book.lesson.name)
+        is_elsewhere = isinstance(known, str) and known != os.path.abspath(book.exercise) and os.path.isfile(known)
+        if is_elsewhere and _is_blank(book.lesson, book.exercise) and not _is_blank(book.lesson, Path(str(known))):
+            return
         self._preferences.remember(
             "work", self._remembered("work") | {book.lesson.name: os.path.abspath(book.exercise)}
         )
+
+
+def _is_blank(lesson: Lesson, file: Path) -> bool:
+    try:
+        return is_untouched(Workbook(lesson, file))
+    except BadInput:
+        return False  # Whoever opens the file says why it cannot be read.
 
 
 def is_writable(file: Path) -> bool:

@@ -1,0 +1,119 @@
+"""What ``consensus-lab learn pack`` does: it writes the file to hand in, and says what that file is worth."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+
+import click
+
+from consensus_lab.cli.assignment_report import assignment_lines, grade_assignment
+from consensus_lab.cli.grade_report import offer_absent_exercises, print_lines
+from consensus_lab.grading.lessons import course
+from consensus_lab.grading.projects.used_files import used_files
+from consensus_lab.grading.workbook import Workbook, writing
+from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.debugging import unnoticed
+from consensus_lab.scenarios.time_limit import time_limit
+from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.sim.trace_files import write_whole
+from consensus_lab.steps.units import units
+from consensus_lab.work import progress
+from consensus_lab.work.assignments import Assignment, name_of
+from consensus_lab.work.folders import Folders
+from consensus_lab.work.merging import is_untouched
+from consensus_lab.work.packs import files_of, name_of_pack, pack, pack_lessons
+
+LOADING_SECONDS = 5.0
+NOT_A_NAME = (
+    "the last argument must be your own name, and not {name!r}. Put it in quotes, and separate units with commas"
+)
+NEWER_WORK = "The steps have saved newer work on this lesson in {folder}. To hand that in, name that folder instead."
+
+
+def require_a_name(student: str) -> None:
+    """Refuse the placeholder from our own advice, and a lesson or unit that has slipped into the name's place."""
+    is_placeholder = student.strip().lower() in ("", "name", "your name", tr("Your name").lower())
+    parts_of_course = {*map(name_of, units()), *(name for lesson in course() for name in (lesson.name, lesson.short))}
+    # A student may well be called Ping, but won't write that in lowercase.
+    if is_placeholder or student in parts_of_course:
+        raise BadInput(tr(NOT_A_NAME, name=student))
+
+
+def pack_one_lesson(book: Workbook, student: str, source: str) -> None:
+    """`source` is the argument that has named the work. Raises BadInput."""
+    file = _write_pack(name_of_pack(student, book.lesson.name), pack(book, student), source)
+    warnings = list(_warnings_on(book))
+    if is_untouched(book):
+        click.echo(tr("{file} has been packed, but {source} has no answers yet.", file=file, source=book.exercise))
+    elif warnings:
+        click.echo(tr("{file} has been packed; {done}.", file=file, done=_progress_of(book)))
+    else:
+        click.echo(tr("{file} is ready to hand in; {done}.", file=file, done=_progress_of(book)))
+    print_lines(*warnings, *offer_absent_exercises(book))
+
+
+def pack_all_lessons(books: Mapping[str, Workbook], student: str, source: str, assignment: Assignment | None) -> None:
+    """Pack every lesson that has answers, so that no choice of units can leave any out. Raises BadInput."""
+    written = {name: book for name, book in books.items() if not is_untouched(book)}
+    if not written:
+        raise BadInput(tr("there are no answers to pack. If they are in another folder, name it before your name"))
+    data = pack_lessons({name: files_of(book) for name, book in written.items()}, student)
+    file = _write_pack(name_of_pack(student), data, source)
+    reports = grade_assignment(assignment, written) if assignment else []
+
+    click.echo(tr("{file} has your work on these lessons:", file=file))
+    for name, book in written.items():
+        print_lines("  " + tr("{name}: {title}", name=name, title=_progress_of(book)))
+    warnings = [warning for book in written.values() for warning in _warnings_on(book)]
+    # A sentence that several lessons share comes once, after the last of them.
+    print_lines(*reversed(dict.fromkeys(reversed(warnings))))
+    if assignment:
+        print_lines("", *assignment_lines(assignment, reports, written), "")
+    else:
+        print_lines(tr("To see your points for the units that your teacher has assigned, add --path or --unit NAMES."))
+    click.echo(tr("Hand in this one file: {file}", file=file))
+
+
+def _write_pack(name: str, data: bytes, source: str) -> Path:
+    if not name:
+        raise BadInput("give your name: consensus-lab learn pack LESSON NAME")
+    file = Path(name)
+    if os.path.exists(source) and file.exists() and file.samefile(source):
+        raise BadInput(tr("{file} is already the file to hand in, so it was not changed", file=file))
+    with writing(file):
+        write_whole(file, data)
+    return file
+
+
+def _progress_of(book: Workbook) -> str:
+    return tr("Python cannot load the file") if _error_on_loading(book) else progress.in_words(book)
+
+
+def _warnings_on(book: Workbook) -> Iterator[str]:
+    """Yield the reasons why the teacher's grader may give less than the student expects."""
+    half_written = progress.half_written_notes(book.lesson.name, read_text(book.exercise))
+    if half_written:
+        yield from (*half_written, progress.cost_of_half_written())
+    error = _error_on_loading(book)
+    if error and not (half_written and book.lesson.is_project):
+        yield from (error, tr("Repair that before you hand in, or the whole file may earn no points."))
+    newer_copy = Folders.of_user().newer_copy(book)
+    if newer_copy is not None:
+        yield tr(NEWER_WORK, folder=newer_copy.parent)
+    # A project may build on the student's answers to earlier lessons, which belong in the pack.
+    for missing in sorted(set(book.lesson.uses) - used_files(book.lesson, book.exercise).keys()):
+        yield tr("It is missing your file from lesson {lesson}, which some stages need.", lesson=missing)
+
+
+def _error_on_loading(book: Workbook) -> str:
+    """Why the file does not load even without its half-written code, as with a misspelled import. Empty if it does."""
+    runnable = book.runnable()
+    try:
+        with unnoticed(), time_limit(LOADING_SECONDS):
+            load_module(runnable.exercise)
+    except BadInput as error:
+        return str(error).replace(str(runnable.exercise), str(book.exercise))
+    return ""

@@ -1,0 +1,121 @@
+"""Adds up a class's results on an assignment. Each file is graded by itself, and here each student gets one row."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from dataclasses import replace
+
+from consensus_lab.classroom.submissions import Submissions, author
+from consensus_lab.grading.grade import grade
+from consensus_lab.language.sentences import tr
+from consensus_lab.sweep.kinds import exercises_of
+from consensus_lab.sweep.sweep import Sweep
+from consensus_lab.sweep.work import Row, Tally
+from consensus_lab.work.assignments import Assignment, Task, name_of, report_without_work, tasks_of
+
+
+def by_student(sweep: Sweep, everyone: Submissions, assignment: Assignment) -> Sweep:
+    """The same sweep with one row for each student, or one for each version if a lesson was handed in twice."""
+    results = {row["student"]: row for row in sweep.tally.rows}
+    errors = {failure["item"]: failure["what"] for failure in sweep.tally.failures}
+    sheet = _MarkSheet(assignment, sweep.tally.rows)
+    files: dict[str, list[Row]] = defaultdict(list)
+    for name, answers in everyone.files.items():
+        # A file has no result if its worker has died, or if the sweep was interrupted.
+        unjudged = {"student": name, "file": everyone.shown(answers.shown), "timestamp": "", "exercises": []}
+        row = results.get(name, unjudged | {"status": "unjudged"})
+        files[author(name)].append(row | {"lesson": answers.lesson, "error": errors.get(name, "")})
+
+    tally = Tally(seconds=sweep.tally.seconds)
+    for student in sorted({*files, *everyone.without_assigned_work}):
+        versions = _versions(files[student])
+        for number, rows in enumerate(versions, start=1):
+            name = student if len(versions) == 1 else f"{student} / {number}"
+            row, first_error = sheet.row_of(name, rows)
+            row["file"] = row["file"] or everyone.shown(everyone.without_assigned_work[student])
+            failures = [] if row["status"] == "pass" else [{"item": name, "what": first_error}]
+            tally.add(Tally(done=1, counters=Counter({row["status"]: 1}), failures=failures, rows=[row]))
+    return replace(sweep, tally=tally)
+
+
+def _versions(rows: list[Row]) -> list[list[Row]]:
+    """Make complete sets of a student's files. Set 2 has the second version of each lesson that has one."""
+    by_lesson: dict[str, list[Row]] = defaultdict(list)
+    for row in rows:
+        by_lesson[row["lesson"]].append(row)
+    unreadable = by_lesson.pop("", [])
+    count = max(map(len, by_lesson.values()), default=1)
+    sets = []
+    for index in range(count):
+        chosen = [versions[min(index, len(versions) - 1)] for versions in by_lesson.values()]
+        sets.append([*chosen, *unreadable])
+    return sets
+
+
+class _MarkSheet:
+    """Knows what each assigned exercise is worth, even if a student has not handed in its lesson."""
+
+    def __init__(self, assignment: Assignment, graded: list[Row]) -> None:
+        self._assignment = assignment
+        self._exercises = assignment.exercises
+        by_lesson = {row["lesson"]: row["exercises"] for row in graded if row["exercises"]}
+        for lesson in assignment.lessons:
+            if lesson.name not in by_lesson:
+                report = report_without_work(
+                    lesson, self._exercises[lesson.name], lambda book, names: grade(book, assigned=names)
+                )
+                by_lesson[lesson.name] = list(exercises_of(report, absent=()))
+        self._worth = {
+            Task(lesson, exercise["exercise"]): exercise["max_score"]
+            for lesson, exercises in by_lesson.items()
+            for exercise in exercises
+        }
+
+    def row_of(self, student: str, files: list[Row]) -> tuple[Row, str]:
+        """A student's row, and the first thing that is wrong."""
+        exercises = [exercise | {"lesson": file["lesson"]} for file in files for exercise in file["exercises"]]
+        earned = {Task(exercise["lesson"], exercise["exercise"]): exercise["score"] for exercise in exercises}
+        units = [self._points_of(name_of(unit), tasks_of(unit), earned) for unit in self._assignment.units]
+        status, first_error = self._verdict_on(files)
+        row: Row = {
+            "student": student,
+            "file": ", ".join(dict.fromkeys(file["file"] for file in files)),
+            "timestamp": max((file["timestamp"] for file in files), default=""),
+            "lesson": self._assignment.name,
+            "score": sum(unit["score"] for unit in units),
+            "max_score": sum(unit["max_score"] for unit in units),
+            "status": status,
+            "units": units,
+            "exercises": exercises,
+        }
+        suspicions = [f"{file['lesson']}: {file['suspicious']}" for file in files if "suspicious" in file]
+        if suspicions:
+            row["suspicious"] = "; ".join(suspicions)
+        warnings = [warning for file in files for warning in file.get("warnings", ())]
+        warnings += [file["error"] for file in files if not file["lesson"] and file["error"] not in ("", first_error)]
+        if warnings:
+            row["warnings"] = warnings
+        if any(file.get("late") for file in files):
+            row["late"] = True
+        return row, first_error
+
+    def _points_of(self, unit: str, tasks: list[Task], earned: dict[Task, float]) -> Row:
+        score = sum((earned.get(task, 0.0) for task in tasks), 0.0)
+        return {"unit": unit, "score": score, "max_score": sum(self._worth.get(task, 0.0) for task in tasks)}
+
+    def _verdict_on(self, files: list[Row]) -> tuple[str, str]:
+        """A student's status, and its reason. A mark is not final if a file that may have points was not graded."""
+        of_lessons = [file for file in files if file["lesson"]]
+        unreadable = [file for file in files if not file["lesson"]]
+        missing = [lesson for lesson in self._exercises if all(file["lesson"] != lesson for file in of_lessons)]
+        for file in of_lessons:
+            if file["status"] == "unjudged" or not file["exercises"]:
+                return "unjudged", f"{file['lesson']}: {file['error'] or tr('not judged')}"
+        if missing and unreadable:
+            return "unjudged", unreadable[0]["error"]
+        if missing:
+            return "fail", tr("There is no work on lesson {lesson}.", lesson=tr(", ").join(missing))
+        for file in of_lessons:
+            if file["status"] != "pass":
+                return "fail", f"{file['lesson']}: {file['error']}"
+        return "pass", ""

@@ -1,0 +1,154 @@
+"""Turns the argument of a command into workbooks. It is a lesson's name, or a path that `reader` can read."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+from collections.abc import Callable, Iterable
+from pathlib import Path
+
+from consensus_lab.grading.lessons import Lesson, course, find_lesson, lesson_of, recognized
+from consensus_lab.grading.projects.used_files import companions
+from consensus_lab.grading.workbook import PRIVATE, Workbook, local_copy, writing
+from consensus_lab.language.command_lines import shell_word
+from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.steps.units import listed_units
+from consensus_lab.work.folders import Folders
+from consensus_lab.work.packs import ANSWERS
+from consensus_lab.work.reader import Answers, Work, opened
+
+Tell = Callable[[str], None]
+"""Gets a sentence on which file was taken, wherever that could be a surprise."""
+ONLY_A_COPY = "Using a copy of {path} in {folder}. Changes to that copy are not part of your work."
+ONLY_A_UNIT = "there is no lesson {name}. To name units of the course, use --unit {name}"
+CHOOSE_FROM_ARCHIVE = (
+    "grade them with --path or --unit, or name an exercise by its class. To continue your own work, run: "
+    "consensus-lab learn steps {typed}"
+)
+NEVER_WRITTEN = (
+    "{path} is an archive, and no command changes one. To unpack it into your lessons' folders, run: consensus-lab "
+    "learn steps {typed}"
+)
+
+
+def _silent(sentence: str) -> None:
+    """For callers that have nobody to tell."""
+
+
+def open_workbook(name: str, tell: Tell = _silent, *, to_change: bool = False, exercise: str = "") -> Workbook:
+    """The one workbook that an argument names. With `to_change`, an archive is refused. Raises BadInput.
+
+    Among several lessons, the name of an `exercise` may choose one.
+    """
+    books = open_workbooks(name, tell, to_change=to_change)
+    fitting = [book for book in books if exercise.lower() in [each.name.lower() for each in book.lesson.exercises]]
+    if len(books) == 1 or len(fitting) == 1:
+        return (fitting or books)[0]
+    lessons = tr(", ").join(book.lesson.name for book in books)
+    if all(PRIVATE in book.exercise.parts for book in books):
+        advice = tr(CHOOSE_FROM_ARCHIVE, typed=shell_word(name))
+    else:
+        advice = tr("name the lesson's folder instead: {folders}", folders=tr(", ").join(book.typed for book in books))
+    raise BadInput(tr("{path} has several lessons ({lessons}); {advice}", path=name, lessons=lessons, advice=advice))
+
+
+def open_workbooks(name: str, tell: Tell = _silent, *, to_change: bool = False) -> list[Workbook]:
+    """The workbook of the lesson that an argument names, or those of all lessons in its path. Raises BadInput."""
+    if not os.path.isdir(name) and not os.path.isfile(name):  # Unlike `Path.is_dir`, these accept a very long name.
+        return [workbook_of(lesson_named(name), tell)]
+    in_lesson_folder = Path(name, ANSWERS)
+    if os.path.isfile(in_lesson_folder) and recognized(in_lesson_folder):
+        book = Workbook(lesson_of(in_lesson_folder), in_lesson_folder)
+        # The usual folder has the name of its lesson, so that name must find the work even if the folder is untouched.
+        return [workbook_of(book.lesson, tell) if name == book.lesson.name and not to_change else book]
+    with opened(Path(name)) as work:
+        chosen = chosen_answers(work, work.main_lessons, tell)
+        written = [answers for answers in chosen if not (answers.archive and answers.is_untouched)]
+        for archive in dict.fromkeys(_archive_of(answers) for answers in chosen if answers.archive):
+            if to_change:
+                raise BadInput(tr(NEVER_WRITTEN, path=archive, typed=shell_word(archive)))
+            tell(tr(ONLY_A_COPY, path=archive, folder=PRIVATE))
+        return [_lasting(answers, name, tell) for answers in written or chosen]
+
+
+def _archive_of(answers: Answers) -> Path:
+    """The file on the user's disk from which these answers were extracted."""
+    return next(path for path in (answers.shown, *answers.shown.parents) if os.path.isfile(path))
+
+
+def lesson_named(name: str) -> Lesson:
+    """Like `find_lesson`, but a unit's name gets the advice to use the option for units. Raises BadInput."""
+    try:
+        return find_lesson(name)
+    except BadInput:
+        if name.lower() in [unit.name for unit in listed_units()] or ("," in name and "." not in name):
+            raise BadInput(tr(ONLY_A_UNIT, name=name.lower())) from None
+        raise
+
+
+def workbook_of(lesson: Lesson, tell: Tell = _silent) -> Workbook:
+    """The student's copy of a lesson, wherever it is, or else the lesson as it is shipped."""
+    if lesson.own:  # Its author means the lesson itself, and a student has no other copy.
+        return local_copy(lesson) or Workbook(lesson, lesson.folder / ANSWERS)
+    folders = Folders.of_user()
+    book = folders.find(lesson)
+    if book is None:
+        return Workbook(lesson, lesson.folder / ANSWERS)
+    notice = folders.notice_of(book)
+    if notice:
+        tell(notice)
+    return book
+
+
+def all_workbooks(name: str, tell: Tell = _silent, lessons: Iterable[Lesson] | None = None) -> dict[str, Workbook]:
+    """The workbooks in a path by their lessons. Without a path, they are the student's own copies. Raises BadInput."""
+    wanted = list(course() if lessons is None else lessons)
+    if not name:
+        books = [workbook_of(lesson, tell) for lesson in wanted]
+        return {book.lesson.name: book for book in books if book.started}
+    if not os.path.exists(name):
+        raise BadInput(tr("there is no file or folder {path}. Separate several units with commas", path=name))
+    with opened(Path(name)) as work:
+        for unknown in work.versions(""):
+            tell(tr("{file} belongs to no lesson, so it was left out.", file=unknown.shown))
+        chosen = chosen_answers(work, [lesson.name for lesson in wanted], tell)
+        return {answers.lesson: _lasting(answers, name, tell) for answers in chosen}
+
+
+def chosen_answers(work: Work, lessons: Iterable[str], tell: Tell) -> list[Answers]:
+    """The file that counts for each of these lessons that has one. Raises BadInput if a choice is not clear."""
+    chosen = [answers for answers in map(work.chosen, lessons) if answers is not None]
+    for trouble in work.troubles:
+        tell(trouble)
+    for answers in chosen:
+        for note in work.notes_on(answers):
+            tell(note)
+    return chosen
+
+
+def _lasting(answers: Answers, name: str, tell: Tell) -> Workbook:
+    """The workbook of these answers. Raises BadInput.
+
+    Those from an archive are copied to a hidden folder, because the commands that show a failure need them later.
+    """
+    book = answers.book
+    if answers.archive is None:
+        is_as_expected = answers.file == Path(name) or answers.file == Path(name, book.lesson.name, ANSWERS)
+        if not is_as_expected:
+            tell(tr("Using {file}.", file=answers.shown))
+        return book
+    files = companions(book.lesson, book.exercise) | {ANSWERS: book.exercise}
+    contents = {file_name: file.read_bytes() for file_name, file in sorted(files.items())}
+    content_hash = hashlib.sha256(repr(contents).encode()).hexdigest()[:8]
+    copy = Workbook(book.lesson, Path(PRIVATE, content_hash, book.lesson.name, ANSWERS))
+    with writing(copy.exercise.parent):
+        copy.exercise.parent.mkdir(parents=True, exist_ok=True)
+        for file_name, data in contents.items():
+            file = copy.exercise.with_name(file_name)
+            if file.exists() and file.read_bytes() != data:  # Somebody has edited the copy from an earlier grading.
+                copy.back_up(file)
+            file.write_bytes(data)
+    if book.progress and not copy.progress:
+        copy.remember(**book.progress)
+    return copy

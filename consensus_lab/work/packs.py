@@ -1,0 +1,114 @@
+"""Writes and reads packs. A pack is the zip file to hand in, with a student's answers and name.
+
+Version 1 has one lesson: its exercise.py, and a project's other files beside it. Earlier releases read only this.
+Version 2 has any number of lessons, each in a folder of its name, with its stored progress. Both have a file pack.json.
+"""
+
+from __future__ import annotations
+
+import io
+import json
+import re
+import zipfile
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from pathlib import Path
+
+from consensus_lab.grading.lessons import named_in
+from consensus_lab.grading.projects.used_files import companions
+from consensus_lab.grading.workbook import PRIVATE, Workbook
+from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.remembered import json_object
+from consensus_lab.scenarios.user_files import MOST_CHARACTERS, BadInput, decoded, read_text, read_whole
+from consensus_lab.work.archives import ABOUT, MOST_OF_A_STUDENT
+
+FORMAT = "consensus-lab-pack"
+ONE_LESSON = 1
+SEVERAL_LESSONS = 2
+"""The versions of the format."""
+ANSWERS = "exercise.py"  # the name of the student's file inside a pack
+PROGRESS = f"{PRIVATE}/state.json"
+MODULE = re.compile(r"\w+\.py")  # the names that a project's other files may have
+LESSON = re.compile(r"\w[\w-]{0,79}")  # the names that a lesson's folder may have
+TIME = "%Y-%m-%d %H:%M:%S UTC"
+
+Files = dict[str, bytes]
+"""The files of one lesson, by their paths in its folder."""
+
+
+@dataclass(frozen=True)
+class About:
+    """What pack.json says. It may also list the passed exercises, but no grader trusts that."""
+
+    student: str
+    packed: str  # the time at which the pack was made
+    folders: Mapping[str, str]  # by lesson: its folder in the pack
+    version: int
+
+
+def name_of_pack(student: str, contents: str = "consensus-lab") -> str:
+    """The name of the file to hand in. Empty if the student's name has no letter."""
+    safe_name = "".join(character if character.isalnum() else "-" for character in student).strip("-")
+    return f"{safe_name}-{contents}.zip" if safe_name else ""
+
+
+def pack(book: Workbook, student: str) -> bytes:
+    """Pack the answers to one lesson, and return the bytes of the zip file. Raises BadInput."""
+    about = {"version": ONE_LESSON, "lesson": book.lesson.name, "passed": sorted(book.passed)}
+    return _zipped(answers_in(book), student, about)
+
+
+def pack_lessons(lessons: Mapping[str, Files], student: str) -> bytes:
+    """Pack the files of these lessons, and return the bytes of the zip file."""
+    files = {f"{lesson}/{name}": data for lesson in lessons for name, data in lessons[lesson].items()}
+    return _zipped(files, student, {"version": SEVERAL_LESSONS, "lessons": sorted(lessons)})
+
+
+def answers_in(book: Workbook) -> Files:
+    """The student's file, and the other files of a project. Raises BadInput."""
+    paths = companions(book.lesson, book.exercise) | {ANSWERS: book.exercise}
+    files = {name: read_whole(path, MOST_CHARACTERS) for name, path in paths.items()}
+    if named_in(book.exercise) != book.lesson.name:
+        # The student has removed or changed the lesson's name at the top. Add it, because the grader may need it.
+        first_line = f"# Lesson {book.lesson.name}: named by 'learn pack'\n"
+        files[ANSWERS] = (first_line + read_text(book.exercise)).encode()
+    return files
+
+
+def files_of(book: Workbook) -> Files:
+    """The answers and the stored progress. Raises BadInput."""
+    progress = {name: entry for name, entry in book.progress.items() if name != "differences"}
+    return answers_in(book) | ({PROGRESS: json.dumps(progress).encode()} if progress else {})
+
+
+def _zipped(files: Files, student: str, about: Mapping[str, object]) -> bytes:
+    if sum(map(len, files.values())) > MOST_OF_A_STUDENT:
+        sentence = "your files are too large to hand in: the limit is {megabytes} MB"
+        raise BadInput(tr(sentence, megabytes=MOST_OF_A_STUDENT // 1_000_000))
+    metadata = {"format": FORMAT, "student": student, "packed": datetime.now(UTC).strftime(TIME), **about}
+    buffer = io.BytesIO()
+    with zipfile.ZipFile(buffer, "w", zipfile.ZIP_DEFLATED) as archive:
+        for name, data in files.items():
+            archive.writestr(name, data)
+        archive.writestr(ABOUT, json.dumps(metadata, indent=1) + "\n")
+    return buffer.getvalue()
+
+
+def read_about(folder: Path) -> About:
+    """Read pack.json in an extracted pack, and check that the lessons which it lists are there. Raises BadInput."""
+    metadata = json_object(decoded(read_whole(folder / ABOUT, MOST_CHARACTERS), errors="replace")) or {}
+    if metadata.get("format") != FORMAT or not isinstance(metadata.get("student"), str):
+        raise BadInput(tr("it is not a pack: 'consensus-lab learn pack' creates one"))
+    match metadata:
+        case {"version": 1}:
+            folders = {str(metadata.get("lesson")): ""}
+        case {"version": 2, "lessons": list(names)} if all(LESSON.fullmatch(str(name)) for name in names):
+            folders = {str(name): str(name) for name in names}
+        case {"version": 2}:
+            raise BadInput(tr("it is damaged: pack the work again"))
+        case _:
+            raise BadInput(tr("it was packed by a newer version of consensus-lab"))
+    if not all((folder / name / ANSWERS).is_file() for name in folders.values()):
+        raise BadInput(tr("it is damaged: pack the work again"))
+    return About(metadata["student"], str(metadata.get("packed")), folders, metadata["version"])
