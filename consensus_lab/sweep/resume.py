@@ -1,11 +1,12 @@
 """Stores each student's result as soon as it arrives, so that a sweep which was stopped can be resumed.
 
 The file has one JSON object on each line, and lines are only ever added. The first line names the format. Each further
-line is an *entry* with three fields:
+line is an *entry* with these fields:
 
 - "key" is a hash of the submission and of the grading options. An entry is reused only if both are still the same.
 - "row" has the student's result.
 - "failure" says what is wrong first, or is null.
+- "release" is the release that has graded it. Those before 0.9.0 did not write this.
 
 A damaged line is skipped, so its student is graded again.
 """
@@ -22,6 +23,7 @@ from dataclasses import replace
 from pathlib import Path
 from types import UnionType
 
+from consensus_lab import __version__
 from consensus_lab.classroom.submissions import Submissions
 from consensus_lab.grading.workbook import writing
 from consensus_lab.scenarios.remembered import json_object
@@ -71,7 +73,7 @@ class KeptResults:
         if header.get("version") != VERSION:
             raise BadInput(f"{self.path} was written by a newer version of consensus-lab, so it was not changed")
         for entry in entries:
-            if _is_complete(entry):
+            if _is_complete(entry) and not _is_outdated(entry):
                 self._entries[entry["row"]["student"]] = entry
         if not text.endswith("\n"):  # the last sweep was stopped in the middle of a line
             self._append("\n")
@@ -109,6 +111,7 @@ class KeptResults:
             student = row["student"]
             if student not in self._entries and row["status"] != "unjudged":
                 entry = {"key": self._current_keys[student], "row": row, "failure": failures_by_student.get(student)}
+                entry["release"] = __version__
                 self._entries[student] = entry
                 self._append(json.dumps(entry) + "\n")
 
@@ -130,6 +133,11 @@ def _is_complete(entry: Row) -> bool:
     if not _matches(entry.get("row"), ROW_SCHEMA):
         return False
     return all(_matches(exercise, EXERCISE_SCHEMA) for exercise in entry["row"]["exercises"])
+
+
+def _is_outdated(entry: Row) -> bool:
+    """Before release 0.9.0, one half-written exercise kept a whole file from loading, which gave it 0 points."""
+    return "release" not in entry and entry["row"]["status"] == "error" and bool(entry["row"]["exercises"])
 
 
 def _matches(value: object, schema: Schema) -> bool:
