@@ -100,9 +100,12 @@ def _warnings_on(book: Workbook) -> Iterator[str]:
     error = _error_on_loading(book)
     if error and not (half_written and book.lesson.is_project):
         yield from (error, tr("Repair that before you hand in, or the whole file may earn no points."))
-    newer_copy = Folders.of_user().newer_copy(book)
-    if newer_copy is not None:
+    folders = Folders.of_user()
+    if newer_copy := folders.newer_copy(book):
         yield tr(NEWER_WORK, folder=newer_copy.parent)
+    elif elsewhere := folders.answers_elsewhere(book):
+        file, names = elsewhere
+        yield tr("{file} has answers that are not in the pack: {names}.", file=file, names=tr(", ").join(names))
     # A project may build on the student's answers to earlier lessons, which belong in the pack.
     for missing in sorted(set(book.lesson.uses) - used_files(book.lesson, book.exercise).keys()):
         yield tr("It is missing your file from lesson {lesson}, which some stages need.", lesson=missing)

@@ -20,7 +20,7 @@ from consensus_lab.sim.trace_files import write_whole
 from consensus_lab.steps.handed_out import refresh_authors_copy
 from consensus_lab.steps.methods import method_in
 from consensus_lab.steps.preferences import Preferences
-from consensus_lab.work.merging import is_untouched
+from consensus_lab.work.merging import is_untouched, merged, steps_or_none
 
 FILE = "exercise.py"
 SPARE_HOME = "consensus-lab"
@@ -181,6 +181,18 @@ class Folders:
             is_newer = other.stat().st_mtime_ns >= book.exercise.stat().st_mtime_ns
             if is_newer and other.read_bytes() != book.exercise.read_bytes() and not _is_blank(book.lesson, other):
                 return other
+        return None
+
+    def answers_elsewhere(self, book: Workbook) -> tuple[Path, tuple[str, ...]] | None:
+        """The file in which the steps last saved this lesson, and its answers that this workbook lacks, if any."""
+        remembered = self._remembered("work").get(book.lesson.name)
+        if not isinstance(remembered, str):
+            return None
+        with suppress(BadInput):
+            other = Path(remembered)
+            added = merged(book.lesson, steps_or_none(book.lesson), read_text(book.exercise), read_text(other)).added
+            if added:
+                return other, added
         return None
 
     def move_notice(self, book: Workbook) -> str:

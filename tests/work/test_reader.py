@@ -102,6 +102,8 @@ def test_a_lessons_name_leads_to_the_work_in_another_folder_even_after_a_new_sta
     assert open_workbook(LOCKS.name).exercise == monday.exercise, "an untouched copy does not make us forget"
     answer(friday, "SturdyLock")
     assert open_workbook(LOCKS.name).exercise == friday.exercise
+    os.utime(monday.exercise, (0, 0))
+    assert "not in the pack: FencedStore" in " ".join(invoke("learn", "pack", "--all", "Ada").output.split())
 
 
 def test_a_blank_file_is_not_called_ready_to_hand_in():
