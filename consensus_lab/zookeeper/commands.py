@@ -138,6 +138,14 @@ def _own_rules(peers: Sequence[str], *, is_standalone: bool = False) -> OwnRules
     return own
 
 
+def _name_files(own: OwnRules, lock: OwnRules | None) -> None:
+    """Say before a visit which files were found in a folder or an archive. Its pages have no room for that."""
+    from consensus_lab.zookeeper.teaching.own_server.written import origin_of
+
+    for sentence in origin_of([*own.files, *(lock.files if lock else ())]):
+        click.echo(sentence, err=True)
+
+
 def _ignore(_value: object, /) -> None:
     """Do nothing. This is the callback for events in which a command has no interest."""
 
@@ -344,8 +352,11 @@ def _run_lock(work: str) -> None:
     for option in ("clients", "server", "seconds", "quiet"):
         if _is_given(option):
             raise BadInput(f"--lock has its own servers, clients and experiments: leave out --{option}")
+    own = _own_rules([work])
+    lock = lock_in([work])
+    _name_files(own, lock)
     with exit_on(ServeError):
-        has_survived = print_lock_visit(_own_rules([work]), lock_in([work]))
+        has_survived = print_lock_visit(own, lock)
     if not has_survived:
         sys.exit(ExitCode.FAILED)
 
@@ -571,6 +582,7 @@ def _show_guided(peers: tuple[str, ...], choice_file: Path | None, options: dict
         options["port"] = None  # any free ports
     own = _own_rules(peers)
     lock = lock_in(peers) if with_lock else None
+    _name_files(own, lock)
     with _ensemble(own=own, **options) as local, exit_on(ServeError):
         local.follows_requests = not with_lock
         local.prepare()

@@ -61,7 +61,8 @@ SHOWN = """
 
 
 def test_without_the_bundle_the_editor_is_a_text_area_that_indents(browser, tmp_path):
-    page_with(tmp_path, "nodes.js", "code.js", body="<code-editor></code-editor><button>Next</button>")
+    body = "<code-editor></code-editor><button>Next</button>"
+    page_with(tmp_path, "code/source.js", "nodes.js", "code.js", body=body)
     browser.get((tmp_path / "index.html").as_uri())
     until(lambda: browser.find_element("tag name", "textarea"))
     complaints, _ = drain(browser)

@@ -45,7 +45,7 @@ class OwnLock(OwnRules):
             sentence = tr("You wrote {yours}, and the library supplies {others}.", yours=yours, others=others)
         else:
             sentence = tr("The lock and the store run your rules: {yours}.", yours=yours)
-        return [sentence, *self.origin(), *self.notes]
+        return [sentence, *self.notes]
 
 
 def lock_in(places: Iterable[str | Path]) -> OwnLock:

@@ -7,7 +7,7 @@ file has to be run, because only the bases of its classes tell which of them bel
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import ClassVar, Literal, NamedTuple
@@ -103,10 +103,6 @@ class OwnRules:
             files=self.files,
         )
 
-    def origin(self) -> list[str]:
-        """A sentence that names the files which were found in a folder or an archive, if there are any."""
-        return [tr("Your rules come from {files}.", files=tr(", ").join(self.files))] if self.files else []
-
     def summary(self) -> list[str]:
         """Lines that say whose rules each part of the server runs."""
         lines = [f"{len(self.written)} of yours, and {len(RULES) - len(self.written)} of the library's"]
@@ -119,7 +115,7 @@ class OwnRules:
         other_classes = [source.class_name for source in self.sources if not source.rules]
         if other_classes:
             lines.append(f"other methods are replaced by {', '.join(other_classes)}")
-        return [*lines, *self.origin(), *self.notes]
+        return [*lines, *origin_of(self.files), *self.notes]
 
     # -- collecting ----------------------------------------------------------------------------------------------------
 
@@ -234,6 +230,11 @@ def rules_in(places: Iterable[str | Path]) -> OwnRules:
     if replaced:
         own.notes.append(tr("The servers run the library's {rules} instead.", rules=", ".join(replaced)))
     return own
+
+
+def origin_of(files: Sequence[str]) -> list[str]:
+    """A sentence that names these files of rules, if there are any."""
+    return [tr("Your rules come from {files}.", files=tr(", ").join(files))] if files else []
 
 
 def rules_of(workbooks: Iterable[Workbook]) -> OwnRules:

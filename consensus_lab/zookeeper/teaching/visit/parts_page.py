@@ -107,7 +107,7 @@ def _remarks(own: OwnRules, width: int) -> Sheet:
     sheet = Sheet().flow([(entry, None) for entry in legend], width)
     if "library" in in_use:
         sheet.say(tr("Choose a part to see its rules, and to open the lesson that makes it yours."), width)
-    for note in (*own.notes, *own.origin()):
+    for note in own.notes:
         sheet.say(one_line(note), width, "amber")
     return sheet
 

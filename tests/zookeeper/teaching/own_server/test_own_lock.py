@@ -24,8 +24,8 @@ def test_the_library_supplies_what_is_unwritten_or_broken_in_a_folder_a_file_or_
         assert lock.stand_in_line.__qualname__ == "SturdyLock.stand_in_line"
         assert lock.before is Lock.before
         assert store.takes.__qualname__ == "Store.takes"
-        whose, *origin, broken = own.credits()
-        assert len(origin) == (place != book.exercise)
+        assert len(own.files) == (place != book.exercise)
+        whose, broken = own.credits()
         assert whose == "You wrote stand_in_line, and the library supplies before, takes."
         assert "takes cannot run" in broken
 
