@@ -28,6 +28,10 @@ signal.signal(signal.SIGINT, signal.default_int_handler)
 os.environ["CONSENSUS_LAB_LANG"] = "en"  # whatever the locale of this machine is
 os.environ["CONSENSUS_LAB_MIRROR"] = "off"  # no test downloads from the real CDN, even if npm fails
 
+# All tests of a process share the folder, because one that changes the environment cannot use tests/grading/warm.py.
+SETTINGS = Path(tempfile.gettempdir(), f"consensus-lab-settings-{uuid.uuid4().hex}")
+os.environ["WIN_PD_OVERRIDE_LOCAL_APPDATA" if os.name == "nt" else "XDG_CONFIG_HOME"] = str(SETTINGS)
+
 REPO = Path(__file__).resolve().parents[1]
 NUMBERED = ("3.11", "3.12", "3.13", "3.14")
 VERSIONS = (*NUMBERED, "newest")
@@ -57,12 +61,14 @@ def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginMa
 
 
 @pytest.fixture(autouse=True)
-def own_settings(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+def own_settings() -> Iterator[None]:
     """A lesson's name leads to the work that the settings remember, which must be neither yours nor another test's."""
-    folder = Path(tempfile.gettempdir(), f"consensus-lab-settings-{uuid.uuid4().hex}")  # Few tests ever create it.
-    monkeypatch.setenv("WIN_PD_OVERRIDE_LOCAL_APPDATA" if os.name == "nt" else "XDG_CONFIG_HOME", str(folder))
     yield
-    shutil.rmtree(folder, ignore_errors=True)
+    shutil.rmtree(SETTINGS / "consensus-lab", ignore_errors=True)
+
+
+def pytest_unconfigure() -> None:
+    shutil.rmtree(SETTINGS, ignore_errors=True)
 
 
 @pytest.fixture
