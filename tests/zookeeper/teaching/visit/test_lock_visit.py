@@ -95,7 +95,7 @@ async def test_a_wrong_rule_shows_its_harm_and_enter_opens_it(kind: str, tmp_pat
 def test_zk_run_names_the_line_of_an_exception(tmp_path: Path) -> None:
     book = write(tmp_path, "wait_until_gone", "async def wait_until_gone(self, name):\n    await self.zk.exsts(name)\n")
     result = subprocess.run([*RUN_LOCK, tmp_path], capture_output=True, encoding="utf-8", timeout=PATIENCE)
-    assert (result.returncode, result.stderr) == (1, "")
+    assert (result.returncode, result.stderr) == (1, f"Your rules come from {book.exercise}.\n")
     assert "c1: holds the lock | c2: ✗ exception" in result.stdout
     assert f"(12_locks/exercise.py, line {line_with('exsts', book)})" in result.stdout
 
