@@ -5,14 +5,23 @@ from __future__ import annotations
 import inspect
 import re
 import textwrap
+from typing import Any
 
 from consensus_lab.grading import is_of_grader
 from consensus_lab.grading.lessons import Exercise, Lesson, find_lesson
+from consensus_lab.kernel import Process
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_modules import load_module
 
 EXPLAINS_CONTEXT = "01_two_phase_commit"
 """The lesson whose handout has the table of the methods of `ctx`. Lessons without such a table borrow it."""
+RECIPES = "consensus_lab.zookeeper.recipes."
+RECIPE_LIMITS = (
+    "The simulator has no event loop and no real clock, so a recipe can't use the sleeps, events, tasks or timeouts of "
+    "`asyncio`, or the module `time`. Use a `Watcher` to wait for a change, and `await self.zk.sleep(seconds)` to "
+    "pause. Retry in a loop rather than by recursion, and prefer `self.zk.new_name()` to a random name."
+)
+"""What the code of a ZooKeeper client can't use. It is shown with the calls of every such exercise."""
 
 
 def task_of(exercise: Exercise, readme: str) -> str:
@@ -37,12 +46,18 @@ def task_of(exercise: Exercise, readme: str) -> str:
 def available_calls(lesson: Lesson, exercise: Exercise, handout: str) -> str:
     """Return Markdown that lists what an exercise's code can use: tables of calls, and the imported message classes.
 
-    The tables come from the handout, except those that are already part of an exercise's task.
+    The tables come from the handout, except those that are already part of an exercise's task. A recipe is also told
+    what it can't use.
     """
     namespace = vars(load_module(lesson.folder / "exercise.py"))
     all_tasks = "".join(task_of(other, handout) for other in lesson.exercises)
     tables = [table for table in _tables_of_calls(handout) if table not in all_tasks]
+    is_recipe = False
     if not lesson.is_project:
+        can_await = _can_await(namespace[exercise.name])
+        is_recipe = can_await and _extends_recipe(namespace[exercise.name])
+        if not can_await:
+            tables = [table for table in tables if "`await " not in table]
         # Show a table of the methods of `ctx` exactly if the exercise uses `ctx`. If necessary, borrow the table.
         if not _uses_context(namespace[exercise.name]):
             tables = [table for table in tables if "`ctx." not in table]
@@ -50,8 +65,8 @@ def available_calls(lesson: Lesson, exercise: Exercise, handout: str) -> str:
             lender = find_lesson(EXPLAINS_CONTEXT)
             tables += _tables_of_calls(lender.read(lender.in_my_language("README.md")))
 
-    # In a lesson without messages, an exercise needs only the values that its task or its signatures name.
-    has_messages = lesson.is_project or any(_uses_context(namespace[other.name]) for other in lesson.exercises)
+    # An exercise without messages needs only the values that its task or its signatures name.
+    has_messages = lesson.is_project or _may_need_messages(lesson, exercise, namespace)
     mentions = "" if has_messages else task_of(exercise, handout) + _signatures(namespace[exercise.name])
     all_tables = "".join(tables)
     unlisted_forms = []  # constructor calls, such as `Vote(term)`, that no table mentions
@@ -65,7 +80,26 @@ def available_calls(lesson: Lesson, exercise: Exercise, handout: str) -> str:
     paragraphs = list(tables)
     if unlisted_forms:
         paragraphs.append(tr("Messages, records and other values: {forms}", forms=", ".join(unlisted_forms)))
+    if is_recipe:
+        paragraphs.append("\n" + tr(RECIPE_LIMITS))
     return "\n".join(paragraphs).strip()
+
+
+def _may_need_messages(lesson: Lesson, exercise: Exercise, namespace: dict[str, Any]) -> bool:
+    """Return whether a lesson has messages, and this exercise is about a node or a run, in which they occur."""
+    if not issubclass(namespace[exercise.name], Process) and exercise.base not in ("Prediction", "Adversary"):
+        return False
+    return any(_uses_context(namespace[other.name]) for other in lesson.exercises)
+
+
+def _can_await(exercise_class: type) -> bool:
+    """Return whether any method that the student writes in this class is an `async def`."""
+    return any(map(inspect.iscoroutinefunction, vars(exercise_class).values()))
+
+
+def _extends_recipe(exercise_class: type) -> bool:
+    """Return whether a class derives from one of the recipes in ZooKeeper's library."""
+    return any(base.__module__.startswith(RECIPES) for base in exercise_class.__mro__)
 
 
 def _signatures(exercise_class: type) -> str:

@@ -17,6 +17,7 @@ from consensus_lab.grading.predictions import Prediction, Story
 from consensus_lab.zookeeper.client import (
     BadVersionError,
     ConnectionLoss,
+    Watcher,
     ZnodeStat,
     again,
 )

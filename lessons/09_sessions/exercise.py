@@ -11,7 +11,7 @@ two rules missing. The README explains what each rule must do and what you can u
 from collections.abc import Iterable
 
 from consensus_lab.grading.predictions import Prediction, Story
-from consensus_lab.zookeeper.client import NodeExistsError, NoNodeError
+from consensus_lab.zookeeper.client import NodeExistsError, NoNodeError, Watcher
 from consensus_lab.zookeeper.client.send_thread import Due, SendThread
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.sessions import ExpiryQueue, SessionTracker

@@ -16,6 +16,7 @@ from consensus_lab.zookeeper.client import (
     BadVersionError,
     ConnectionLoss,
     SessionExpiredError,
+    Watcher,
     again,
 )
 from consensus_lab.zookeeper.recipes.configuration import Configuration

@@ -1,22 +1,28 @@
 """A warm-up is marked wherever a student meets it, and `learn` does not lead back to one that was skipped."""
 
+import re
 from pathlib import Path
 
 import pytest
 
 from consensus_lab.cli.learn_session import LearnSession
 from consensus_lab.grading.lessons import find_lesson, lessons
-from consensus_lab.grading.tasks import task_of
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.work.opening import open_workbook
+
+ENGLISH_NOTE = r"Exercises? (\d(?: and \d)?) (?:is a|are) warm-up"
+CHINESE_NOTE = r"练习 (\d(?: 和 \d)?) 是热身题"
 
 
 def test_the_handouts_call_exactly_the_six_warm_ups_so():
     every = {f"{lesson.name[:2]}.{each.number}": (lesson, each) for lesson in lessons() for each in lesson.exercises}
     marked = [name for name, (_, each) in every.items() if each.warm_up]
     assert marked == ["07.3", "09.2", "09.3", "10.5", "15.2", "16.2"]
-    for file, word in (("README.md", "warm-up"), ("README.zh.md", "热身")):
-        assert [name for name, (lesson, each) in every.items() if word in task_of(each, lesson.read(file))] == marked
+    for lesson in {every[name][0] for name in marked}:
+        numbers = [str(each.number) for each in lesson.exercises if each.warm_up]
+        for file, pattern in (("README.md", ENGLISH_NOTE), ("README.zh.md", CHINESE_NOTE)):
+            (note,) = re.findall(pattern, lesson.read(file))
+            assert re.findall(r"\d", note) == numbers
 
 
 def with_one_left(folder: Path, number: int) -> Workbook:
