@@ -197,7 +197,7 @@ def writes_only_the_expected_version(trial, current, other):
                 refusal.code == Code.BADVERSION,
                 "it rejects the write with {code}. Only BADVERSION tells the client "
                 "to read the node and try again.",
-                due.raises("KeeperError(BADVERSION)"),
+                due.raises("KeeperError(Code.BADVERSION)"),
                 code=refusal,
             )
             continue
@@ -205,15 +205,16 @@ def writes_only_the_expected_version(trial, current, other):
             may_write,
             "it accepts a write that names the wrong version. "
             "The client would overwrite data that it has never seen.",
-            due.raises("KeeperError(BADVERSION)"),
+            due.raises("KeeperError(Code.BADVERSION)"),
         )
         trial.returns(version, int)
         trial.require(
             version == current + 1,
-            "it returned {version}. The version must count each write once, "
-            "so that other clients notice the write.",
+            "it returned the version {version} instead of {right}. Each write must "
+            "raise the version by one, so that other clients notice it.",
             due.returns(current + 1),
             version=version,
+            right=current + 1,
         )
 
 
@@ -243,6 +244,9 @@ class TestVersionProcessor:
             expect not c1.answer = BADVERSION
             submit c2 SetData('/queue', data=b'late', version=0)
             run for 0.1 s
+            submit c1 GetData('/queue')
+            run for 0.1 s
+            expect not c1.data = late      # c2's write must be rejected
             expect c2.answer = BADVERSION
         """
         script(clients(None, nodes=("/queue",), part=exercise.VersionProcessor), story)
@@ -367,6 +371,9 @@ class TestGuard:
             expect not c2.answer = NOAUTH
             submit c2 SetData('/notice', data=b'mine')
             run for 0.1 s
+            submit c1 GetData('/notice')
+            run for 0.1 s
+            expect not c1.data = mine      # c2's write must be rejected
             expect c2.answer = NOAUTH
         """
         script(clients(None, part=exercise.Guard), story)

@@ -108,7 +108,8 @@ def judge_notified(trial, notified, required, optional=()):
     for client in required:
         trial.require(
             client in notified,
-            "{client} is not notified, and may wait forever.",
+            "it does not notify {client}, whose watch covers the changed node. That "
+            "client may wait forever.",
             due.returns_with(client),
             client=client,
         )
@@ -130,8 +131,8 @@ def keeps_the_other_watches(trial, table, watches):
         if (path, client, mode) in watches:
             trial.require(
                 table.watching(path, client, mode),
-                "{client}'s {mode} watch on {path} is gone. It would not "
-                "be notified of the next change.",
+                "it removed {client}'s {mode} watch on {path}, which must stay. That "
+                "client would not be notified of the next change.",
                 must="{client} keeps its {mode} watch on {path}",
                 **names,
             )
@@ -153,8 +154,8 @@ def keeps_the_other_watches(trial, table, watches):
     expected_paths = {path for path, _, _ in watches}
     trial.require(
         pairs == expected_pairs and set(table.by_path) == expected_paths,
-        "it changed self.by_path without self.remove. The table keeps entries that "
-        "hold no watch, and grows forever.",
+        "it leaves an entry without any watch in the table, and such entries would "
+        "pile up. To remove a watch with its entries, call self.remove.",
         must="removes each used watch with self.remove, which leaves no empty entry",
     )
 
@@ -170,7 +171,8 @@ def tells_a_crowd(trial, count):
     for client in crowd:
         trial.require(
             client in notified,
-            "{client} is not notified, and may wait forever.",
+            "it does not notify {client}, whose watch covers the changed node. That "
+            "client may wait forever.",
             due.returns_with(client),
             client=client,
         )
@@ -407,18 +409,25 @@ def judge_event(trial, event, written, seen):
     if written is None:
         trial.require(
             event is EventType.NodeDeleted,
-            "it returned {event}. The client does not learn that the node is gone.",
+            "it returned {event}, although the node was deleted. The client does not "
+            "learn that the node is gone.",
             due.returns(EventType.NodeDeleted),
             event=name,
         )
     elif written > seen:
         trial.require(
-            event is EventType.NodeDataChanged,
-            "it returned {event}. The client does not learn that the node "
-            "has new data, and keeps using the old.",
+            event is not None,
+            "it returned None, although the client has missed a write. "
+            "The client keeps using the old data.",
             due.returns(EventType.NodeDataChanged),
             plainly=tr("Your server did not report a write that the client missed."),
             why=tr("The client keeps using the old data."),
+        )
+        trial.require(
+            event is EventType.NodeDataChanged,
+            "it returned {event} instead of NodeDataChanged. The node exists, "
+            "and the client has missed a write to it.",
+            due.returns(EventType.NodeDataChanged),
             event=name,
         )
     else:

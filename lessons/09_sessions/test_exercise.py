@@ -96,7 +96,7 @@ def makes_the_id(trial, server, now):
     trial.require(
         counter_bits == 0,
         "the last 16 bits of the id are {found}, not 0. They count the sessions, so "
-        "later ids overflow into the time bits.",
+        "they must start at 0.",
         must="the last 16 bits of the id are 0",
         found=counter_bits,
     )
@@ -190,11 +190,18 @@ def judge_touch(trial, tracker, id, timeout, now):
                 found=min(after[id].bucket_times, default="∞"),
                 end=end,
             )
+    elif id in before:
+        trial.require(
+            not continues,
+            "it returned True for a session that is being closed. Its client would "
+            "rely on ephemeral nodes that are about to be deleted.",
+            returns(False),
+        )
     else:
         trial.require(
             not continues,
-            "it returned True for a session that is closing or does not exist. "
-            "Its client would work without locks.",
+            "it returned True for a session that does not exist. Its client would "
+            "not learn that the session has ended.",
             returns(False),
         )
 
@@ -252,15 +259,16 @@ def ends_the_right_tick(trial, tick, around):
         trial.returns(end, int, float)
         trial.require(
             end >= time,
-            "it returned {end}. The session would expire too early, and "
-            "a client would lose its locks.",
+            "it returned {end}, which is before the timeout runs out. The session "
+            "would expire too early.",
             returns_between(time, time + tick),
             plainly=tr("Your server ends a session before its timeout is over."),
             end=end,
         )
         trial.require(
             end % tick == 0,
-            "it returned {end}. No tick ends then, so the session never expires.",
+            "it returned {end}, but no tick ends at that time. The server looks for "
+            "expired sessions only at the end of a tick.",
             must="returns a time at which a tick ends",
             end=end,
         )
@@ -373,9 +381,8 @@ def forgets_the_session(trial, owned, owners, earlier, ids, zxid):
     trial.require(
         listener.events == expected_listener.events
         and stats(tree) == stats(expected_tree),
-        "the events or the parents of the nodes do "
-        "not say that transaction {zxid} deleted them. "
-        "A client that reconnects relies on this number to learn what it has missed.",
+        "the deletions are not recorded under the zxid {zxid}, in which the session "
+        "ended. A client that reconnects relies on zxids to learn what it has missed.",
         must="the events and the parents of the deleted nodes name transaction {zxid}",
         zxid=zxid,
     )
@@ -387,7 +394,8 @@ def judge_nodes(trial, tree, expected_tree, deleted):
     for path in deleted:
         trial.require(
             path not in tree.nodes,
-            "{path} still exists. If it is a lock, nobody gets it again.",
+            "it did not delete {path}, which belongs to the session. If that node is a "
+            "lock, nobody gets the lock again.",
             must="deletes {path}",
             plainly=tr("Your server kept {path} after its session ended.", path=path),
             path=path,
@@ -574,8 +582,8 @@ def judge_due(trial, due, *, must_leave, must_ping, sent):
     if must_leave:
         trial.require(
             due is Due.ANOTHER_SERVER,
-            "it returned {due}. The server may have crashed, "
-            "and only a third of the timeout is left to find another.",
+            "it returned {due}, although the server has been silent for two thirds of "
+            "the timeout. At most a third is left to find another server.",
             returns(Due.ANOTHER_SERVER),
             plainly=tr(
                 "Your client stays with a server that has been silent for two thirds "
@@ -585,18 +593,16 @@ def judge_due(trial, due, *, must_leave, must_ping, sent):
         )
     elif due is Due.ANOTHER_SERVER:
         trial.fail(
-            "it returned {due}. The server has not been silent for two thirds of the "
-            "timeout, and pending calls would fail.",
+            "it leaves the server before that server has been silent for two thirds of "
+            "the timeout. Any pending calls would fail needlessly.",
             must="stays with this server",
-            due=due,
         )
     elif must_ping:
         trial.require(
             due is Due.PING,
-            "it returned {due}. "
-            "Without a ping the server sends nothing, and the session may expire.",
+            "it asks for no ping, although the client has sent nothing for a third of "
+            "the timeout. Without pings, the session may expire.",
             returns(Due.PING),
-            due=due,
         )
     elif sent < LONGEST_SILENCE:
         # After a longer silence, ZooKeeper's own client pings whatever the timeout is.

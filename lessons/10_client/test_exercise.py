@@ -221,8 +221,8 @@ def judge_views(trial, cnxn, views, state, session, server):
     )
     trial.require(
         heard_states == [state] and cnxn.state is state,
-        "the watchers are notified of {heard}. They must be notified of {state} once, "
-        "so that the program knows what it may do.",
+        "it must notify the watchers once of {state}, but they are notified of "
+        "{heard}.",
         due.has("state", state),
         must="the state is {state}, and the watchers are notified of it once",
         heard=names_of(heard_states),
@@ -231,13 +231,18 @@ def judge_views(trial, cnxn, views, state, session, server):
     view = views[0]
     trial.require(
         view.session == session == cnxn.session,
-        "a watcher that is notified of the connection does not find this session. It "
+        "it has not stored the new session in self.session when the watchers run. They "
         "would use the wrong id or timeout.",
         must="the new session is stored before the watchers are called",
     )
     index = SERVERS.index(server)
     trial.require(
-        view.last_host == cnxn.hosts.last == index == cnxn.hosts.current,
+        cnxn.hosts.current == index,
+        "it moves on to the next server in self.hosts, although this server works.",
+        must="stays with this server",
+    )
+    trial.require(
+        view.last_host == cnxn.hosts.last == index,
         "when the watchers run, self.hosts does not know that this server works. "
         "If the connection ends then, the client waits before the wrong server.",
         must="self.hosts learns that this server works before the watchers are called",
@@ -343,8 +348,8 @@ def finds(trial, cnxn, xid, pending):
     )
     trial.require(
         list(cnxn.pending_queue) == pending[1:],
-        "the pending queue now has {queue}. "
-        "The next answer needs exactly the unanswered requests, in order.",
+        "it leaves the wrong requests in the pending queue: {queue}. That queue must "
+        "hold exactly the unanswered requests, in order.",
         due.has("pending_queue", pending[1:]),
         queue=[packet.xid for packet in cnxn.pending_queue],
     )
@@ -368,8 +373,8 @@ def refuses(trial, cnxn, xid, pending):
             )
     else:
         trial.fail(
-            "it did not raise WrongReply, although request {xid} is not next. A "
-            "message was lost, and nobody notices.",
+            "it did not raise WrongReply, although request {xid} is not next. The "
+            "client would not notice that the replies no longer match its requests.",
             due.raises("WrongReply"),
             xid=xid,
         )
@@ -407,18 +412,23 @@ def tells_every_caller(trial, sent, unsent, state):
     # The watchers hear only of a change of the state.
     expected_states = [] if state is cnxn.state else [KeeperState.CONNECTING]
     trial.require(
-        cnxn.state is KeeperState.CONNECTING and heard_states == expected_states,
-        "the state is {state}, and the watchers are notified of {heard}. The program "
-        "must learn that the client is CONNECTING, because its locks may be lost.",
+        cnxn.state is KeeperState.CONNECTING,
+        "it leaves the client in the state {state} instead of CONNECTING. "
+        "The program must learn that the client is looking for a server.",
         must="the state is CONNECTING, and the watchers are notified of that change",
         state=cnxn.state.name,
-        heard=names_of(heard_states),
+    )
+    trial.require(
+        heard_states == expected_states,
+        "it does not notify the watchers of exactly the change to CONNECTING. "
+        "One call of self.change sets the state and notifies them.",
+        must="the state is CONNECTING, and the watchers are notified of that change",
     )
     trial.require(
         cnxn.session == ClientSession(4000, 7) and cnxn.last_zxid == 9,
         "the client forgets its session or what it has seen. "
         "But a session continues on the next connection.",
-        must="keeps its session and last_zxid",
+        must="keeps its session and what it has seen",
     )
 
 
@@ -434,7 +444,8 @@ def judge_lost_requests(trial, cnxn, lost):
         )
         trial.require(
             packet.reply.done(),
-            "the caller of request {xid} is not told, and waits forever.",
+            "the caller of request {xid} gets no error, and would wait forever for a "
+            "reply.",
             must="the caller of request {xid} gets ConnectionLoss",
             xid=packet.xid,
         )

@@ -127,8 +127,8 @@ def takes_no_earlier_holder(trial, first, writes):
         if store.takes(write):
             trial.require(
                 write.token >= newest,
-                "it accepts the write, although the later holder {newest} has "
-                "written. That holder's work is lost.",
+                "it accepts the write, although a later holder has written with the "
+                "token {newest}. That holder's work is lost.",
                 due.returns(False),
                 newest=newest,
                 plainly=tr("Your store accepted a write from a former holder."),

@@ -93,8 +93,8 @@ def can_be_read(trial, values):
         )
         trial.require(
             written[4:] == (value or b""),
-            "after the length it wrote {rest}. The receiver would misread "
-            "this value or those that follow.",
+            "it must write exactly the value's bytes after the length, but it wrote "
+            "{rest}. The receiver would misread this value or those that follow.",
             must="after the length, writes exactly the bytes of the value",
             rest=brief(written[4:]),
         )
@@ -279,8 +279,8 @@ def judge_answers(trial, client, answers, model):
         short_answer = in_short(request, answer)
         if short_answer == "OK" and due[number] == "BADVERSION":
             trial.fail(
-                "Your server accepted {client}'s write with a wrong version. After "
-                "the writes before it, {path} has another one.",
+                "Your server accepted {client}'s write with a wrong version. By the "
+                "time that write is applied, {path} has another version.",
                 must="{client} gets {right}",
                 client=client,
                 path=request.path,
@@ -288,8 +288,8 @@ def judge_answers(trial, client, answers, model):
             )
         if short_answer != due[number]:
             trial.fail(
-                "{client} {what}, and gets {found}. "
-                "But after the requests before it, the answer must be {right}.",
+                "Your server answers {found} instead of {right} when {client} {what}. "
+                "An answer must reflect the requests before it.",
                 must="{client} gets {right}",
                 client=client,
                 what=request.action("zk"),
@@ -304,15 +304,15 @@ def refuse_early_answers(trial, client, answered, due, model):
     for number in answered:
         if number in waiting and isinstance(model.requests[number], GetData):
             trial.fail(
-                "{client}'s read is answered before its earlier write. "
-                "It does not see what it wrote.",
+                "{client}'s read is answered before {client}'s earlier write. A client "
+                "must get its replies in the order of its requests.",
                 must="{client}'s read waits until its earlier write is answered",
                 client=client,
             )
         trial.require(
             number not in waiting,
-            "{client} gets an answer to a write that is not on the disk. "
-            "A power failure would lose this write.",
+            "{client} gets an answer to a write that is not on the disk. A power "
+            "failure could still undo what that answer says.",
             must="{client} gets its answer only when its write is on the disk",
             client=client,
         )
@@ -420,8 +420,8 @@ def finds_the_future_node(trial, places):
         if future[path] is None:
             trial.require(
                 node is None,
-                "it returned a node that will not exist. "
-                "A write to it would be accepted.",
+                "it returned a node that will not exist. A write to that node could be "
+                "accepted.",
                 returns(None),
             )
         trial.require(
@@ -537,8 +537,8 @@ def finds_every_later_transaction(trial, starts):
             if first_needed < next_start:
                 trial.require(
                     name in chosen,
-                    "it leaves out {name}, which may hold transaction {first}. "
-                    "An answered write would be lost.",
+                    "it leaves out {name}, which may hold transaction {first}. An "
+                    "answered write could be lost.",
                     returns_with(name),
                     name=name,
                     first=hex(first_needed),
@@ -554,8 +554,8 @@ def finds_every_later_transaction(trial, starts):
         oldest_first = [name for name in map(log_name, ordered) if name in chosen]
         trial.require(
             list(chosen) == oldest_first,
-            "it returned {found}. Transactions must be applied in their order, "
-            "so name each log once, oldest first.",
+            "it does not return each log once, oldest first. Transactions must be "
+            "applied in their order, but it returned {found}.",
             returns(oldest_first),
             found=brief(chosen),
         )

@@ -124,7 +124,7 @@ def writes_at_a_follower(trial, crash):
     )
     trial.require(
         answered or crash,
-        "the client got no answer, although all servers work.",
+        "the client's write was not confirmed, although all servers work.",
         must="the client gets an answer to its write",
     )
 
@@ -139,7 +139,7 @@ def moves_to_another_server(trial):
     has_kept_session = second.session_id == first.session_id
     trial.require(
         has_kept_session and talk.create("n2", "/node") == Code.OK,
-        "it cannot continue its session, and loses its locks.",
+        "the client cannot continue its session and write at the other follower.",
         must="the client continues its session at the other server",
     )
 

@@ -5,14 +5,15 @@ The class `MyPeer` must also pass two checks from lessons 05 and 06, which we im
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator
-from dataclasses import dataclass, field
-from itertools import zip_longest
+from dataclasses import dataclass, field, replace
 from typing import Any
 
+from consensus_lab.grading.pictures.values import hidden_fields
 from consensus_lab.grading.promises import due, pools
 from consensus_lab.grading.promises.judge import LONG
-from consensus_lab.grading.promises.single_node import Short, pick
+from consensus_lab.grading.promises.single_node import Short, pick, short
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import Address, Context, Send
 from consensus_lab.language.sentences import tr
@@ -22,6 +23,7 @@ from consensus_lab.protocols.zab.learner_handler import LearnerHandler, Stage
 from consensus_lab.protocols.zab.messages import REQUEST, REVALIDATE, SYNC_TYPE, ZabState
 from consensus_lab.protocols.zab.teaching.exercises.requirements import commits_in_order
 from consensus_lab.zookeeper.quorum.messages import Requests
+from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.teaching.simulation.whole_servers import whole_ensemble
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 
@@ -85,18 +87,32 @@ def forwards_in_order(trial: Trial, backlog: bool = False) -> None:
         ctx = Context("n2", "n2")  # The rule runs at n2, which is also the sender.
         server.forward(Requests(tuple(batch)), ctx)
 
-        expected_sends = [(server.leader, request) for request in batch]
-        # `zip_longest` fills up with None, so a missing or an extra message is a mismatch, too.
-        for position, (actual, expected) in enumerate(zip_longest(_sent(ctx), expected_sends), 1):
-            if actual != expected:
-                trial.fail(
-                    "as message {place} it sent {sent} instead of {due}. Each write must go only to the leader, "
-                    "exactly once and in batch order. Otherwise a client's write is lost, repeated or overtaken.",
-                    *(due.sends(request, [server.leader]) for request in batch),
-                    place=position,
-                    sent=_describe_send(actual),
-                    due=_describe_send(expected),
-                )
+        _check_forwarded(trial, _sent(ctx), batch, server.leader)
+
+
+def _check_forwarded(trial: Trial, sent: list[tuple[Address, Any]], batch: list[REQUEST], leader: Address) -> None:
+    """Require that exactly the writes of the batch were sent, in order and to the leader. Name the first mistake."""
+    if sent == [(leader, request) for request in batch]:
+        return
+    must = [due.sends(request, [leader]) for request in batch]
+    for receiver, message in sent:
+        if message not in batch:
+            trial.fail("it sends a message that is not one of the writes in the batch.", *must)
+        if receiver != leader:
+            trial.fail(
+                "it sends a write to {node}, although {leader} is the leader. Only the leader puts writes in order.",
+                *must,
+                node=receiver,
+                leader=leader,
+            )
+    times_sent = Counter(message.cxid for _, message in sent)
+    for request in batch:
+        number = request.cxid  # its place in the batch
+        if times_sent[number] == 0:
+            trial.fail("it does not forward write {number} of the batch to the leader.", *must, number=number)
+        if times_sent[number] > 1:
+            trial.fail("it forwards write {number} of the batch more than once.", *must, number=number)
+    trial.fail("it forwards the writes in another order than they have in the batch.", *must)
 
 
 def _draw_batch(trial: Trial, backlog: bool) -> list[REQUEST]:
@@ -113,11 +129,18 @@ def _draw_batch(trial: Trial, backlog: bool) -> list[REQUEST]:
     return batch
 
 
-def _describe_send(send: tuple[Address, Any] | None) -> str:
-    if send is None:
-        return tr("nothing")
-    receiver, message = send
-    return tr("{message} for {node}", message=Short(message), node=receiver)
+@short.register
+def _write_in_picture(request: REQUEST) -> str:
+    """The lesson introduces no field of a client's write, so a picture calls each one by its number."""
+    if not isinstance(request.request, bytes):  # ZAB's own lesson has readable operations instead.
+        return short.dispatch(object)(request)
+    return tr("write {number}", number=request.cxid)
+
+
+@hidden_fields.register
+def _hidden_of_server(server: QuorumPeer) -> tuple[str, ...]:
+    """The server's own `timeout` would be mistaken for that of a session, and neither rule uses its epoch."""
+    return ("sid", "epoch", "timeout")
 
 
 def revalidates(trial: Trial) -> None:
@@ -146,18 +169,35 @@ def revalidates(trial: Trial) -> None:
         service.lookups = []
         server.revalidate(REVALIDATE(session, timeout), ctx)
 
-        expected_answer = REVALIDATE(session, timeout, is_open)
-        trial.require(
-            _sent(ctx) == [(follower, expected_answer)],
-            "it sent {sent}. That follower must receive {due}, or its client never learns what happened to its "
-            "session.",
-            due.sends(expected_answer, [follower]),
-            sent=Short(_sent(ctx)),
-            due=Short(expected_answer),
-        )
+        _check_answer(trial, _sent(ctx), follower, REVALIDATE(session, timeout, is_open))
         _check_lookups(trial, service.lookups, (follower, session, timeout))
         # A session may end between two questions, which exposes a leader that remembers its earlier answers.
         service.open_sessions.discard(pick(trial, SESSION_IDS))
+
+
+def _check_answer(trial: Trial, sent: list[tuple[Address, Any]], follower: Address, expected: REVALIDATE) -> None:
+    """The leader must send the `expected` answer to the follower that has asked, and nothing else."""
+    must = due.sends(expected, [follower])
+    answers = [message for receiver, message in sent if receiver == follower]
+    trial.require(
+        answers,
+        "it does not reply to {node}, which has asked. Its client never learns what happened to the session.",
+        must,
+        node=follower,
+    )
+    trial.require(len(sent) == 1, "it sends more than the one reply that {node} needs.", must, node=follower)
+    (answer,) = answers
+    if answer == replace(expected, valid=not expected.valid):
+        if expected.valid:
+            trial.fail("it replies that the session has ended, although that session is open.", must)
+        trial.fail("it replies that the session is open, although that session has ended.", must)
+    trial.require(
+        answer == expected,
+        "it sends the wrong reply. The follower needs {due}, but gets {sent}.",
+        must,
+        sent=Short(answer),
+        due=Short(expected),
+    )
 
 
 def _check_lookups(trial: Trial, lookups: list[Lookup], expected: Lookup) -> None:
@@ -172,8 +212,8 @@ def _check_lookups(trial: Trial, lookups: list[Lookup], expected: Lookup) -> Non
     for lookup in lookups:
         trial.require(
             lookup == expected,
-            "it called {call}. It must use the follower, the session and the requested timeout, or the session won't "
-            "continue there as its client expects.",
+            "it passes the wrong arguments to self.client_service.revalidate, which needs the follower that has asked, "
+            "the session and the requested timeout. It called {call}.",
             must,
             call=_lookup_text(lookup),
         )
@@ -181,7 +221,7 @@ def _check_lookups(trial: Trial, lookups: list[Lookup], expected: Lookup) -> Non
 
 def _lookup_text(lookup: Lookup) -> str:
     follower, session, timeout = lookup
-    return f"self.client_service.revalidate(follower={follower}, session={session}, timeout={timeout})"
+    return f"self.client_service.revalidate({follower!r}, {session}, {timeout})"
 
 
 def knows_when_it_is_behind(trial: Trial) -> None:
@@ -200,14 +240,15 @@ def knows_when_it_is_behind(trial: Trial) -> None:
         if tree.is_older_than(seen):
             trial.require(
                 seen > applied,
-                "it returned True. This server is not missing anything, and the client may not find another server.",
+                "it turns the client away, although this server has every write that the client has seen.",
                 due.returns(False),
                 plainly=tr("Your server turned a client away, although it has every write that the client has seen."),
             )
         else:
             trial.require(
                 seen <= applied,
-                "it returned False. The client would read data that is older than what it has already seen.",
+                "it accepts a client that has seen a later write than this server has applied. That client could read "
+                "older data than before.",
                 due.returns(True),
                 plainly=tr("Your server accepted a client that has already seen newer data than the server has."),
             )

@@ -17,12 +17,14 @@ from typing import TYPE_CHECKING, Any
 
 from consensus_lab.grading.pictures.values import own_rows, shown_part, text_of_value
 from consensus_lab.grading.promises import due, pools
+from consensus_lab.grading.promises.single_node import short
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.notation import render
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client import ZnodeStat
 from consensus_lab.zookeeper.client.cnxn import ClientSession
+from consensus_lab.zookeeper.client.connect_string import ServerAddress
 from consensus_lab.zookeeper.core.acl_cache import READ_ACL_UNSAFE
 from consensus_lab.zookeeper.core.changes import OutstandingChanges
 from consensus_lab.zookeeper.core.data_node import CONTAINER_OWNER, STAT, DataNode, ttl_owner
@@ -61,6 +63,12 @@ OTHER = "other changes"  # a change of neither its data nor its children
 REPLACE = "replace"  # it is deleted and created again
 ACTIONS = (WRITE, CREATE, DELETE, OTHER)
 """The actions after which it is still the same node."""
+MISCOUNTS = (
+    "it counts the writes to the node's data as {found} instead of {right}.",
+    "it counts the children that were created as {found} instead of {right}.",
+    "it counts the children that were deleted as {found} instead of {right}.",
+)
+"""What is said about a wrong number, for each field of `Changes`."""
 
 
 class _ObservedNode:
@@ -141,9 +149,9 @@ def _check_changes(trial: Trial, sighting: Sighting, node: _ObservedNode) -> Non
     if was_replaced:
         trial.require(
             reported is None,
-            "it returned {found}, but the Stats belong to two different nodes.",
+            "it did not notice that the node was deleted and created again. For the Stats of two different nodes, it "
+            "must return None.",
             due.returns(None),
-            found=reported,
         )
         return
     trial.require(
@@ -151,18 +159,16 @@ def _check_changes(trial: Trial, sighting: Sighting, node: _ObservedNode) -> Non
         "it returned None, but this is still the same node.",
         must="returns what has changed, because it is the same node",
     )
-    writes = node.counts[WRITE]
-    created = node.counts[CREATE]
-    deleted = node.counts[DELETE]
-    trial.require(
-        reported == (writes, created, deleted),
-        "it returned {found}, but since then writes={writes}, created={created} and deleted={deleted}.",
-        due.returns((writes, created, deleted)),
-        found=reported,
-        writes=writes,
-        created=created,
-        deleted=deleted,
-    )
+    assert reported is not None
+    _check_counts(trial, reported, expected=(node.counts[WRITE], node.counts[CREATE], node.counts[DELETE]))
+
+
+def _check_counts(trial: Trial, reported: Sequence[object], expected: tuple[int, int, int]) -> None:
+    """Compare the numbers of writes, created children and deleted children, and name the first one that is wrong."""
+    must = due.returns(expected)
+    trial.require(len(reported) == 3, "it did not return three numbers, as in Changes(writes, created, deleted).", must)
+    for found, right, mistake in zip(reported, expected, MISCOUNTS, strict=True):
+        trial.require(found == right, mistake, must, found=found, right=right)
 
 
 def sweeps_only_the_abandoned(trial: Trial, ttl: int | None, start: int, actions: Sequence[str]) -> None:
@@ -212,7 +218,9 @@ def _check_sweep(
         )
     elif ttl is not None and age <= ttl:
         trial.require(
-            not wants_to_delete, "it deletes the node too early. A client may still rely on it.", due.returns(False)
+            not wants_to_delete,
+            "it deletes the node before more than its time to live has passed. A client may still rely on the node.",
+            due.returns(False),
         )
     else:
         trial.require(
@@ -285,14 +293,28 @@ def is_all_or_nothing(trial: Trial, sent: Iterable[Sequence[Operation]]) -> None
 
         # The rule returns one part for each operation. A part of the type `error` contains its code.
         actual_codes = [part.txn.err if part.type == OpCode.error else Code.OK for part in latest_parts]
-        trial.require(
-            actual_codes == expected_codes,
-            "its parts say [{found}] instead of [{right}]. The client must learn what happened to each operation.",
-            must="the results of the operations are [{right}]",
-            found=", ".join(Code(code).name for code in actual_codes),
-            right=", ".join(code.name for code in expected_codes),
-        )
+        _check_results(trial, actual_codes, expected_codes)
         _check_state_afterward(trial, processor.changes, versions)
+
+
+def _check_results(trial: Trial, actual_codes: Sequence[int], expected_codes: Sequence[Code]) -> None:
+    """Require one result for each operation, and name the first operation whose result is wrong."""
+    all_results = ", ".join(code.name for code in expected_codes)
+    must = due.does(tr("the results of the operations are [{right}]", right=all_results))
+    trial.require(
+        len(actual_codes) == len(expected_codes),
+        "it does not return exactly one part for each operation. The client must learn what happened to each of them.",
+        must,
+    )
+    for number, (actual, expected) in enumerate(zip(actual_codes, expected_codes, strict=True), 1):
+        trial.require(
+            actual == expected,
+            "it tells the client the wrong result of operation {number}: {found} instead of {right}.",
+            must,
+            number=number,
+            found=Code(actual).name,
+            right=expected.name,
+        )
 
 
 def _describe_transaction(trial: Trial, operations: Sequence[Operation], codes: Sequence[Code]) -> None:
@@ -318,7 +340,8 @@ def _check_state_afterward(trial: Trial, changes: OutstandingChanges, versions: 
         mistake = tr("Your server checks later writes against a state of {path} that its tree doesn't have.", path=path)
         trial.require(
             outstanding_version == stored_version == versions.get(path),
-            "{path} is in the wrong state afterward. Later writes would be checked against a tree that never exists.",
+            "it leaves {path} in the wrong state for later writes. A transaction must take effect completely or not at "
+            "all.",
             must="later writes see {path} with all the changes from a successful transaction and none from a failed "
             "one",
             plainly=mistake if remembers_too_much else "",
@@ -326,8 +349,9 @@ def _check_state_afterward(trial: Trial, changes: OutstandingChanges, versions: 
         )
     trial.require(
         not changes.is_in_multi,
-        "it neither commits nor rolls back. The next write would become part of it.",
-        must="ends the transaction with commit if all operations succeed, and with rollback otherwise",
+        "it begins a transaction, but neither commits it nor rolls it back. The next write would become part of that "
+        "transaction.",
+        must="ends the transaction with commit if all operations succeed, and with roll_back otherwise",
     )
 
 
@@ -488,6 +512,19 @@ def _without_system_nodes(tree: DataTree, name: str, value: Any) -> object:
 @own_rows.register
 def _waiting_writes(processor: SyncRequestProcessor) -> dict[str, object]:
     return {tr("writes in the queue"): len(processor)}
+
+
+@short.register
+def _address_in_picture(address: ServerAddress) -> str:
+    """An address is written as in a connect string, such as zk1:2181."""
+    return str(address)
+
+
+@text_of_value.register
+def _stat_in_picture(stat: ZnodeStat) -> str:
+    """A whole Stat is too long for a panel, so this has only the fields that the task introduces."""
+    names = ("czxid", "ctime", "mzxid", "mtime", "version", "cversion", "numChildren")
+    return ", ".join(f"{name}={getattr(stat, name)}" for name in names)
 
 
 @text_of_value.register
