@@ -229,7 +229,10 @@ class DataTree:
         self._digest = replaced(self._digest, node.digest, 0)
         self.acls.release(node.acl)
         if node.ephemeral_owner:
-            self._paths_owned_by(node.ephemeral_owner).pop(path, None)
+            # The path is in one of these. Its session may have been forgotten already.
+            self.ephemerals.get(node.ephemeral_owner, {}).pop(path, None)
+            self.containers.pop(path, None)
+            self.ttls.pop(path, None)
         if parent_path.startswith(QUOTA) and path.endswith(f"/{LIMIT_NODE}"):
             # This node held the limits of a quota, so that quota ends.
             self.quotas.pop(parent_path.removeprefix(QUOTA), None)
