@@ -140,6 +140,7 @@ class ZooKeeper:
         *,
         include_data: Literal[True],
     ) -> Awaitable[tuple[str, ZnodeStat]]: ...
+    @arguments.accepts_data
     def create(
         self,
         path: str,
@@ -317,6 +318,7 @@ class ZooKeeper:
         watcher = self._prepare_watch(watch)
         return self._submit(operations.get_data(server_path, watcher))
 
+    @arguments.accepts_data
     def set(
         self, path: str, value: bytes | None, version: int = -1
     ) -> Awaitable[ZnodeStat]:
@@ -767,6 +769,7 @@ class Transaction(AsyncOnly):
         self._chroot = chroot
         self._acl_for_new_node = access
 
+    @arguments.accepts_data
     def create(
         self,
         path: str,
@@ -787,6 +790,7 @@ class Transaction(AsyncOnly):
         server_path = self._server_path(path)
         return self._add(operations.delete(server_path, arguments.version(version)))
 
+    @arguments.accepts_data
     def set_data(
         self, path: str, value: bytes | None, version: int = -1
     ) -> Transaction:

@@ -6,15 +6,18 @@ write instead.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
+from functools import wraps
 from math import inf
 from sys import float_info
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from consensus_lab.language.bad_input import MOST_CITED
 from consensus_lab.zookeeper.wire.numbers import MAX_INT
 from consensus_lab.zookeeper.wire.opcodes import CreateMode
 from consensus_lab.zookeeper.wire.records import ACL, Id
+
+Write = TypeVar("Write", bound=Callable[..., Any])
 
 AnyACL = ACL | tuple[int, tuple[str, str]]
 """An entry of an access control list (ACL): this client's, or kazoo's named tuple."""
@@ -41,6 +44,20 @@ def data(value: object) -> bytes | None:
             f"not {shown(value)}"
         )
     return bytes(value)
+
+
+def accepts_data(write: Write) -> Write:
+    """Let a write take `data=` in place of `value=`. kazoo calls the parameter `value`,
+    but ZooKeeper's own documents and our lessons call it `data`.
+    """
+
+    @wraps(write)
+    def with_either_name(*given: Any, **named: Any) -> Any:
+        if "data" in named and "value" not in named:
+            named["value"] = named.pop("data")
+        return write(*given, **named)
+
+    return cast(Write, with_either_name)
 
 
 def whole(what: str, number: int, most: int = MAX_INT) -> int:

@@ -10,6 +10,8 @@ the code of their own name at the end of this file, so NoNodeError has `Code.NON
 
 from __future__ import annotations
 
+from functools import cache
+from types import ModuleType
 from typing import ClassVar
 
 from consensus_lab.zookeeper.wire.errors import Code
@@ -200,6 +202,28 @@ EXCEPTIONS: dict[int, type[ZookeeperError]] = {
     error_class.code: error_class for error_class in ZookeeperError.__subclasses__()
 }
 """The error class for each code that a server may send."""
+
+
+@cache
+def extend_kazoo_errors(kazoo_exceptions: ModuleType) -> None:
+    """Let `except kazoo.exceptions.NoNodeError` catch ours, and so on.
+
+    The caller passes that module in, because the pure client must not import kazoo.
+    """
+    for error_class in (*EXCEPTIONS.values(), ConnectionClosedError):
+        extend_kazoo_error(error_class, kazoo_exceptions)
+
+
+def extend_kazoo_error(
+    error_class: type[Exception], kazoo_exceptions: ModuleType
+) -> None:
+    """Give one of our errors kazoo's error of the same name as a second base class."""
+    # Older versions of kazoo lack some of these errors. Those get kazoo's base class.
+    base = getattr(
+        kazoo_exceptions, error_class.__name__, kazoo_exceptions.ZookeeperError
+    )
+    if not issubclass(error_class, base):
+        error_class.__bases__ = (*error_class.__bases__, base)
 
 
 def error_for(code: int, path: str) -> ZookeeperError:

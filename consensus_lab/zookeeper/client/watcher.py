@@ -126,7 +126,7 @@ class Watcher:
             raise RuntimeError(
                 "this watcher waits for nothing, because no watch is set. "
                 "Before each wait, a read must set one, "
-                "as in `await zk.exists(path, watch=watcher)`. "
+                "by taking the watcher as its argument `watch`. "
                 "A watch fires once, and a refused read sets none"
             )
         event = self._event

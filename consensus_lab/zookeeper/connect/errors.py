@@ -12,7 +12,6 @@ from kazoo.handlers.threading import KazooTimeoutError
 
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.zookeeper.client.errors import (
-    EXCEPTIONS,
     AuthFailedError,
     BadArgumentsError,
     ConnectionClosedError,
@@ -20,14 +19,13 @@ from consensus_lab.zookeeper.client.errors import (
     NoAuthError,
     SessionExpiredError,
     ZookeeperError,
+    extend_kazoo_error,
+    extend_kazoo_errors,
 )
 from consensus_lab.zookeeper.recipes.locks import LockTimeout
 
-for _our_error in (*EXCEPTIONS.values(), ConnectionClosedError, LockTimeout):
-    # Older versions of kazoo lack some of these errors. Those get kazoo's base class.
-    _kazoo_error = getattr(exceptions, _our_error.__name__, exceptions.ZookeeperError)
-    if not issubclass(_our_error, _kazoo_error):
-        _our_error.__bases__ = (*_our_error.__bases__, _kazoo_error)
+extend_kazoo_errors(exceptions)
+extend_kazoo_error(LockTimeout, exceptions)
 
 ADVICE: dict[type[ZookeeperError], str] = {
     SessionExpiredError: "the session has expired, and its ephemeral nodes and watches are gone. "
