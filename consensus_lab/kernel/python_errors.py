@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 import re
+import sys
 import traceback
 import unicodedata
 from collections.abc import Iterator
@@ -95,9 +96,9 @@ def advice_on(error: BaseException) -> str:
     if isinstance(error, TypeError | AttributeError) and re.search("'coroutine'|coroutine object", text):
         return tr("Is an await missing?")
     if isinstance(error, AttributeError | NameError):
-        intended = _intended_name(error)
-        if intended:
-            return tr("Did you mean {name}?", name=intended)
+        advice = _advice_on_name(error)
+        if advice:
+            return advice
     invalid_character = re.match(r"SyntaxError: invalid .*U\+([0-9A-F]{4,6})", text)
     if invalid_character:
         code_point = int(invalid_character[1], 16)
@@ -116,6 +117,25 @@ def followed(sentence: str, advice: str) -> str:
     if not sentence.endswith((".", "?", "!", "。", "？")):
         sentence = tr("{happened}.", happened=sentence)
     return f"{sentence} {advice}"
+
+
+def _advice_on_name(error: AttributeError | NameError) -> str:
+    """Guess what is behind an unknown name, from similar names and from the way in which its line uses it."""
+    intended = _intended_name(error)
+    is_undefined = type(error) is NameError and bool(error.name)
+    frames = traceback.extract_tb(error.__traceback__)
+    line = (frames[-1].line or "") if frames else ""
+    is_used_as_module = is_undefined and error.name in sys.stdlib_module_names and f"{error.name}." in line
+    if is_used_as_module and not intended.startswith(("self.", "ctx.")):
+        return tr("If you meant Python's module, add the line `import {name}`.", name=error.name)
+    if intended:
+        return tr("Did you mean {name}?", name=intended)
+    if not is_undefined:
+        return ""
+    cannot_be_text = re.search(rf"\b{error.name}[.(\[]|^(except|raise|await)\b[ (\w,]*\b{error.name}\b", line)
+    if cannot_be_text:
+        return tr("The name {name} is not defined here.", name=error.name)
+    return tr("The name {name} is not defined here. If you meant a string, put it in quotes.", name=error.name)
 
 
 def _intended_name(error: AttributeError | NameError) -> str:
@@ -180,9 +200,6 @@ def _advice_on_runtime_errors() -> dict[str, str]:
     The first pattern that matches counts, so the specific ones come first.
     """
     return {
-        r"^NameError: name '(?P<name>\w+)'": tr(
-            "The name {name} is not defined here. If you meant a string, put it in quotes."
-        ),
         r"^UnboundLocalError.*?'(?P<name>\w+)'": tr("{name} is used before this method has given it a value."),
         r"^(Type|Attribute)Error.*'NoneType'": tr("A value here is None: it is not set, or a call returned nothing."),
         r"'frozenset' .* '(add|update|remove|discard)'": tr("A frozenset cannot be changed. Use |= or -= with a set."),
@@ -198,10 +215,13 @@ def _advice_on_runtime_errors() -> dict[str, str]:
         r"(?P<name>\w+)\(\) needs a function, and not": tr(
             "Pass the function and its arguments separately: for the call f(x), write await {name}(f, x)."
         ),
-        r"object is not callable": tr("Parentheses follow a value that is not a function. Remove them."),
+        r"object is not callable": tr(
+            "Parentheses follow a value that is not a function. If you meant the value itself, remove them."
+        ),
         r"^TypeError.*'\w*(method|function)'": tr("A method is used without being called. Add parentheses."),
+        r"'(frozen)?set' object is not subscriptable": tr("A set has no positions, so it does not support [...]."),
         r"object is not subscriptable": tr(
-            "This value does not support [...]. Read a field with a dot, and loop over a set."
+            "This value does not support [...]. If you meant one of its fields, read it with a dot."
         ),
         r"is not iterable|has no len\(\)": tr("This needs a collection, such as a tuple or a set, but got one value."),
         r"for \|=?: '(frozen)?set' and": tr("A set can be joined only with a set, so put the item in braces."),
@@ -213,9 +233,11 @@ def _advice_on_runtime_errors() -> dict[str, str]:
         ),
         r"unhashable type": tr("A list, set or dict cannot be in a set, or be a key. Use a tuple or a frozenset."),
         r"values to unpack|cannot unpack": tr("The number of variables does not match the number of values."),
-        r"^KeyError: (?P<key>.{1,60})$": tr("The key {key} does not exist. Check for it first with the 'in' operator."),
+        r"^KeyError: (?P<key>.{1,60})$": tr(
+            "The key {key} does not exist. If it may be missing, check for it first with the 'in' operator."
+        ),
         r"^IndexError: .*(range|empty)": tr("There is no item at this position. The first one is at 0."),
-        r"^ValueError: (max|min)\(\).* empty": tr("The collection is empty here, so handle that case first."),
+        r"^ValueError: (max|min)\(\).* empty": tr("The collection is empty here. If that can happen, handle it first."),
         r"changed size during iteration": tr(
             "The loop changes the collection that it iterates over. Loop over a copy: list(...)."
         ),
