@@ -216,7 +216,10 @@ class ZooKeeperClient(Process):
         """Handle a message from the server, a timer, or a command from the screen."""
         assert self.life is not None
         had_ended = self.view.ended
+        earlier_outcome = self.life.known_outcome(received)  # The simulator may have looked ahead from this state.
         self.life, outcome = self.life.tell(received)
+        if earlier_outcome is not None and earlier_outcome.sent != outcome.sent:
+            raise recipe_errors.Unrepeatable(_listed(earlier_outcome.sent), _listed(outcome.sent))
         self._carry_out(outcome, ctx)
         recipe_has_just_ended = self.view.ended and not had_ended
         if recipe_has_just_ended and not self.bare:
@@ -262,6 +265,10 @@ class ZooKeeperClient(Process):
                 ctx.send(self.store, other_message)
             else:
                 raise ValueError("there is no store here: write STORE = 'fenced' into the recipe's file, or 'plain'")
+
+
+def _listed(requests: list[m.Described]) -> str:
+    return ", ".join(map(repr, requests)) or "nothing"
 
 
 @dataclass(kw_only=True)

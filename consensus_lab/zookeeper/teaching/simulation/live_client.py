@@ -10,6 +10,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Coroutine, Generator, Hashable
 from contextvars import copy_context
+from functools import partial
 from operator import itemgetter
 from typing import Any, NamedTuple
 
@@ -20,7 +21,7 @@ from consensus_lab.zookeeper.client.api import ZooKeeper
 from consensus_lab.zookeeper.client.cnxn import ENDED, SERVING, ClientCnxn
 from consensus_lab.zookeeper.client.connect_string import ServerAddress
 from consensus_lab.zookeeper.client.critical_section import OBSERVER
-from consensus_lab.zookeeper.client.errors import ZookeeperError
+from consensus_lab.zookeeper.client.errors import ZookeeperError, extend_kazoo_errors
 from consensus_lab.zookeeper.client.host_provider import HostProvider
 from consensus_lab.zookeeper.client.packet import Packet
 from consensus_lab.zookeeper.client.send_thread import Due, SendThread
@@ -31,7 +32,14 @@ from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.coroutine_state import ValueFreezer
 from consensus_lab.zookeeper.teaching.simulation.events import ClientEvent
 from consensus_lab.zookeeper.teaching.simulation.object_state import HistoryEntry
-from consensus_lab.zookeeper.teaching.simulation.recipe_errors import MOST_CALLS, Endless, RecipeMistake, place_of
+from consensus_lab.zookeeper.teaching.simulation.recipe_errors import (
+    MOST_CALLS,
+    Endless,
+    RecipeMistake,
+    Unrepeatable,
+    place_of,
+)
+from consensus_lab.zookeeper.teaching.simulation.recipe_isolation import Isolation, needs_isolation
 from consensus_lab.zookeeper.teaching.simulation.replaced_parts import replace_parts
 from consensus_lab.zookeeper.wire.framing import HEAD, framed
 from consensus_lab.zookeeper.wire.jute import encode
@@ -109,19 +117,15 @@ CONNECTIONS_PER_START = 1_000
 AFTER_GREETING = (m.Reply, m.Refused, m.OutOfTurn, m.Event, m.HungUp, m.Pong)
 """The messages that the server sends on a connection only after it has answered the client's `Connect`."""
 
-# These messages describe typical mistakes in recipes. Each says what to write instead.
+# These messages describe typical mistakes in recipes. Each says what to write instead. {zk} is `zk` or `self.zk`.
 NO_PAUSE = "the recipe went on {count} times without waiting for anything"
 AFTER_EXPIRY = (
     "the recipe went on {count} times without waiting for anything: does it catch SessionExpiredError and try "
-    "again? After that error every call fails, until `await zk.restart()`"
+    "again? After that error every call fails, until `await {zk}.restart()`"
 )
-WRONG_AWAIT = (
-    "a recipe may await only what comes from zk, not a {kind}: to wait for a while, write `await zk.sleep(seconds)`"
-)
-ASYNCIO = "there is no asyncio in a simulated run: instead of `asyncio.sleep(seconds)` write `await zk.sleep(seconds)`"
-NOT_REPEATABLE = (
-    "with the same answers, a recipe must send the same requests: it sent {first}, and when it ran again {second}. "
-    "Use no random numbers, clocks or UUIDs: `zk.me` is a name that no other client has"
+ASYNCIO = (
+    "The simulator cannot run asyncio. To wait for a change, give a `Watcher` to a read and await it. To pause, write "
+    "`await {zk}.sleep(seconds)`"
 )
 
 
@@ -168,6 +172,10 @@ class LiveClient:
         # This collects the effects of the message that is being handled.
         self._outcome = ClientOutcome(sent=[], answers=[], sleeps=[], other_messages=[])
         self._prepare_for_recipe()
+        # A workload's job gets the recipe as its last argument.
+        own_code = recipe.args[-1] if isinstance(recipe, partial) and recipe.args else recipe
+        self._name_of_zk = "self.zk" if isinstance(own_code, type) else "zk"  # for advice
+        self._isolation = Isolation(seed=name) if needs_isolation(own_code) else None
         if session:
             # The session is to be open already, so we play the handshake here, without sending anything.
             self.send_thread.greet(NOW)
@@ -273,6 +281,12 @@ class LiveClient:
 
     def tell(self, message: Any) -> ClientOutcome:
         """Handle a message from the server, a timer, or a command. Then let the recipe run as far as it can."""
+        if self._isolation is None:
+            return self._handle(message)
+        with self._isolation.running():
+            return self._handle(message)
+
+    def _handle(self, message: Any) -> ClientOutcome:
         cnxn = self.cnxn
         # `_events` compares these facts with those after the message, to report what has changed.
         before = _Before(
@@ -455,6 +469,8 @@ class LiveClient:
 
     def _resume(self, coroutine: Coroutine[Any, Any, object]) -> None:
         """Run the recipe up to its next `await` or its end. Typical mistakes in it raise RecipeMistake."""
+        if "kazoo.exceptions" in sys.modules:  # The recipe may catch kazoo's errors, as it can on a real server.
+            extend_kazoo_errors(sys.modules["kazoo.exceptions"])
         try:
             awaited = self._context.run(coroutine.send, None)
         except StopIteration as end:
@@ -463,14 +479,16 @@ class LiveClient:
             # These end only the recipe, and not the run. The invariant NO-ERROR judges whether they are failures.
             self._end_recipe(f"raised {type(error).__name__}: {error}")
         except Endless as endless:  # the recipe keeps making calls, although its session is over
-            raise RecipeMistake(tr(AFTER_EXPIRY, count=MOST_CALLS), place_of(endless)) from None
-        except RuntimeError as error:
-            if "no running event loop" in str(error):
-                raise RecipeMistake(tr(ASYNCIO), place_of(error)) from None
+            raise RecipeMistake(tr(AFTER_EXPIRY, count=MOST_CALLS, zk=self._name_of_zk), place_of(endless)) from None
+        except Exception as error:
+            if recipe_errors.comes_from_asyncio(error):
+                raise RecipeMistake(tr(ASYNCIO, zk=self._name_of_zk), place_of(error)) from None
             raise
         else:
-            if not isinstance(awaited, PendingAnswer):
-                raise RecipeMistake(tr(WRONG_AWAIT, kind=type(awaited).__name__), self.view().place)
+            if not isinstance(awaited, PendingAnswer):  # It is one of asyncio's futures, or None for `sleep(0)`.
+                if hasattr(awaited, "cancel"):
+                    awaited.cancel()  # Otherwise an event loop might run its tasks after the simulation.
+                raise RecipeMistake(tr(ASYNCIO, zk=self._name_of_zk), self.view().place)
             self._awaited = awaited
 
     def _end_recipe(self, how: str) -> None:
@@ -530,6 +548,7 @@ class LiveClient:
             freezer.freeze((self._sleeps, self._turn, self._store_answer, self._new_session)),  # its other waits
             freezer.freeze(self._stored_by_recipe()),
             tuple((login.scheme, login.credential) for login in cnxn.auth_infos),
+            self._isolation.state() if self._isolation else None,
         )
         connection = (self.connection, self._awaits_greeting, self._silent_ticks, self._unpinged_ticks, cnxn.last_zxid)
         return self.view(), (hidden, self.me, connection)
@@ -564,11 +583,11 @@ class LiveClient:
         return tuple(sorted(changed, key=itemgetter(0)))
 
     def check(self, expected: tuple[ClientView, Hashable]) -> None:
-        """Raise RecipeMistake if a replay of the same messages has not led to the same view as the first time."""
+        """Raise Unrepeatable if a replay of the same messages has not led to the same view as the first time."""
         first_view, _hidden_state = expected  # what `state` returned the first time
         second_view = self.view()
         if second_view != first_view:
-            raise RecipeMistake(tr(NOT_REPEATABLE, first=_progress(first_view), second=_progress(second_view)))
+            raise Unrepeatable(_progress(first_view), _progress(second_view))
 
     def view(self) -> ClientView:
         """Return the visible state."""

@@ -74,7 +74,17 @@ class ObjectState:
     `state` is the pair of the object's view and its hidden values. Nothing else counts when two states are compared.
     """
 
-    __slots__ = ("_hash", "_make", "_message", "_object", "_outcome", "_previous", "messages_handled", "state")
+    __slots__ = (
+        "_hash",
+        "_latest_step",
+        "_make",
+        "_message",
+        "_object",
+        "_outcome",
+        "_previous",
+        "messages_handled",
+        "state",
+    )
 
     def __init__(
         self, make: Callable[[], Replayable], previous: ObjectState | None = None, message: Any = None
@@ -83,6 +93,7 @@ class ObjectState:
         self._make = make
         self._previous = previous
         self._message = message
+        self._latest_step: tuple[Any, Any] | None = None  # the message and the outcome of the latest `tell`
         if previous is None:
             replayable = make()
             self._outcome: Any = None
@@ -111,7 +122,15 @@ class ObjectState:
     def tell(self, message: Any) -> tuple[ObjectState, Any]:
         """Return the state after this message, and the message's outcome."""
         next_state = ObjectState(self._make, self, message)
+        self._latest_step = (message, next_state._outcome)
         return next_state, next_state._outcome
+
+    def known_outcome(self, message: Any) -> Any:
+        """The outcome of the latest `tell` on this state if it had the same message, and otherwise None."""
+        if self._latest_step is None:
+            return None
+        latest_message, outcome = self._latest_step
+        return outcome if latest_message == message else None
 
     def _hand_over(self) -> Replayable:
         """Return the mutable object in this state, for the next state to change and keep.

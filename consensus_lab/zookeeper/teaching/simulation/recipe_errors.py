@@ -8,10 +8,14 @@ from contextlib import suppress
 from traceback import walk_tb
 from typing import Any
 
+from consensus_lab.kernel.cast import PACKAGE_PREFIX
 from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.language.sentences import tr
 
 CLIENT_PACKAGES = ("consensus_lab.zookeeper.client", "consensus_lab.zookeeper.teaching.simulation")
 """The packages that a recipe calls. Their frames are not part of the recipe."""
+EVENT_LOOP_PACKAGES = ("asyncio", "pyodide")
+"""The packages in which a call of asyncio can fail. The browser's event loop is Pyodide's."""
 MOST_CALLS = 100
 """A recipe that makes more calls than this without ever having to wait counts as an endless loop."""
 
@@ -22,6 +26,19 @@ class RecipeMistake(RuntimeError):
     def __init__(self, sentence: str, place: str = "") -> None:
         super().__init__(sentence)
         self.place = place
+
+
+class Unrepeatable(RecipeMistake):
+    """A recipe has acted differently when it ran again, for example because it reads a clock."""
+
+    is_unrepeatable = True  # The engines, which import no subject, recognize the error by this.
+
+    def __init__(self, first: str, second: str) -> None:
+        sentence = (
+            "with the same answers, a recipe must send the same requests: it sent {first}, and when it ran again "
+            "{second}. Does it read a clock, or keep something between runs?"
+        )
+        super().__init__(tr(sentence, first=first, second=second))
 
 
 class Endless(BaseException):
@@ -38,12 +55,28 @@ def is_recipe(module: str) -> bool:
 
 
 def place_of(error: BaseException) -> str:
-    """The innermost line of a recipe in the traceback of an error, such as ``line 25``. Empty if there is none."""
+    """The user's innermost line in the traceback of an error, such as ``line 25``. Empty if there is none."""
     place = ""
     for frame, line_number in walk_tb(error.__traceback__):
-        if is_recipe(frame.f_globals.get("__name__", "")):
+        module = frame.f_globals.get("__name__", "")
+        if is_recipe(module) and not module.startswith((PACKAGE_PREFIX, *EVENT_LOOP_PACKAGES)):
             place = f"line {line_number}"
     return place
+
+
+def comes_from_asyncio(error: Exception) -> bool:
+    """Whether a call of asyncio has raised this error, or the recipe has tried to use it without importing it."""
+    if isinstance(error, NameError):
+        return error.name == "asyncio"
+    if isinstance(error, RuntimeError) and "event loop" in str(error):  # The parts written in C have no frames.
+        return True
+    packages = [frame.f_globals.get("__name__", "").partition(".")[0] for frame, _ in walk_tb(error.__traceback__)]
+    for package in reversed(packages):
+        if package in EVENT_LOOP_PACKAGES:
+            return True
+        if package not in sys.stdlib_module_names:
+            break
+    return False
 
 
 def close_quietly(coroutine: Coroutine[Any, Any, object]) -> None:

@@ -23,7 +23,7 @@ MISTAKES = {
     ),
     "asyncio.sleep": (
         "import asyncio\n    await zk.sync('/')\n    await asyncio.sleep(1)",
-        "instead of `asyncio.sleep(seconds)` write `await zk.sleep(seconds)` (line 4)",
+        "To pause, write `await zk.sleep(seconds)` (line 4)",
     ),
     "a UUID": (
         "import uuid\n    await zk.sync('/')\n    await zk.create(f'/lock/{uuid.uuid4().hex}')\n    await zk.sync('/')",
@@ -116,7 +116,7 @@ def test_a_mistake_is_explained_in_chinese(tmp_path: Path, monkeypatch: pytest.M
     with speaking("zh"):
         monkeypatch.setenv(CHOSEN, "zh")
         result = CliRunner().invoke(main, ["check", "mine.py:recipe"])
-    assert "不要写 `asyncio.sleep(seconds)`，请写 `await zk.sleep(seconds)` (第 4 行)" in result.output
+    assert "要暂停，请写 `await zk.sleep(seconds)` (第 4 行)" in result.output
     assert "c1 请 zk 追上它的 Leader" in result.output
 
 
