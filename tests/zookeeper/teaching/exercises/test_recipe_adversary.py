@@ -94,7 +94,7 @@ def test_a_student_can_watch_the_counter_go_from_10_to_20():
     [
         ("WatchesLater", waiting.MissesNoChange, "Your client missed a change. c1 is still waiting, although"),
         ("Overwrites", numbers.CountsOnce, "Your client overwrote another client's update. c1 wrote 15 when"),
-        ("Subtracts", numbers.CountsOnce, "c1 changed the counter from 10 to 5"),
+        ("Subtracts", numbers.CountsOnce, "Your client wrote a wrong total. c1 changed the counter from 10 to 5"),
     ],
 )
 def test_a_screen_begins_with_the_harm_but_only_with_one_that_has_happened(name: str, promise: type, beginning: str):
@@ -108,7 +108,7 @@ WRONG = {
     "Polls": (waiting.MissesNoChange, False, "c1 sends request after request"),
     "TriesFiftyTimes": (numbers.CountsOnce, False, r"\(50 times\)"),
     "ReadsOnce": (waiting.MissesNoChange, True, r"gave up with ConnectionLoss \(recipe_answers.py, line "),
-    "RegistersOutside": (services.StaysRegistered, True, "ended with SessionExpired.* while it waits"),
+    "RegistersOutside": (services.StaysRegistered, True, "gave up with SessionExpired.* while it waits"),
     "KeepsItsMark": (work.LosesNoWork, False, "with a do that raises an error of its own"),
     "TrustsTheOrder": (locks.OneAtATime, False, "TrustsTheOrder.before fails when "),
     "FiveDigits": (numbers.UniqueNumbers, False, "numbers and c"),

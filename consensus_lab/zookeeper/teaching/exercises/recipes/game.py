@@ -80,6 +80,8 @@ class Game:
         # We record the move before making it. If the student's code raises an error in it, a replay must repeat it.
         self.moves.append(move)
         try:
+            if isinstance(move, ClientMove) and move.step is Step.GO_ON:
+                self._let_time_pass(move.client)
             # A move that is no ClientMove is a function, which starts a call or makes another client's write.
             has_happened = self.run.take(move.step, move.client) if isinstance(move, ClientMove) else move(self.run)
             if not has_happened:
@@ -93,6 +95,12 @@ class Game:
         except (Exception, Broken, SystemExit, TimeLimit) as error:
             self.error = error
         return True
+
+    def _let_time_pass(self, client: str) -> None:
+        """Before a client wakes up, let the requirement make happen what the client has slept for."""
+        call = self.run.latest.get(client)
+        if call is not None and self.run.is_asleep(client) and self.requirement.time_passes(self.run, call):
+            self._steps_in_a_row = 0
 
     def make_moves(self, moves: Iterable[Move]) -> Game:
         """Make these moves, and skip any that is not possible."""
@@ -242,8 +250,8 @@ class Game:
         has_written_lately = last_write >= first_recent_move
         if not has_written_lately:
             return tr(
-                "{client} sends request after request, although nothing new happens, which keeps the server busy "
-                "forever. Does it repeat a request that is always rejected, or should it wait for a watch?",
+                "{client} sends request after request, although nothing new happens, which keeps the server busy. "
+                "Does it repeat a request that is always rejected, or should it wait for a watch?",
                 client=client,
             )
 
@@ -253,13 +261,13 @@ class Game:
             is_left_by_earlier_call = node.owner == session and path in tree_before_call
             if is_left_by_earlier_call:
                 return tr(
-                    "{client} keeps trying to write and never finishes. Its earlier call left the node {path} behind. "
-                    "Is the write rejected because this node exists?",
+                    "{client} keeps trying to write, without getting any further. Its earlier call left the node "
+                    "{path} behind. Is the write rejected because this node exists?",
                     client=client,
                     path=path,
                 )
         return tr(
-            "{client} keeps trying to write, although nobody is interfering anymore. It never finishes.",
+            "{client} keeps trying to write, although nothing else changes. That keeps the server busy.",
             client=client,
         )
 

@@ -7,9 +7,13 @@ from itertools import pairwise
 
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.teaching.exercises.recipes import demands
+from consensus_lab.zookeeper.teaching.exercises.recipes.disturbances import REPETITIONS
 from consensus_lab.zookeeper.teaching.exercises.recipes.promise import CaseRandom, Requirement
 from consensus_lab.zookeeper.teaching.exercises.recipes.run import Change, RecipeCall, RecipeRun, Step
 from consensus_lab.zookeeper.teaching.simulation.messages import Create, CreateMode
+from consensus_lab.zookeeper.teaching.simulation.wire import TIMEOUT
+
+SESSION_SECONDS = TIMEOUT / 1000
 
 
 class JoinsWithItsOwnNode(Requirement):
@@ -45,6 +49,15 @@ class JoinsWithItsOwnNode(Requirement):
     def expires(self, run: RecipeRun, old: str, new: str) -> bool:
         """End the session of `old`, once `new` has taken its place."""
         return new in run.latest and run.take(Step.EXPIRE, old)
+
+    def time_passes(self, run: RecipeRun, call: RecipeCall) -> bool:
+        """The earlier sessions expire once the worker has slept for a whole timeout, or very often."""
+        earlier_clients = self.clients[: self.clients.index(call.client)]
+        survivors = [client for client in earlier_clients if run.session(client)]
+        if sum(call.sleeps) >= SESSION_SECONDS or len(call.sleeps) >= REPETITIONS:
+            for client in survivors:
+                run.take(Step.EXPIRE, client)
+        return bool(survivors)
 
     def wrote(self, run: RecipeRun, call: RecipeCall, change: Change) -> None:
         """Check that a write leaves no persistent node in the list, and spares the other worker."""

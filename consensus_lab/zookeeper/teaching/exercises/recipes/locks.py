@@ -12,7 +12,8 @@ from typing import Any, ClassVar
 from consensus_lab.grading.promises import due
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client import KazooState
-from consensus_lab.zookeeper.recipes.exactly_once import DIGITS, number
+from consensus_lab.zookeeper.client.cnxn import SERVING
+from consensus_lab.zookeeper.recipes.exactly_once import number
 from consensus_lab.zookeeper.recipes.locks import WriteLock
 from consensus_lab.zookeeper.teaching.exercises.recipes import demands
 from consensus_lab.zookeeper.teaching.exercises.recipes.promise import Act, CaseRandom, Race, Requirement, brief
@@ -188,14 +189,8 @@ class InLine(Requirement):
                     demands.stays(f"{self.path}/{name}"),
                     must="{client} does not delete another client's node",
                     name=name,
+                    plainly=tr("Your client removed somebody else from the line."),
                 )
-
-    def with_note_on_order(self, run: RecipeRun, mistake: str) -> str:
-        """Add a reminder to this sentence if sorting the line by name, a common slip, gives the wrong order here."""
-        names = list(run.tree.children(self.path))
-        if sorted(names) == sorted(names, key=lambda name: name[-DIGITS:]):
-            return mistake
-        return tr("{mistake} The line is ordered by number, and not by name.", mistake=mistake)
 
     def ahead(self, run: RecipeRun, client: str) -> list[str]:
         """Return the nodes that the client must wait for: those before its own that have a conflicting marker."""
@@ -227,7 +222,7 @@ class SharesWithReaders(InLine):
                 must="{client} waits until {name} is gone",
                 name=blockers[0],
                 mine=run.owned(call.client, self.path)[0],
-                plainly=self.with_note_on_order(run, tr("Your client took the lock out of turn.")),
+                plainly=tr("Your client took the lock out of turn."),
             )
 
     def waits(self, run: RecipeRun, call: RecipeCall) -> None:
@@ -236,7 +231,7 @@ class SharesWithReaders(InLine):
             call.fail(
                 "{client} is still waiting, although no node ahead of its own blocks it. It could take the lock.",
                 must="{client} takes the lock, because no node ahead of its own blocks it",
-                plainly=self.with_note_on_order(run, tr("Your client missed its turn.")),
+                plainly=tr("Your client missed its turn."),
             )
 
 
@@ -274,6 +269,7 @@ class OneAtATime(SharesWithReaders):
                 "{client} is waiting but does not watch {name}, which is directly ahead of it. It will miss its turn.",
                 demands.is_watched(f"{self.path}/{predecessor}", call.client),
                 name=predecessor,
+                plainly=tr("Your client is not watching for its turn."),
             )
 
 
@@ -315,6 +311,7 @@ class StandsInLineOnce(InLine):
                 "{client}'s node {name} is not sequential. Only the server's numbers determine the order of the line.",
                 must="{client} creates a sequential node, whose name ends in the server's number",
                 name=name,
+                plainly=tr("Your client did not get its place in line from the server."),
             )
 
     def returned(self, run: RecipeRun, call: RecipeCall) -> None:
@@ -335,10 +332,11 @@ class StandsInLineOnce(InLine):
             )
         if not isinstance(call.result, str) or call.result not in all_nodes:
             call.fail(
-                "{client} returned {result}, which is not the name of a child of {path}. It has no place in line.",
+                "{client} returned {result}, which is not the name of a child of {path}.",
                 must="{client} returns the name of its own node below {path}",
                 path=self.path,
                 result=brief(call.result),
+                plainly=tr("Your client did not return the name of its node."),
             )
         if not all_nodes[call.result].owner:
             call.fail(
@@ -358,10 +356,12 @@ class StandsInLineOnce(InLine):
         name_pattern = re.escape(me) + ".*" + WRITER + r"\d{10}"  # as in c1__lock__0000000007
         if not re.fullmatch(name_pattern, call.result):
             call.fail(
-                "{client} named its node {result}. Clients recognize a lock's node by zk.me, __lock__ and its number.",
+                "{client} named its node {result}. Clients recognize a lock's node by self.zk.me, __lock__ and its "
+                "number.",
                 must="{client} gives its node a name that begins with {me} and has __lock__ before the number",
                 me=me,
                 result=brief(call.result),
+                plainly=tr("Your client gave its node a name that others do not recognize."),
             )
 
 
@@ -403,9 +403,17 @@ class StopsWhenCutOff(InLine):
 
         if is_leading and lead_has_returned:
             call.fail(
-                "{client} returned without calling leave. The next master starts while this client still counts as "
-                "the leader.",
+                "{client} has returned, but is still inside enter(self.path). The next master starts while this "
+                "client still counts as the leader.",
                 must="{client} calls leave before it returns",
+                plainly=tr("Your master returned without stepping down."),
+            )
+        if is_leading and is_cut_off and client.cnxn.state in SERVING:
+            call.fail(
+                "{client} lost its connection and got it back, and has remained the leader all the time. After a "
+                "longer break, its session may have expired, and then there are two masters.",
+                must="{client} calls leave as soon as its connection is lost",
+                plainly=tr("Your master missed a brief disconnection."),
             )
         if is_leading and is_cut_off and client.view().pending:  # `pending` has its requests that await an answer.
             call.fail(

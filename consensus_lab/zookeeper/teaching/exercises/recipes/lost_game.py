@@ -18,8 +18,10 @@ from consensus_lab.grading.rerun import no_longer_fails, still_fails
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import WrongReturn, files_of, last_own_line
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.narrator.rounds import joined
 from consensus_lab.presentation.comparison import Comparison
 from consensus_lab.sim.printing import Printed
+from consensus_lab.zookeeper import client
 from consensus_lab.zookeeper.client import (
     BadVersionError,
     ConnectionLoss,
@@ -65,7 +67,7 @@ class LostGame(SubjectCase):
         return picture_of_game(self.game, finding, promise)
 
     def advice(self, code: ast.AST, file: Path) -> str:
-        """Return a hint such as "Our recipe calls zk.delete in this case, and yours does not", or "" if we have none.
+        """Return a hint such as "Our recipe calls self.zk.delete in this case, but yours does not", or else "".
 
         We repeat the failed run with the library's correct recipe and with the student's, and compare which writes they
         call. Reads are left out, because one read can often replace another. So is any write without which our recipe
@@ -91,7 +93,7 @@ class LostGame(SubjectCase):
                 for helper in _skipped_helpers(game.recipe_class, student_lines):
                     if _makes_write(helper, write, library_game):
                         return _missing_call(f"self.{helper}", [helper], code, file, lines_that_ran)
-                return _missing_call(f"zk.{write}", methods, code, file, lines_that_ran)
+                return _missing_call(f"self.zk.{write}", methods, code, file, lines_that_ran)
         return ""
 
 
@@ -122,8 +124,8 @@ def _makes_write(helper: str, write: str, passed_game: Game) -> bool:
 def _fails_without(write: str, passed_game: Game) -> bool:
     """Whether the recipe of a game that it has passed would fail if a method of `zk`, such as "delete", did nothing."""
     game = Game(passed_game.recipe_class, passed_game.requirement)
-    for client in game.run.clients.values():
-        setattr(client.zk, write, partial(_read_instead, client.zk))
+    for called_client in game.run.clients.values():
+        setattr(called_client.zk, write, partial(_read_instead, called_client.zk))
     return game.play(passed_game.moves).error is not None
 
 
@@ -139,7 +141,7 @@ def _client_calls(lines: Iterable[tuple[CodeType, int]]) -> set[str]:
 
 
 def _missing_call(call: str, methods: list[str], code: ast.AST, file: Path, lines_that_ran: set[int]) -> str:
-    """The hint for a `call`, such as "zk.delete", that the student's recipe has made with none of these `methods`.
+    """The hint for a `call`, such as "self.zk.delete", that the student has made with none of these `methods`.
 
     If the student's `code` contains such a call, we point to its line, which never ran. Otherwise we name the call.
     """
@@ -165,7 +167,9 @@ def what_happened(error: BaseException, recipe_class: type) -> str:
     """Explain to the student the error that has ended a test run: what happened, and why that is bad."""
     if isinstance(error, Broken):
         return str(error)
-    if isinstance(error, TimeLimit | RecipeMistake):
+    if isinstance(error, RecipeMistake):
+        return explain_mistake(error, recipe_class)
+    if isinstance(error, TimeLimit):
         return translated(str(error))
     if isinstance(error, WrongReturn):
         # The error's text ends with the method's file and line in parentheses, which we drop.
@@ -175,26 +179,39 @@ def what_happened(error: BaseException, recipe_class: type) -> str:
             returned=without_parenthesis or str(error),
         )
 
-    student_files = files_of(_student_methods(recipe_class))
-    if isinstance(error, ZookeeperError):
-        student_line = last_own_line(error, student_files)
-        if student_line:
-            file_name = Path(student_line.filename).name
-            place = tr("{file}, line {number}", file=file_name, number=student_line.lineno)
-            return _explain_uncaught(error, place)
-    return it_raised(error, student_files)
+    place = _place_of(error, recipe_class)
+    if place and isinstance(error, ZookeeperError):
+        ending = tr("it gave up with {error} ({place}).", error=_error_in_words(error), place=place)
+        return joined([ending, _meaning_of(error)])
+    if place and (line := _missing_import(error)):
+        return tr("it uses a name that is not imported ({place}). Add the line `{line}`.", place=place, line=line)
+    return it_raised(error, files_of(_student_methods(recipe_class)))
 
 
-def uncaught_error_plainly(error: BaseException) -> str:
-    """One plain sentence about a common error that a recipe has not handled. Empty for any other error."""
-    sentences = {
+def uncaught_error_plainly(error: BaseException, recipe_class: type) -> str:
+    """The verdict on a common error that a recipe has not handled, beginning with the mistake. Empty for any other."""
+    mistakes: dict[type, str] = {
         ConnectionLoss: tr("Your client gave up when its connection broke."),
         SessionExpiredError: tr("Your client gave up when its session expired."),
         BadVersionError: tr("Your client gave up when its write was rejected."),
         NoNodeError: tr("Your client gave up when a node was missing."),
         NodeExistsError: tr("Your client gave up when a node already existed."),
     }
-    return next((sentence for kind, sentence in sentences.items() if isinstance(error, kind)), "")
+    place = _place_of(error, recipe_class)
+    if type(error) not in mistakes or not place:
+        return ""
+    evidence = tr("The error was {error} ({place}).", error=_error_in_words(error), place=place)
+    return joined([mistakes[type(error)], evidence, _meaning_of(error)])
+
+
+def explain_mistake(mistake: RecipeMistake, recipe_class: type) -> str:
+    """The simulator's own sentence about a mistake, with its place in the student's file if that is known."""
+    sentence = translated(str(mistake))
+    files = files_of(_student_methods(recipe_class))
+    if len(files) != 1 or not mistake.place.startswith("line "):
+        return sentence
+    place = tr("{file}, line {number}", file=Path(files.pop()).name, number=mistake.place.removeprefix("line "))
+    return tr("{happened}.", happened=f"{sentence} ({place})")
 
 
 def _student_methods(recipe_class: type) -> list[object]:
@@ -206,24 +223,33 @@ def _student_methods(recipe_class: type) -> list[object]:
     return methods
 
 
-def _explain_uncaught(error: ZookeeperError, place: str) -> str:
-    """Explain why the recipe should have caught this error. `place` is the student's line that it came through."""
-    if isinstance(error, ConnectionLoss):
-        return tr(
-            "it gave up with ConnectionLoss ({place}). The session is still alive, so the call must continue.",
-            place=place,
-        )
-    if isinstance(error, BadVersionError):
-        return tr(
-            "it gave up with BadVersionError ({place}). The node's version was not the one in the request, which can "
-            "happen whenever another client writes first. Catch the error, and continue.",
-            place=place,
-        )
-    if isinstance(error, SessionExpiredError):
-        return tr("it ended with SessionExpiredError ({place}), but it must continue with a new session.", place=place)
-    description = f"{type(error).__name__}: {error}".removesuffix(": ")
-    return tr(
-        "it ended with {error} ({place}). That is a legitimate answer from the server here, so the call must continue.",
-        error=description,
-        place=place,
-    )
+def _place_of(error: BaseException, recipe_class: type) -> str:
+    """The student's line through which an error has come, such as "exercise.py, line 7". Empty if there is none."""
+    line = last_own_line(error, files_of(_student_methods(recipe_class)))
+    return tr("{file}, line {number}", file=Path(line.filename).name, number=line.lineno) if line else ""
+
+
+def _error_in_words(error: BaseException) -> str:
+    """The name of one of ZooKeeper's errors, and its path if that may be the mistake."""
+    if isinstance(error, ConnectionLoss | SessionExpiredError | BadVersionError):
+        return type(error).__name__
+    return f"{type(error).__name__}: {error}".removesuffix(": ")
+
+
+def _meaning_of(error: BaseException) -> str:
+    """What an error means for a recipe. Empty for one that a wrong request can cause, too, such as NoNodeError."""
+    meanings: dict[type, str] = {
+        ConnectionLoss: tr("A session can outlast its connection, so the call must continue."),
+        SessionExpiredError: tr("The call must continue with a new session."),
+        BadVersionError: tr(
+            "The node's version was not the one in the request, which can happen whenever another client writes first."
+        ),
+    }
+    return meanings.get(type(error), "")
+
+
+def _missing_import(error: BaseException) -> str:
+    """The line to add if a recipe uses one of the client's names, such as Watcher, that its file does not import."""
+    if isinstance(error, NameError) and error.name in client.__all__:
+        return f"from {client.__name__} import {error.name}"
+    return ""

@@ -21,7 +21,7 @@ from consensus_lab.zookeeper.teaching.exercises.recipes.promise import (
     brief,
     must_return,
 )
-from consensus_lab.zookeeper.teaching.exercises.recipes.run import Change, RecipeCall, RecipeRun, Tree
+from consensus_lab.zookeeper.teaching.exercises.recipes.run import Change, RecipeCall, RecipeRun, Tree, broken
 from consensus_lab.zookeeper.teaching.simulation.messages import Create, SetData
 
 
@@ -33,8 +33,9 @@ def number_in(tree: Tree, path: str, *, may_be_empty: bool = False) -> int:
     if may_be_empty and not data:
         return 0
     if not re.fullmatch(rb"-?\d+", data):
-        unreadable = "it wrote {data} into {path}. Other clients expect a number there, written as text."
-        raise Broken(tr(unreadable, data=brief(data), path=path), demands.holds_any_number(path))
+        unreadable = "The node {path} now holds {data}. Other clients expect a number there, written as text."
+        reason = tr(unreadable, data=brief(data), path=path)
+        raise broken(tr("Your client wrote data that others cannot read."), reason, demands.holds_any_number(path))
     return int(data)
 
 
@@ -142,13 +143,13 @@ class CountsOnce(Requirement):
         call.seen.append(_Addition(old, new))
 
     def _lost_update(self, call: RecipeCall, wrong_total: int) -> str:
-        """Name the harm if the call has got this total by adding to an outdated value. Otherwise return ""."""
+        """Name the mistake. It is a lost update only if the call has got this total by adding to an outdated value."""
         amount = call.given[0]
         # The last tree may already hold the wrong total.
         earlier_totals = [self.total(tree) for tree in call.trees[:-1]]
         if wrong_total - amount in earlier_totals:
             return tr("Your client overwrote another client's update.")
-        return ""
+        return tr("Your client wrote a wrong total.")
 
     def returned(self, run: RecipeRun, call: RecipeCall) -> None:
         """Check a finished call of `add`: it must have added its amount, and must return the total that it wrote."""
@@ -166,7 +167,7 @@ class CountsOnce(Requirement):
             )
         if amount != 0 and not additions:
             call.fail(
-                "{client} returned, but none of its writes was carried out. Its amount is missing from the counter.",
+                "{client} returned without having changed the counter.",
                 must="{client} returns only after its own write has added {amount}",
                 amount=amount,
                 plainly=tr("Your client's update was lost."),
@@ -182,6 +183,7 @@ class CountsOnce(Requirement):
                 must="{client} returns {total}",
                 result=call.result,
                 total=correct_totals[-1],
+                plainly=tr("Your client returned a wrong total."),
             )
 
 
@@ -222,6 +224,7 @@ class DifferentNumbers(Requirement):
                 "have.",
                 must="{client} asks the server for its number",
                 result=call.result,
+                plainly=tr("Your client chose a number on its own."),
             )
         for other_call in run.calls:
             if other_call is not call and other_call.returned and other_call.result == call.result:
@@ -330,6 +333,7 @@ class TakesTheLowest(Requirement):
                 must="{client} creates no node below {path}",
                 name=stray_nodes.pop(),
                 path=self.path,
+                plainly=tr("Your client added a node to the list of servers."),
             )
         old_loads = self.loads_in(change.before)
         new_loads = self.loads_in(change.after)
@@ -353,6 +357,7 @@ class TakesTheLowest(Requirement):
                 must="{client} returns {name!r}",
                 name=chosen_server,
                 result=brief(call.result),
+                plainly=tr("Your client returned the wrong server."),
             )
 
 
@@ -365,6 +370,7 @@ def _check_changed_load(call: RecipeCall, server: str, old_loads: dict[str, int]
             must="{client} adds to one load, and only once",
             first=raised_before[0],
             name=server,
+            plainly=tr("Your client raised a load twice in one call."),
         )
     old_load = old_loads[server]
     if new_load != old_load + 1:
@@ -374,6 +380,7 @@ def _check_changed_load(call: RecipeCall, server: str, old_loads: dict[str, int]
             name=server,
             old=old_load,
             new=new_load,
+            plainly=tr("Your client wrote a wrong load."),
         )
     least_loaded = min(old_loads, key=lambda name: old_loads[name])
     if old_load > old_loads[least_loaded]:
@@ -490,6 +497,7 @@ class NeverGoesBack(Requirement):
                 must="{client} writes no number other than {done}",
                 new=new,
                 done=done,
+                plainly=tr("Your worker recorded more progress than it had made."),
             )
 
     def returned(self, run: RecipeRun, call: RecipeCall) -> None:
@@ -502,4 +510,5 @@ class NeverGoesBack(Requirement):
                 must="{client} returns only when {path} holds {done} or more",
                 path=self.progress_path,
                 done=done,
+                plainly=tr("Your worker's progress was lost."),
             )

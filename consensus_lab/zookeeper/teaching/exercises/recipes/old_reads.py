@@ -14,12 +14,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from consensus_lab.grading.judged import tally
-from consensus_lab.grading.promises.trial import Trial
+from consensus_lab.grading.promises.trial import Broken, Trial
 from consensus_lab.language.sentences import tr
+from consensus_lab.zookeeper.teaching.exercises.recipes.lost_game import explain_mistake
 from consensus_lab.zookeeper.teaching.exercises.recipes.run import RecipeCall, RecipeRun, Step
 from consensus_lab.zookeeper.teaching.exercises.zookeeper_run import METHODS, WRITES
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.called import Caller
+from consensus_lab.zookeeper.teaching.simulation.recipe_errors import RecipeMistake
 
 READER = "c1"
 
@@ -54,7 +56,10 @@ def reads_nothing_old(
         server.has_old_leader = replaced
 
         index_of_newest_value = len(server.values) - 1
-        call = server.run_call(method, troubles)
+        try:
+            call = server.run_call(method, troubles)
+        except RecipeMistake as mistake:
+            raise Broken(explain_mistake(mistake, trial.kind)) from None
         if call.error:
             raise call.error
         trial.returns(call.result, bytes)  # requires a result of this type

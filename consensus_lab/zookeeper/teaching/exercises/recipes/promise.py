@@ -247,6 +247,13 @@ class Requirement:
         """Whether a correct recipe can meet the requirement even if this client's session expires now."""
         return True
 
+    def time_passes(self, run: RecipeRun, call: RecipeCall) -> bool:
+        """Let happen what comes by itself while a call sleeps. Return whether there was something to wait for.
+
+        Such a sleep does not count toward an endless loop, so what the call waits for must happen after a while.
+        """
+        return False
+
     # -- the checks --------------------------------------------------------------------------------------------------
 
     def changed(self, run: RecipeRun, change: Change) -> None:
@@ -294,6 +301,7 @@ def must_return(call: RecipeCall, kind: type) -> None:
             must="{client} returns a value of type {kind}",
             result=result,
             kind=kind.__name__,
+            plainly=tr("Your client returned a value of the wrong type."),
         )
 
 

@@ -11,7 +11,7 @@ from itertools import groupby
 from typing import NoReturn
 from weakref import WeakKeyDictionary
 
-from consensus_lab.grading.findings import Finding, NeverEnds, Refuted, not_written, plain_reason
+from consensus_lab.grading.findings import Finding, NeverEnds, Refuted, not_written
 from consensus_lab.grading.promises.trial import Broken
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.lines import repeated
@@ -77,7 +77,7 @@ def refute(game: Game, rule: str, retell: Retell | None) -> NoReturn:
         kind=error_class,
         rule=rule,
         when=when,
-        plain_claim=_plain_claim(error, game.recipe_class, rule),
+        plain_claim=_plain_claim(error, game.recipe_class),
     )
     if retell and steps:  # the caller has its own way to describe the run
         lines = tuple(retell(game, replay))
@@ -86,15 +86,10 @@ def refute(game: Game, rule: str, retell: Retell | None) -> NoReturn:
     finding.refute(LostGame(game))  # raises the error; `grade --again` can repeat this game
 
 
-def _plain_claim(error: BaseException, recipe_class: type, rule: str) -> str:
+def _plain_claim(error: BaseException, recipe_class: type) -> str:
     """What a screen shows in place of the reason. Empty if the failed check has no plainer words."""
-    if isinstance(error, Broken) and error.plain_reason:
-        return error.plain_reason + _class_state_warning(recipe_class)
-    mistake = uncaught_error_plainly(error)
-    if mistake:
-        reason = plain_reason(what_happened(error, recipe_class), rule)
-        return f"{mistake} {reason}{_class_state_warning(recipe_class)}"
-    return ""
+    verdict = error.plain_reason if isinstance(error, Broken) else uncaught_error_plainly(error, recipe_class)
+    return verdict + _class_state_warning(recipe_class) if verdict else ""
 
 
 def _describe_case(all_clauses: list[str]) -> str:

@@ -83,6 +83,7 @@ class RecipeCall:
     written: dict[str, bytes] = field(default_factory=dict)  # its last data for each path, even if that was no change
     requests: int = 0  # the number of requests that the recipe has sent
     losses: int = 0  # how often the client has lost its connection or its session
+    sleeps: list[float] = field(default_factory=list)  # the seconds of each sleep that it has begun
     ended: bool = False
     result: Any = None
     error: Exception | None = None
@@ -105,8 +106,13 @@ class RecipeCall:
         if must:
             demands = (*demands, due.does(tr(must, client=self.client, **values)))
         reason = tr(what, client=self.client, **values)
-        for_screen = joined([plainly, plain_reason(reason, self.client)]) if plainly else ""
-        raise Broken(reason, *demands, plain_reason=for_screen)
+        raise broken(plainly, reason, *demands, client=self.client)
+
+
+def broken(plainly: str, reason: str, *demands: due.Demand, client: str = "") -> Broken:
+    """The error of a failed check, whose verdict begins with `plainly`. The `client` takes the place of "it"."""
+    for_screen = joined([plainly, plain_reason(reason, client)]) if plainly else ""
+    return Broken(reason, *demands, plain_reason=for_screen)
 
 
 class Change(NamedTuple):
@@ -253,6 +259,11 @@ class RecipeRun:
     def is_entering(self, client: str) -> bool:
         """Whether the client is inside a call of `enter`, and can do nothing until that returns."""
         return m.Turn() in self._timers[client]
+
+    def is_asleep(self, client: str) -> bool:
+        """Whether the client's next step is the end of a sleep."""
+        timers = self._timers[client]
+        return not self.requests[client] and bool(timers) and isinstance(timers[0], m.Slept)
 
     def lines(self, client: str) -> tuple[object, ...]:
         """Return the client's call stack: the current line of each coroutine that is running the recipe."""
@@ -458,6 +469,7 @@ class RecipeRun:
         if call is None or call.ended:
             return
         call.notes = client.caller.notes  # what the recipe's callbacks have recorded so far
+        call.sleeps += [seconds for _wake_up, seconds in outcome.sleeps]
         for request in outcome.sent:
             if not isinstance(request, RECONNECT_REQUESTS):
                 call.requests += 1

@@ -11,8 +11,8 @@ from typing import Any
 from consensus_lab.grading.promises import due
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.teaching.exercises.recipes import demands
-from consensus_lab.zookeeper.teaching.exercises.recipes.promise import Act, Broken, CaseRandom, Race, Requirement, brief
-from consensus_lab.zookeeper.teaching.exercises.recipes.run import Change, RecipeCall, RecipeRun, Step, Tree
+from consensus_lab.zookeeper.teaching.exercises.recipes.promise import Act, CaseRandom, Race, Requirement, brief
+from consensus_lab.zookeeper.teaching.exercises.recipes.run import Change, RecipeCall, RecipeRun, Step, Tree, broken
 from consensus_lab.zookeeper.teaching.simulation.called import Caller
 
 
@@ -185,7 +185,8 @@ class PublishesWhole(Requirement):
                         "{name} was published with {parts} but now has {found}. A reader may be in the middle of "
                         "reading it."
                     )
-                    raise Broken(
+                    raise broken(
+                        tr("Your client changed a version after it was published."),
                         tr(reason, name=version, parts=published_parts, found=actual_parts or {}),
                         due.does(tr("{name} keeps the parts {parts}", name=version, parts=published_parts)),
                     )
@@ -216,6 +217,7 @@ class PublishesWhole(Requirement):
                 "new version.",
                 must="{client} publishes its parts in a new version",
                 name=new_version,
+                plainly=tr("Your client brought back an old version."),
             )
         call.seen.append(new_version)
 
@@ -229,16 +231,19 @@ class PublishesWhole(Requirement):
                 must="{client} writes the name of an existing child to {path}",
                 name=brief(version),
                 path=self.path,
+                plainly=tr("Your client sent readers to a version that does not exist."),
             )
         if actual_parts != expected_parts:
-            lacks_a_part = any(name not in actual_parts for name in expected_parts)
+            mistake = tr("Your client published a configuration with the wrong parts.")
+            if any(name not in actual_parts for name in expected_parts):
+                mistake = tr("Your client published an incomplete configuration.")
             call.fail(
                 "{client} made {name} the current version, but readers find {found} in it instead of its {parts}.",
                 must="{name} has exactly the parts {parts} before it becomes the current version",
                 name=version,
                 found=actual_parts,
                 parts=expected_parts,
-                plainly=tr("Your client published an incomplete configuration.") if lacks_a_part else "",
+                plainly=mistake,
             )
         version_path = f"{self.path}/{version}"
         nodes = [tree[version_path], *tree.children(version_path).values()]
@@ -247,6 +252,7 @@ class PublishesWhole(Requirement):
                 "{name} has ephemeral nodes, which disappear when their writer's session ends.",
                 must="{name} and all its parts are persistent nodes",
                 name=version,
+                plainly=tr("Your client published a version that will not last."),
             )
 
     def returned(self, run: RecipeRun, call: RecipeCall) -> None:

@@ -101,6 +101,7 @@ class MissesNoChange(Requirement):
                 must="{client} returns only data that {path} has held during the call",
                 path=self.path,
                 data=brief(call.result),
+                plainly=tr("Your client returned the wrong data."),
             )
 
     def waits(self, run: RecipeRun, call: RecipeCall) -> None:
@@ -396,6 +397,7 @@ class TellsWhoCameAndWent(Requirement):
                 "it returned {result}, but its caller needs two frozensets: who has joined, and who has left.",
                 must="{client} returns two frozensets: who has joined, and who has left",
                 result=brief(call.result),
+                plainly=tr("Your client returned a value of the wrong type."),
             )
         joined, left = call.result
         if not joined and not left:
@@ -424,24 +426,28 @@ class TellsWhoCameAndWent(Requirement):
                 "it says that {names} joined, which is not true. Its caller's list of members is wrong from now on.",
                 must="{client} does not report that {names} joined",
                 names=_listed(joined - may_have_joined),
+                plainly=tr("Your client reported a change that did not happen."),
             )
         if not left <= may_have_left:
             call.fail(
                 "it says that {names} left, which is not true. Its caller's list of members is wrong from now on.",
                 must="{client} does not report that {names} left",
                 names=_listed(left - may_have_left),
+                plainly=tr("Your client reported a change that did not happen."),
             )
         if not must_have_joined <= joined:
             call.fail(
                 "it does not say that {names} joined before the call. Its caller's list stays wrong.",
                 must="{client} returns and reports that {names} joined",
                 names=_listed(must_have_joined - joined),
+                plainly=tr("Your client left a change out of its result."),
             )
         if not must_have_left <= left:
             call.fail(
                 "it does not say that {names} left before the call. Its caller's list stays wrong.",
                 must="{client} returns and reports that {names} left",
                 names=_listed(must_have_left - left),
+                plainly=tr("Your client left a change out of its result."),
             )
 
     def waits(self, run: RecipeRun, call: RecipeCall) -> None:
@@ -582,7 +588,7 @@ class MeetsTheOthers(Requirement):
         missing_clients = self.behind(run, call)
         if missing_clients:
             call.fail(
-                "{client} returned from {method} before {others} called it. The barrier does not hold anybody back.",
+                "{client} returned from {method} before {others} called it.",
                 must="{client} waits in {method} until {others} has also called it",
                 method=call.method,
                 others=tr(", ").join(missing_clients),
@@ -600,6 +606,7 @@ class MeetsTheOthers(Requirement):
                 must="the last client to leave finds or leaves {path} empty",
                 path=self.path,
                 names=tr(", ").join(leftovers),
+                plainly=tr("Your clients left something behind in the barrier."),
             )
 
     def _check_entered(self, run: RecipeRun, call: RecipeCall) -> None:

@@ -309,6 +309,7 @@ class DoesEachCommand(_WithDo):
                 "it called do{given}, although no command is left to do.",
                 _demand_of_next(call, None),
                 given=brief(actual_arguments),
+                plainly=tr("Your worker executed a command when it should have waited."),
             )
         if actual_arguments != expected_arguments:
             call.fail(
@@ -316,6 +317,7 @@ class DoesEachCommand(_WithDo):
                 _demand_of_next(call, expected_arguments),
                 given=brief(actual_arguments),
                 right=brief(expected_arguments),
+                plainly=tr("Your worker did not give do the next command."),
             )
 
     def wrote(self, run: RecipeRun, call: RecipeCall, change: Change) -> None:
@@ -329,7 +331,15 @@ class DoesEachCommand(_WithDo):
         progress = self.progress(change.after)  # the stored number of the last command that is done, as bytes
         if progress == self.progress(change.before):
             return
-        if DONE not in call.notes or progress != b"%d" % _number_given_to_do(call):  # DONE: `do` has returned
+        if DONE in call.notes and progress != b"%d" % _number_given_to_do(call):  # DONE: `do` has returned
+            call.fail(
+                "it finished command {done}, but recorded {noted}.",
+                must="{client} records {done} before it returns",
+                done=_number_given_to_do(call),
+                noted=progress.decode(errors="replace"),
+                plainly=tr("Your worker recorded the wrong progress."),
+            )
+        if DONE not in call.notes:
             call.fail(
                 "it recorded {noted} before finishing that command. If it crashed now, nobody would execute the "
                 "command.",
@@ -353,6 +363,7 @@ class DoesEachCommand(_WithDo):
                     _demand_of_next(call, command),
                     result=brief(call.result),
                     right=brief(command),
+                    plainly=tr("Your worker did not return the next command."),
                 )
             return
         super().returned(run, call)
@@ -364,6 +375,7 @@ class DoesEachCommand(_WithDo):
                     demands.holds_number(self.progress_path, done),
                     must="{client} records {done} before it returns",
                     done=done,
+                    plainly=tr("Your worker's progress was lost."),
                 )
 
     def waits(self, run: RecipeRun, call: RecipeCall) -> None:
@@ -374,6 +386,7 @@ class DoesEachCommand(_WithDo):
                 "it is still waiting, although {name} exists. If no other command arrives, it waits forever.",
                 must="{client} finds {name} and stops waiting",
                 name=command,
+                plainly=tr("Your worker missed a command."),
             )
 
 
@@ -543,6 +556,7 @@ class TakesTheFirst(Requirement):
                     demands.stays(f"{self.path}/{name}"),
                     must="{client} deletes only one element",
                     data=brief(call.seen[0]),
+                    plainly=tr("Your consumer lost a job."),
                 )
             # The recipe's list of children may be stale by now, so the element need only have been first at some time.
             heads_during_call = [self._first_element(tree) for tree in (change.before, *call.trees)]
@@ -553,6 +567,7 @@ class TakesTheFirst(Requirement):
                     must="{client} takes the first element, which is {first}",
                     name=name,
                     first=self._first_element(change.before),
+                    plainly=tr("Your consumer took a job out of turn."),
                 )
             call.seen.append(before[name].data)
 
@@ -573,6 +588,7 @@ class TakesTheFirst(Requirement):
                 must="{client} returns {data}, which it has deleted",
                 data=brief(deleted_data),
                 result=brief(call.result),
+                plainly=tr("Your consumer lost a job."),
             )
 
     def waits(self, run: RecipeRun, call: RecipeCall) -> None:
@@ -583,6 +599,7 @@ class TakesTheFirst(Requirement):
                 "{client} deleted the element {data} but is waiting for another. The deleted element is lost.",
                 must="{client} returns {data}, which it has deleted",
                 data=brief(call.seen[0]),
+                plainly=tr("Your consumer lost a job."),
             )
         if self.elements(run.tree):
             call.fail(
@@ -658,6 +675,7 @@ class LosesNoWork(_WithDo):
                 "element that do was given",
                 taken=self.taken,
                 given=brief(arguments_of_do),
+                plainly=tr("Your consumer did not reserve its job correctly."),
             )
 
     def wrote(self, run: RecipeRun, call: RecipeCall, change: Change) -> None:

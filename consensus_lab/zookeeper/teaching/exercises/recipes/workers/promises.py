@@ -191,8 +191,8 @@ def wrong_count(data: bytes | None, before: int, results: int) -> str:
         )
     if count > results:
         return tr(
-            "COUNTED: /count is {count}, but the number of results is {results}. A task was counted twice, or before "
-            "its result was stored.",
+            "COUNTED: /count is {count}, but the number of results is {results}. Was a task counted twice, or before "
+            "its result was stored?",
             count=count,
             results=results,
         )
@@ -371,7 +371,7 @@ def _check_choice(run: RecipeRun, call: RecipeCall, session: Session, note: Chos
     if not note.offered or any(process_of(name) not in workers for name in note.offered):
         call.fail(
             "{client} called choose with the workers {names}. Give it one or more names, each of them a worker's "
-            "zk.me.",
+            "self.zk.me.",
             must="{client} gives choose the zk.me of one or more workers",
             names=brief(list(note.offered)),
         )
