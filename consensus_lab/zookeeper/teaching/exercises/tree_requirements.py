@@ -522,8 +522,8 @@ def _address_in_picture(address: ServerAddress) -> str:
 
 @text_of_value.register
 def _stat_in_picture(stat: ZnodeStat) -> str:
-    """A whole Stat is too long for a panel, so this has only the fields that the task introduces."""
-    names = ("czxid", "ctime", "mzxid", "mtime", "version", "cversion", "numChildren")
+    """A whole Stat is too long for a panel, so this has only the fields that an answer is likely to compare."""
+    names = ("czxid", "ctime", "version", "cversion", "numChildren")
     return ", ".join(f"{name}={getattr(stat, name)}" for name in names)
 
 
