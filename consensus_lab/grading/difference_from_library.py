@@ -8,6 +8,7 @@ not be a mistake. Only the checks of an exercise decide whether the exercise pas
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextvars import ContextVar
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
@@ -25,6 +26,9 @@ NOTHING = "nothing"
 HEADLINE = "The first difference from the library"
 OWN_HEADLINE = "The first difference from the base class"
 """The headline for a user's own protocol, in which the library has no class."""
+
+taught: ContextVar[frozenset[str] | None] = ContextVar("taught", default=None)
+"""The words of the lesson whose test is running. A field that is not among them is never compared."""
 
 
 @dataclass(frozen=True)
@@ -210,6 +214,9 @@ def _differing_fields(student: World, reference: World, address: Address) -> _Ef
     student_fields = student.processes[address].facts()  # the values of its fields, by name
     reference_fields = reference.processes[address].facts()
     names = [name for name in reference_fields if render(student_fields.get(name)) != render(reference_fields[name])]
+    known_names = taught.get()
+    if known_names is not None:
+        names = [name for name in names if name in known_names]
     # The readable form of a value is tried first. It may hide the difference, which the exact form never does.
     for format_value in (written, render):
         yours = _assignments(names, student_fields, format_value)

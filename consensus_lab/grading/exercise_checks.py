@@ -23,6 +23,7 @@ from consensus_lab.grading.judged import tally
 from consensus_lab.grading.promises.common_errors import what_raised
 from consensus_lab.kernel import Cast, Invariant, Violation
 from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.kernel.python_errors import followed
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import words_of
@@ -162,6 +163,11 @@ def _unplayable(error: ScriptError, beats: str, finding: Finding) -> Finding:
     if isinstance(cause, RuleFailed):
         return raised(cause, finding)
     line_with_comment = beats.strip().splitlines()[error.line - 1]
+    if isinstance(cause, Impossible):  # Its list of all other possible steps helps only the author of a script.
+        wanted, _, _ = str(cause).removeprefix("cannot ").partition(f": {cause.reason}")
+        mistake = tr("This test's story does not go as written.")
+        obstacle = tr("Cannot {choice}: {reason}.", choice=wanted, reason=translated(cause.reason))
+        finding = replace(finding, plain_claim=followed(mistake, obstacle))
     return finding.because(in_its_story(cause, line_with_comment))
 
 

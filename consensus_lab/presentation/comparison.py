@@ -108,7 +108,7 @@ class Comparison(NamedTuple):
     before: Panel
     yours: Panel
     required: Panel
-    reason: str = ""  # why the difference matters
+    reason: str = ""  # the verdict, if the picture is shown without its report
     is_whole_run: bool = False  # all nodes were real, so the failure's own run shows the harm, and no search is needed
     path: CodePath = CodePath()  # It stands below the panels.
 
@@ -125,6 +125,13 @@ class Comparison(NamedTuple):
         """The labels of the rows of all panels. Rows with the same label are drawn side by side."""
         rows = (*self.before.rows, *self.yours.rows, *self.required.rows)
         return list(dict.fromkeys(row.label for row in rows))
+
+    @property
+    def is_history(self) -> bool:
+        """Whether this is mostly a list of events, as for a recipe. Three columns would squeeze it between empty ones."""
+        is_plain_list = all(action.kind in ("does", "note") for action in self.yours.actions)
+        other_count = len(self.before.actions) + len(self.required.actions)
+        return self.is_whole_run and is_plain_list and len(self.yours.actions) > other_count + 2
 
     def without_path(self) -> Comparison:
         return self._replace(path=CodePath())

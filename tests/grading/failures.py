@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from consensus_lab.grading.authoring.lesson_check import with_answers
 from consensus_lab.grading.authoring.wrong_answers import WrongAnswer, equivalent, wrong_answers
+from consensus_lab.grading.difference_from_library import taught
 from consensus_lab.grading.findings import NotWritten, Refuted, is_requirement, title
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.pictures.failures import names_in, picture_of, taught_in
@@ -90,6 +91,7 @@ def first_failure_of(lesson: Lesson, exercise: str, text: str, folder: Path) -> 
     module = load_module(file)
     rules = lesson.exercise_named(exercise).rules
     token = filing.set(Filing(folder))
+    taught_token = taught.set(taught_in(lesson))
     try:
         for test in sorted(simulated_tests(lesson, exercise), key=_is_requirement, reverse=True):
             promise = first_line(test) or sentence_of(test.__name__)
@@ -106,6 +108,7 @@ def first_failure_of(lesson: Lesson, exercise: str, text: str, folder: Path) -> 
                 title.reset(title_token)
     finally:
         filing.reset(token)
+        taught.reset(taught_token)
     return None
 
 

@@ -43,7 +43,7 @@ def counting(body: str, folder: Path):
 def test_the_first_sentence_names_the_mistake_that_was_made(body, sentence, tmp_path):
     error = counting(body, tmp_path).error
     assert error.failure.headline.startswith(sentence)
-    assert str(error).startswith("coordinator ")
+    assert str(error).startswith(sentence)
 
 
 def test_a_picture_has_only_the_fields_of_the_task_and_of_the_students_code(tmp_path):

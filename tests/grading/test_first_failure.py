@@ -39,7 +39,7 @@ def test_a_broken_promise_is_read_before_the_story_that_failed_earlier(tmp_path,
     (tmp_path / "exercise.py").write_text(SILENT, encoding="utf-8")
     book = Workbook(Lesson(pytestconfig.rootpath / "lessons" / "00_ping"), tmp_path / "exercise.py")
     promise, story, *_ = grade(book, only="SendingCaller", briefly=True).results
-    assert "The server must receive one Request(A1)" in promise.message
+    assert "Your node did not send Request(A1) to server." in promise.message
     assert (story.number, story.status) == ("1.1", "fail")
     assert story.message.splitlines()[1].startswith("  SendingCaller.send_request fails at step")
     assert f'the story "{story.name}" does not play out as written' in story.message

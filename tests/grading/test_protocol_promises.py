@@ -51,13 +51,13 @@ WRONG = {
         """,
         "Slot 2 is already decided, so it needs no vote.",
     ),
-    "WaitingCaller.give_up": ("self.conclude(Unknown(overdue), ctx)", "caller sent, wrote and decided nothing. The"),
+    "WaitingCaller.give_up": ("self.conclude(Unknown(overdue), ctx)", "Your node did not decide Unknown(A1). The"),
     "PromisingParticipant.prepare": (
         """
         record = Prepared(tx, undo="old", redo=tx)
         ctx.force(record), ctx.reply(Yes(tx)), ctx.set_timer(DecisionOverdue(tx), DECISION_WITHIN), self.restore(record)
         """,
-        "has the wrong values: it must be Prepared(tx=T1, undo=T0, redo=T1)",
+        "instead of Prepared(tx=T1, undo=T0, redo=T1)",
     ),
     "RepairedCoordinator.proceed": (
         "self.conclude(Commit(overdue.tx) if self.prepared else Abort(overdue.tx), ctx)",
@@ -146,7 +146,7 @@ def test_a_session_that_is_over_must_get_its_answer(tmp_path: Path):
         if self.client_service.revalidate(ctx.sender, asked.session, asked.timeout):
             ctx.reply(REVALIDATE(asked.session, asked.timeout, True))
         """
-    with pytest.raises(Refuted, match=r"sent \(\)\. .*\n.* asks for the session \d+, which has ended\."):
+    with pytest.raises(Refuted, match=r"does not reply to n1.*\n.* asks for the session \d+, which has ended\."):
         judge("AnyServer.revalidate", body, tmp_path)
 
 

@@ -95,22 +95,22 @@ def test_a_backup_that_ignores_its_own_state_is_told_of_that_state(tmp_path):
     [
         (
             ("02", "QuorumBackup", "elif self.abort_quorum", "if self.abort_quorum"),
-            "It must not also send PreAbort(T1) to p2, p3.",
+            "Your node should not also have sent PreAbort(T1) to p2, p3.",
             "PreAbort(T1)",
         ),
         (
             ("01", "PromisingParticipant", "ctx.reply(Yes(tx))", "ctx.reply(Yes(tx)); ctx.send(ctx.me, Yes(tx))"),
-            "It must not also send Yes(T1) to p1.",
+            "Your node should not also have sent Yes(T1) to p1.",
             "Yes(T1)",
         ),
         (
             ("01", "PromisingParticipant", "ctx.force(prepared)", "ctx.force(prepared); ctx.force(Yes(tx))"),
-            "It must not also write Yes(T1).",
+            "Your node should not also have written Yes(T1).",
             "saves to disk: Yes(T1)",
         ),
         (
             ("06", "LoggingFollower", "self.keep(txn, ctx)", "self.keep(txn, ctx); self.keep(txn, ctx)"),
-            "It must write the transaction 1.1 only once.",
+            "Your node wrote the transaction 1.1 more than once.",
             "saves to disk: the transaction 1.1",
         ),
     ],
@@ -129,9 +129,9 @@ def test_only_the_extra_deed_is_named_and_marked(mistake, sentence, extra, tmp_p
     [
         (
             ("01", "PromisingParticipant", "undo=self.value, redo=tx", "undo=tx, redo=self.value"),
-            "wrong values: it must be Prepared(tx=T1, undo=old, redo=T1).",
+            "instead of Prepared(tx=T1, undo=old, redo=T1).",
         ),
-        (("02", "KnowingCoordinator", "force(PreCommit(tx))", "force(PreCommit(self.tx))"), "it must be PreCommit(T1)"),
+        (("02", "KnowingCoordinator", "force(PreCommit(tx))", "force(PreCommit(self.tx))"), "instead of PreCommit(T1)"),
         (("03", "RestartedProposer", "Round(ballot)", "Round(self.ballot)"), "after a crash, self.ballot would be"),
         (("03", "VotingAcceptor", "force(accept)", "force(Prepare(accept.ballot))"), "self.accepted would be None"),
     ],
@@ -157,7 +157,7 @@ def test_a_late_record_is_not_called_wrong(mistake, tmp_path):
 
 def test_a_truncation_at_the_wrong_zxid_is_not_called_missing(tmp_path):
     mistake = ("06", "TruncatingFollower", "Truncated(trunc.zxid)", "Truncated(self.history.last_logged)")
-    assert "it wrote Truncated(1.1), which is the wrong zxid" in headline(failure_of(*mistake, tmp_path))
+    assert "wrote Truncated(1.1) instead of Truncated(0.0)" in headline(failure_of(*mistake, tmp_path))
 
 
 # -- await -------------------------------------------------------------------------------------------------------------

@@ -188,7 +188,7 @@ def test_a_verdict_names_the_missing_call_or_the_line_that_never_ran(tmp_path):
     slips = {
         "CountingCoordinator": (
             "if len(self.votes) > 99:\n    self.conclude(Commit(yes.tx), ctx)",
-            "self.conclude never ran in the step that needed it. Check its condition (exercise.py, line 34).",
+            "self.conclude was skipped because of a condition (exercise.py, line 34).",
         ),
         "PromisingParticipant": (
             "if not tx:\n    return\n    ctx.force(Prepared(tx, self.value, tx))\nctx.reply(Yes(tx))",
@@ -224,7 +224,7 @@ def test_a_verdict_names_the_missing_call_or_the_line_that_never_ran(tmp_path):
             "ctx.force(",
             "id(",
             {"In this test's story", "Seed"},
-            "A call to ctx.force is missing.",
+            "Is a call to ctx.force missing?",
         ),
         (
             "06",
@@ -232,9 +232,9 @@ def test_a_verdict_names_the_missing_call_or_the_line_that_never_ran(tmp_path):
             "ctx.reply(ACK(",
             "id(ACK(",
             {"In this test's story"},
-            "A call to ctx.reply is missing.",
+            "Is a call to ctx.reply missing?",
         ),
-        ("12", "SturdyLock", "path = await", "path = 'a' or await", {"the adversary"}, "Our recipe calls zk.create"),
+        ("12", "SturdyLock", "path = await", "path = 'a' or await", {"the adversary"}, "calls self.zk.create"),
         ("12", "SturdyLock", "path = await", "return 'a' if True else await \\\n", {"the adversary"}, "never ran in"),
     ],
 )

@@ -7,10 +7,10 @@ from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path
 from traceback import walk_tb
 
-from consensus_lab.grading.pictures.demands import action_due, actions_done, speech_of
+from consensus_lab.grading.pictures.demands import action_due, actions_done
 from consensus_lab.grading.pictures.paths import PathTracer
 from consensus_lab.grading.pictures.recording import Moment, Recording
-from consensus_lab.grading.pictures.rows import abridged, compared_rows, first_sentence, in_grid
+from consensus_lab.grading.pictures.rows import abridged, compared_rows, in_grid, point_of_failure
 from consensus_lab.grading.pictures.values import (
     SCALARS,
     Reader,
@@ -25,9 +25,9 @@ from consensus_lab.grading.pictures.values import (
     text_of_value,
     usual_fields,
 )
-from consensus_lab.grading.promises.deeds import deeds_of, extras_among
+from consensus_lab.grading.promises.deeds import deeds_of, does_all_that_is_due, extras_among
 from consensus_lab.grading.promises.due import Demand, matches
-from consensus_lab.grading.promises.single_node import SingleNode
+from consensus_lab.grading.promises.single_node import SingleNode, speech_of
 from consensus_lab.grading.promises.trial import Broken, Trial
 from consensus_lab.kernel import Recovered, Start
 from consensus_lab.kernel.failure import files_of, last_own_line
@@ -40,15 +40,16 @@ MOST_RECORDS = 3
 LONGEST_ARGUMENT = 60
 
 
-def picture_in_words(failed: Trial, headline: str, promise: str, *, never_ends: bool) -> Comparison:
+def picture_in_words(failed: Trial, promise: str, *, never_ends: bool) -> Comparison:
     """The picture of a case in which no single step or call can be shown, such as one that never ends."""
     before = Panel(actions=tuple(_background(failed, failed.length, failed.case_text)))
-    yours = Panel(actions=(Action("does", first_sentence(headline), is_marked=True),))
+    outcome = Action("does", tr("does not terminate"), is_marked=True) if never_ends else point_of_failure()
+    yours = Panel(actions=(outcome,))
     due = [action for action in map(action_due, failed.demands) if action and action.kind == "does"]
     if never_ends:
         due = [Action("does", tr("terminates"))]
     marked = [action._replace(is_marked=True) for action in due or [Action("does", promise)]]
-    return Comparison("", before, yours, Panel(actions=tuple(marked)), headline)
+    return Comparison("", before, yours, Panel(actions=tuple(marked)))
 
 
 def picture_of_case(
@@ -75,7 +76,7 @@ def picture_of_case(
         return None
     own_names = [name for member in vars(failed.kind).values() for name in names_in_code(member)]
     familiar = {*introduced, *own_names}
-    picture = _CasePicture(recording, recording.moments[index], reader, familiar).draw(failed.headline, promise)
+    picture = _CasePicture(recording, recording.moments[index], reader, familiar).draw(promise)
     earlier_own_steps = [step for step in range(index) if recording.moments[step].rule]
     if tracer.visits or recording.moments[index].rule or not earlier_own_steps:
         return picture._replace(path=tracer.path(tr("The lines of your code that ran")))
@@ -118,7 +119,7 @@ class _CasePicture:
         # If a rule only answers a question within a step, the rest of that step is not the student's code.
         self._only_answers = self._is_about_result and moment.node is not None and moment.has_returned
 
-    def draw(self, headline: str, promise: str) -> Comparison:
+    def draw(self, promise: str) -> Comparison:
         rows_before, rows_after, rows_required = self._rows()
         if has_grid(self._moment.judged):
             labels = own_rows(self._moment.judged)
@@ -130,16 +131,14 @@ class _CasePicture:
         due = [action._replace(is_marked=True) for action in self._actions_due()]
 
         has_mark = any(action.is_marked for action in done) or any(row.is_marked for row in rows_after)
-        if not has_mark and not self._trial.why:
-            done.append(Action("does", first_sentence(headline), is_marked=True))
-        elif not has_mark:  # The check blames no single deed, so each of them may be right.
-            done.append(Action("does", tr("This step does not do what is required."), is_marked=True))
+        if not has_mark:  # The check blames no single deed, so each of them may be right.
+            done.append(point_of_failure())
         if self._has_raised:
             # Another error may be the right answer, as when a request must be refused.
             no_error = tr("does not raise {kind}", kind=type(self._error).__name__)
             due = [Action("does", no_error, is_marked=True), Action("does", promise)]
         elif not due and not rows_required:
-            due = [Action("does", self._trial.why or promise, is_marked=True)]
+            due = [Action("does", promise, is_marked=True)]
 
         subject = self._node.me if self._node else type(self._moment.judged).__name__
         return Comparison(
@@ -147,7 +146,6 @@ class _CasePicture:
             before=Panel((*rows_before, *self._arguments()), tuple(self._actions_before())),
             yours=Panel(tuple(rows_after), (*abridged(done), *self._place_of_error())),
             required=Panel(tuple(rows_required), abridged(due)),
-            reason=self._trial.why or headline,
         )
 
     # -- the state -----------------------------------------------------------------------------------------------------
@@ -270,7 +268,9 @@ class _CasePicture:
         return kept
 
     def _actions_due(self) -> Iterator[Action]:
-        extra_kinds = {extra.deed.kind for extra in extras_among(deeds_of(self._moment.effects), self._demands)}
+        deeds = deeds_of(self._moment.effects)
+        extras = extras_among(deeds, self._demands) if does_all_that_is_due(deeds, self._demands) else []
+        extra_kinds = {extra.deed.kind for extra in extras}
         for demand in self._demands:
             if demand.mode == "only" and demand.kind not in extra_kinds:
                 continue  # "Sends nothing else" would only distract a student who has sent nothing else.

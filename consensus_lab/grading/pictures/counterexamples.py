@@ -17,7 +17,13 @@ from pathlib import Path
 
 from consensus_lab.check.fuzz.counterexample import Counterexample
 from consensus_lab.grading.pictures.paths import PathTracer
-from consensus_lab.grading.pictures.rows import abridged, compared_rows, first_sentence, unless_unchanged
+from consensus_lab.grading.pictures.rows import (
+    abridged,
+    compared_rows,
+    first_sentence,
+    point_of_failure,
+    unless_unchanged,
+)
 from consensus_lab.grading.pictures.servers import ServerRows, fields_named_in
 from consensus_lab.grading.pictures.stalls import endless_part
 from consensus_lab.grading.pictures.steps import StepWords
@@ -193,7 +199,7 @@ class _RunPicture:
     def _harm(self) -> Iterator[Action]:
         if self._failure.stall:
             yield from endless_part(self._failure.stall, self._whole_run)
-        yield Action("does", first_sentence(self._failure.heading), is_marked=True)
+        yield point_of_failure()
 
     # -- which steps are shown -----------------------------------------------------------------------------------------
 

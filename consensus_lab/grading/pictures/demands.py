@@ -5,21 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from consensus_lab.grading.pictures.values import pattern_text
-from consensus_lab.grading.promises.deeds import Deed, extras_among
+from consensus_lab.grading.promises.deeds import Deed, does_all_that_is_due, extras_among
 from consensus_lab.grading.promises.due import Demand, Like, classes_in, matches
+from consensus_lab.grading.promises.single_node import speech_of
 from consensus_lab.kernel import Address
 from consensus_lab.kernel.context import Append, Force, Send, SetTimer
 from consensus_lab.language.sentences import tr
-from consensus_lab.narrator.rounds import text_of
 from consensus_lab.presentation.comparison import Action
 
 MOST_NAMED = 4
 """A longer list of receivers is abbreviated."""
-
-
-def speech_of(message: object) -> str:
-    """What a message means in plain words, if its class says so."""
-    return text_of(getattr(type(message), "speech", None), message) or ""
 
 
 def listed(nodes: Sequence[Address]) -> str:
@@ -52,7 +47,9 @@ def actions_done(deeds: Sequence[Deed], demands: Sequence[Demand]) -> Iterator[A
         if right_receivers:
             yield _action_of(deed._replace(to=tuple(right_receivers)), is_about_disk)
         action = _action_of(deed._replace(to=tuple(extra.to for extra in extra_parts)), is_about_disk)
-        yield action._replace(text=tr("{deed} (extra)", deed=action.text), is_marked=True)
+        if does_all_that_is_due(deeds, demands):  # Otherwise it stands in the place of a deed that is due.
+            action = action._replace(text=tr("{deed} (extra)", deed=action.text))
+        yield action._replace(is_marked=True)
     for demand in demands:
         omission = _omission(demand, deeds, demands)
         if omission:

@@ -53,10 +53,13 @@ def picture_of(failure: Refuted, promise: str, rules: Sequence[str], lesson: Les
         if failure.counterexample is not None:
             from consensus_lab.grading.pictures.counterexamples import picture_of_counterexample
 
-            return picture_of_counterexample(failure.counterexample, promise, files)
-        if failure.finding is None:
-            return _picture_of_trial(failure, promise, rules, lesson, files)
-        return _picture_of_finding(failure, promise)
+            picture: Comparison | None = picture_of_counterexample(failure.counterexample, promise, files)
+        elif failure.finding is None:
+            picture = _picture_of_trial(failure, promise, rules, lesson, files)
+        else:
+            picture = _picture_of_finding(failure, promise)
+        # Every report has the verdict above the picture, so the picture must not give it again.
+        return picture._replace(reason="") if picture else None
     return None
 
 
@@ -74,7 +77,7 @@ def _picture_of_trial(
     if trial.played and not never_ends:
         introduced = introduced_for(lesson, trial.kind.__name__)
         picture = picture_of_case(trial, promise, rules, taught_in(lesson), introduced, files)
-    return picture or picture_in_words(trial, trial.headline, promise, never_ends=never_ends)
+    return picture or picture_in_words(trial, promise, never_ends=never_ends)
 
 
 def _picture_of_finding(failure: Refuted, promise: str) -> Comparison | None:

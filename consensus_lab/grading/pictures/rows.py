@@ -132,6 +132,11 @@ def first_sentence(text: str) -> str:
     return CLASS_OF_RULE.sub("", sentence)
 
 
+def point_of_failure() -> Action:
+    """Mark where a test fails, if no deed or field is to blame. The verdict above the picture says why it fails."""
+    return Action("does", tr("the test fails here"), is_marked=True)
+
+
 def abridged(actions: Sequence[Action]) -> tuple[Action, ...]:
     """At most MOST_DEEDS actions in their order, and a note on the rest. Marked ones are the last to be dropped."""
     if len(actions) <= MOST_DEEDS:

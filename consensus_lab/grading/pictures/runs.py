@@ -8,7 +8,7 @@ from typing import NamedTuple
 from consensus_lab.board.deck import Deck
 from consensus_lab.board.style import style_of
 from consensus_lab.grading.findings import Finding
-from consensus_lab.grading.pictures.rows import State, compared_rows, first_sentence, without_middle, without_repeats
+from consensus_lab.grading.pictures.rows import State, compared_rows, point_of_failure, without_middle, without_repeats
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.comparison import Action, Comparison, Panel
 from consensus_lab.presentation.picture import Board, Chip, Grid, Tree
@@ -38,12 +38,11 @@ def picture_of_run(finding: Finding, opening_step: int, promise: str) -> Compari
     deck = Deck(start, steps[first:])
     happenings = [Action("does", deck.sentence(at)) for at in range(1, deck.last + 1)]
     background = [Action("note", tr("after step {step}", step=first) if first else tr("at the start"))]
-    outcome = Action("does", first_sentence(finding.headline), is_marked=True)
     # The requirement is a sentence and no state, because many runs would meet it.
     requirement = Action("does", _requirement_of(finding) or promise, is_marked=True)
     return compared_stretch(
         before=Stretch(state_of(start), background),
-        yours=Stretch(state_of(end), without_middle([*happenings, outcome])),
+        yours=Stretch(state_of(end), without_middle([*happenings, point_of_failure()])),
         required=Stretch({}, [requirement]),
         headline=finding.headline,
     )

@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 from consensus_lab.grading.difference_from_library import library_class
 from consensus_lab.grading.pictures.values import is_collection, is_plain, names_in_code
 from consensus_lab.grading.promises import due
-from consensus_lab.grading.promises.single_node import SingleNode, short
+from consensus_lab.grading.promises.single_node import SingleNode, are_brief, short
 from consensus_lab.grading.promises.trial import Broken, Trial
 from consensus_lab.kernel import Context, Process
 from consensus_lab.kernel.failure import reached
@@ -186,6 +186,8 @@ def _failing_at(
         why = tr("Because of that, a later step breaks this requirement: {why}", why=consequence)
         # The library's value is not demanded, because another right answer may keep this field differently.
         demands = (due.blames_field(name), due.does(tr("leaves self.{name} as the later steps need it", name=name)))
+        if not culprit.is_unchanged and not are_brief(getattr(node.process, name)):
+            trial.fail("it set self.{name} to a wrong value. {why}", *demands, name=name, why=why)
         if not culprit.is_unchanged:
             trial.fail(
                 "it set self.{name} to the wrong value {found}. {why}", *demands, name=name, found=found, why=why

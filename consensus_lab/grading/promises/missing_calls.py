@@ -3,7 +3,8 @@
 Slips are found by reading the source. A missing call takes an experiment. If the library's rule makes a call that the
 student's rule does not make, that alone proves nothing, because other answers are right, too. So the failing case is
 played again, and one call of the library is added wherever the student's rule makes none like it. The call is named
-only if the case then gets further. A `SubjectCase` gives its own advice.
+only if the case then gets further. Even so, it is stated as a fact only if the failed check has demanded its effect,
+and is otherwise put as a question. A `SubjectCase` gives its own advice.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from functools import partial
 from inspect import isfunction, signature
 from itertools import pairwise
 from pathlib import Path
-from traceback import walk_tb
+from traceback import walk_stack, walk_tb
 from types import CodeType, FrameType, ModuleType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -35,7 +36,6 @@ from consensus_lab.grading.promises.missing_awaits import missing_awaits
 from consensus_lab.grading.runner.probes import TraceFunction
 from consensus_lab.kernel import Cast, Context, Process
 from consensus_lab.kernel.context import Decide, Effect, Force, Send, SetTimer, TimeLimit
-from consensus_lab.kernel.failure import reached
 from consensus_lab.kernel.python_errors import advice_on
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.debugging import unnoticed
@@ -54,6 +54,13 @@ METHODS: dict[type, list[str]] = {
     SetTimer: ["set_timer"],
 }
 """The methods of `ctx` that ask for each class of effects. Missing calls are tried in this order."""
+DEMAND_KINDS: dict[type, tuple[str, ...]] = {
+    Decide: ("decides",),
+    Force: ("writes", "on disk"),
+    Send: ("sends",),
+    SetTimer: ("sets",),
+}
+"""The kinds of demands (see `due`) that ask for each class of effects."""
 MOST_MESSAGES = 300
 """A case is given up after this many messages. It has a backlog or no end, and would take seconds to play again."""
 BLOCK_ENDINGS = (ast.Return, ast.Raise, ast.Continue, ast.Break)
@@ -261,7 +268,12 @@ def _advice_from_case(failure: Refuted, code: ast.AST, file: Path, known_names: 
         return failure.case.advice(code, file)
     replay = _replay_of(failure)
     gap = _find_missing_call(replay) if replay else None
-    return gap.advice(code, file, known_names) if gap else ""
+    if gap is None:
+        return ""
+    demands = getattr(failure.case, "demands", ())  # Only a generated case has them.
+    kinds = DEMAND_KINDS[gap.call_kind.effect_class]
+    is_demanded = any(demand.mode == "must" and demand.kind in kinds for demand in demands)
+    return gap.advice(code, file, known_names, is_demanded=is_demanded)
 
 
 def _replay_of(failure: Refuted) -> Callable[[GapFiller], Progress] | None:
@@ -405,23 +417,18 @@ class Gap:
         first_effect = self.expected[0]
         return CallKind(type(first_effect), type(content_in(first_effect)))
 
-    def advice(self, code: ast.AST, file: Path, known_names: Container[str]) -> str:
+    def advice(self, code: ast.AST, file: Path, known_names: Container[str], *, is_demanded: bool) -> str:
         """Tell the student that a call is missing, has a wrong argument, or is in a branch that did not run.
 
         `code` is the syntax tree of the student's class. A call is named only if it is among the `known_names`.
+        `is_demanded` says whether the failed check has asked for the effect of that call.
         """
-        # Take the step once with each class, to see which lines run.
-        library_process = self.before.clone()
-        library_process.__class__ = library_class(self.student_class) or Process
-        with traced_lines() as library_lines:
-            _effects_of(type(library_process), self.before, self.message, self.ctx)  # Only the lines matter here.
-        with traced_lines() as student_lines:
-            _effects_of(self.student_class, self.before, self.message, self.ctx)
-
-        library_calls = _function_names_in(library_lines)
-        context_methods = METHODS[type(self.expected[0])]
-        used_methods = [name for name in library_calls if name in context_methods]
-        context_call = f"ctx.{used_methods[0]}"
+        calls = self._calls_of_library()
+        if not calls:  # The effect comes from the library's other code, so the student's rule need not call anything.
+            return ""
+        context_methods = METHODS[self.call_kind.effect_class]
+        helpers = [name for name in calls if name not in context_methods]
+        context_call = f"ctx.{calls[len(helpers)]}"
         content_names = [type(content_in(effect)).__name__ for effect in self.expected]
         if self.actual and content_names[0] not in known_names:
             return ""
@@ -429,88 +436,81 @@ class Gap:
             plain = "{found!r} is a plain value, but here {call} needs a value built with {kind}(...)."
             return tr(plain, found=content_in(self.actual[0]), call=context_call, kind=content_names[0])
 
+        with traced_lines() as student_lines:
+            _effects_of(self.student_class, self.before, self.message, self.ctx)
+        student_calls = _function_names_in(student_lines)
+        if "broadcast" in calls and "broadcast" in student_calls:
+            return tr("ctx.broadcast ran, but the collection of its receivers was empty.")
+        if any(helper in student_calls for helper in helpers):
+            return ""  # The call was made. It has had no effect for some other reason.
+
         # The student may have written the call, but in a branch that this step did not take.
-        helpers = _helpers_that_call(context_methods, library_process, library_calls, code)
         written_calls = _matching_calls(code, context_methods + helpers, content_names)
         executed_lines = lines_in_file(file, student_lines)
-        if written_calls and not any(call.lineno in executed_lines for call in written_calls):
+        if len(written_calls) == 1 and written_calls[0].lineno not in executed_lines:
             return _advice_on_skipped(written_calls[0], code, executed_lines, file.name)
-        has_broadcast = any(function is Context.broadcast.__code__ for function, _ in student_lines)
-        if has_broadcast and "broadcast" in context_methods:
-            return tr("ctx.broadcast ran, but the collection of its receivers was empty.")
+        if written_calls:
+            return ""  # We cannot tell which of them was meant for this step, or whether another one is needed.
 
-        known_helpers = [f"self.{helper}" for helper in helpers if helper in known_names]
-        # The lesson may have introduced another method for the same effect, such as `send` instead of `reply`.
-        context_calls = [context_call, *(f"ctx.{method}" for method in context_methods if method != "reply")]
-        known_calls = [call for call in context_calls if call in known_names]
-        if written_calls and known_calls:
-            known_helpers = []  # The student already uses that helper or this call elsewhere.
-        suggestions = known_helpers[:1] + known_calls[:1]
-        if not suggestions:
-            return _missing_in_words(type(self.expected[0]))
-        return tr("A call to {call} is missing.", call=tr(" or ").join(suggestions))
+        # A helper usually does more than its call of `ctx`, so that call could not take its place.
+        candidates = [f"self.{helper}" for helper in helpers if helper in known_names]
+        if not helpers:
+            # The lesson may have introduced another method for the same effect, such as `send` instead of `reply`.
+            alternatives = [context_call, *(f"ctx.{method}" for method in context_methods if method != "reply")]
+            candidates = [call for call in alternatives if call in known_names]
+        if not candidates:
+            return ""
+        missing = "A call to {call} is missing." if is_demanded else "Is a call to {call} missing?"
+        return tr(missing, call=candidates[0])
+
+    def _calls_of_library(self) -> list[str]:
+        """The chain of calls by which the library's version of the student's rule asks for the first expected effect.
+
+        It ends with the methods of `ctx`, as in ``["conclude", "tell", "broadcast"]``. It is empty if the effect is
+        asked for outside that rule.
+        """
+        library_process = library_class(self.student_class) or Process
+        context_functions = [getattr(Context, name).__code__ for name in METHODS[self.call_kind.effect_class]]
+        chains: list[list[str]] = []
+
+        def trace(frame: FrameType, event: str, _: object) -> TraceFunction | None:
+            if frame.f_code not in context_functions:
+                return None
+            if event == "return" and self.expected[0] in frame.f_locals["self"].effects:
+                chains.append([caller.f_code.co_name for caller, _ in walk_stack(frame)])
+            return trace
+
+        with _tracing(trace):
+            _effects_of(library_process, self.before, self.message, self.ctx)
+        names = chains[0] if chains else []  # It begins with the innermost call.
+        for depth, name in enumerate(names[: names.index("_effects_of")] if names else []):
+            if getattr(self.student_class, name, None) is not getattr(library_process, name, None):
+                return names[:depth][::-1]
+        return []
 
 
 def _advice_on_skipped(call: ast.Call, code: ast.AST, executed_lines: Container[int], file_name: str) -> str:
-    """Say that a call never ran. An editor marks the line that we name, so we prefer the condition that skipped it."""
+    """Say that a call never ran. An editor marks the line that we name, so we prefer the condition that skipped it.
+
+    If another branch has run in its place, then that branch may be the one that lacks the call, and we say nothing.
+    """
     name = ast.unparse(call.func)
     conditions = []
     for node in ast.walk(code):
-        if isinstance(node, ast.If) and node.test.lineno in executed_lines:
-            for branch in (node.body, node.orelse):
-                has_call = any(call in ast.walk(statement) for statement in branch)
-                if has_call and not any(statement.lineno in executed_lines for statement in branch):
-                    conditions.append(node.test.lineno)
-    if not conditions:
-        skipped = "The line with {call} never ran in the step that needed it ({file}, line {number})."
-        return tr(skipped, call=name, file=file_name, number=call.lineno)
-    skipped = "The line with {call} never ran in the step that needed it. Check its condition ({file}, line {number})."
-    return tr(skipped, call=name, file=file_name, number=max(conditions))
-
-
-def _missing_in_words(effect_class: type) -> str:
-    """Say which kind of effect is missing, without the name of any method."""
-    sentences: dict[type, str] = {
-        Decide: tr("A call that announces the decision is missing."),
-        Force: tr("A call that writes to disk is missing."),
-        Send: tr("A call that sends a message is missing."),
-        SetTimer: tr("A call that sets a timer is missing."),
-    }
-    return sentences[effect_class]
-
-
-def _helpers_that_call(
-    context_methods: list[str], library_process: Process, library_calls: list[str], code: ast.AST
-) -> list[str]:
-    """Return the inherited helper methods that the student could call instead of one of these methods of `ctx`.
-
-    For example, the library may call ``self.send_votes(ctx)``, which calls ``ctx.send``. A method is such a helper if
-    all of this is true:
-
-    - It has run in the library's step, so its name is in `library_calls`.
-    - The library's version of a method in the student's `code` uses it.
-    - It calls one of the `context_methods`, directly or indirectly.
-    """
-    student_rules = [node.name for node in ast.walk(code) if isinstance(node, ast.FunctionDef)]
-    names_in_library_rules: set[str] = set()
-    for rule in student_rules:
-        names_in_library_rules |= _names_used_by(library_process, rule)
-
-    helpers = []
-    for name in library_calls:
-        if name not in names_in_library_rules or name in context_methods or name in student_rules:
+        if not isinstance(node, ast.If) or node.test.lineno not in executed_lines:
             continue
-        if _names_used_by(library_process, name).intersection(context_methods):
-            helpers.append(name)
-    return helpers
-
-
-def _names_used_by(process: Process, method: str) -> set[str]:
-    """Return all names in the code of a method, and in the code of the methods that it leads to."""
-    names: set[str] = set()
-    for code in reached(process, method):
-        names.update(code.co_names)
-    return names
+        for branch, other_branch in ((node.body, node.orelse), (node.orelse, node.body)):
+            has_call = any(call in ast.walk(statement) for statement in branch)
+            if not has_call or any(statement.lineno in executed_lines for statement in branch):
+                continue
+            if any(statement.lineno in executed_lines for statement in other_branch):
+                return ""
+            conditions.append(node.test.lineno)
+    if not conditions:
+        skipped = "The line with {call} was not reached ({file}, line {number})."
+        return tr(skipped, call=name, file=file_name, number=call.lineno)
+    skipped = "The line with {call} was skipped because of a condition ({file}, line {number})."
+    return tr(skipped, call=name, file=file_name, number=max(conditions))
 
 
 def _matching_calls(code: ast.AST, methods: list[str], content_names: list[str]) -> list[ast.Call]:
@@ -606,15 +606,21 @@ def _replay_random_run(cast: Cast, steps: tuple[WorldStep, ...], filler: GapFill
 def traced_lines() -> Iterator[TracedLines]:
     """Collect each line that runs in a call from this block, with its function, in the order of their first runs."""
     lines: TracedLines = {}
-    previous_tracer = sys.gettrace()
 
     def trace(frame: FrameType, event: str, _: object) -> TraceFunction:
         lines[frame.f_code, frame.f_lineno] = None
         return trace
 
+    with _tracing(trace):
+        yield lines
+
+
+@contextmanager
+def _tracing(trace: TraceFunction) -> Iterator[None]:
+    previous_tracer = sys.gettrace()
     sys.settrace(trace)
     try:
-        yield lines
+        yield
     finally:
         sys.settrace(previous_tracer)
 

@@ -36,6 +36,7 @@ from consensus_lab.kernel import CLIENT, Address, Cast, Context, Recovered, Star
 from consensus_lab.kernel.context import Append, CancelTimer, Decide, Effect, Force, Send, SetTimer
 from consensus_lab.kernel.notation import render
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.rounds import joined, text_of
 from consensus_lab.scenarios.stand_ins import with_stand_ins
 
 T = TypeVar("T")
@@ -45,6 +46,8 @@ MOST_TOLD = 6
 # A list in a sentence is abbreviated if it has both more items and more characters than these limits.
 MOST_ITEMS = 4
 LONGEST_LIST = 100
+LONGEST_VALUE = 40
+"""The first sentence about a mistake spells out no value with more characters. The picture has room for it."""
 
 
 class Output(NamedTuple):
@@ -148,24 +151,25 @@ def _extra_in_words(turn: Turn, demands: Sequence[due.Demand]) -> str:
     if not extras or not does_all_that_is_due(deeds, demands):
         return ""
     deed, _, is_repeat = extras[0]
-    value = short(deed.value)
+    value = _named(deed.value)
     if deed.kind == "sends":
         nodes = ", ".join(dict.fromkeys(extra.to for extra in extras if extra.deed is deed))
         if is_repeat:
-            return tr("It must send {message} to {nodes} only once.", message=value, nodes=nodes)
-        return tr("It must not also send {message} to {nodes}.", message=value, nodes=nodes)
+            return tr("Your node sent {message} to {nodes} more than once.", message=value, nodes=nodes)
+        return tr("Your node should not also have sent {message} to {nodes}.", message=value, nodes=nodes)
     if deed.kind == "writes":
         if is_repeat:
-            return tr("It must write {record} only once.", record=value)
-        return tr("It must not also write {record}.", record=value)
+            return tr("Your node wrote {record} more than once.", record=value)
+        return tr("Your node should not also have written {record}.", record=value)
     if is_repeat:
-        return tr("It must decide {value} only once.", value=value)
-    return tr("It must not also decide {value}.", value=value)
+        return tr("Your node decided {value} more than once.", value=value)
+    return tr("Your node should not also have decided {value}.", value=value)
 
 
 def _mistake_in_words(turn: Turn, demands: Sequence[due.Demand]) -> str:
     """Say in one sentence which demand a step has not met. Empty if the demands name no deed that is at fault."""
     deeds = deeds_of(turn.effects)
+    extra_deeds = [extra.deed for extra in extras_among(deeds, demands)]
     for demand in demands:
         if demand.kind not in ("sends", "decides", "writes"):
             continue
@@ -176,10 +180,36 @@ def _mistake_in_words(turn: Turn, demands: Sequence[due.Demand]) -> str:
         reached = {node for deed in matching for node in deed.to}
         left_out = [node for node in demand.detail or () if node not in reached]
         is_missing = bool(left_out) if demand.kind == "sends" else not matching
-        if demand.mode == "must" and is_missing:
-            unwanted = [deed for deed in of_this_kind if not _is_wanted(deed, demands)]
-            return _omission_in_words(demand, left_out, unwanted)
-    return tr("Your node did more than it should.") if _extra_in_words(turn, demands) else ""
+        if demand.mode != "must" or not is_missing:
+            continue
+        for deed in of_this_kind:
+            is_alike = type(deed.value) is _class_of(demand.what) or deed in extra_deeds
+            has_same_receiver = demand.kind != "sends" or not set(deed.to).isdisjoint(left_out)
+            if is_alike and has_same_receiver and not _is_wanted(deed, demands):
+                return _substitute_in_words(deed.kind, deed.value, demand.what)
+        return _omission_in_words(demand, left_out)
+    return ""
+
+
+def _class_of(pattern: object) -> type:
+    return pattern.kind if isinstance(pattern, due.Like) else type(pattern)
+
+
+def _named(value: object) -> str:
+    """Write a value or a pattern for the sentence about a mistake. Of a long one, only the class is named."""
+    text = pattern_in_words(value) or short(value)
+    is_too_long = len(text) > LONGEST_VALUE and is_dataclass(_class_of(value))
+    return _class_of(value).__name__ if is_too_long else text
+
+
+def are_brief(*values: object) -> bool:
+    """Whether the sentence about a mistake may spell out these values."""
+    return all(len(short(value)) <= LONGEST_VALUE for value in values)
+
+
+def speech_of(message: object) -> str:
+    """What a message means in plain words, if its class says so."""
+    return text_of(getattr(type(message), "speech", None), message) or ""
 
 
 def _is_wanted(deed: Deed, demands: Sequence[due.Demand]) -> bool:
@@ -187,7 +217,7 @@ def _is_wanted(deed: Deed, demands: Sequence[due.Demand]) -> bool:
 
 
 def _forbidden_in_words(deed: Deed) -> str:
-    value = short(deed.value)
+    value = _named(deed.value)
     if deed.kind == "sends":
         return tr("Your node should not have sent {message} to {nodes}.", message=value, nodes=", ".join(deed.to))
     if deed.kind == "writes":
@@ -195,18 +225,72 @@ def _forbidden_in_words(deed: Deed) -> str:
     return tr("Your node should not have decided {value}.", value=value)
 
 
-def _omission_in_words(demand: due.Demand, receivers: Sequence[Address], unwanted: Sequence[Deed]) -> str:
-    """Name a missing deed, and any `unwanted` message of the same class that was sent in its place."""
-    value = pattern_in_words(demand.what) or short(demand.what)
-    message_class = demand.what.kind if isinstance(demand.what, due.Like) else type(demand.what)
-    for deed in unwanted:
-        if type(deed.value) is message_class and set(deed.to) & set(receivers) and short(deed.value) != value:
-            return tr("Your node sent {message} instead of {due}.", message=short(deed.value), due=value)
+def _substitute_in_words(kind: due.DemandKind, found: Any, wanted: Any) -> str:
+    """Contrast a message, a record or a decision with the one that is `wanted`, in as few words as tell them apart."""
+    found_text = _named(found)
+    wanted_text = _named(wanted)
+    is_spelled_out = are_brief(found, wanted) and not isinstance(wanted, due.Like)
+    if not is_spelled_out and type(found) is _class_of(wanted):
+        speeches = {"found": speech_of(found).rstrip(".。"), "expected": speech_of(wanted).rstrip(".。")}
+        if kind == "sends" and all(speeches.values()) and speeches["found"] != speeches["expected"]:
+            return tr('Your node said "{found}" instead of "{expected}".', **speeches)
+        if difference := _wrong_field_in_words(found, wanted):
+            return difference
+    if found_text == wanted_text:  # They differ in something that their texts leave out.
+        return tr("Your node's {kind} has the wrong contents.", kind=type(found).__name__)
+    if kind == "sends":
+        return tr("Your node sent {message} instead of {due}.", message=found_text, due=wanted_text)
+    if kind == "writes":
+        return tr("Your node wrote {found} instead of {expected}.", found=found_text, expected=wanted_text)
+    return tr("Your node decided {found} instead of {expected}.", found=found_text, expected=wanted_text)
+
+
+def _wrong_field_in_words(found: Any, wanted: Any) -> str:
+    """Name the first field in which two values of one class differ. Empty if the class has no fields."""
+    wanted_values: Mapping[str, object] = {}
+    if isinstance(wanted, due.Like):
+        wanted_values = wanted.values
+    elif is_dataclass(wanted):
+        wanted_values = {part.name: getattr(wanted, part.name) for part in fields(wanted)}
+    for name, expected in wanted_values.items():
+        actual = getattr(found, name)
+        if actual == expected:
+            continue
+        values = {"kind": type(found).__name__, "name": name, "found": short(actual), "expected": short(expected)}
+        if are_brief(actual, expected) and values["found"] != values["expected"]:
+            return tr("Your node's {kind} has {name}={found} instead of {expected}.", **values)
+        return tr("Your node's {kind} has the wrong value in its field {name}.", **values)
+    return ""
+
+
+def _omission_in_words(demand: due.Demand, receivers: Sequence[Address]) -> str:
+    value = _named(demand.what)
     if demand.kind == "sends":
         return tr("Your node did not send {message} to {nodes}.", message=value, nodes=", ".join(receivers))
     if demand.kind == "writes":
         return tr("Your node did not write {record}.", record=value)
     return tr("Your node did not decide {value}.", value=value)
+
+
+def _wrong_state_in_words(name: str, actual: Any, expected: Any) -> str:
+    """Say what is wrong with a field of the node. Of a dict, only the first wrong entry is named."""
+    if isinstance(actual, dict) and isinstance(expected, dict):
+        for key in [*expected, *actual]:
+            entry = {"key": short(key), "name": name}
+            if key not in actual:
+                return tr("Your node has no entry for {key} in self.{name}.", **entry)
+            if key not in expected:
+                return tr("Your node should have no entry for {key} in self.{name}.", **entry)
+            if actual[key] == expected[key]:
+                continue
+            if not are_brief(actual[key], expected[key]):
+                return tr("Your node has the wrong entry for {key} in self.{name}.", **entry)
+            wrong = "Your node has {found} for {key} in self.{name}, where it should have {expected}."
+            return tr(wrong, found=short(actual[key]), expected=short(expected[key]), **entry)
+    if not are_brief(actual, expected):
+        return tr("Your node has the wrong value in self.{name}.", name=name)
+    values = {"name": name, "found": short(actual), "expected": short(expected)}
+    return tr("Your node has {found} in self.{name}, where it should have {expected}.", **values)
 
 
 class SingleNode:
@@ -316,20 +400,25 @@ class SingleNode:
     # -- what must be true ---------------------------------------------------------------------------------------------
 
     def must(self, holds: object, why: str, *demands: due.Demand, plainly: str = "") -> None:
-        """Fail unless this holds. The message says what the node did in its last step, and then `why` that is wrong.
+        """Fail unless this holds. The message names the mistake, says `why` that is wrong, and tells the last step.
 
         The `demands` say what the step must do instead, for the picture of the failure; see the module `due`.
-        A screen begins with the first demand that is not met, unless you say the mistake `plainly`. That sentence must
-        be true whenever the check fails.
+        The mistake is the first demand that is not met, unless you say it `plainly`. That sentence must be true
+        whenever the check fails.
         """
         trial = self._trial
         if holds or trial is None:
             return
-        extra = _extra_in_words(self.turn, demands)
-        if extra:
-            why = f"{extra} {why}"
         mistake = plainly or _mistake_in_words(self.turn, demands)
-        trial.fail("{node} {did}. {why}", *demands, plainly=mistake, node=self.me, did=self.turn, why=why)
+        extra = "" if mistake else _extra_in_words(self.turn, demands)
+        if extra:  # `why` explains the deeds that are due, and the node has done all of those.
+            trial.fail_plainly(extra, "", *demands, evidence=self._last_step_in_words())
+        if not mistake:
+            trial.fail_plainly(joined([why, self._last_step_in_words()]), "", *demands)
+        trial.fail_plainly(mistake, why, *demands, evidence=self._last_step_in_words())
+
+    def _last_step_in_words(self) -> str:
+        return tr("In this step, {node} {did}.", node=self.me, did=self.turn)
 
     def must_save(self, record: Any, why: str, *, before: Any = None) -> None:
         """Fail unless this record is on disk when the message `before` leaves, or else after the step.
@@ -343,12 +432,10 @@ class SingleNode:
         if record in self.journal:
             self.must(False, why, on_disk, plainly=self._haste_in_words(tr("its record"), before))
         elif any(type(written) is type(record) for written in self.turn.written):
-            wrong = tr("That record has the wrong values: it must be {record}.", record=short(record))
-            self.must(False, wrong, due.writes(record), plainly=tr("Your node wrote the wrong record."))
+            self.must(False, "", due.writes(record))
         else:
-            missing = tr("It never wrote {record}.", record=short(record))
-            mistake = tr("A record is missing from your node's disk.")
-            self.must(False, f"{missing} {why}", due.writes(record), on_disk, plainly=mistake)
+            mistake = tr("Your node did not write {record} to disk.", record=_named(record))
+            self.must(False, why, due.writes(record), on_disk, plainly=mistake)
 
     def _haste_in_words(self, what: str, message: Any) -> str:
         """Say that something was not on disk when this message or decision left, or else after the step."""
@@ -400,21 +487,10 @@ class SingleNode:
         trial = self._trial
         if actual == expected or trial is None:
             return
-        demand = due.has(name, expected)
-        # Of two dicts that partly agree, show only the items that differ.
-        right_keys = _keys_of_equal_items(actual, expected)
-        if right_keys:
-            actual = _without_keys(actual, right_keys)
-            expected = _without_keys(expected, right_keys)
-        values = {"name": name, "found": short(actual), "expected": short(expected), "why": why}
-        mistake = plainly or tr("Your node has {found} in self.{name}, where it should have {expected}.", **values)
-        if right_keys:
-            text = (
-                "afterward self.{name} has {found}, but it should have {expected}. Its other items are correct. {why}"
-            )
-            trial.fail(text, demand, plainly=mistake, **values)
-        text = "afterward self.{name} is {found}, but it should be {expected}. {why}"
-        trial.fail(text, demand, plainly=mistake, **values)
+        mistake = plainly or _wrong_state_in_words(name, actual, expected)
+        has_values = not plainly and are_brief(actual, expected)
+        evidence = "" if has_values else _state_in_full(name, actual, expected)
+        trial.fail_plainly(mistake, why, due.has(name, expected), evidence=evidence)
 
     def still_is(self, before: Any, why: str) -> None:
         """Fail unless every field is as in this earlier clone. A student's additional attributes are not compared."""
@@ -432,24 +508,22 @@ class SingleNode:
         """Fail unless this timer is running, and was set to this many seconds. With None, any duration is accepted."""
         actual_seconds = self.timers.get(timer)
         trial = self._trial
-        if trial is None:
+        is_right = actual_seconds is not None and seconds in (None, actual_seconds)
+        if trial is None or is_right:
             return
-        values = {"node": self.me, "timer": Short(timer), "why": why}
-        demand = due.runs(timer, seconds)
-        if actual_seconds is None:
-            # The rule may have set a wrong timer in this step.
-            other_timers = [short(other) for other in self.turn.timers if other in self.timers]
-            if others := ", ".join(other_timers):
-                trial.fail("{node} has set the timer {others}, but not {timer}. {why}", demand, others=others, **values)
-            trial.fail("{node} has canceled the timer {timer}, or has not set it. {why}", demand, **values)
-        if seconds is not None and seconds != actual_seconds:
-            trial.fail(
-                "{node} set {timer} to {found:g} s instead of {due:g} s. {why}",
-                demand,
-                found=actual_seconds,
-                due=seconds,
-                **values,
-            )
+        values = {"timer": short(timer), "found": actual_seconds, "due": seconds}
+        other_timers = ", ".join(short(other) for other in self.turn.timers if other in self.timers)
+        if actual_seconds is not None and timer in self.turn.timers:
+            mistake = tr("Your node set the timer {timer} to {found:g} s instead of {due:g} s.", **values)
+        elif actual_seconds is not None:  # It is still running from an earlier step.
+            mistake = tr("Your node did not restart the timer {timer} with {due:g} s.", **values)
+        elif CancelTimer(timer) in self.turn.effects:
+            mistake = tr("Your node canceled the timer {timer}.", **values)
+        elif other_timers:
+            mistake = tr("Your node set the timer {others}, but not {timer}.", others=other_timers, **values)
+        else:
+            mistake = tr("Your node did not set the timer {timer}.", **values)
+        trial.fail_plainly(mistake, why, due.runs(timer, seconds))
 
     @property
     def disk(self) -> list[Any]:
@@ -483,7 +557,10 @@ class SingleNode:
             self._perform(effect)
         for output in self.turn.left:
             if not output.is_decision and output.to not in (CLIENT, self.me, *self.others):
-                self.must(False, self._explain_unknown_address(output))
+                mistake = tr("Your node sent a message to {address}, which is not a node here.", address=output.to)
+                self.must(
+                    False, self._explain_unknown_address(output), due.blames("sends", output.message), plainly=mistake
+                )
         if not self._has_slow_disk:
             self._sync()
         if self._trial is not None and self._trial.after_step is not None:
@@ -491,7 +568,7 @@ class SingleNode:
         return self.turn
 
     def _explain_unknown_address(self, output: Output) -> str:
-        """Guess why a message was sent to a node that does not exist."""
+        """Say which addresses exist, or that the message is one of them."""
         if output.message in self.others:
             return tr("The arguments are swapped: the address comes first, and then the message.")
         # The student has probably written a name as a literal. So show the fields that hold real names, if any do.
@@ -499,8 +576,8 @@ class SingleNode:
         for name, value in vars(self.process).items():
             if value in self.others:
                 address_fields.append(f"self.{name} = {value}")
-        unknown = "There is no node {address} here. Names differ from case to case, and this one has {nodes}."
-        return tr(unknown, address=output.to, nodes=", ".join(address_fields or self.others))
+        nodes = ", ".join(address_fields or self.others)
+        return tr("Names differ from case to case, and this one has {nodes}.", nodes=nodes)
 
     def _perform(self, effect: Effect) -> None:
         """Apply one effect to the journal and the timers, and note it in the current turn."""
@@ -542,6 +619,18 @@ class SingleNode:
         for command, argument in self._script:
             lines.append(command if argument is None else f"{command} {render(argument)}")
         return self._cast, "\n".join(lines)
+
+
+def _state_in_full(name: str, actual: Any, expected: Any) -> str:
+    """Give the value of a field, and the right one. Of two dicts that partly agree, give only the items that differ."""
+    right_keys = _keys_of_equal_items(actual, expected)
+    if not right_keys:
+        whole = "Afterward self.{name} is {found}, but it should be {expected}."
+        return tr(whole, name=name, found=short(actual), expected=short(expected))
+    found = short(_without_keys(actual, right_keys))
+    wanted = short(_without_keys(expected, right_keys))
+    in_part = "Afterward self.{name} has {found}, but it should have {expected}. Its other items are correct."
+    return tr(in_part, name=name, found=found, expected=wanted)
 
 
 def _keys_of_equal_items(first: object, second: object) -> set[Any]:

@@ -114,7 +114,6 @@ class Trial:
         self.reason = ""  # the sentences of that check
         self.why = ""  # those of them that explain the requirement, if the check gives them separately
         self.mistake = ""  # the plain sentence with which a screen begins, if the check gives one
-        self.headline = ""  # the first line of the failure's message
         # While a failing case is recorded, this function takes each step of the judged node.
         self.on_step: Callable[[SingleNode, Any, Context], None] | None = None
 
@@ -220,6 +219,14 @@ class Trial:
         self.why = str(values.get("why", ""))
         raise Broken(self.reason)
 
+    def fail_plainly(self, mistake: str, why: str, *demands: due.Demand, evidence: str = "") -> NoReturn:
+        """Fail the case with sentences that are already translated. A screen draws the `evidence`, and omits it."""
+        self.mistake = mistake
+        self.why = why
+        self.demands = demands
+        self.reason = joined([mistake, why, evidence])
+        raise Broken(self.reason)
+
     def returns(self, result: object, *kinds: type) -> None:
         """Fail the case unless the rule's result has one of these types."""
         if isinstance(result, kinds):
@@ -253,7 +260,6 @@ class Trial:
             student_files = files_of(vars(self.kind).values())
             reason = it_raised(cause, student_files)
         headline = plain_reason(reason, self.rule)
-        self.headline = headline
         case_line = failing(self.rule, self._describe_case())
 
         failure = Failure.of(headline)._replace(

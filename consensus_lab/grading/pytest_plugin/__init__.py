@@ -22,8 +22,10 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.grading.credit.signed_log import Orders, orders_for
+from consensus_lab.grading.difference_from_library import taught
 from consensus_lab.grading.findings import title
-from consensus_lab.grading.lessons import lesson_of
+from consensus_lab.grading.lessons import Lesson, lesson_of
+from consensus_lab.grading.pictures.failures import taught_in
 from consensus_lab.grading.pytest_plugin.items import describe_test, exercise_of, trace_name
 from consensus_lab.grading.pytest_plugin.ledger import LIMIT, Ledger
 from consensus_lab.grading.pytest_plugin.logged_run import LoggedRun
@@ -55,12 +57,22 @@ def exercise(request: pytest.FixtureRequest) -> Iterator[Submission]:
         all_orders = Orders()
     # The submission can reach this copy of the orders, so it must not contain the key that signs the log.
     orders = Orders(lesson=all_orders.lesson, bases=all_orders.bases, rules=all_orders.rules)
+    taught_token = taught.set(_words_of(orders.lesson))
     try:
         module = logged_run.load(path) if logged_run else load_for(exercise_of(request.node), path)
         yield Submission(path, module, orders)
     finally:
         filing.reset(filing_token)
         title.reset(title_token)
+        taught.reset(taught_token)
+
+
+def _words_of(lesson_folder: str) -> frozenset[str] | None:
+    """The words that a lesson introduces. None if the lesson is not known, or has no handout."""
+    try:
+        return taught_in(Lesson(Path(lesson_folder))) if lesson_folder else None
+    except (BadInput, OSError):
+        return None
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

@@ -293,8 +293,8 @@ class LoggedRun:
             return
         self._result.picture = picture
         self._drawn_exercises.add(name)
-        if error.failure.run:  # The screen opens the trace with this picture.
-            store_picture(Path(error.failure.run.trace), picture)
+        if error.failure.run:  # The screen opens the trace with this picture, and has no other verdict beside it.
+            store_picture(Path(error.failure.run.trace), picture._replace(reason=error.failure.headline))
 
     @pytest.hookimpl(trylast=True)
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:

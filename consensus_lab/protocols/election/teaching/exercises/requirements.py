@@ -14,6 +14,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from consensus_lab.grading.pictures.values import (
     facts_of_case,
+    hidden_fields,
     own_rows,
     text_of_value,
     usual_fields,
@@ -24,7 +25,6 @@ from consensus_lab.grading.promises.single_node import (
     SingleNode,
     pick,
     sending,
-    short,
     shuffled,
 )
 from consensus_lab.grading.promises.trial import Trial
@@ -57,10 +57,10 @@ def _describe(message: object, sender: Address) -> str:
         return sending(message, sender)
     if message.state is State.LOOKING:
         return tr(
-            "{node} is LOOKING in round {round} and sends {vote}",
+            "{node} is LOOKING in round {round} and votes for {vote}",
             node=sender,
             round=message.election_epoch,
-            vote=short(message.vote),
+            vote=_vote_in_picture(message.vote),
         )
     # The log of an existing leader is not compared, so the report leaves it out.
     return tr(
@@ -75,6 +75,12 @@ def _describe(message: object, sender: Address) -> str:
 @usual_fields.register
 def _fields_of_peer(peer: Peer) -> tuple[str, ...]:
     return ("state", "logical_clock")
+
+
+@hidden_fields.register
+def _hidden_of_peer(peer: Peer) -> tuple[str, ...]:
+    """A rule that reads `vote.sid` does not mean the server's own `sid`."""
+    return ("sid",)
 
 
 @own_rows.register
@@ -177,6 +183,8 @@ def judges_votes(trial: Trial) -> None:
     else:
         cast = zab.cast(size, weights=weights, peer=trial.kind)
     node = SingleNode(trial, cast, "n1")
+    # The picture has a row for each of the two votes.
+    node.setting = tr("with {count} servers", count=size)
 
     sids = [sid for sid in (1, 2, 3, 4, 9, 10, 11) if sid <= size]
     for old, new in _vote_pairs(trial, sids):
@@ -197,9 +205,6 @@ def judges_votes(trial: Trial) -> None:
         if answer != expected:
             _deliver_votes(node, (old, new))
             why = _why_better(new, old, new_is_weightless)
-            if old_is_weightless and not new_is_weightless:
-                hint = tr("Only the weight of new matters. The weight of old does not.")
-                why = f"{hint} {why}"
             trial.fail(
                 "it returned {answer}. {why}",
                 due.returns(expected),
@@ -263,6 +268,8 @@ def _why_better(new: Vote, old: Vote, new_is_weightless: bool) -> str:
             "{node} has weight 0, so it must never be the leader.",
             node=address_of(new.sid),
         )
+    if new == old:
+        return tr("The two votes are equal, and no vote is better than itself.")
     if new.peer_epoch != old.peer_epoch:
         return tr(
             "The later epoch must win, because that server may have committed changes "
@@ -324,11 +331,12 @@ class _Election:
         # This is how the report of a failure describes each message.
         self.student.wording = _describe
         trial.given(
-            "with {count} servers, at {node} in round {round} with its own {vote}",
+            "with {count} servers, at {node} in round {round}, whose own vote is for "
+            "{vote}",
             count=size,
             node=me,
             round=self.round,
-            vote=Short(self.vote_of(me)),
+            vote=Short(self.vote_of(me), _vote_in_picture),
         )
 
     def _cast(self, peer_class: type[Peer] | None) -> Cast:
@@ -356,6 +364,15 @@ class _Election:
         self.reference.hears(sender, message)
         self.student.hears(sender, message)
 
+    def require_same_round(self, why: str) -> None:
+        """Fail with this explanation if the two servers are in different rounds."""
+        mistake = tr(
+            "Your server is in round {found} instead of round {expected}.",
+            found=self.student.process.logical_clock,
+            expected=self.reference.process.logical_clock,
+        )
+        self.require_same("logical_clock", why, mistake)
+
     def require_same(self, field: str, why: str, plainly: str = "") -> None:
         """Fail with this explanation if the two servers differ in a field."""
         self.student.has(
@@ -368,8 +385,8 @@ class _Election:
 
 def _require_answer(node: SingleNode, asker: Address, answer: Notification) -> None:
     why = tr(
-        "A looking server must receive {due} so that it can find the leader.",
-        due=Short(answer),
+        "A looking server needs this server's state, leader and round, so that it can "
+        "find the leader."
     )
     answers = node.turn.sent(to=asker)
     node.must(
@@ -413,7 +430,8 @@ def tells_who_leads(trial: Trial) -> None:
             _require_answer(node, sender, answer)
         else:
             why = tr("Two servers that have a leader would answer each other forever.")
-            node.must(not turn.sent(), why, due.sends_no())
+            mistake = tr("Your server answered a server that already has a leader.")
+            node.must(not turn.sent(), why, due.sends_no(), plainly=mistake)
         why = tr("Answering changes nothing, so this server keeps its leader.")
         node.still_is(before, why)
         node.must(
@@ -421,6 +439,7 @@ def tells_who_leads(trial: Trial) -> None:
             why,
             due.decides_no(),
             due.writes_no(),
+            plainly=tr("Your server did more than answer."),
         )
 
 
@@ -465,51 +484,88 @@ def compares_in_rounds(trial: Trial) -> None:
         case.deliver(sender, received)
 
         why = tr("A server joins a later round but never goes back to an earlier one.")
-        mistake = tr(
-            "Your server is in round {found} instead of round {expected}.",
-            found=student.logical_clock,
-            expected=reference.logical_clock,
-        )
-        case.require_same("logical_clock", why, mistake)
-        case.require_same("proposal", _why_this_proposal(student, before, received))
+        case.require_same_round(why)
+        _require_proposal(case, before, received)
+        is_outdated = received.election_epoch < before.election_epoch
+        if not is_outdated:
+            # This comes before `recvset`, because sending a vote also stores it there.
+            _require_notifications(case, before, received)
         why = tr(
             "It must hold each server's latest vote in this round, including its own, "
             "and nothing else."
         )
         case.require_same("recvset", why)
-        is_outdated = received.election_epoch < before.election_epoch
         if is_outdated and student.finalizing and not reference.finalizing:
             # The correct server ignores a vote of an earlier round. The student's has
             # counted its stored votes again, and found a quorum. That is allowed, but
             # the two servers now differ, so the test ends here.
             return
+        _require_final_wait(case)
+        if is_outdated:
+            _require_notifications(case, before, received)
+
+
+def _require_final_wait(case: _Election) -> None:
+    """The server is in its final wait exactly when a correct one is."""
+    if case.reference.process.finalizing:
+        mistake = tr("Your server did not notice that a quorum backs its vote.")
         why = tr(
             "The stored votes must be counted every time, or the election never ends."
         )
-        case.require_same("finalizing", why)
-        _require_notifications(case, before, received)
+    else:
+        mistake = tr("Your server is in its final wait too soon.")
+        why = tr("That wait begins only when a quorum backs its current vote.")
+    case.require_same("finalizing", why, mistake)
 
 
-def _why_this_proposal(
-    student: Peer, before: Notification, received: Notification
-) -> str:
-    """Explain which proposal is right, in case the student's is wrong.
+def _require_proposal(
+    case: _Election, before: Notification, received: Notification
+) -> None:
+    """Check the server's own vote, after the vote `received` has arrived.
 
-    `received` is the vote that has just arrived. `before` has the server's own vote and
-    round until then.
+    `before` has the server's own vote and round until then.
     """
-    candidate = address_of(received.vote.sid)
-    has_adopted_vote = address_of(student.proposal.sid) == candidate
-    if has_adopted_vote and candidate in student.weightless:
-        return tr(
-            "{node} has weight 0, so it must never be the leader.", node=candidate
+    found = case.student.process.proposal
+    expected = case.reference.process.proposal
+    if found == expected:
+        return
+    sender_choice = received.vote.candidate
+    is_later_round = received.election_epoch > before.election_epoch
+    is_own_vote = before.vote == case.vote_of(case.student.me)
+    why = tr("It changes its vote only for a better vote from its own round.")
+    if is_later_round:
+        why = tr(
+            "It enters a later round with the sender's vote or its initial vote, "
+            "whichever is better."
         )
-    if received.election_epoch > before.election_epoch:
-        return tr(
-            "It enters a later round with this vote or its own, whichever is better. "
-            "Its last candidate may be down."
+
+    mistake = ""
+    if found == received.vote and sender_choice in case.student.process.weightless:
+        mistake = tr("Your server adopted the vote for {node}.", node=sender_choice)
+        why = tr(
+            "{node} has weight 0, so it must never be the leader.", node=sender_choice
         )
-    return tr("It changes its vote only for a better vote from its own round.")
+    elif found == received.vote and received.election_epoch < before.election_epoch:
+        mistake = tr("Your server adopted a vote from an earlier round.")
+    elif found == received.vote:
+        mistake = tr(
+            "Your server adopted the vote for {found}, although its own vote for "
+            "{expected} is better.",
+            found=sender_choice,
+            expected=expected.candidate,
+        )
+    elif found == before.vote and is_later_round and not is_own_vote:
+        mistake = tr(
+            "Your server took its vote for {node} along into the later round.",
+            node=found.candidate,
+        )
+    elif expected == received.vote:
+        mistake = tr(
+            "Your server did not adopt the better vote for {node}.", node=sender_choice
+        )
+        if not is_later_round:
+            why = tr("A server votes for the best candidate of its round.")
+    case.require_same("proposal", why, mistake)
 
 
 def _require_notifications(
@@ -522,14 +578,12 @@ def _require_notifications(
     node = case.student
     after = case.reference.process.my_notification()
     if after != before:
-        why = tr(
-            "Its vote or round has changed, so it must send {due} to all other "
-            "servers.",
-            due=Short(after),
-        )
+        why = tr("Its vote or round has changed, so all other servers must hear of it.")
+        mistake = "" if node.turn.sent() else tr("Your server told nobody of its vote.")
         for other in node.others:
             sent = node.turn.sent(to=other)
-            node.must(sent and sent[-1] == after, why, due.sends(after, node.others))
+            is_told = sent and sent[-1] == after
+            node.must(is_told, why, due.sends(after, node.others), plainly=mistake)
     elif received.election_epoch == before.election_epoch:
         why = tr(
             "Nothing has changed. Two servers would keep sending each other their "
@@ -661,10 +715,11 @@ def _ask_check_leader(
         with node.quietly():
             for sender in senders:
                 node.hears(sender, notifications[sender])
-        why = _why_believed(node.me, leader, leader_has_spoken=from_leader is not None)
         if answer:
+            why = _why_doubted(node.me, leader, has_spoken=from_leader is not None)
             mistake = tr("Your rule took {node} for the leader too soon.", node=leader)
         else:
+            why = _why_believed(node.me, leader)
             mistake = tr("Your rule did not accept {node} as the leader.", node=leader)
         trial.fail(
             "it returned {answer}. {why}",
@@ -680,8 +735,19 @@ def _describe_all(notifications: Mapping[Address, Notification]) -> str:
     return tr("; ").join(_describe(notifications[sender], sender) for sender in senders)
 
 
-def _why_believed(me: Address, leader: Address, leader_has_spoken: bool) -> str:
-    """Explain when a server may believe that this leader leads."""
+def _why_believed(me: Address, leader: Address) -> str:
+    """Explain why a server must believe that this leader leads."""
+    if leader == me:
+        return tr(
+            "{node} is this server itself, and the other servers name it in its own "
+            "round. It needs no further confirmation.",
+            node=leader,
+        )
+    return tr("{node} itself has said LEADING, which counts in any round.", node=leader)
+
+
+def _why_doubted(me: Address, leader: Address, has_spoken: bool) -> str:
+    """Explain why a server must not yet believe that this leader leads."""
     if leader == me:
         return tr(
             "The other servers name this server as their leader. It may accept that "
@@ -692,7 +758,7 @@ def _why_believed(me: Address, leader: Address, leader_has_spoken: bool) -> str:
         "followers may not have noticed a crash.",
         node=leader,
     )
-    if leader_has_spoken:
+    if has_spoken:
         return why
     silence = tr("{node} has said nothing.", node=leader)
     return f"{silence} {why}"
@@ -732,17 +798,20 @@ def _require_same_leader(case: _Election) -> None:
             "leader itself has said LEADING, or if a quorum names this server in its "
             "current round. Otherwise that leader may be down."
         )
+        mistake = tr(
+            "Your server took {node} for the leader too soon.", node=node.process.leader
+        )
     else:
         why = tr(
             "A quorum supports this leader, and the leader is confirmed, so the "
             "server must stop looking."
         )
-    mistake = tr("Your server did not join the leader that was already elected.")
-    case.require_same("leader", why, "" if is_still_looking else mistake)
+        mistake = tr("Your server did not join the leader that was already elected.")
+    case.require_same("leader", why, mistake)
     why = tr(
         "It adopts the other servers' round when it joins their leader, and no earlier."
     )
-    case.require_same("logical_clock", why)
+    case.require_same_round(why)
     why = tr("It must settle on the vote that the other servers sent.")
     case.require_same("current", why)  # the vote with which its election has ended
     why = tr("It must announce its leader once, with the other servers' round.")
@@ -758,8 +827,9 @@ def _require_same_leader(case: _Election) -> None:
     # `recvset` has the latest vote of each server.
     stored_rounds = {vote.election_epoch for vote in node.process.recvset.values()}
     if is_still_looking:
-        why = tr("self.recvset may hold only votes from the server's own round.")
+        mistake = tr("Your server has a vote from another round in self.recvset.")
+        why = tr("Votes from different rounds must not add up to a quorum.")
         own_round = node.process.logical_clock
         must = tr("recvset holds only votes from round {round}", round=own_round)
         demands = [due.does(must), due.blames_field("recvset")]
-        node.must(stored_rounds <= {own_round}, why, *demands)
+        node.must(stored_rounds <= {own_round}, why, *demands, plainly=mistake)

@@ -185,18 +185,28 @@ def _check_proposals(
         votes = [vote for vote in reported if vote.slot == slot]
         highest = max(votes, key=lambda vote: vote.ballot, default=None)
         expected = highest.command if highest else m.NOOP
-        trial.require(
-            proposed.get(slot) == expected,
-            "it chose {command} for slot {slot}, where the highest vote is {vote}. "
-            "That vote may already be chosen, so its command must be proposed. If "
-            "there is no vote, NOOP fills the slot.",
-            due.does(
-                tr("proposes {proposal}", proposal=Short(m.Chosen(slot, expected)))
-            ),
+        if proposed.get(slot) == expected:
+            continue
+        if highest:
+            mistake = tr(
+                "Your leader did not propose the command of the highest vote for slot "
+                "{slot}.",
+                slot=slot,
+            )
+            why = tr(
+                "That vote is {vote}, and it may already be chosen.",
+                vote=vote_in_words(highest),
+            )
+        else:
+            mistake = tr("Your leader did not fill slot {slot} with NOOP.", slot=slot)
+            why = tr("No vote is reported for that slot.")
+        proposal = Short(m.Chosen(slot, expected))
+        trial.fail_plainly(
+            mistake,
+            why,
+            due.does(tr("proposes {proposal}", proposal=proposal)),
             due.blames("sends", due.like(m.Accept, slot=slot)),
-            command=Short(proposed.get(slot)),
-            slot=slot,
-            vote=Short(highest, vote_in_words) if highest else Short(None),
+            evidence=tr("It chose {command}.", command=Short(proposed.get(slot))),
         )
 
 
@@ -429,22 +439,23 @@ def _check_applied(
     """Check what the replica has applied in its last step, and return its last slot.
 
     It had applied the `log` up to `applied_before`. It must go on from there, and stop
-    at a slot from `least` to `most`. `by_votes` adds hints about the usual mistakes of
-    a replica that learns from its own votes.
+    at a slot from `least` to `most`. `by_votes` says that the replica learns from its
+    own votes.
     """
-    why = _why_applying_is_wrong(by_votes)
     for slot, announced in enumerate(node.turn.decided, applied_before + 1):
         expected = m.Chosen(slot, log[slot - 1]) if slot <= len(log) else None
-        trial.require(
-            announced == expected,
-            "it applied {found}, but the next chosen command is {due}. {why}",
-            due.does(tr("applies only chosen commands, each once and in order")),
-            due.blames("decides", announced),
-            plainly=_wrong_slot(announced, slot),
-            found=Short(announced),
-            due=Short(expected),
-            why=why,
-        )
+        if announced != expected:
+            trial.fail_plainly(
+                _wrong_slot(announced, slot),
+                _why_applying_is_wrong(node.process, announced, slot, by_votes),
+                due.does(tr("applies only chosen commands, each once and in order")),
+                due.blames("decides", announced),
+                evidence=tr(
+                    "It applied {found}, but the next chosen command is {due}.",
+                    found=Short(announced),
+                    due=Short(expected),
+                ),
+            )
     last_applied = applied_before + len(node.turn.decided)
     trial.require(
         last_applied <= most,
@@ -467,7 +478,10 @@ def _check_applied(
 
 def _wrong_slot(announced: object, next_slot: int) -> str:
     if not isinstance(announced, m.Chosen) or announced.slot == next_slot:
-        return ""
+        return tr(
+            "Your replica applied a command that is not chosen for slot {slot}.",
+            slot=next_slot,
+        )
     return tr(
         "Your replica applied slot {found} when slot {slot} was next.",
         found=announced.slot,
@@ -475,9 +489,12 @@ def _wrong_slot(announced: object, next_slot: int) -> str:
     )
 
 
-def _why_applying_is_wrong(by_votes: bool) -> str:
+def _why_applying_is_wrong(
+    server: Server, announced: object, slot: int, by_votes: bool
+) -> str:
     """Return the reason to give a replica that has applied a wrong command."""
-    if by_votes:
+    vote = server.votes.get(slot)
+    if by_votes and vote and announced == m.Chosen(slot, vote.command):
         return tr(
             "A vote from a ballot other than the sender's may be for a command that "
             "was never chosen."
@@ -594,8 +611,8 @@ class _ReferenceMachine:
     def check_state_of(self, node: SingleNode) -> None:
         """Fail unless the student's server has the same store and client table."""
         why = tr(
-            "A request takes effect only once, and never after a later request from "
-            "the same client."
+            "Each request takes effect exactly once, unless a later request from the "
+            "same client has done so already."
         )
         node.has("store", self.store, why)
         why = tr(
@@ -673,18 +690,14 @@ def snapshots_the_state(trial: Trial) -> None:
             replies = tuple(table[client] for client in sorted(table))
             expected = m.Snapshot(slot, store, replies)
             why = tr(
-                "The log is now deleted, so the snapshot must hold the whole state, "
-                "sorted: {due}.",
-                due=Short(expected),
+                "The log is now deleted, so the snapshot must hold the last applied "
+                "slot, and the sorted store and client table."
             )
             node.must(
                 turn.written == [expected],
                 why,
                 due.writes(expected),
                 due.nothing_else("writes"),
-                plainly=""
-                if expected in turn.written
-                else tr("Your replica did not save the right snapshot."),
             )
         reference.check_state_of(node)
         if not is_due:
@@ -729,12 +742,15 @@ def reads_are_fresh(trial: Trial) -> None:
         case.deliver(*envelope)
     while case.in_flight:
         case.deliver(*case.in_flight.pop())
-    why = tr(
-        "Every message that was not lost has arrived, but {reads} got no answer.",
-        reads=Short(list(case.waiting)),
+    case.node.must(
+        not case.waiting,
+        tr("Every message that was not lost has arrived."),
+        due.does(tr("eventually answers every read")),
+        plainly=tr(
+            "Your leader never answered the read of {nodes}.",
+            nodes=", ".join(request.client for request in case.waiting),
+        ),
     )
-    must = tr("eventually answers every read")
-    case.node.must(not case.waiting, why, due.does(must))
 
 
 class _Deadline(NamedTuple):
@@ -858,18 +874,11 @@ class _ReadCase:
             if deadline is None or not self._is_confirmed(deadline.round):
                 continue
             if self.node.process.applied >= deadline.slot:
-                reason = tr(
-                    "A majority has confirmed its round, and all earlier slots have "
-                    "been applied."
-                )
                 why = tr(
-                    "{read} must be answered now. {why}",
-                    read=Short(request),
-                    why=reason,
+                    "A majority has confirmed the round of its read, and all earlier "
+                    "slots have been applied, so the read must be answered now."
                 )
-                self.node.must(
-                    False, why, due.sends(m.Reply, [request.client])
-                )  # fails the test
+                self.node.must(False, why, due.sends(m.Reply, [request.client]))
 
     def _check_answer(self, client: Address, reply: m.Reply) -> None:
         """Fail if the leader answers a read too early, wrongly, or twice."""
@@ -878,7 +887,9 @@ class _ReadCase:
         why = tr("Only a waiting client gets an answer, and only once.")
         is_awaited = request in self.waiting and reply.client == client
         must = tr("answers each read once, to the client that sent it")
-        node.must(is_awaited, why, due.does(must), due.blames("sends", m.Reply))
+        mistake = tr("Your leader sent an answer that no client was waiting for.")
+        demands = (due.does(must), due.blames("sends", m.Reply))
+        node.must(is_awaited, why, *demands, plainly=mistake)
 
         round_before_read = self.waiting.pop(request)
         why = tr(
@@ -907,7 +918,9 @@ class _ReadCase:
             why,
             due.does(tr("makes {client}'s read wait", client=client)),
             due.blames("sends", due.like(m.Reply, client=client)),
+            plainly=tr("Your leader answered a read before it had caught up."),
         )
+        why = tr("The answer must be the value that is in the store now.")
         value = node.process.store.get("x")
         answer = due.sends(due.like(m.Reply, result=value), [client])
         node.must(reply.result == value, why, answer)

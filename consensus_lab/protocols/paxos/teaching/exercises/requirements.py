@@ -96,14 +96,24 @@ def _deliver_requests(trial: Trial, node: SingleNode) -> Iterator[_Delivered]:
         node.hears(proposal.ballot.proposer, request)
         yield _Delivered(request, promised, accepted)
 
+        has_old_promise = node.process.promised == promised
         if request.ballot >= promised:
             promised = request.ballot
             if isinstance(request, m.Accept):
                 accepted = request
-        why = tr(
-            "It must remember its highest promise, and a vote also counts as a promise."
-        )
-        node.has("promised", promised, why)
+        why = tr("It must remember its highest promise, so that it can keep it.")
+        if isinstance(request, m.Accept):
+            why = tr(
+                "It must remember its highest promise, and a vote also counts as a "
+                "promise."
+            )
+        mistake = ""
+        if has_old_promise and node.process.promised != promised:
+            mistake = tr(
+                "Your acceptor did not raise self.promised to {ballot}.",
+                ballot=Short(promised),
+            )
+        node.has("promised", promised, why, plainly=mistake)
         why = tr(
             "It must remember its latest vote, because that value may have been chosen."
         )
@@ -120,12 +130,11 @@ def foresees(trial: Trial) -> None:
     for request, _, _ in _deliver_requests(trial, node):
         for surprise in node.process.surprises:
             trial.fail(
-                "it predicted {foreseen}, but the answer is {answered}. "
-                "An acceptor promises only a higher ballot, "
-                "and accepts unless it has promised a higher one.",
+                "it predicted {foreseen}, but the answer is {answered}. {why}",
                 due.returns(surprise.answered),
                 foreseen=Short(surprise.foreseen),
                 answered=Short(surprise.answered),
+                why=_why_answered(request, surprise.foreseen, surprise.answered),
             )
         higher = m.Ballot(request.ballot.number + 1, "p1")
         for hypothetical_request in (
@@ -135,6 +144,23 @@ def foresees(trial: Trial) -> None:
         ):
             # This calls the method, and fails the test if the call changes any field.
             node.asked("foresee", hypothetical_request)
+
+
+def _why_answered(request: object, foreseen: object, answered: object) -> str:
+    """Give the part of the acceptor's rule that a wrong prediction contradicts."""
+    if isinstance(foreseen, m.Promise) and isinstance(answered, m.Promise):
+        return _contents_of_promise()
+    if foreseen is not None and answered is not None:
+        return ""  # The rule has rightly foreseen that there is an answer.
+    if isinstance(request, m.Prepare):
+        return tr(
+            "An acceptor promises a ballot only if it is higher than its promise."
+        )
+    return tr("An acceptor accepts a proposal unless it has promised a higher ballot.")
+
+
+def _contents_of_promise() -> str:
+    return tr("A promise has the ballot of the Prepare and the acceptor's latest vote.")
 
 
 def acceptor_keeps_its_word(trial: Trial) -> None:
@@ -187,16 +213,21 @@ def _check_promise(
     is_repeated = prepare.ballot == promised
     if answers:
         send = due.may_send if is_repeated else due.sends
-        why = tr(
-            "The promise must be {answer}, which reports its latest vote, because "
-            "that value may be chosen.",
-            answer=Short(promise),
-        )
+        mistake = ""
+        why = _contents_of_promise()
+        if accepted and answers == [m.Promise(prepare.ballot, None)]:
+            mistake = tr("Your acceptor left its latest vote out of its promise.")
+            why = tr(
+                "It has voted for {value}, and the proposer must hear of that, "
+                "because that value may already be chosen.",
+                value=Short(accepted.value),
+            )
         node.must(
             set(answers) == {promise},
             why,
             send(promise, [prepare.ballot.proposer]),
             due.nothing_else("sends", m.Accepted),
+            plainly=mistake,
         )
     _check_sent(node, promise, {prepare.ballot.proposer}, is_optional=is_repeated)
     _check_on_disk(node, promise, vote=accepted)
@@ -209,7 +240,8 @@ def _check_vote(node: SingleNode, accept: m.Accept, accepted: m.Accept | None) -
         "promise. A second write wastes time."
     )
     must = due.does(tr("saves at most one record to disk"))
-    node.must(node.turn.forced <= 1, why, must, due.blames("writes"))
+    mistake = tr("Your acceptor forced more than one record for its vote.")
+    node.must(node.turn.forced <= 1, why, must, due.blames("writes"), plainly=mistake)
     answer = m.Accepted(accept.ballot, accept.value)
     is_repeated = accept == accepted
     _check_sent(node, answer, node.process.learners, is_optional=is_repeated)
@@ -229,11 +261,12 @@ def _check_sent(
     answers = node.turn.sent(m.Promise, m.Accepted)
     if is_optional and not answers:
         return
-    why = tr(
-        "The acceptor has promised no higher ballot, so {nodes} must receive {answer}.",
-        nodes=", ".join(sorted(receivers)),
-        answer=Short(answer),
-    )
+    if not answers:
+        why = tr("The acceptor has promised no higher ballot, so it must answer.")
+    elif isinstance(answer, m.Promise):
+        why = tr("The promise goes to the proposer that has asked for it.")
+    else:
+        why = tr("Every learner must hear of the vote, with its ballot and its value.")
     send = due.may_send if is_optional else due.sends
     reaches_all = node.turn.receivers(answer) >= receivers
     other_answer = m.Accepted if isinstance(answer, m.Promise) else m.Promise
@@ -352,10 +385,10 @@ def _check_proposal(
     if highest:
         expected = m.Accept(ballot, highest.value)
         why = tr(
-            "The highest vote is {vote}. Its value may already be chosen, so the "
-            "proposal must be {due}.",
-            vote=Short(highest),
-            due=Short(expected),
+            "The highest reported vote is for {value}, in ballot {ballot}. Its value "
+            "may already be chosen.",
+            value=Short(highest.value),
+            ballot=Short(highest.ballot),
         )
     else:
         expected = m.Accept(ballot, own_value)
@@ -427,12 +460,12 @@ def learns_from_a_majority(trial: Trial) -> None:
                 why,
                 due.sends(m.Decided(chosen_value), [vote.ballot.proposer]),
             )
-            why = tr("The value is chosen, so the learner must learn it now.")
-            node.must(
-                has_learned or turn.decided,
-                why,
-                due.does(tr("learns {value}", value=Short(chosen_value))),
-            )
+            why = tr("A majority has voted for it in one ballot, so it is chosen.")
+            if not has_learned:
+                mistake = tr(
+                    "Your learner did not learn {value}.", value=Short(chosen_value)
+                )
+                node.must(turn.decided, why, due.decides(chosen_value), plainly=mistake)
         if has_learned:
             node.must(
                 not turn.decided,
@@ -463,11 +496,16 @@ def _check_announced_values(
             "Your learner announced {value} before any ballot had a majority.",
             value=Short(value),
         )
+        if has_learned:
+            mistake = tr(
+                "Your learner announced the wrong value, {value}.", value=Short(value)
+            )
+            why = tr("The chosen value is {value}.", value=Short(chosen_value))
         node.must(
             has_learned and value == chosen_value,
             why,
             *_demands_of_learner(has_learned, chosen_value),
-            plainly="" if has_learned else mistake,
+            plainly=mistake,
         )
 
 
@@ -550,18 +588,20 @@ def _check_new_ballot(
         why,
         due.does(tr("uses a ballot that belongs to {node}", node=node.me)),
         due.blames("sends", m.Prepare),
+        plainly=tr("Your proposer used a ballot that is not its own."),
     )
+    too_low = tr("Your proposer's ballot {ballot} is too low.", ballot=Short(ballot))
     why = tr(
         "It has already used {ballot}. If a ballot is used twice, two values can be "
         "chosen.",
         ballot=Short(last_used),
     )
-    node.must(ballot > last_used, why, _ballot_above(last_used))
+    node.must(ballot > last_used, why, _ballot_above(last_used), plainly=too_low)
     why = tr(
         "Acceptors have promised {ballot} and will reject all lower ballots.",
         ballot=Short(highest_nack),
     )
-    node.must(ballot > highest_nack, why, _ballot_above(highest_nack))
+    node.must(ballot > highest_nack, why, _ballot_above(highest_nack), plainly=too_low)
     # `disks` has the records that were on disk each time that a Prepare was sent. The
     # first has the fewest. `restored` is the proposer after a restart from that disk.
     disks = node.turn.disks(m.Prepare(ballot))

@@ -44,11 +44,7 @@ def asks_for_the_seat(trial: Trial) -> None:
     for _ in range(3):
         seat = pick(trial, SEATS)
         turn = caller.hears(CLIENT, Book(seat))
-        why = tr(
-            "The server must receive one Request({seat}), or it cannot book the seat "
-            "that the client wants.",
-            seat=seat,
-        )
+        why = tr("The server must be asked for the seat that the client wants.")
         # It must send exactly one message, and send that to the server.
         caller.must(
             turn.sent() == turn.sent(to=server) == [Request(seat)],
@@ -61,8 +57,9 @@ def asks_for_the_seat(trial: Trial) -> None:
 
         answer_class = pick(trial, (Done, Refused))
         turn = caller.hears(server, answer_class(seat))
-        why = tr("The answer has arrived, so the client must be told.")
-        caller.must(turn.decided, why)
+        why = tr("The client is waiting for the outcome of its call.")
+        mistake = tr("Your node did not pass the answer on to its client.")
+        caller.must(turn.decided, why, plainly=mistake)
 
 
 def reports_unknown(trial: Trial) -> None:
@@ -94,6 +91,7 @@ def reports_unknown(trial: Trial) -> None:
             why,
             due.sends_no(),
             due.sets_no(AnswerOverdue(seat)),
+            plainly="" if turn.sent() else tr("Your node left a timer running."),
         )
 
         answer_comes_late = pick(trial, (False, True))
@@ -163,9 +161,7 @@ def _require_done(server: SingleNode, sender: Address, seat: str) -> None:
         due.nothing_else("sends"),
     )
     why = tr(
-        "Booked({seat}) must be on disk before Done is sent, or a crash would erase "
-        "the booking.",
-        seat=seat,
+        "The booking must be on disk before Done is sent, or a crash could erase it."
     )
     server.must_save(Booked(seat), why, before=Done(seat))
 

@@ -147,6 +147,10 @@ class JudgedServer(SingleNode):
             return tr("Your server became the leader without winning the election.")
         if name == "commit_index" and isinstance(found, int) and found > expected:
             return tr("Your server committed entry {index} too early.", index=found)
+        if name == "commit_index" and found == self.before.commit_index:
+            return tr("Your server did not commit entry {index}.", index=expected)
+        if name == "voted_for" and found is None and self._has_granted_vote:
+            return tr("Your server granted its vote, but did not record that.")
         return ""
 
     def _require_log_terms(self, why: str) -> None:
@@ -156,15 +160,12 @@ class JudgedServer(SingleNode):
         actual = describe_log(self.process.log)
         expected = describe_log(self.expected.log)
         if actual != expected:
-            trial = self.trial
-            text = "afterward its log is {found}, but it should be {due}. {why}"
-            trial.fail(
-                text,
-                due.has("log", self.expected.log),
+            mistake = tr(
+                "Your server's log is {found} instead of {expected}.",
                 found=actual,
-                due=expected,
-                why=why,
+                expected=expected,
             )
+            self.trial.fail_plainly(mistake, why, due.has("log", self.expected.log))
 
     def require_reply(self, sender: Address, reply_class: type[_Reply]) -> _Reply:
         """Return the reply to a request. There must be one, with the current term."""
@@ -259,14 +260,11 @@ class JudgedServer(SingleNode):
         step must leave that timer alone.
         """
         if self.expected.leads:
-            why = tr(
-                "Its election timer is still running, so this leader will depose "
-                "itself."
-            )
             self.must(
                 TIMEOUT not in self.timers,
-                why,
+                tr("When that timer fires, this leader will depose itself."),
                 due.does(tr("cancels its election timer")),
+                plainly=tr("Your leader left its election timer running."),
             )
             why = tr("Without heartbeats, its followers would elect another leader.")
             self.runs(m.HeartbeatDue(), seconds=None, why=why)  # It must be running.
@@ -278,10 +276,14 @@ class JudgedServer(SingleNode):
         is_random = all((reset.low, reset.high) == ELECTION_TIMEOUT for reset in resets)
         why = tr(
             "The election timeout must be random, or the vote will be split again and "
-            "again. Use reset_election_timer."
+            "again. Use self.reset_election_timer(ctx)."
         )
         self.must(
-            is_random, why, due.runs(TIMEOUT), due.does(tr("uses a random timeout"))
+            is_random,
+            why,
+            due.runs(TIMEOUT),
+            due.does(tr("uses a random timeout")),
+            plainly=tr("Your server set its election timer to the wrong duration."),
         )
 
         trial = self.trial
@@ -307,10 +309,7 @@ class JudgedServer(SingleNode):
         """Require that no crash during this step can lose what others rely on."""
         self._check_crashes_between_writes()
 
-        why = tr(
-            "Its term, its vote and its log must be forced to disk, or it will break "
-            "its promises after a crash."
-        )
+        why = tr("After a crash, it would break its promises.")
         what = tr("its term, its vote and its log")
         durable_fields = {
             name: getattr(self.process, name)
@@ -353,7 +352,10 @@ class JudgedServer(SingleNode):
                 "keeps its vote and its entries on disk after every individual write"
             )
             is_safe = (is_in_new_term or has_old_vote) and has_entries
-            self.must(is_safe, why, due.does(must), due.blames("writes"))
+            mistake = tr("Your server's disk is unsafe between two of its writes.")
+            self.must(
+                is_safe, why, due.does(must), due.blames("writes"), plainly=mistake
+            )
 
     def _check_applied_entries(self) -> None:
         """The server applies exactly the entries that this step has committed."""
@@ -387,11 +389,12 @@ class JudgedServer(SingleNode):
                 and tuple(request.entries) == leader.entries_from(previous + 1)
                 and request.leader_commit <= leader.commit_index
             )
-            why = tr(
-                "This request does not match its term, its log or its commit index. "
-                "self.replicate builds a correct request."
+            mistake = tr(
+                "Your server sent an AppendEntries that does not match its term, its "
+                "log or its commit index."
             )
-            self.must(is_truthful, why)
+            why = tr("self.replicate builds a correct request.")
+            self.must(is_truthful, why, due.blames("sends", request), plainly=mistake)
 
 
 def _timer_resets(effects: Sequence[Effect]) -> list[SetTimer]:
@@ -484,6 +487,10 @@ def _require_vote(
         mistake = tr("Your server should not have voted for {node}.", node=sender)
     is_right = bool(reply.vote_granted) == should_grant
     node.must(is_right, why, vote, answer, plainly=mistake)
+    if should_grant:
+        why = tr(
+            "A server must keep its vote for the whole term, or it could vote twice."
+        )
     node.require_fields("voted_for", why=why)
 
 
@@ -522,9 +529,8 @@ def _check_election_timeout(
     request = m.RequestVote(node.term, expected.last_log_index, expected.last_log_term)
     asks_all = all(node.turn.sent(to=other) == [request] for other in node.others)
     why = tr(
-        "Every other server must receive one {request}, because voters compare their "
-        "last entry with the candidate's.",
-        request=Short(request),
+        "Every other server must be asked once, with the candidate's term and its last "
+        "entry."
     )
     node.must(asks_all, why, due.sends(request, node.others))
     return tr("Starting an election changes neither the log nor what is committed.")
@@ -602,7 +608,7 @@ def _check_append_entries(
             "rejected.",
             term=request.term,
         )
-        node.must(not reply.success, why, _replies(node, success=False))
+        _require_rejection(node, reply, why)
         _require_role(node, why)
         return why
 
@@ -623,6 +629,13 @@ def _replies(node: JudgedServer, **fields: object) -> due.Demand:
     return due.sends(due.like(m.AppendEntriesReply, **fields), [node.sender])
 
 
+def _require_rejection(
+    node: JudgedServer, reply: m.AppendEntriesReply, why: str
+) -> None:
+    mistake = tr("Your server should not have accepted this request.")
+    node.must(not reply.success, why, _replies(node, success=False), plainly=mistake)
+
+
 def _check_rejects_entries(
     node: JudgedServer, request: m.AppendEntries, reply: m.AppendEntriesReply
 ) -> str:
@@ -638,7 +651,7 @@ def _check_rejects_entries(
         term=request.prev_log_term,
         index=previous,
     )
-    node.must(not reply.success, why_rejected, _replies(node, success=False))
+    _require_rejection(node, reply, why_rejected)
     why = tr(
         "The leader retries after the index given in a rejection, and no index is "
         "below 0."
@@ -648,6 +661,7 @@ def _check_rejects_entries(
         why,
         due.does(tr("replies with an index of at least 0")),
         due.blames("sends", reply),
+        plainly=tr("Your server's rejection has a negative index."),
     )
     why = tr(
         "The index in a rejection must be below prev_log_index={index}, or the same "
@@ -659,6 +673,7 @@ def _check_rejects_entries(
         why,
         due.does(tr("replies with an index below {index}", index=previous)),
         due.blames("sends", reply),
+        plainly=tr("The index in your server's rejection is too high."),
     )
     return why_rejected
 
@@ -675,7 +690,8 @@ def _check_accepts_entries(
         "Its log matches the leader's up to index {index}, so it must accept.",
         index=request.prev_log_index,
     )
-    node.must(reply.success, why, _replies(node, success=True))
+    mistake = tr("Your server rejected a request that fits its log.")
+    node.must(reply.success, why, _replies(node, success=True), plainly=mistake)
 
     entries_kept = common_length(node.before.log, node.expected.log)
     if entries_kept < len(node.before.log):
@@ -718,6 +734,11 @@ def _explain_follower_commit(node: JudgedServer, request: m.AppendEntries) -> st
             "be wrong.",
             index=last_new_index,
         )
+    if commit_index < node.expected.commit_index:
+        return tr(
+            "This request shows that the entries up to index {index} are committed.",
+            index=node.expected.commit_index,
+        )
     return tr(
         "This request shows that the entries up to index {index} are committed, but "
         "it does not show that for any later entry.",
@@ -759,10 +780,7 @@ def _check_append_reply(
 
 def _check_counts_success(node: JudgedServer, follower: Address) -> None:
     """After a success, the leader notes how far the follower's log matches its own."""
-    why = tr(
-        "A match index is the highest index that this follower has acknowledged. "
-        "A late reply never lowers it."
-    )
+    why = tr("A match index is the highest index that this follower has acknowledged.")
     node.require_fields("match_index", why=why)
 
     match_index = node.expected.match_index[follower]
@@ -778,6 +796,7 @@ def _check_counts_success(node: JudgedServer, follower: Address) -> None:
             why,
             due.does(tr("sends nothing to {node}", node=follower)),
             due.blames("sends", m.AppendEntries),
+            plainly=tr("Your leader sent {node} a needless request.", node=follower),
         )
 
     why = tr(

@@ -143,7 +143,7 @@ def tells_all_before_it_commits(trial: Trial) -> None:
     if m.VotesOverdue(tx) in node.timers:
         node.fires(m.VotesOverdue(tx))
     for participant in shuffled(trial, node.others):
-        require_undecided(node, why_undecided)
+        require_undecided(node, why_undecided, _early_commit(node, tx))
         node.hears(participant, m.PreAck(tx))
     why = tr("All participants have acknowledged PreCommit, so it must decide Commit.")
     require_decided(node, m.Commit(tx), node.others, why)
@@ -254,8 +254,10 @@ def only_asks_after_a_crash(trial: Trial) -> None:
             why,
             due.sends(m.DecisionRequest(tx), node.others),
         )
-        node.has("state", m.State.RECOVERING, why_undecided)
-        node.has("lock", lock_before_crash, why_undecided)
+        why = tr("After a crash, it is RECOVERING until it learns the decision.")
+        node.has("state", m.State.RECOVERING, why)
+        why = tr("The resource stays locked until the decision arrives.")
+        node.has("lock", lock_before_crash, why)
 
     verdict_class = pick(trial, (m.Commit, m.Abort))
     sender = pick(trial, node.others)
@@ -359,7 +361,7 @@ def _require_termination(
     node.must(tells_the_uncertain, why, demand, plainly=_early_commit(node, tx))
     for peer in order_of_acks(uncertain):
         why = tr("A participant is still uncertain and may abort on its own.")
-        require_undecided(node, why)
+        require_undecided(node, why, _early_commit(node, tx))
         node.hears(peer, m.PreAck(tx))
     if uncertain:
         why = tr(

@@ -203,10 +203,9 @@ def commits_with_all_votes(trial: Trial) -> None:
             "must decide Commit and nothing else."
         )
     require_decided(node, commit, voters, why)
-    why = tr("It has already decided, so it must not write the decision again.")
     node.must(
         node.turn.written == node.turn.decided == [commit],
-        why,
+        tr("One record is enough, and each forced write costs time."),
         due.writes(commit),
         due.decides(commit),
         due.nothing_else("writes"),
@@ -215,6 +214,7 @@ def commits_with_all_votes(trial: Trial) -> None:
 
     # A duplicate vote after the decision must change nothing.
     turn = node.hears(pick(trial, voters), m.Yes(tx))
+    why = tr("It has already decided, so it must not write the decision again.")
     node.must(
         not turn.written and not turn.decided, why, due.writes_no(), due.decides_no()
     )
@@ -331,10 +331,11 @@ def _require_in_doubt(trial: Trial, node: SingleNode, tx: str, old_value: str) -
     `node.has(field, expected, why)` checks one field of the student's process. A
     transaction writes its own name, `tx`, as the new value.
     """
+    why = tr("A participant that has voted yes is READY until the decision arrives.")
+    node.has("state", m.State.READY, why)
     why = tr(
         "Until the decision arrives, the resource is locked and has the new value."
     )
-    node.has("state", m.State.READY, why)
     node.has("lock", tx, why)
     node.has("value", tx, why)
     verdict_class = pick(trial, (m.Abort, m.Commit))
@@ -366,9 +367,8 @@ def promises_on_disk(trial: Trial) -> None:
 
     record = m.Prepared(tx, undo=old_value, redo=tx)
     why = tr(
-        "{record} must be on disk before Yes is sent, or a crash would break the "
-        "promise.",
-        record=Short(record),
+        "The record must be on disk before Yes is sent, or a crash would break the "
+        "promise."
     )
     node.must_save(record, why, before=m.Yes(tx))
     why = tr("One record is enough, and each forced write costs time.")
@@ -429,10 +429,11 @@ def aborts_for_good(trial: Trial) -> None:
     never_yes = tr("After this Abort, it must never vote yes.")
     turn = node.hears(asker, m.DecisionRequest(tx))
     why = tr("Nobody can have committed, so the node that asks must be told Abort.")
-    node.must(asker in turn.receivers(abort), why, due.sends(abort, [asker]))
+    is_told = asker in turn.receivers(abort)
+    node.must(is_told, why, due.sends_no(m.Commit), due.sends(abort, [asker]))
     node.must(
         set(turn.decided) == {abort},
-        tr("It must also decide Abort itself."),
+        tr("It has told {node} to abort, so it must never vote yes.", node=asker),
         due.decides(abort),
         due.nothing_else("decides"),
     )
@@ -441,10 +442,7 @@ def aborts_for_good(trial: Trial) -> None:
         never_yes,
         due.sends_no(m.Commit, m.Yes),
     )
-    why = tr(
-        "The decision must be on its disk, and only a forced write is guaranteed to "
-        "get there."
-    )
+    why = tr("After a crash, it could forget the decision and vote yes.")
     node.must_save(abort, why)
 
     # The coordinator's request for its vote arrives late, perhaps after a crash.

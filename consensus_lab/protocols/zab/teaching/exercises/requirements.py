@@ -14,7 +14,12 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
-from consensus_lab.grading.pictures.values import chips_of, facts_of_case, usual_fields
+from consensus_lab.grading.pictures.values import (
+    chips_of,
+    facts_of_case,
+    hidden_fields,
+    usual_fields,
+)
 from consensus_lab.grading.promises import due, pools
 from consensus_lab.grading.promises.judge import LONG
 from consensus_lab.grading.promises.single_node import (
@@ -27,7 +32,7 @@ from consensus_lab.grading.promises.single_node import (
     subset,
 )
 from consensus_lab.grading.promises.trial import Trial
-from consensus_lab.kernel import CLIENT, Address
+from consensus_lab.kernel import CLIENT, Address, Append, Context, Force
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Chip, tone_number
 from consensus_lab.protocols.election.messages import (
@@ -78,6 +83,12 @@ def _only_its_zxid(txn: Txn) -> str:
     return f"Txn({short(txn.zxid)}, …)"
 
 
+@short.register
+def _only_its_epoch(info: m.FOLLOWERINFO) -> str:
+    """A report shows only the accepted epoch, which the packet carries as a zxid."""
+    return f"FOLLOWERINFO({short(info.zxid)}, …)"
+
+
 # The handout does not name the records of the journal.
 
 
@@ -105,6 +116,12 @@ def _chip_of_zxid(zxid: Zxid, index: int) -> Chip:
 @usual_fields.register
 def _fields_of_peer(peer: Peer) -> tuple[str, ...]:
     return ("state", "current_epoch", "log")
+
+
+@hidden_fields.register
+def _hidden_of_peer(peer: Peer) -> tuple[str, ...]:
+    """Only a leader uses its field `epoch`. A follower's rule reads `zxid.epoch`."""
+    return ("sid",) if peer.state is State.LEADING else ("sid", "epoch")
 
 
 @facts_of_case.register
@@ -277,6 +294,8 @@ def chooses_the_epoch_after(
         "doesn't count for an epoch that it has already accepted."
     )
     epoch = max(reported) + 1
+    if isinstance(node.process.epoch, int) and node.process.epoch > epoch:
+        why = tr("It must be the first epoch after all accepted epochs.")
     mistake = tr(
         "Your leader chose epoch {found} instead of {expected}.",
         found=node.process.epoch,
@@ -519,19 +538,24 @@ def synchronises(trial: Trial, backlog: bool = False) -> None:
     # The learner connects, and reports that its log ends at `last_zxid`.
     _check_packets_of_sync(node, learner, last_zxid)
     why = tr(
-        "Its stage must be SYNCING. Otherwise it misses proposals or counts as up to "
-        "date too early."
+        "In any other stage, it misses proposals or counts as up to date too early."
     )
     node.must(
         leader.handlers[learner].stage is Stage.SYNCING,
         why,
         due.has(f"handlers[{learner}].stage", Stage.SYNCING),
+        plainly=tr("Your leader did not set the learner's stage to Stage.SYNCING."),
     )
     why = tr(
         "The learner may truncate entries that it has acknowledged, so its old ACKs "
         "must not count."
     )
-    node.has("outstanding", acks_of_others, why)
+    mistake = ""
+    if any(learner in voters for voters in leader.outstanding.values()):
+        mistake = tr("Your leader still counts an old ACK from {node}.", node=learner)
+    else:
+        why = tr("Only the old ACKs of this learner may be discarded.")
+    node.has("outstanding", acks_of_others, why, plainly=mistake)
 
 
 def _leader_of_six(trial: Trial) -> SingleNode:
@@ -565,40 +589,69 @@ def _check_packets_of_sync(node: SingleNode, learner: Address, last_zxid: Zxid) 
     beginning = sent[: len(expected_catch_up)]
     rest = sent[len(expected_catch_up) :]
     sent_to_nobody_else = sent == turn.sent()
-    why = tr(
-        "The learner must first receive what it lacks: {packets}.",
-        packets=Short(expected_catch_up),
-    )
+    why = tr("The learner must first receive the history that it lacks.")
+    mistake = ""
+    if not sent_to_nobody_else:
+        mistake = tr("Your leader sent packets to a server other than the learner.")
+    elif all(packet in sent for packet in expected_catch_up):
+        mistake = tr("Your leader sent its packets in the wrong order.")
     node.must(
         beginning == expected_catch_up and sent_to_nobody_else,
         why,
         *(due.sends(packet, [learner]) for packet in expected_catch_up),
+        plainly=mistake,
     )
-    why = tr(
-        "After that, it needs {packet} once in order to enter the epoch.",
-        packet=Short(newleader),
-    )
+    why = tr("The learner needs NEWLEADER in order to enter the epoch.")
     node.must(
         rest.count(newleader) == 1,
         why,
         due.sends(newleader, [learner]),
         due.nothing_else("sends", type(newleader)),
     )
-    why = tr(
-        "A follower needs each open proposal once, in order, before its COMMIT "
-        "arrives. An observer gets no proposals."
-    )
-    demands = [due.sends(proposal, [learner]) for proposal in proposals]
-    due_kinds = {type(packet) for packet in (*expected_catch_up, newleader, *proposals)}
-    for packet in rest:
-        if type(packet) not in due_kinds:
-            demands.append(due.sends_no(type(packet)))
-    node.must(
-        [packet for packet in rest if packet != newleader] == proposals, why, *demands
-    )
-    why = tr("Send with self.queue, or later packets may overtake these packets.")
+    others = [packet for packet in rest if packet != newleader]
+    _check_open_proposals(node, learner, others, proposals)
     # `self.queue` sends eagerly, which means without waiting for the disk.
-    node.must(all(outgoing.eager for outgoing in turn.left), why)
+    node.must(
+        all(outgoing.eager for outgoing in turn.left),
+        tr("Later packets may overtake them."),
+        due.does(tr("sends all packets with self.queue")),
+        plainly=tr("Your leader sent packets without self.queue."),
+    )
+
+
+def _check_open_proposals(
+    node: SingleNode, learner: Address, packets: list[Any], proposals: list[PROPOSAL]
+) -> None:
+    """Apart from the history and NEWLEADER, the `packets` are just these proposals."""
+    sent_proposals = [packet for packet in packets if isinstance(packet, PROPOSAL)]
+    mistake = ""
+    if learner == OBSERVER:
+        why = tr("An observer gets no proposals that are still open.")
+        mistake = tr("Your leader sent an open proposal to an observer.")
+    else:
+        why = tr(
+            "A follower needs each open proposal once, in order, before its COMMIT "
+            "arrives."
+        )
+        if all(proposal in sent_proposals for proposal in proposals):
+            mistake = tr("Your leader did not send just the open proposals, in order.")
+    demands = [due.sends(proposal, [learner]) for proposal in proposals]
+    if not proposals:
+        demands = [due.does(tr("sends no open proposal"))]
+        demands += [due.blames("sends", packet) for packet in sent_proposals]
+    node.must(sent_proposals == proposals, why, *demands, plainly=mistake)
+
+    for packet in packets:
+        if not isinstance(packet, PROPOSAL):
+            node.must(
+                False,
+                tr("The learner gets only its history, open proposals and NEWLEADER."),
+                due.does(tr("sends nothing else")),
+                due.blames("sends", packet),
+                plainly=tr(
+                    "Your leader sent an extra {kind}.", kind=type(packet).__name__
+                ),
+            )
 
 
 # -- making the student's server a follower --------------------------------------------
@@ -658,17 +711,7 @@ def logs_then_acknowledges(trial: Trial) -> None:
             node, turn, newly_logged, is_uptodate=isinstance(packet, m.UPTODATE)
         )
         expected_log += [txn.zxid for txn in newly_logged]
-        why = tr(
-            "The log must contain each transaction once, both on disk and in memory."
-        )
-        writes = [due.writes(m.Logged(txn)) for txn in newly_logged]
-        node.must(
-            turn.written == [m.Logged(txn) for txn in newly_logged],
-            why,
-            *(writes or [due.writes_no()]),
-            due.nothing_else("writes"),
-        )
-        node.has("log", tuple(expected_log), why)
+        _check_logged(node, newly_logged, tuple(expected_log))
         _check_not_applied(node, turn, uncommitted)
 
         commits_next = bool(uncommitted) and pick(trial, (False, False, True))
@@ -680,6 +723,23 @@ def logs_then_acknowledges(trial: Trial) -> None:
             packet = PROPOSAL(_txn(epoch, proposed_count))
             newly_logged = [packet.txn]
             uncommitted.append(packet.txn)
+
+
+def _check_logged(
+    node: SingleNode, txns: Sequence[Txn], expected_log: tuple[Zxid, ...]
+) -> None:
+    """Check that the last step has logged these transactions, and nothing else."""
+    why = tr("The log must contain each transaction once, both on disk and in memory.")
+    records = [m.Logged(txn) for txn in txns]
+    writes = [due.writes(record) for record in records] or [due.writes_no()]
+    node.must(node.turn.written == records, why, *writes, due.nothing_else("writes"))
+    mistake = ""
+    if txns and txns[-1].zxid not in node.process.log:
+        mistake = tr(
+            "Your follower did not add {zxid} to the log in its memory.",
+            zxid=Short(txns[-1].zxid),
+        )
+    node.has("log", expected_log, why, plainly=mistake)
 
 
 def _check_acks(
@@ -714,8 +774,12 @@ def _check_not_applied(node: SingleNode, turn: Turn, uncommitted: list[Txn]) -> 
         "so it must not be applied before its COMMIT."
     )
     unapplied = [due.decides_no(txn) for txn in uncommitted]
-    node.must(list(node.process.history.pending) == uncommitted, why, *unapplied)
-    node.must(set(turn.decided).isdisjoint(uncommitted), why, *unapplied)
+    is_pending = list(node.process.history.pending) == uncommitted
+    mistake = tr("Your follower treated a proposal as committed too soon.")
+    node.must(is_pending, why, *unapplied, plainly=mistake)
+    node.must(
+        set(turn.decided).isdisjoint(uncommitted), why, *unapplied, plainly=mistake
+    )
 
 
 # -- the follower truncates its log ----------------------------------------------------
@@ -739,64 +803,72 @@ def cuts_its_log(trial: Trial) -> None:
     expected_history = node.restored(node.journal).history
 
     turn = _deliver_trunc(trial, node, trunc_zxid, snapshot_zxid)
-    why = tr(
-        "It needs a new snapshot if, and only if, its own snapshot extends beyond the "
-        "truncation point."
-    )
-    node.has("needs_snapshot", trunc_zxid < snapshot_zxid, why)
     if trunc_zxid < snapshot_zxid:
-        why = tr(
-            "A snapshot cannot be truncated, so the server must give up and leave its "
-            "disk unchanged."
-        )
-        node.must(
-            node.process.state is State.LOOKING and not turn.written,
-            why,
-            due.has("state", State.LOOKING),
-            due.writes_no(),
-        )
-        node.has("log", log_before, why)
+        _check_gives_up(node, log_before)
         return
 
+    mistake = tr("Your follower asked for a new snapshot that it does not need.")
+    why = tr("Its own snapshot does not extend beyond the truncation point.")
+    node.has("needs_snapshot", False, why, plainly=mistake)
     expected_history.truncate(trunc_zxid)
     expected_log = tuple(txn.zxid for txn in expected_history.log)
     why = tr("It must keep its log up to that zxid and nothing after it.")
     mistake = tr("Your follower did not cut its log at {zxid}.", zxid=Short(trunc_zxid))
     node.has("log", expected_log, why, plainly=mistake)
     # `replica` is the state of the application, after the transactions in the log.
-    node.has("replica", expected_history.application.snapshot(), why)
+    mistake = tr("Your follower's state does not match its truncated log.")
+    why = tr("The transactions that were cut off must be undone, too.")
+    node.has("replica", expected_history.application.snapshot(), why, plainly=mistake)
     why = tr("Synchronization continues in this mode.")
     node.has("sync_mode", m.SyncMode.TRUNC, why)
     why = tr("The leader expects the first ACK only after NEWLEADER.")
     node.must(not turn.sent(ACK), why, due.sends_no(ACK))
 
-    _check_cut_on_disk(node, epoch, expected_log)
+    _check_cut_on_disk(node, trunc_zxid, epoch, expected_log)
+
+
+def _check_gives_up(node: SingleNode, log_before: tuple[Zxid, ...]) -> None:
+    """A follower whose snapshot goes too far asks for another, and changes nothing."""
+    mistake = tr("Your follower did not set self.needs_snapshot to True.")
+    why = tr(
+        "Its snapshot extends beyond the truncation point, so it needs a new snapshot."
+    )
+    node.has("needs_snapshot", True, why, plainly=mistake)
+    why = tr(
+        "A snapshot cannot be truncated, so the server must give up and leave its "
+        "disk unchanged."
+    )
+    has_given_up = node.process.state is State.LOOKING
+    node.must(
+        has_given_up and not node.turn.written,
+        why,
+        due.has("state", State.LOOKING),
+        due.writes_no(),
+        plainly="" if has_given_up else tr("Your follower did not leave its leader."),
+    )
+    node.has("log", log_before, why)
 
 
 def _check_cut_on_disk(
-    node: SingleNode, epoch: int, expected_log: tuple[Zxid, ...]
+    node: SingleNode, zxid: Zxid, epoch: int, expected_log: tuple[Zxid, ...]
 ) -> None:
-    """Once the follower has entered the epoch, a crash must not undo the truncation."""
-    cuts = [record for record in node.turn.written if isinstance(record, m.Truncated)]
-    node.hears(LEADER, NEWLEADER(Zxid(epoch, 0)))
-    log_after_crash = node.restored(node.journal).log
-    if cuts and cuts[-1].zxid != node.process.history.last_logged:
-        why = tr(
-            "When TRUNC arrived, it wrote Truncated({zxid}), which is the wrong zxid. "
-            "After a crash, the log would be {log}.",
-            zxid=Short(cuts[-1].zxid),
-            log=Short(log_after_crash),
-        )
-    else:
-        why = tr(
-            "The truncation must also be on disk. After a crash, the log would be "
-            "{log}.",
-            log=Short(log_after_crash),
-        )
+    """Once the follower has entered the epoch, a crash must not undo the truncation.
+
+    Only a copy of the follower gets NEWLEADER, so a report shows the step of TRUNC.
+    """
+    ctx = Context(node.me, LEADER)
+    node.process.clone().receive(NEWLEADER(Zxid(epoch, 0)), ctx)
+    writes = [effect for effect in ctx.effects if isinstance(effect, Force | Append)]
+    records = [*node.journal, *(write.record for write in writes)]
+    log_after_crash = node.restored(records).log
+
+    has_cut = any(isinstance(record, m.Truncated) for record in node.turn.written)
+    mistake = tr("Your follower cut its log in memory, but not on its disk.")
     node.must(
         log_after_crash == expected_log,
-        why,
-        due.does(tr("has written the truncation to its disk")),
+        tr("After a crash, the log would be {log}.", log=Short(log_after_crash)),
+        due.writes(m.Truncated(zxid)),
+        plainly="" if has_cut else mistake,
     )
 
 
@@ -867,10 +939,7 @@ def enters_with_its_history(trial: Trial) -> None:
     turn = node.hears(LEADER, NEWLEADER(Zxid(epoch, 0)))
 
     ack = ACK(Zxid(epoch, 0))
-    why = tr(
-        "The leader must receive {ack} once, or it cannot begin its epoch.",
-        ack=Short(ack),
-    )
+    why = tr("The leader needs this ACK to begin its epoch.")
     node.must(
         turn.sent() == turn.sent(to=LEADER) == [ack],
         why,
