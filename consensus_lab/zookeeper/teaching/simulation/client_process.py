@@ -17,6 +17,7 @@ from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation import recipe_errors
 from consensus_lab.zookeeper.teaching.simulation.live_client import (
     AFTER_GREETING,
+    NOT_REPEATABLE,
     ClientEntry,
     ClientOutcome,
     ClientView,
@@ -219,7 +220,8 @@ class ZooKeeperClient(Process):
         earlier_outcome = self.life.known_outcome(received)  # The simulator may have looked ahead from this state.
         self.life, outcome = self.life.tell(received)
         if earlier_outcome is not None and earlier_outcome.sent != outcome.sent:
-            raise recipe_errors.Unrepeatable(_listed(earlier_outcome.sent), _listed(outcome.sent))
+            sentence = tr(NOT_REPEATABLE, first=_listed(earlier_outcome.sent), second=_listed(outcome.sent))
+            raise recipe_errors.Unrepeatable(sentence)
         self._carry_out(outcome, ctx)
         recipe_has_just_ended = self.view.ended and not had_ended
         if recipe_has_just_ended and not self.bare:

@@ -127,6 +127,10 @@ ASYNCIO = (
     "The simulator cannot run asyncio. To wait for a change, give a `Watcher` to a read and await it. To pause, write "
     "`await {zk}.sleep(seconds)`"
 )
+NOT_REPEATABLE = (
+    "with the same answers, a recipe must send the same requests: it sent {first}, and when it ran again {second}. "
+    "Does it read a clock, or keep something between runs?"
+)
 
 
 class LiveClient:
@@ -587,7 +591,7 @@ class LiveClient:
         first_view, _hidden_state = expected  # what `state` returned the first time
         second_view = self.view()
         if second_view != first_view:
-            raise Unrepeatable(_progress(first_view), _progress(second_view))
+            raise Unrepeatable(tr(NOT_REPEATABLE, first=_progress(first_view), second=_progress(second_view)))
 
     def view(self) -> ClientView:
         """Return the visible state."""

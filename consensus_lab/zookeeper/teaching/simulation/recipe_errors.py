@@ -10,7 +10,6 @@ from typing import Any
 
 from consensus_lab.kernel.cast import PACKAGE_PREFIX
 from consensus_lab.kernel.context import TimeLimit
-from consensus_lab.language.sentences import tr
 
 CLIENT_PACKAGES = ("consensus_lab.zookeeper.client", "consensus_lab.zookeeper.teaching.simulation")
 """The packages that a recipe calls. Their frames are not part of the recipe."""
@@ -32,13 +31,6 @@ class Unrepeatable(RecipeMistake):
     """A recipe has acted differently when it ran again, for example because it reads a clock."""
 
     is_unrepeatable = True  # The engines, which import no subject, recognize the error by this.
-
-    def __init__(self, first: str, second: str) -> None:
-        sentence = (
-            "with the same answers, a recipe must send the same requests: it sent {first}, and when it ran again "
-            "{second}. Does it read a clock, or keep something between runs?"
-        )
-        super().__init__(tr(sentence, first=first, second=second))
 
 
 class Endless(BaseException):
