@@ -128,7 +128,7 @@ class Comparison(NamedTuple):
 
     @property
     def is_history(self) -> bool:
-        """Whether this is mostly a list of events, as for a recipe. Three columns would squeeze it between empty ones."""
+        """Whether this is mostly a list of events, as for a recipe. Three columns would squeeze that list."""
         is_plain_list = all(action.kind in ("does", "note") for action in self.yours.actions)
         other_count = len(self.before.actions) + len(self.required.actions)
         return self.is_whole_run and is_plain_list and len(self.yours.actions) > other_count + 2

@@ -25,6 +25,7 @@ from tests.grading.failures import (
     Failure,
     exercises_with_code,
     first_failure,
+    first_failure_of,
     simulated_tests,
     wrong_rules,
 )
@@ -92,6 +93,13 @@ def test_a_report_begins_with_the_mistake(lesson, mistake, sentence, tmp_path):
 )
 def test_a_report_has_no_advice_that_fits_only_another_mistake(lesson, mistake, misfit, tmp_path):
     assert misfit not in failure_of(lesson, mistake, tmp_path).error.failure.headline
+
+
+def test_the_right_message_to_the_wrong_node_is_named_as_such(tmp_path):
+    lesson = find_lesson("03")
+    text = lesson.read("solution.py").replace("ctx.broadcast(self.learners, ", "ctx.reply(")
+    failure = first_failure_of(lesson, "VotingAcceptor", text, tmp_path).error.failure
+    assert failure.headline.startswith("Your node sent Accepted(1.p1, red) to p1 instead of l1.")
 
 
 def test_a_call_whose_effect_no_check_demands_is_only_asked_about(tmp_path):

@@ -430,11 +430,12 @@ class Gap:
         helpers = [name for name in calls if name not in context_methods]
         context_call = f"ctx.{calls[len(helpers)]}"
         content_names = [type(content_in(effect)).__name__ for effect in self.expected]
-        if self.actual and content_names[0] not in known_names:
-            return ""
-        if self.actual:  # The student has made the call, but with a plain value in place of a message or a record.
+        if self.actual:  # The student has made the call, but not with a message or a record.
+            found = content_in(self.actual[0])
+            is_plain = isinstance(found, str | bytes | int | float | None)
             plain = "{found!r} is a plain value, but here {call} needs a value built with {kind}(...)."
-            return tr(plain, found=content_in(self.actual[0]), call=context_call, kind=content_names[0])
+            is_helpful = is_plain and content_names[0] in known_names
+            return tr(plain, found=found, call=context_call, kind=content_names[0]) if is_helpful else ""
 
         with traced_lines() as student_lines:
             _effects_of(self.student_class, self.before, self.message, self.ctx)

@@ -182,6 +182,11 @@ def _mistake_in_words(turn: Turn, demands: Sequence[due.Demand]) -> str:
         is_missing = bool(left_out) if demand.kind == "sends" else not matching
         if demand.mode != "must" or not is_missing:
             continue
+        if reached and reached.isdisjoint(_receivers_in(demands)):
+            nodes = {"found": ", ".join(sorted(reached)), "expected": ", ".join(left_out)}
+            return tr(
+                "Your node sent {message} to {found} instead of {expected}.", message=_named(demand.what), **nodes
+            )
         for deed in of_this_kind:
             is_alike = type(deed.value) is _class_of(demand.what) or deed in extra_deeds
             has_same_receiver = demand.kind != "sends" or not set(deed.to).isdisjoint(left_out)
@@ -189,6 +194,10 @@ def _mistake_in_words(turn: Turn, demands: Sequence[due.Demand]) -> str:
                 return _substitute_in_words(deed.kind, deed.value, demand.what)
         return _omission_in_words(demand, left_out)
     return ""
+
+
+def _receivers_in(demands: Sequence[due.Demand]) -> set[Address]:
+    return {node for demand in demands if demand.kind == "sends" for node in demand.detail or ()}
 
 
 def _class_of(pattern: object) -> type:
