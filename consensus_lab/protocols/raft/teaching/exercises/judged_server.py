@@ -285,7 +285,6 @@ class JudgedServer(SingleNode):
             due.does(tr("uses a random timeout")),
             plainly=tr("Your server set its election timer to the wrong duration."),
         )
-
         trial = self.trial
         if must_reset and not resets:
             trial.fail(
