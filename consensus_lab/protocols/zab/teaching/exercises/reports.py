@@ -8,22 +8,13 @@ from consensus_lab.grading.pictures.values import (
     hidden_fields,
     usual_fields,
 )
-from consensus_lab.grading.promises.single_node import (
-    short,
-)
+from consensus_lab.grading.promises.single_node import short
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Chip, tone_number
-from consensus_lab.protocols.election.messages import (
-    State,
-)
+from consensus_lab.protocols.election.messages import State
 from consensus_lab.protocols.zab import messages as m
-from consensus_lab.protocols.zab.messages import (
-    NEWLEADER,
-    PROPOSAL,
-    Txn,
-    Zxid,
-)
+from consensus_lab.protocols.zab.messages import NEWLEADER, PROPOSAL, Txn, Zxid
 from consensus_lab.protocols.zab.peer import Peer
 
 
