@@ -1,7 +1,7 @@
 """The board and the sentences of a run in which one node runs its rules, and a test plays all the others.
 
 The protocol's own functions cannot read those others, which are stand-ins without a state. So they are shown a world
-in which each stand-in is a process that has just been made, and we keep only what they say about the one real node.
+in which each stand-in is a process that has just been made, and we keep only what they draw for the one real node.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from consensus_lab.sim import World
 
 
 class OneRealNode:
-    """Adapts a protocol's board and wording to a cast with stand-ins. Raises BadInput if that cast cannot be remade."""
+    """Adapts a protocol's board to a cast with stand-ins. Raises BadInput if that cast cannot be remade."""
 
     def __init__(self, cast: Cast) -> None:
         self.node: Address = cast.parameters[ALONE]
@@ -59,18 +59,17 @@ class OneRealNode:
         grid = Grid((self.node,), columns, cells, title=title)
         return Board(badges, grid, standings=standings, details=whole.details)
 
-    def wording(self, usual: Wording) -> Wording:
-        """The protocol's sentences for the real node, and plain ones for what the test does."""
 
-        def of_step(arrival: Arrival) -> Iterable[Fact]:
-            if arrival.to == self.node and usual.of_step:
-                before = self._whole(arrival.before)
-                return usual.of_step(arrival._replace(before=before, after=self._whole(arrival.after)))
-            if arrival.sender == CLIENT and isinstance(arrival.new, StandIn):
-                return [arrival.fact("The test has {who} send {what}.", what=label_of(arrival.message))]
-            return ()
+def wording_with_stand_ins(usual: Wording) -> Wording:
+    """General sentences, which say only what is sent and received.
 
-        def of_results(before: View, after: View) -> Iterable[Fact]:
-            return usual.of_results(self._whole(before), self._whole(after)) if usual.of_results else ()
+    The protocol's own sentences also give reasons, such as "n1 has a quorum of ACKs". They find those in the other
+    nodes, or else assume that the rule is right, and neither holds in the run of a failed test.
+    """
+    return Wording(_order_to_stand_in, of_record=usual.of_record)
 
-        return Wording(of_step, of_results if usual.of_results else None, usual.of_record)
+
+def _order_to_stand_in(arrival: Arrival) -> Iterable[Fact]:
+    if arrival.sender == CLIENT and isinstance(arrival.new, StandIn):
+        return [arrival.fact("The test has {who} send {what}.", what=label_of(arrival.message))]
+    return ()

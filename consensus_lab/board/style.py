@@ -22,7 +22,7 @@ from functools import partial
 from types import ModuleType
 from typing import Any, NamedTuple, get_args
 
-from consensus_lab.board.stand_ins import OneRealNode
+from consensus_lab.board.stand_ins import OneRealNode, wording_with_stand_ins
 from consensus_lab.kernel import Address, Cast, Process, View
 from consensus_lab.kernel.cast import protocol_reference
 from consensus_lab.kernel.display import NOTHING, message_text
@@ -104,14 +104,14 @@ def style_of(cast: Cast) -> Style:
 
 
 def _style_with_stand_ins(cast: Cast) -> Style:
-    """The protocol's first board and its wording, for the one node of this cast that runs its rules."""
+    """The protocol's first board, for the one node of this cast that runs its rules."""
     try:
         real_node = OneRealNode(cast)
     except (BadInput, KeyError, ValueError):  # the cast was put together by hand, and cannot be made again
         return Style({"state": default_board})
     usual = style_of(real_node.whole_cast)
     first_board = next(iter(usual.boards.values()))
-    return Style({"state": partial(real_node.board, first_board)}, wording=real_node.wording(usual.wording))
+    return Style({"state": partial(real_node.board, first_board)}, wording=wording_with_stand_ins(usual.wording))
 
 
 def _first_function(modules: list[object], name: str) -> Callable[..., Any] | None:

@@ -225,11 +225,22 @@ def _found_leader(me: Address, new: Elector, received: Sequence[Delivery]) -> Fa
             "No better vote has arrived, so {who} {who:settles|settle} on {leader}.",
             **names,
         )
+    if not _has_heard_a_quorum(new):  # A faulty rule may join all the same.
+        return fact("{who} {who:joins|join} {leader}.", **names)
     return fact(
         "{who} {who:learns|learn} that a quorum has elected {leader}, "
         "and {who:joins|join}.",
         **names,
     )
+
+
+def _has_heard_a_quorum(new: Elector) -> bool:
+    """Whether the notifications that a server has kept name its leader often enough."""
+    notifications = [*new.recvset.items(), *new.out_of_election.items()]
+    supporters = {
+        sender for sender, heard in notifications if heard.vote.candidate == new.leader
+    }
+    return new.quorum.reached(supporters)
 
 
 def _changes_of_vote(me: Address, old: Elector, new: Elector) -> Iterator[Fact]:
