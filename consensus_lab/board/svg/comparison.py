@@ -1,7 +1,7 @@
 """Draws the three panels of a failing exercise as SVG.
 
 Each panel is filled from the top down, so nothing can overlap. In the wide picture the panels stand side by side, and
-equal rows are at the same height. In the narrow one they stand below each other.
+equal rows are at the same height. In the narrow one they stand below each other, and so they do for a long history.
 """
 
 from __future__ import annotations
@@ -30,7 +30,8 @@ NUMBER_WIDTH = 38  # the column of the line numbers in a path
 
 def comparison_svg(comparison: Comparison, width: int = WIDE_PICTURE, *, standalone: bool = False) -> str:
     """The whole picture, with the reason and the path below its panels. A `standalone` one has its style in it."""
-    draw_panels = _side_by_side if width >= WIDE_PICTURE else _stacked
+    is_one_list = width < WIDE_PICTURE or comparison.is_history
+    draw_panels = _stacked if is_one_list else _side_by_side
     parts, bottom = draw_panels(comparison, width)
     if comparison.reason:
         words = block(comparison.reason, FONT, True, width - 2 * PADDING)

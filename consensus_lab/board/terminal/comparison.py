@@ -1,6 +1,7 @@
 """Draws the three panels of a failing exercise in the cells of a terminal.
 
-They stand side by side, so that equal rows can be compared. In a narrow terminal they stand below each other.
+They stand side by side, so that equal rows can be compared. In a narrow terminal they stand below each other, and so
+they do for a long history.
 """
 
 from __future__ import annotations
@@ -66,8 +67,9 @@ def _path_line(line: PathLine, margin: int, room: int) -> list[Line]:
 
 def _panels(comparison: Comparison, width: int, with_speech: bool) -> list[Line]:
     room = min(width - 2 * len(SEPARATOR), 3 * WIDEST_PANEL)
-    if room < 3 * NARROWEST_PANEL:
-        columns = _columns(comparison, [max(width, NARROWEST_PANEL)] * 3, with_speech)
+    if room < 3 * NARROWEST_PANEL or comparison.is_history:
+        panel_width = max(min(width, 3 * WIDEST_PANEL), NARROWEST_PANEL)
+        columns = _columns(comparison, [panel_width] * 3, with_speech)
         return [line for blocks in columns for block in blocks for line in block]
 
     # Take the lowest picture. In a tie the first one wins, whose panels are equally wide.
