@@ -38,6 +38,7 @@ from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim.trace_files import command
 from consensus_lab.steps.own_rules import own_boards
 from consensus_lab.steps.path import lesson_after, system_for
+from consensus_lab.steps.searchable import can_search
 
 if TYPE_CHECKING:
     from consensus_lab.board.terminal import Span
@@ -450,7 +451,7 @@ def _after_a_failure(book: Workbook, report: Report, exercise: Exercise, failure
         hint = tr("For a hint: consensus-lab learn hint {typed} {number}", number=number, typed=book.typed)
     if failure.picture and failure.picture.is_whole_run:
         yield "  " + tr("This failure is already a whole run with your code, so you can watch it from its start.")
-    elif failure.picture:
+    elif failure.picture and not failure.shown.has_raised and can_search(book.lesson, exercise):
         offer = "For a whole run that shows the harm, use learn harm {typed} {number}, or press b in learn."
         yield "  " + tr(offer, number=number, typed=book.typed)
     yield "  " + hint

@@ -39,6 +39,7 @@ from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.first_attempts import can_take_attempt, give_attempt
 from consensus_lab.steps.own_rules import board_for, own_boards
 from consensus_lab.steps.path import is_optional, lesson_after, side_lessons, system_for
+from consensus_lab.steps.searchable import can_search
 from consensus_lab.tui.screens.again import in_terminal
 from consensus_lab.tui.screens.single_keys import ReadKey, single_keys
 from consensus_lab.tui.steps.child_commands import run_own_system, workbooks_beside
@@ -558,6 +559,11 @@ class LearnSession:
             yield f"z {offer[0].lower()}{offer[1:]}"
         yield from (tr("l list"), tr("r reset"), tr("q go back") if self.returns else tr("q quit"))
 
+    @property
+    def _may_find_harm(self) -> bool:
+        has_raised = self._failure is not None and self._failure.shown.has_raised  # It would end each run too early.
+        return not has_raised and can_search(self.book.lesson, self.exercise)
+
     def _keys_for_a_failure(self) -> Iterator[str]:
         if self._play_command():
             yield tr("o open the screen where it fails")
@@ -565,7 +571,7 @@ class LearnSession:
             yield tr("v picture")
         if self._picture and self._picture.is_whole_run:
             yield tr("b watch this whole run")
-        elif self._picture:
+        elif self._picture and self._may_find_harm:
             yield tr("b run it until it breaks")
         written_rule_fails = self._failure and self._failure.written  # An unwritten rule has nothing to debug.
         if written_rule_fails and self.questions is None:

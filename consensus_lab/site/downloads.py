@@ -33,7 +33,8 @@ ENGINES = {
         steps.pacing
     """,
     Role.GRADER: """
-        steps.files steps.harm steps.methods steps.own_rules steps.replay turns.__init__ turns.files turns.roles
+        steps.files steps.harm steps.methods steps.own_rules steps.replay steps.searchable
+        turns.__init__ turns.files turns.roles
         steps.path steps.units
         work.__init__ work.archives work.exports work.merging work.packs work.progress work.reader
         steps.earlier_work old_versions.blanks old_versions.project_search old_versions.failure_messages

@@ -1,8 +1,12 @@
-"""Searches for a whole run in which a student's rule does harm.
+"""Searches for a whole run in which a student's rule does harm: "Run it until it breaks", and `learn harm`.
 
-A requirement tests one node, and says what a wrong step could lead to. Here all nodes run the student's rule, in the
-trials that also judge an edited figure: the runs that refute known mistakes, the protocol's stories, and random runs.
-If no invariant is violated there, the exercise's own tests are played, as far as they consist of whole runs.
+A requirement tests one node, and says what a wrong step could lead to. Here all nodes run the student's rule. The
+search begins with the story of the exercise's step. It goes on with the trials that also judge an edited figure: the
+runs that refute known mistakes, the protocol's stories, and random runs. If no invariant is violated there, the
+exercise's own tests are played, as far as they consist of whole runs.
+
+Harm is a violated invariant, a missed goal, or a broken requirement of a recipe. A run that merely leaves the script
+of a test's story is none of these.
 """
 
 from __future__ import annotations
@@ -16,10 +20,11 @@ from pathlib import Path
 from types import ModuleType
 from typing import NamedTuple
 
+from consensus_lab.board.deck import Deck, StoryNarration
 from consensus_lab.check.trials import RAISES, EditTrial, ExhaustiveTrial, TrialOutcome
 from consensus_lab.check.trials.plans import trials_for
 from consensus_lab.grading.difference_from_library import first_difference, own_classes
-from consensus_lab.grading.findings import Finding, Refuted, title
+from consensus_lab.grading.findings import JUDGES, Finding, Refuted, title
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.grading.workbook import Workbook, writing
@@ -34,18 +39,22 @@ from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.sim import World
 from consensus_lab.sim.pickers import Seeded
 from consensus_lab.sim.trace_files import Filing, filing
+from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.methods import blocking_flaw
 from consensus_lab.steps.own_rules import PART, Part, casts_of, class_in_role, further_casts_of, parts_of
+from consensus_lab.steps.replay import Replay, Unrepeatable, replay
+from consensus_lab.steps.searchable import WHOLE_RUN_JUDGES
 
 NO_RUNS = "The simulator has no place for {name}, so there is no whole run to search."
 NONE_FOUND = (
     "The search found no run in which {name} does harm. That does not show that the rule is right: it tried only some "
     "stories and random runs."
 )
-WHOLE_RUN_JUDGES = frozenset({"script", "storm", "crash_at_every_point", "withstands", "every_schedule"})
-"""The names of the functions with which a test plays whole runs."""
+MOST_PLAYED_ROUNDS = 12
+"""A screen plays at most so many rounds by itself. A run that never makes progress can be much longer."""
 
 
 class Harm(NamedTuple):
@@ -53,6 +62,7 @@ class Harm(NamedTuple):
 
     sentence: str
     trace: Path | None = None  # the run, which ends where the harm shows; None if the search found none
+    run: Replay | None = None  # the same run for a screen; a project has only the trace
 
 
 def search_for_harm(book: Workbook, exercise: Exercise) -> Harm:
@@ -85,6 +95,7 @@ class _Search:
     def __init__(self, book: Workbook, exercise: Exercise) -> None:
         self._lesson = book.lesson
         self._exercise = exercise
+        self._file = book.exercise
         self._module = load_module(book.exercise)
         student_class = getattr(self._module, exercise.name, None)
         if not isinstance(student_class, type):
@@ -95,14 +106,30 @@ class _Search:
         self._error = ""  # the first error that the rule has raised
 
     def result(self) -> Harm:
-        finding = self._in_trials() or self._in_tests()
-        if finding:
-            return Harm(finding.headline, finding.keep())
+        if in_story := self._in_story():
+            return in_story
+        if finding := self._in_trials() or self._in_tests():
+            return Harm(finding.headline, finding.keep(), _run_of(finding))
         if self._error:
-            return Harm(tr("Your rule raises an error before any harm appears: {error}", error=self._error))
+            return Harm(tr("A run with your rule ends in an error before any harm appears: {error}", error=self._error))
         if self._has_played:
             return Harm(tr(NONE_FOUND, name=self._exercise.name))
         return Harm(tr(NO_RUNS, name=self._exercise.name))
+
+    def _in_story(self) -> Harm | None:
+        """Play the story of the exercise's step, so that the search never misses the harm that the step has shown."""
+        step = next((step for step in steps_of(self._lesson).all if step.exercise == self._exercise.name), None)
+        try:
+            run = replay(self._lesson, step, self._file) if step else None
+        except Unrepeatable:
+            return None
+        if run is None or not run.harm:
+            return None
+        cast = run.deck.start.cast
+        violation, *_ = run.deck.world(run.deck.last).violations()
+        steps = tuple(run.deck.steps)
+        finding = Finding(run.harm, how="", cast=cast, picker=Seeded(1), steps=steps, refutes=violation.invariant.name)
+        return Harm(finding.headline, finding.keep(), run)
 
     def _in_trials(self) -> Finding | None:
         """Search the protocol's stories and random runs for a violated invariant, or for a run without progress."""
@@ -128,11 +155,28 @@ class _Search:
                 _play(test, self._module)
             except Refuted as failure:
                 finding = failure.finding
-                if finding and finding.steps and not finding.raised and type(failure) is Refuted:
+                if failure.failure.has_raised or type(failure) is not Refuted:
+                    self._error = self._error or failure.failure.headline
+                elif finding and finding.steps and _is_harm(finding, test):
                     return finding
-                self._error = self._error or failure.failure.headline
             self._has_played = True
         return None
+
+
+def _is_harm(finding: Finding, test: Callable[[ModuleType], None]) -> bool:
+    """Whether a test has failed on an invariant, a goal or a requirement, and not on a line of its script."""
+    return finding.refutes not in ("", "expect") or not JUDGES.isdisjoint(test.__code__.co_names)
+
+
+def _run_of(finding: Finding) -> Replay:
+    """The run for a screen. It begins to play where the student's rule first acts differently from the library's."""
+    steps = finding.steps
+    has_banner = bool(steps[-1].world.violations())  # The board itself announces a violated invariant.
+    captions = {} if has_banner else {len(steps): [finding.headline]}
+    deck = Deck(World.of(finding.cast), steps, StoryNarration(captions=captions))
+    difference = first_difference(finding.cast, steps)
+    first_different_round = deck.round_of(difference.step) if difference else 0
+    return Replay(deck, max(first_different_round, deck.last - MOST_PLAYED_ROUNDS), harm=finding.headline)
 
 
 def _tests_with_whole_runs(lesson: Lesson, exercise: Exercise) -> Iterator[Callable[[ModuleType], None]]:

@@ -1,6 +1,7 @@
 """Plays the story of a step on the learner's rule.
 
-The result is a picture and never a verdict, because a rule that does nothing also survives most stories.
+The result is a picture and never a verdict, because a rule that does nothing also survives most stories. For the same
+reason, a screen shows a run without harm only after the rule has passed its tests.
 """
 
 from __future__ import annotations
@@ -40,6 +41,16 @@ class Replay:
     first: int  # the first round in which it differs from the story, or 0 if it does not
     harm: str = ""  # the violated invariant, as a sentence in the reader's language
     error: str = ""  # what the rule has raised in the step after the last round, as a sentence
+    is_stuck: bool = False  # whether the story's harm is a stall, and this run has not got past it either
+
+    @property
+    def shows_harm(self) -> bool:
+        """Whether this run may stand beside the verdict of a failed test."""
+        return bool(self.harm) or self.is_stuck
+
+
+class Unrepeatable(BadInput):
+    """The rule acts differently each time that it runs, so its run cannot be drawn. That is no mistake of the rule."""
 
 
 def story_of(name: str) -> Performance:
@@ -53,8 +64,8 @@ def story_of(name: str) -> Performance:
 def replay(lesson: Lesson, step: Step, file: Path) -> Replay | None:
     """Run the step's story on the exercise's class in `file`, which is a learner's exercise.py or a solution.py.
 
-    Returns None if the step has no story to run. Raises BadInput if the file cannot be loaded. This runs the learner's
-    code in this process. A rule that never ends is stopped, and counts as an error.
+    Returns None if the step has no story to run. Raises Unrepeatable, or BadInput if the file cannot be loaded. This
+    runs the learner's code in this process. A rule that never ends is stopped, and counts as an error.
     """
     if not step.exercise or not step.replayed_story:
         return None
@@ -82,15 +93,27 @@ def replay(lesson: Lesson, step: Step, file: Path) -> Replay | None:
 
     shared = _shared_steps(run, story)
     narration = _narration_of(run, story, shared, step.title)
+    is_stuck = False
     if not (harm or error):
-        narration = narration._replace(captions={len(run.steps): _closing_lines(step, story, run.world)})
+        is_stuck = _is_about_a_stall(step, story) and not read_claim(step.goal).holds(run.world)
+        closing_lines = _closing_lines(step, story, run.world, is_stuck=is_stuck)
+        narration = narration._replace(captions={len(run.steps): closing_lines})
     deck = Deck(run.start, run.steps, narration)
     first = deck.round_of(shared + 1) if shared < min(len(run.steps), len(story.trace)) else 0
-    return Replay(deck, first, harm, error)
+    return Replay(deck, first, harm, error, is_stuck)
 
 
 def _error_in_words(failure: BaseException | None) -> str:
-    """Say what a rule has raised. The rules of a node with inner roles are the simulator's, so we don't name those."""
+    """Say what a rule has raised, or raise Unrepeatable.
+
+    The rules of a node with inner roles are the simulator's, so we don't name those.
+    """
+    if failure is not None and getattr(failure.__cause__, "is_unrepeatable", False):
+        sentence = (
+            "There is no run to show, because your code acts differently each time that it runs, for example "
+            "because it reads a clock. That does not affect the tests."
+        )
+        raise Unrepeatable(tr(sentence))
     if not isinstance(failure, RuleFailed) or not isinstance(failure.process, RunsInnerCode) or not failure.__cause__:
         return translated(str(failure))
     error = failure.__cause__
@@ -118,14 +141,17 @@ def _narration_of(run: Rerun, story: Performance, shared: int, title: str) -> St
     return narration._replace(folds=folds)
 
 
-def _closing_lines(step: Step, story: Performance, end: World) -> list[str]:
+def _is_about_a_stall(step: Step, story: Performance) -> bool:
+    """Whether the harm in this story is that the step's goal is never reached."""
+    return bool(step.goal) and not (step.replay or step.harmless or story.violations)
+
+
+def _closing_lines(step: Step, story: Performance, end: World, *, is_stuck: bool) -> list[str]:
     """Say how a run without a violation compares with the story's harm. These lines are only about this one run."""
     unfinished = unmet_goals(end) if descriptor_of(end.cast).inner_roles else ()
-    goal = "" if step.replay else step.goal
-    is_stall = bool(goal) and not (story.violations or step.harmless)
-    if is_stall and read_claim(goal).holds(end):
+    if _is_about_a_stall(step, story) and not is_stuck:
         return [tr("This time, the run gets past the point where it was stuck.")]
-    lines = [tr("The run is not past the point where it was stuck.")] if is_stall else []
+    lines = [tr("The run is not past the point where it was stuck.")] if is_stuck else []
     if story.violations:
         _, violation = story.violations[0]
         lines.append(tr("This has held throughout the run: {claim}.", claim=translated(violation.invariant.sentence)))

@@ -19,10 +19,12 @@ from consensus_lab.grading.projects.bank import hand_in, known_bugs, solutions
 from consensus_lab.grading.reports import FORMATS
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.kernel.cast import cast_words
+from consensus_lab.protocols.two_phase_commit.messages import Yes
 from consensus_lab.scenarios.replay import recorded_scenario
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.browser.grading.own_runs import board_answer
 from consensus_lab.steps.harm import search_for_harm
+from consensus_lab.steps.methods import with_method
 from consensus_lab.steps.own_rules import own_board, own_boards, own_command, parts_of
 from consensus_lab.tui.app import SteppingApp
 from consensus_lab.tui.opening import open_session
@@ -97,12 +99,26 @@ def test_the_screen_opens_with_the_picture_and_then_shows_the_run(report):
     assert asyncio.run(screens()) == [True, True]
 
 
-def test_the_run_of_one_node_has_the_protocols_wording(report):
+def test_in_the_run_of_one_node_each_message_has_its_true_sender(report):
     trace = report.results[0].failure.run.trace
     deck = deck_of(recorded_scenario(Path(trace)).perform())
     sentences = " ".join(deck.sentence(at) for at in range(1, deck.last + 1))
-    assert "p1 votes yes" in sentences
-    assert "Yes from a client" not in sentences
+    assert "The test has p1 send Yes" in sentences
+    senders = {arrow.sender for at in range(deck.last + 1) for arrow in deck.scene(at).arrows if arrow.kind is Yes}
+    assert senders == {"p1"}
+
+
+def test_the_run_of_one_node_gives_no_reason_that_only_the_right_rule_has(tmp_path):
+    book = solved("06", tmp_path)
+    two_acks = (
+        "def may_commit(self, zxid):\n    return zxid == min(self.outstanding) and len(self.outstanding[zxid]) >= 2"
+    )
+    book.write(with_method(book.text, book.lesson, "CommittingLeader", two_acks))
+    failure = grade(book, only="CommittingLeader", briefly=True).results[0].failure
+    deck = deck_of(recorded_scenario(Path(failure.run.trace)).perform())
+    assert "not a quorum" in failure.headline
+    assert "ACK" in deck.sentence(deck.last)
+    assert [at for at in range(deck.last + 1) if "quorum" in deck.sentence(at)] == []
 
 
 @pytest.mark.parametrize(
@@ -118,8 +134,9 @@ def test_the_run_with_harm_ends_in_a_violation(number, mistake, exercise, tmp_pa
 @pytest.mark.parametrize(
     ("number", "mistake", "harm_in_words"),
     [
-        ("12", "watches the parent", "One release will wake several clients"),
-        ("07", "writes the number without zeros", "does not play out as written"),
+        ("12", "watches the parent", "Needless wake-up"),
+        ("07", "writes without a version", "One addition is missing"),
+        ("07", "without the condition expected not in", "Lost update"),
     ],
 )
 def test_a_wrong_recipe_and_a_wrong_part_of_the_server_get_a_whole_run(number, mistake, harm_in_words, tmp_path):
@@ -128,6 +145,15 @@ def test_a_wrong_recipe_and_a_wrong_part_of_the_server_get_a_whole_run(number, m
     harm = search_for_harm(book, book.lesson.exercise_named(name))
     assert harm_in_words in harm.sentence
     assert recorded_scenario(harm.trace).perform().trace
+
+
+def test_a_run_that_only_leaves_a_script_is_no_harm_and_grade_offers_no_search(tmp_path):
+    book = mistaken("07", "writes the number without zeros", tmp_path)
+    harm = search_for_harm(book, book.lesson.exercise_named("NumberingProcessor"))
+    assert (harm.trace, harm.run) == (None, None)
+    assert "as written" not in harm.sentence
+    report = grade(book, only="NumberingProcessor", briefly=True)
+    assert "learn harm" not in " ".join(report_lines(book, report, show_all=False))
 
 
 def test_grade_says_that_a_failed_recipe_is_a_whole_run(tmp_path):

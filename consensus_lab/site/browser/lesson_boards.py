@@ -45,19 +45,24 @@ def play(workbook: Workbook, target: str, rendition: Rendition | None = None) ->
 
 def with_prints(performance: Performance, rendition: Rendition | None = None) -> Json:
     """Export a run of the student's code for the site's player, together with what each step prints."""
-    data = translated_in(export(performance))
+    return {"data": _frames_with_prints(performance), "deck": export_deck(deck_of(performance), only=rendition)}
+
+
+def _frames_with_prints(performance: Performance) -> Json:
+    data: Json = translated_in(export(performance))
     world_before = performance.start
     for frame, step in zip(data["frames"], performance.trace, strict=True):
         frame["printed"] = printed_in(world_before, step)
         world_before = step.world
-    return {"data": data, "deck": export_deck(deck_of(performance), only=rendition)}
+    return data
 
 
-def exported_run(deck: Deck, first: int = 0, rendition: Rendition | None = None) -> Json:
+def exported_run(deck: Deck, first: int = 0, rendition: Rendition | None = None, *, prints: bool = False) -> Json:
     """Export the steps of a deck for the site's player, and its rounds from number `first` on."""
     # `export` needs a performance, so wrap the steps in a scenario whose script only hands them over.
-    scenario = Scenario("", deck.start.cast, lambda stage: stage.steps.extend(deck.steps))
-    return {"data": translated_in(export(scenario.perform())), "deck": export_deck(deck, first, rendition)}
+    performance = Scenario("", deck.start.cast, lambda stage: stage.steps.extend(deck.steps)).perform()
+    data = _frames_with_prints(performance) if prints else translated_in(export(performance))
+    return {"data": data, "deck": export_deck(deck, first, rendition)}
 
 
 @cache

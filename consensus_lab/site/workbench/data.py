@@ -27,6 +27,7 @@ from consensus_lab.steps.earlier_work import filler_of
 from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.own_rules import own_boards
 from consensus_lab.steps.path import destination_of, stops, system_for, units_with
+from consensus_lab.steps.searchable import can_search
 
 FOLDER = "work"
 CLICKABLE_KINDS = {"Prediction": "prediction", "Adversary": "game"}
@@ -125,6 +126,7 @@ def _described_exercise(lesson: Lesson, exercise: Exercise, handout: str) -> dic
         "task": FOLDED_HTML.sub("", as_html(task, "task")),
         "calls": calls_html,
         "hints": hints,
+        "isSearchable": can_search(lesson, exercise),
     }
 
 

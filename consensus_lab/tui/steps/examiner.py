@@ -50,12 +50,6 @@ class Verdict:
         return next((result.printed for result in self.results if result.printed.strip()), "")
 
     @property
-    def failing_run(self) -> tuple[Path, int] | None:
-        """The trace of the failure, and the step at which it goes wrong."""
-        run = self.failure.shown.run if self.failure else None
-        return (Path(run.trace), run.step) if run else None
-
-    @property
     def headline(self) -> Span:
         if self.has_passed:
             return Span(tr("✓ Your rule passes all of its tests."), "green", bold=True)
@@ -117,11 +111,11 @@ def report_sheet(verdict: Verdict, book: Workbook, width: int) -> Sheet:
 
 
 def _failure_sheet(failure: Result, book: Workbook, width: int) -> Sheet:
-    """The steps of the failing run are left to the board, and the library's answer to its own panel."""
+    """The picture takes the place of the simulator's steps, and the library's answer is left to its own panel."""
     parts = failure.shown.beside_board()
-    if failure.picture is not None and not failure.picture.is_whole_run:
-        parts = parts._replace(case="")  # The picture's first panel says the same.
-    elif failure.picture is not None and parts.account:
+    if failure.picture is not None:
+        parts = parts._replace(case="")  # The picture says the same.
+    if failure.picture is not None and failure.picture.is_whole_run and parts.account:
         parts = parts._replace(setting="", account=())  # The picture tells the same run, and marks the mistake.
     sheet = Sheet().say(without_folder(parts.headline, book), width, bold=True)
     if failure.status != "error":  # A file that cannot be loaded fails before any test.

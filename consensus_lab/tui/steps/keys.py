@@ -62,7 +62,7 @@ def writing_keys() -> Groups:
         Key("s", "show('solution')", "s", tr("show our version of the rule")),
         Key("r", "show('result')", "r", tr("show the result of the tests")),
         Key("b", "show('board')", "b", tr("show the board")),
-        Key("f", "failing_run", "f", tr("watch the run in which a test has failed")),
+        Key("f", "run_until_it_breaks", "f", tr("after a failed test, find a run in which your rule does harm")),
         Key("right,space", "round(1)", "→", tr("the next round on the board")),
         Key("left", "round(-1)", "←", tr("the previous round on the board")),
         Key("pagedown", "turn_page(1)", "pgdn", tr("scroll down by a page")),

@@ -116,7 +116,6 @@ class Projector:
     film: Film
     at: int = 0
     is_playing: bool = False  # whether it goes to the next round by itself
-    is_replay: bool = False  # whether it is the step's story on the learner's rule, which proves nothing
 
     def go(self, by: int) -> None:
         last = max(len(self.film.slides) - 1, 0)

@@ -21,6 +21,7 @@ from typing import Any, NamedTuple
 from consensus_lab.board.slide import Slide
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.runner.launcher import surroundings
+from consensus_lab.grading.workbook import Workbook
 from consensus_lab.installation import python_command
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.catalogue import speaking
@@ -30,14 +31,14 @@ from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.scenarios.time_limit import time_limit
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.steps.files import Step
-from consensus_lab.steps.replay import replay, story_of
-from consensus_lab.tui.board.model import BoardModel
-from consensus_lab.tui.opening import open_session
+from consensus_lab.steps.replay import Replay, Unrepeatable, replay, story_of
 
 IMPORT_SECONDS = 3
 """The processor time that the top level of the learner's file may take."""
 GIVE_UP_SECONDS = 60
 """After so long the child ends itself. Only a call into C, which no time limit can interrupt, lasts until then."""
+GIVE_UP_SEARCH_SECONDS = 300
+"""The same for a search, which takes a quarter of a minute at most on a slow computer."""
 MOST_ROUNDS = 60
 """Of a longer run, only the end is shown."""
 USERS_MODULE = "consensus_lab_user_"
@@ -49,11 +50,12 @@ class Film(NamedTuple):
 
     slides: tuple[Slide, ...] = ()
     first: int = 0  # the index of the slide at which to begin
-    ending: str = ""  # the error that has ended the run, or that has kept it from starting
+    ending: str = ""  # the error that has ended the run, or why there is no run
+    shows_harm: bool = False
 
 
 class Replayer:
-    """The screen's handle on the child. `replay` and `trace` wait for it, so call them in a thread."""
+    """The screen's handle on the child. `replay` and `search` wait for it, so call them in a thread."""
 
     def __init__(self, lesson: Lesson, step: Step) -> None:
         self._setup = {"folder": str(lesson.folder), "step": dataclasses.asdict(step), "language": language()}
@@ -71,9 +73,9 @@ class Replayer:
         """The step's story on the rule in this file."""
         return self._ask({"rule": os.path.abspath(file)})
 
-    def trace(self, file: Path, step: int) -> Film:
-        """A run that the tests have saved, to be shown from just before this step."""
-        return self._ask({"trace": os.path.abspath(file), "step": step})
+    def search(self, file: Path) -> Film:
+        """A whole run in which the rule in this file does harm. If none is found, the film only says so."""
+        return self._ask({"rule": os.path.abspath(file), "search": True})
 
     def interrupt(self) -> None:
         """Give up the request that is under way, if any. The next one gets a new process."""
@@ -129,42 +131,43 @@ def serve() -> None:
         with suppress(Exception):  # This only imports ahead, while the learner is typing.
             story_of(step.replayed_story)
         for line in requests:
-            faulthandler.dump_traceback_later(GIVE_UP_SECONDS, exit=True)
-            answer = _answer(lesson, step, json.loads(line))
+            request = json.loads(line)
+            patience = GIVE_UP_SEARCH_SECONDS if "search" in request else GIVE_UP_SECONDS
+            faulthandler.dump_traceback_later(patience, exit=True)
+            answer = _answer(lesson, step, request)
             faulthandler.cancel_dump_traceback_later()
             answers.write(answer)
             answers.flush()
 
 
 def _answer(lesson: Lesson, step: Step, request: dict[str, Any]) -> bytes:
+    file = Path(request["rule"])
     try:
         with unnoticed():
-            if "rule" in request:
-                return _pickled(_replayed(lesson, step, Path(request["rule"])))
-            return _pickled(_recorded(request["trace"], request["step"]))
+            with time_limit(IMPORT_SECONDS):
+                load_module(file)
+            if "search" in request:
+                return _pickled(_searched(lesson, step, file))
+            return _pickled(_film_of(replay(lesson, step, file)))
+    except Unrepeatable as error:
+        return _pickled(Film(ending=str(error)))
     except (Exception, SystemExit, TimeLimit) as error:
         return _pickled(Film(ending=tr("This run cannot be shown: {reason}", reason=error)))
 
 
-def _replayed(lesson: Lesson, step: Step, file: Path) -> Film:
-    with time_limit(IMPORT_SECONDS):
-        load_module(file)
-    run = replay(lesson, step, file)
+def _searched(lesson: Lesson, step: Step, file: Path) -> Film:
+    from consensus_lab.steps.harm import search_for_harm  # It loads the model checker.
+
+    found = search_for_harm(Workbook(lesson, file), lesson.exercise_named(step.exercise))
+    return _film_of(found.run) if found.run else Film(ending=found.sentence)
+
+
+def _film_of(run: Replay | None) -> Film:
     if run is None:
         return Film()
     rounds = range(run.deck.last + 1)[-MOST_ROUNDS:]
     slides = tuple(run.deck.slide(at) for at in rounds)
-    return Film(slides, max(run.first - 1 - rounds.start, 0), run.error)
-
-
-def _recorded(trace: str, step: int) -> Film:
-    session = open_session(trace)
-    session.end()
-    deck = BoardModel(session).deck
-    rounds = range(deck.last + 1)[-MOST_ROUNDS:]
-    slides = tuple(deck.slide(at) for at in rounds)
-    decisive_round = deck.round_of(min(step, len(deck.steps)))
-    return Film(slides, max(decisive_round - 1 - rounds.start, 0), str(session.failure or ""))
+    return Film(slides, max(run.first - 1 - rounds.start, 0), run.error, run.shows_harm)
 
 
 class _Pickler(pickle.Pickler):

@@ -2,6 +2,9 @@
 
 The page has two modes. In the editor, keys type text. Outside it, single letters show the hints and the other panels.
 Escape leaves the editor, and so does a run that passes. Enter returns to it, or goes on once the rule has passed.
+
+After a failed test, the board shows only runs in which the rule does harm: the step's story, or a run that the learner
+has asked to search for. If there is neither, there is no board, and the picture is the failing case in the report.
 """
 
 from __future__ import annotations
@@ -22,10 +25,12 @@ from textual.message import Message
 
 from consensus_lab.board.terminal import Span, motion_seconds
 from consensus_lab.grading.exercise_text import Flaw
+from consensus_lab.grading.reports import Result
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.steps.methods import blocking_flaw, hand_in_notice, missing_def_advice
+from consensus_lab.steps.searchable import can_search
 from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.sheet import MARGIN, Canvas, Sheet, SheetScreen
 from consensus_lab.tui.screens.reports import help_dialog
@@ -59,6 +64,8 @@ NARROWEST_COLUMN = 80
 WATCH_SECONDS = 0.5
 """The time between two checks whether another program has changed the file."""
 SECONDS_PER_ROUND = 1.5
+PENDING = Film(ending="…")
+"""Stands on the board while a run is being drawn, or waits for the verdict."""
 KEYS_IN_EDITOR = {
     "ctrl+r": "run",
     "f5": "run",
@@ -77,6 +84,16 @@ class Finished(Message):
     """Work in a thread has ended. `then` takes up its result on the screen's own thread."""
 
     then: Callable[[], None]
+
+
+@dataclass
+class Films:
+    """The runs of the rule that was last tested. Each is None until the replayer has made it."""
+
+    story: Film | None = None  # the step's story on that rule
+    found: Film | None = None  # what the search for harm has found
+    request: object | None = None  # identifies the film that the replayer is making, as long as it is wanted
+    is_searching: bool = False
 
 
 class ExerciseScreen(SheetScreen):
@@ -156,6 +173,8 @@ class WritingScreen(ExerciseScreen):
         self.projector = Projector(still.title, Film((still,))) if still else None
         self.flaw: Flaw | None = None  # what has kept the last run from starting
         self.verdict: Verdict | None = None
+        self.films = Films()
+        self._can_search = can_search(walk.lesson, self.exercise)
         self._judged = self.draft.book  # or its copy without the other steps that are half-written
         self._hand_in_notice = ""  # says so, in that case
         self._flaw_advice = ""
@@ -216,6 +235,8 @@ class WritingScreen(ExerciseScreen):
             self.draw()
 
     def _follow_draft(self) -> None:
+        if self._run_version != self.draft.changes:
+            self._stop_searching()
         self.editor.indent = self.draft.indent
         if self.editor.text != self.draft.text.removesuffix("\n"):
             self.editor.replace_all(self.draft.text)
@@ -298,8 +319,10 @@ class WritingScreen(ExerciseScreen):
         if self.is_testing:
             self._is_run_pending = self._run_version != self.draft.changes
             return
+        self._stop_searching()
         self._run_version = self.draft.changes
         self.verdict = None
+        self.films = Films()
         self._hand_in_notice = ""
         self.flaw = blocking_flaw(self.draft.file_text, self.walk.lesson, self.exercise.name)
         if self.flaw is not None:
@@ -308,19 +331,27 @@ class WritingScreen(ExerciseScreen):
         try:
             self._judged = self.draft.book.runnable()
         except BadInput as error:
+            self.projector = None
             self._take_verdict(Verdict(self.exercise.name, trouble=str(error)))
             return
         self._hand_in_notice = hand_in_notice(self.draft.file_text)
+        self._start_tests()
+
+    def _start_tests(self) -> None:
+        """The story is drawn meanwhile, in another process."""
         assert self._examiner is not None
         assert self._replayer is not None
         self.is_testing = True
         self._in_thread(partial(self._examiner.judge, self._judged, self.exercise.name), self._take_verdict)
         if self.walk.step.replayed_story:
-            self._load_film(partial(self._replayer.replay, self._judged.exercise), tr("A run on your rule"))
-            assert self.projector is not None
-            self.projector.is_replay = True
+            self._order_film(partial(self._replayer.replay, self._judged.exercise), self._take_story)
+        else:
+            self.films.story = Film()
+        if self.projector is not None:  # An empty board keeps the editor in its place.
+            self.projector = Projector(tr("A run on your rule"), PENDING)
 
     def _show_flaw(self, flaw: Flaw) -> None:
+        self.projector = None
         row = flaw.line - self.draft.first_line
         self._is_error_in_editor = 0 <= row < self.editor.document.line_count
         if self._is_error_in_editor:
@@ -336,6 +367,7 @@ class WritingScreen(ExerciseScreen):
             self.action_run()
             return
         if self._run_version != self.draft.changes:
+            self.projector = None
             return  # The file has changed under the tests, so nobody knows which text they have judged.
         self.verdict = verdict
         self._reports.clear()
@@ -343,27 +375,98 @@ class WritingScreen(ExerciseScreen):
         self.action_show("result")
         if verdict.has_passed:
             self.action_leave_editor()
-            if self.walk.step.replayed_story and not verdict.printed:
-                self.action_show("board")
+            if self.walk.step.replayed_story:
+                self.projector = Projector(tr("A run on your rule"), PENDING)
+                if not verdict.printed:
+                    self.action_show("board")
+        self._show_story()
 
-    def _load_film(self, make: Callable[[], Film], title: str) -> None:
+    # -- the runs on the board -----------------------------------------------------------------------------------------
+
+    def _order_film(self, make: Callable[[], Film], take: Callable[[Film], None]) -> None:
+        """Have the replayer make a film in place of the one that it may be working on."""
         assert self._replayer is not None
         self._replayer.interrupt()
-        projector = self.projector = Projector(title, Film(ending="…"))
+        request = object()
+        self.films.request = request
 
-        def play(film: Film) -> None:
-            projector.film = film._replace(ending=without_folder(film.ending, self._judged))
-            projector.is_playing = True
-            projector.go(film.first)
+        def take_if_wanted(film: Film) -> None:
+            if self.films.request is request:
+                self.films.request = None
+                take(film._replace(ending=without_folder(film.ending, self._judged)))
 
-        self._in_thread(make, play)
+        self._in_thread(make, take_if_wanted)
 
-    def action_failing_run(self) -> None:
-        failing_run = self.verdict.failing_run if self.verdict else None
-        # A trace is played with the code as it is now, so after a change it would not show the failure.
-        if failing_run is not None and self._replayer is not None and self._run_version == self.draft.changes:
-            self._load_film(partial(self._replayer.trace, *failing_run), tr("The run in which the test fails"))
+    def _take_story(self, film: Film) -> None:
+        self.films.story = film
+        self._show_story()
+
+    def _show_story(self) -> None:
+        """Once both the verdict and the story are there, play the story, unless it would contradict the verdict."""
+        verdict = self.verdict
+        story = self.films.story
+        if verdict is None or story is None:
+            return
+        if not (self.walk.step.replayed_story and (verdict.has_passed or story.shows_harm)):
+            self.projector = None
+            return
+        self._play_story(story)
+        failure = verdict.failure
+        is_reading = self.panel != "result" or self.panel_top > 0 or self._run_version != self.draft.changes
+        if failure is not None and not (is_reading or failure.shown.printed):
             self.action_show("board")
+
+    def _play_story(self, story: Film) -> None:
+        """A failed test names the nodes and values of its own case, so the title warns that this is another run."""
+        has_passed = self.verdict is not None and self.verdict.has_passed
+        self._play(tr("A run on your rule") if has_passed else tr("Another run: the story on your rule"), story)
+
+    def _play(self, title: str, film: Film) -> None:
+        self.projector = Projector(title, film, is_playing=True)
+        self.projector.go(film.first)
+
+    @property
+    def _failure(self) -> Result | None:
+        """The test that the rule fails, unless the learner has changed the rule since."""
+        is_current = self._run_version == self.draft.changes
+        return self.verdict.failure if self.verdict is not None and is_current else None
+
+    @property
+    def _offers_harm(self) -> bool:
+        """Whether "run it until it breaks" may lead to a run. An error in the rule would end each run too early."""
+        if self._failure is None or self.films.story is None:
+            return False
+        if self.films.found is not None:
+            return self.films.found.shows_harm
+        has_run = self._failure.status == "fail" and self._failure.written and not self._failure.shown.has_raised
+        return self.films.story.shows_harm or (has_run and self._can_search)
+
+    def action_run_until_it_breaks(self) -> None:
+        if not self._offers_harm or self.films.is_searching:
+            return
+        assert self.films.story is not None
+        assert self._replayer is not None
+        if self.films.story.shows_harm:
+            self._play_story(self.films.story)
+            self.action_show("board")
+        elif self.films.found is not None:
+            self._take_found(self.films.found)
+        else:
+            self.films.is_searching = True
+            self._order_film(partial(self._replayer.search, self._judged.exercise), self._take_found)
+
+    def _take_found(self, film: Film) -> None:
+        self.films.is_searching = False
+        self.films.found = film
+        if film.shows_harm:
+            self._play(tr("A whole run with your rule"), film)
+            self.action_show("board")
+
+    def _stop_searching(self) -> None:
+        if self.films.is_searching and self._replayer is not None:
+            self.films.is_searching = False
+            self.films.request = None
+            self._replayer.interrupt()
 
     def _play_on(self) -> None:
         if self.projector is not None and self.projector.is_playing and self._shows_board:
@@ -539,16 +642,12 @@ class WritingScreen(ExerciseScreen):
 
     def _board(self, width: int, rows: int) -> Sheet:
         assert self.projector is not None
-        warning = Sheet()
-        has_failed = self.verdict is not None and self.verdict.failure is not None
-        # In a narrow window, the status stands right below the board.
-        is_said_below = has_failed and not self._is_wide and self._run_version == self.draft.changes
-        if self.projector.is_replay and not self.has_passed and not is_said_below:
-            if has_failed:
-                warning.say(tr("✗ However this one run ends, your rule fails a test."), width, "red", bold=True)
-            else:
-                warning.say(tr("One run proves nothing. Only the tests give a verdict."), width, "grey")
-        return self.projector.sheet(width, rows - len(warning.lines), self.motion.progress).add(warning)
+        mistake = Sheet()
+        # The story takes the place of the report, unless the window is wide enough for both.
+        if self._failure is not None and self.films.found is None and not self._is_wide:
+            sentence = without_folder(self._failure.shown.headline, self._judged)
+            mistake.say(tr("In a test: {mistake}", mistake=sentence), width, bold=True)
+        return mistake.add(self.projector.sheet(width, rows - len(mistake.lines), self.motion.progress))
 
     def _status(self, width: int) -> Sheet:
         sheet = Sheet().say(self.draft.warning, width, "amber").say(self.draft.notice, width, "amber")
@@ -567,15 +666,18 @@ class WritingScreen(ExerciseScreen):
         if self.verdict is None:
             return sheet.say(tr("✗ Python cannot read your code, so no test has run."), width, "red", bold=True)
         headline = self.verdict.headline
-        return sheet.say(headline.text, width, headline.tone, bold=True).say(self._hand_in_notice, width, "amber")
+        sheet.say(headline.text, width, headline.tone, bold=True).say(self._hand_in_notice, width, "amber")
+        if self.films.is_searching:
+            sheet.say(tr("Searching for a run in which your rule does harm …"), width, "amber")
+        elif self.films.found is not None and not self.films.found.shows_harm:
+            sheet.say(self.films.found.ending, width, "amber")
+        return sheet
 
     def _keys(self) -> tuple[Offer, list[Offer]]:
         """The key that comes next, and the others."""
         run = (tr("Ctrl-R: run your rule"), "run")
-        is_current = self._run_version == self.draft.changes
-        has_failing_run = is_current and self.verdict is not None and self.verdict.failing_run is not None
-        if self.is_editing and has_failing_run:
-            return run, [(tr("Esc: watch it fail, hints, and more"), "leave_editor"), (tr("Ctrl-Z undo"), "")]
+        if self.is_editing and self._offers_harm:
+            return run, [(tr("Esc: run it until it breaks, and more"), "leave_editor"), (tr("Ctrl-Z undo"), "")]
         if self.is_editing:
             return run, [(tr("Esc: hints, skip, and more"), "leave_editor"), (tr("Ctrl-Z undo"), "")]
         leaving = [
@@ -589,5 +691,6 @@ class WritingScreen(ExerciseScreen):
             return (tr("Enter: bring it back"), "forward"), [(tr("← → other versions"), ""), (tr("e edit"), "edit")]
         if self.has_passed:
             return (tr("Enter: go on"), "forward"), [(tr("e edit"), "edit"), *leaving]
-        other = (tr("f watch it fail"), "failing_run") if has_failing_run else (tr("Ctrl-R run"), "run")
+        harm = (tr("f run it until it breaks"), "run_until_it_breaks")
+        other = harm if self._offers_harm else (tr("Ctrl-R run"), "run")
         return (tr("Enter: edit"), "edit"), [other, (tr("n skip"), "leave('next')"), *leaving]

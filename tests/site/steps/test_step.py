@@ -13,7 +13,7 @@ from consensus_lab.steps.methods import is_unwritten, method_in, with_method
 from consensus_lab.work.reader import opened
 from tests.site.conftest import drain, look
 from tests.site.player import wait_for_picture
-from tests.site.steps.learner import WITHOUT_PYTHON, Place, StepOnPage
+from tests.site.steps.learner import FIELD, PASTE, WITHOUT_PYTHON, Place, StepOnPage
 from tests.site.waiting import until
 from tests.site.workbench.student import Student
 from tests.work.students import answer, hand_in
@@ -102,6 +102,26 @@ def make_mistakes(newcomer, card: StepOnPage) -> None:
     assert "it fails a test" in Place(newcomer, ".step-rules").read("li:nth-child(2)")
 
 
+def run_it_until_it_breaks(card: StepOnPage) -> None:
+    """The rule does nothing, which the story doesn't reveal. An edit ends the search, and the failing case stays."""
+    edit = f"{FIELD} arguments[0].closest('lesson-step').querySelector('.step-harm').click(); {PASTE}"
+    card.browser.execute_script(edit, card.editor, f"{INQUIRE}    pass")
+    until(lambda: not card.all(".step-harm[aria-disabled]"))
+    assert card.all(".step-failed svg")
+    assert not card.all(".step-failed .step-note")
+
+    card.click(".step-harm")
+    assert "has not decided" in card.read(".step-result figure")
+    assert "played by the test" not in card.read(".step-result")
+    card.click(".step-switch")
+    card.find(".step-failed svg")
+
+    card.write(f"{INQUIRE}    self.conclude(Abort(self.tx), ctx)")
+    assert card.run().startswith("✗")
+    assert "the story on your rule" in card.read(".step-result-title")
+    card.find(".step-result .tp-broken")
+
+
 def pass_while_a_figure_is_taken_over(newcomer, card: StepOnPage) -> None:
     """The figure shares the lesson's Python, and goes on where it was although the grading has reset the memory."""
     figure = Place(newcomer, "#story-commits")
@@ -176,6 +196,7 @@ def test_mistakes_get_clear_messages_and_a_pass_counts_until_the_code_changes(ne
     newcomer.get(f"{address}two-phase-commit.html")
     card = editor_of(newcomer, "in-doubt")
     make_mistakes(newcomer, card)
+    run_it_until_it_breaks(card)
     pass_while_a_figure_is_taken_over(newcomer, card)
     look_at_other_pictures(newcomer, card.find(".step-result trace-player"))
     card.write(f"{RIGHT}\n    return")

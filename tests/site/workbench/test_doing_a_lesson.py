@@ -217,7 +217,11 @@ def test_a_wrong_rule_runs_until_it_breaks_and_the_right_ones_get_a_board(studen
     assert "Not yet" in student.run("all")
     assert "What must happen" in student.read(".work-comparison")
     student.click(".work-harm")
-    assert "False success" in student.read("#panel-board p.work-bad")
+    student.find("#panel-board .tp-controls")
+    student.browser.execute_script(
+        "const player = document.querySelector('#panel-board trace-player'); player.rest(player.end)"
+    )
+    assert "False success" in student.find("#panel-board .tp-board svg").get_property("textContent")
 
     student.paste(solution)
     student.click(".work-all")

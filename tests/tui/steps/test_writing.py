@@ -64,9 +64,9 @@ class Learner:
         await self.press()
 
     async def wait(self) -> str:
-        """Until the tests have ended, and the board has its run."""
+        """Until the tests and any search have ended, and the story is drawn."""
         deadline = time.monotonic() + PATIENCE
-        while self.screen.is_testing or self.screen.projector.film.ending == "…":
+        while self.screen.is_testing or self.screen.films.request:
             assert time.monotonic() < deadline, self.sees()
             await asyncio.sleep(0.05)
         return await self.press()
@@ -78,9 +78,9 @@ class Learner:
 
 
 @asynccontextmanager
-async def in_editor(size: tuple[int, int] = (80, 24)) -> AsyncIterator[Learner]:
+async def in_editor(size=(80, 24), lesson=LESSON, step=STEP.name) -> AsyncIterator[Learner]:
     async with running(open_session(), size, view="board") as (app, pilot):
-        app.show_steps(Walk(Place(LESSON, STEP.name, is_writing=True), app.progress))
+        app.show_steps(Walk(Place(lesson, step, is_writing=True), app.progress))
         await typed(app, pilot)
         yield Learner(pilot)
 
@@ -132,12 +132,7 @@ async def test_typing_indents_pastes_undoes_and_saves_each_key_and_other_changes
 async def test_only_the_tests_give_a_verdict_and_it_holds_only_for_the_text_that_they_ran() -> None:
     async with in_editor((160, 45)) as learner:
         shown = await learner.run(HEADER + "    pass")
-        assert not any(slide.scene.alarm for slide in learner.screen.projector.film.slides), "the story survives"
-        assert "However this one run ends, your rule fails a test" in shown
-        assert "What must happen" in shown
-        await learner.press("escape", "f")
-        assert "The run in which the test fails" in await learner.wait()
-        assert learner.screen.projector.film.slides
+        assert "Your rule fails a test" in shown
 
         shown = await learner.run(HEADER + "    x = 1\n    if x")
         line = number_in_file("        if x")

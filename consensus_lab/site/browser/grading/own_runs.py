@@ -11,13 +11,12 @@ from typing import Any
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios import time_limit
-from consensus_lab.scenarios.replay import recorded_scenario
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.browser import questions
 from consensus_lab.site.browser.edited_rules import Edits
 from consensus_lab.site.browser.grading.step_replay import notice_of_missing_rules
-from consensus_lab.site.browser.lesson_boards import with_prints
+from consensus_lab.site.browser.lesson_boards import exported_run, with_prints
 from consensus_lab.site.browser.live_story import LiveStory
 from consensus_lab.steps.harm import search_for_harm
 from consensus_lab.steps.own_rules import own_board
@@ -28,11 +27,12 @@ Json = dict[str, Any]
 def harm(workbook: Workbook, exercise: str) -> Json:
     """Return a run in which the student's rule does harm, for the player. If none is found, return only a sentence."""
     found = search_for_harm(workbook, workbook.lesson.exercise_named(exercise))
-    if found.trace is None:
+    if found.run is None:
         return {"sentence": found.sentence}
-    performance = recorded_scenario(found.trace).perform()
+    deck = found.run.deck
+    opening_step = deck.cursor_of(max(found.run.first - 1, 0))
     # This draws all renditions, because a later request for another one would have to search again.
-    return with_prints(performance) | {"step": 0, "sentence": found.sentence}
+    return exported_run(deck, prints=True) | {"step": opening_step}
 
 
 def figure_answer(workbook: Workbook, question: Json) -> Any:

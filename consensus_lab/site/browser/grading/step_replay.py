@@ -20,7 +20,7 @@ from consensus_lab.site.browser.lesson_boards import exported_run
 from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.methods import blocking_flaw, hand_in_notice, is_as_given, is_unwritten, missing_def_advice
 from consensus_lab.steps.own_rules import FILE, class_in_role, own_board, parts_of
-from consensus_lab.steps.replay import replay, story_of
+from consensus_lab.steps.replay import Unrepeatable, replay, story_of
 
 
 def with_imports(workbook: Workbook, exercise: str) -> dict[str, str]:
@@ -54,12 +54,18 @@ def broken_classes(workbook: Workbook, text: str) -> list[str]:
 
 
 def replayed(workbook: Workbook, step: str, rendition: Rendition | None = None) -> dict[str, Any] | None:
-    """Return the run from the round in which the rule first makes a difference. None if the step has no story."""
+    """Return the run from the round in which the rule first makes a difference. None if the step has no story.
+
+    A `note` says what has ended the run early, or why there is no run.
+    """
     lesson = workbook.lesson
-    run = replay(lesson, steps_of(lesson).named(step), workbook.exercise)
+    try:
+        run = replay(lesson, steps_of(lesson).named(step), workbook.exercise)
+    except Unrepeatable as error:
+        return {"note": str(error)}
     if run is None:
         return None
-    return exported_run(run.deck, run.first, rendition) | {"harm": run.harm, "error": run.error}
+    return exported_run(run.deck, run.first, rendition) | {"showsHarm": run.shows_harm, "note": run.error}
 
 
 def simulated(workbook: Workbook, story: str, rendition: Rendition | None = None) -> dict[str, Any]:

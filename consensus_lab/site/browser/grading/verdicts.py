@@ -101,7 +101,8 @@ def _test_entry(result: Result, traces: dict[str, str], editor: Json | None) -> 
         "file": file,
         "line": line_number,
         "line_in_editor": editor_lines[0] if editor_lines else None,
-        "run": _failed_run(result, traces),
+        "has_raised": failure.has_raised,
+        "run": None if editor else _failed_run(result, traces),  # A step shows only runs that end in harm.
         "picture": _drawn_picture(result.picture, editor) if result.picture else None,
     }
 

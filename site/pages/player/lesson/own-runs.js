@@ -1,6 +1,7 @@
 // What the board's tab shows of the student's own code: the picture of a failure, a run in which a wrong rule does harm,
 // and the free board of a finished lesson. Python answers in consensus_lab/site/browser/grading/own_runs.py.
-// A step shows the same. So a `bench` needs only `engine`, `files`, and `showOnBoard(label, ...parts)`.
+// A step shows the same. So a `bench` needs only `engine`, `files`, and `showOnBoard(label, ...parts)`, and to search
+// for harm also `work`.
 (function (lab) {
   "use strict";
 
@@ -36,6 +37,7 @@
       const answer = await request;
       if (holder.isConnected) await show(answer);
     } catch (error) {
+      if (error instanceof DOMException && error.name === "AbortError") return fill(holder);
       const reason = error instanceof Error ? error.message : String(error);
       fill(holder, make("p", { role: "status" }, lab.tr("This run cannot be drawn: {reason}", { reason })));
     }
@@ -46,8 +48,53 @@
     if (matchMedia("(prefers-reduced-motion: no-preference)").matches) player.play();
   }
 
+  /** @type {WeakMap<object, () => void>} For each grader that is searching for harm, the function that stops it. */
+  const searches = new WeakMap();
+
   /**
-   * Shows the three panels of a failed test, and offers its runs below them.
+   * Searches for a run in which the rule in these files does harm. An edit ends the search with an AbortError.
+   * @param {any} bench @param {Record<string, string>} files @param {string} exercise
+   */
+  async function searchForHarm(bench, files, exercise) {
+    const { work, engine: { grader } } = bench;
+    stopSearch(grader);
+    const filesAtStart = work.files;
+    const stopIfEdited = () => { if (!lab.lesson.same(filesAtStart, work.files)) stop(); };
+    function forget() {
+      work.removeEventListener("changed", stopIfEdited);
+      if (searches.get(grader) === stop) searches.delete(grader);
+    }
+    function stop() {
+      forget();
+      grader.stop();
+    }
+    searches.set(grader, stop);
+    work.addEventListener("changed", stopIfEdited);
+    try {
+      return await call(bench, files, "harm", { exercise });
+    } finally {
+      forget();
+    }
+  }
+
+  /** A grader works on one request at a time, so a verdict would have to wait for the search. @param {any} grader */
+  function stopSearch(grader) {
+    searches.get(grader)?.();
+  }
+
+  /** Whether to offer that search. An error in the rule would end each run too early. @param {any} exercise @param {any} test */
+  function mayFindHarm(exercise, test) {
+    return exercise.isSearchable && test.status === "fail" && test.written && !test.has_raised;
+  }
+
+  /** Draws the three panels of a failed test. @param {HTMLElement} holder it must be on the page @param {any} picture */
+  function drawComparison(holder, picture) {
+    const isWide = holder.clientWidth >= NARROWEST_FOR_THREE_PANELS;
+    holder.innerHTML = shapesOf(isWide ? picture.wide : picture.narrow);
+  }
+
+  /**
+   * Shows the three panels of a failed test on a lesson's page, and offers its runs below them.
    * @param {any} bench
    * @param {any} test
    * @param {Record<string, string>} files the files that were graded
@@ -69,22 +116,21 @@
     }
 
     function showHarm() {
-      const request = call(bench, files, "harm", { exercise: test.exercise });
+      const request = searchForHarm(bench, files, test.exercise);
       return showAnswer(holder, lab.tr("Searching for a run in which your rule does harm …"), request, async (found) => {
         if (!found.deck) return fill(holder, make("p", { role: "status" }, found.sentence));
         const player = await showRun(holder, { ...found, title: lab.tr("A whole run with your rule") });
-        holder.prepend(make("p.work-bad", { role: "status" }, found.sentence));
         holder.scrollIntoView({ block: "nearest" });
         playUnlessMotionIsReduced(player);
       });
     }
 
+    const exercise = bench.lesson.exercises.find((/** @type {any} */ { name }) => name === test.exercise);
     const offers = make("div.work-row.work-offers",
-      !isWholeRun && button("work-harm.work-primary", lab.tr("Run it until it breaks"), showHarm),
+      !isWholeRun && mayFindHarm(exercise, test) && button("work-harm.work-primary", lab.tr("Run it until it breaks"), showHarm),
       test.run && button(`work-case.${isWholeRun ? "work-primary" : "work-plain"}`, lab.tr("Step through this case"), showFailingRun));
     bench.showOnBoard(lab.tr("What went wrong"), picture, offers, holder);
-    const isWide = picture.clientWidth >= NARROWEST_FOR_THREE_PANELS;
-    picture.innerHTML = shapesOf(isWide ? test.picture.wide : test.picture.narrow);
+    drawComparison(picture, test.picture);
   }
 
   // The playground's laboratory, but it asks the lesson's Python, in which the student's files are.
@@ -146,5 +192,5 @@
     });
   }
 
-  Object.assign(lab.lesson, { showFailure, showOwnBoard });
+  Object.assign(lab.lesson, { drawComparison, mayFindHarm, searchForHarm, stopSearch, showFailure, showOwnBoard });
 })(window.ConsensusLab);

@@ -193,6 +193,7 @@
       this.noteWork();
       this.showButtons();
       this.verdict.clear();
+      lab.lesson.stopSearch(this.engine.grader);
       try {
         const report = await this.engine.grade(files, all ? "" : this.exercise.name);
         this.work.change((record) => marks.remember(this.lesson, record, report, files));

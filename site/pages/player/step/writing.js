@@ -1,7 +1,8 @@
 // The last part of a step, "Write the rule". The editor holds one method of the lesson's exercise.py.
 //
-// Only the exercise's tests give a verdict. While they work, the story is played on the reader's rule, but that is only
-// a picture, because a rule that does nothing also survives most stories. It gives way to the run of a failed test.
+// Only the exercise's tests give a verdict. The story on the reader's rule is only a picture, because a rule that does
+// nothing also survives most stories. So a story without harm is shown only after a pass, and a failed rule then gets the
+// picture of its failing case.
 (function (lab) {
   "use strict";
 
@@ -12,10 +13,23 @@
   const ISOLATE = "consensus_lab.site.browser.grading.step_replay:isolated";
   const MARGIN = 10; // pixels between the edge of the window and what is scrolled into it
 
+  /**
+   * @typedef {object} Failure
+   * @property {any} test the failed test, with its picture
+   * @property {Record<string, string>} files the files that were graded
+   * @property {any} run the story if it shows harm, or else the search's answer; null before the search
+   */
+
   /** Whether one edit has removed several lines, as typing over a selection does. @param {string} before @param {string} after */
   function erasesLines(before, after) {
     const kept = new Set(after.split("\n").map((line) => line.trim()));
     return before.split("\n").filter((line) => line.trim() && !kept.has(line.trim())).length > 1;
+  }
+
+  /** The pictures of a run come from a Python in which the reader's code has run. @param {any} run */
+  function withOnlyShapes(run) {
+    if (run.deck) run.deck.rounds = run.deck.rounds.map((/** @type {object} */ round) => lab.withPictures(round, shapesOf));
+    return run;
   }
 
   class WritingPart {
@@ -270,6 +284,7 @@
     async run() {
       if (this.#isRunning) return;
       this.#isRunning = true;
+      lab.lesson.stopSearch(this.engine.grader);
       this.#save();
       this.solution.querySelector(".step-result")?.remove(); // It would stand between the editor and the verdict.
       this.editor?.markLine(null);
@@ -289,11 +304,16 @@
         const judged = { ...files, [MAIN]: text };
         const lines = new wording.Lines(text, this.facts.name, typed);
         const replay = await this.#replay(judged);
+        if (replay?.showsHarm) this.#playOnBoard(this.#titleOfReplay, replay);
         const editor = { ...lines.range, top: lines.top };
         const report = await this.engine.grader.grade(judged, { only: this.facts.name, briefly: true, editor });
         this.desk.change((/** @type {any} */ record) => marks.remember(lesson, record, report, files));
-        if (report.exercises[this.facts.name]?.passed) this.#showSuccess(report);
-        else this.#showFailure({ ...report, advice }, judged, replay);
+        if (report.exercises[this.facts.name]?.passed) {
+          this.#showSuccess(report);
+          if (replay && !replay.showsHarm) this.#playOnBoard(this.#titleOfReplay, replay);
+        } else {
+          this.#showFailure({ ...report, advice }, judged, replay);
+        }
         if (unfinished) this.bar.words.append(wording.unfinished(this, files[MAIN], unfinished));
       } catch (error) {
         const isStopped = error instanceof DOMException && error.name === "AbortError";
@@ -317,7 +337,7 @@
     }
 
     /**
-     * Plays the story on the reader's rule, and returns that run. If the file cannot be run, the tests will say why.
+     * Returns the story on the reader's rule. If the file cannot be run, the tests will say why.
      * @param {Record<string, string>} files
      */
     async #replay(files) {
@@ -326,21 +346,23 @@
         if (error.name === "AbortError") throw error;
         return null;
       });
-      if (!run) return null;
-      // The pictures come from a Python in which the reader's code has run.
-      run.deck.rounds = run.deck.rounds.map((/** @type {object} */ round) => lab.withPictures(round, shapesOf));
-      this.#playOnBoard(this.#titleOfReplay, run);
-      return run;
+      return run && withOnlyShapes(run);
     }
 
     get #titleOfReplay() { return this.facts.isSameRun ? lab.tr("The same run, on your rule") : lab.tr("A run on your rule"); }
 
+    /** A failed test names the nodes and values of its own case, so this title warns that the story is another run. */
+    get #titleOfHarmfulReplay() { return lab.tr("Another run: the story on your rule"); }
+
     /** @param {string} title @param {any} run @param {any[]} offers */
     async #playOnBoard(title, run, ...offers) {
       const holder = make("div");
-      fill(this.board, make("div.step-result-title", make("strong", title), offers), holder);
+      const note = run.note && make("p.step-note", run.note);
+      fill(this.board, make("div.step-result-title", make("strong", title), offers), holder, note);
+      if (!run.deck) return;
       const player = await showRun(holder, run);
       if (!holder.isConnected) return;
+      if (run.step) player.go(run.step);
       play(player);
       this.#bringResultIntoView();
     }
@@ -374,31 +396,59 @@
       this.bar.words.firstChild.append(make("span.step-old", lab.tr("The code has changed since then.")));
       if (this.#seen === this.graded) this.editor?.markLine(line);
 
-      // A replay that has survived would look like success, so it is offered only if it shows the harm, too.
-      const harmful = replay?.harm ? replay : null;
-      const hasPicture = this.editor && test.written && (test.picture || test.run);
-      if (hasPicture) this.#showFailedTest(test, files, harmful);
-      else if (!harmful) fill(this.board);
+      const story = replay?.showsHarm ? replay : null;
+      const failure = this.editor && test.written && test.picture && { test, files, run: story };
+      if (story) {
+        // It is playing already, so only its title changes.
+        const title = make("strong", this.#titleOfHarmfulReplay);
+        fill(this.board.querySelector(".step-result-title"), title, failure && this.#buttonToFailingCase(failure));
+      } else if (failure) {
+        this.#showFailingCase(failure);
+      }
     }
 
-    /** @param {any} test @param {Record<string, string>} files @param {any} replay */
-    async #showFailedTest(test, files, replay) {
-      const back = button("step-switch.step-link", lab.tr("The failed test"), () => this.#showFailedTest(test, files, replay));
-      const toReplay = replay && button("step-switch.step-link", this.#titleOfReplay, () => this.#playOnBoard(this.#titleOfReplay, replay, back));
-      const holder = make("div.step-failed");
-      fill(this.board, make("div.step-result-title", make("strong", lab.tr("The failed test")), toReplay), holder);
-      if (test.picture) {
-        const showOnBoard = (/** @type {string} */ _label, /** @type {any[]} */ ...parts) => fill(holder, ...parts);
-        lab.lesson.showFailure({ engine: this.engine, showOnBoard }, test, files);
-        this.#bringResultIntoView();
-        return;
+    /** @param {Failure} failure */
+    #buttonToFailingCase(failure) {
+      return button("step-switch.step-link", lab.tr("The failed test"), () => this.#showFailingCase(failure));
+    }
+
+    /** @param {Failure} failure */
+    #showFailingCase(failure) {
+      const { test, run } = failure;
+      const note = make("p.step-note", { role: "status", hidden: "" });
+      const picture = make("div.work-comparison");
+      const isOffered = run ? Boolean(run.deck) : lab.lesson.mayFindHarm(this.exercise, test);
+      const offer = isOffered && button("step-harm.step-plain", lab.tr("Run it until it breaks"), () => this.#runUntilItBreaks(failure, offer, note));
+      fill(this.board, make("div.step-result-title", make("strong", lab.tr("The failed test")), offer), make("div.step-failed", note, picture));
+      lab.lesson.drawComparison(picture, test.picture);
+      this.#bringResultIntoView();
+    }
+
+    /**
+     * Plays a whole run that ends at the harm. If the search finds none, the failing case stays.
+     * @param {Failure} failure @param {HTMLButtonElement} offer @param {HTMLElement} note
+     */
+    async #runUntilItBreaks(failure, offer, note) {
+      if (!failure.run) {
+        offer.setAttribute("aria-disabled", "true");
+        note.hidden = false;
+        note.textContent = lab.tr("Searching for a run in which your rule does harm …");
+        try {
+          failure.run = withOnlyShapes(await lab.lesson.searchForHarm(this.desk, failure.files, this.facts.name));
+        } catch (error) {
+          offer.removeAttribute("aria-disabled");
+          note.hidden = error instanceof DOMException && error.name === "AbortError";
+          note.textContent = lab.tr("This run cannot be drawn: {reason}", { reason: reasonOf(error) });
+          return;
+        }
       }
-      try {
-        const run = await lab.lesson.drawTrace(holder, this.engine.grader, test.run);
-        if (holder.isConnected) await lab.lesson.showRun(holder, { ...run, title: "", brief: true });
-        this.#bringResultIntoView();
-      } catch (error) {
-        fill(holder, make("p.step-note", lab.tr("This run cannot be drawn: {reason}", { reason: reasonOf(error) })));
+      if (!note.isConnected) return; // The reader has moved on.
+      if (failure.run.deck) {
+        const title = failure.run.showsHarm ? this.#titleOfHarmfulReplay : lab.tr("A whole run with your rule");
+        this.#playOnBoard(title, failure.run, this.#buttonToFailingCase(failure));
+      } else {
+        offer.remove();
+        note.textContent = failure.run.sentence;
       }
     }
 

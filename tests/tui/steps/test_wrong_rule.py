@@ -1,0 +1,79 @@
+"""What the screen shows after a failed test: one sentence, one picture, and the way to a run that ends in harm."""
+
+from __future__ import annotations
+
+import pytest
+from textual import events
+
+from consensus_lab.grading.lessons import find_lesson
+from tests.tui.screens import on_screen
+from tests.tui.steps.test_writing import HEADER, PASSES, RIGHT, STEP, in_editor
+
+pytestmark = pytest.mark.long
+
+OFFER = "run it until it breaks"
+FAILING_CASE = "What must happen"
+SEARCHING = "Searching for a run"
+DOES_NOTHING = HEADER + "    pass"
+ZAB = find_lesson("zab")
+TWO_ACKS = "def may_commit(self, zxid):\n    return zxid == min(self.outstanding) and len(self.outstanding[zxid]) >= 2"
+
+
+@pytest.mark.parametrize("size", [(80, 24), (160, 45)])
+@on_screen
+async def test_the_story_is_the_picture_only_if_it_shows_harm(size):
+    async with in_editor(size) as learner:
+        shown = await learner.run(STEP.start)
+        mistake = learner.screen.verdict.failure.shown.headline
+        assert "the story on your rule" in shown
+        assert mistake[:40] in shown
+        assert learner.screen.projector.film.slides[-1].scene.alarm
+
+        shown = await learner.run(DOES_NOTHING)
+        assert learner.screen.projector is None
+        assert FAILING_CASE in shown
+
+        assert PASSES in await learner.run(RIGHT)
+        assert "This has held" in learner.screen.projector.film.slides[-1].narration
+        await learner.run(HEADER + "    if")
+        assert learner.screen.projector is None, "the harmless run does not stay beside a syntax error"
+
+
+@on_screen
+async def test_one_key_finds_a_whole_run_that_ends_at_the_harm():
+    async with in_editor((100, 30), ZAB, "when-to-commit") as learner:
+        assert OFFER in await learner.run(TWO_ACKS)
+        await learner.press("escape", "f")
+        assert "A whole run with your rule" in await learner.wait()
+        slides = learner.screen.projector.film.slides
+        shown = await learner.press(*["right"] * len(slides))
+        assert "2 of 4 disks" in shown
+        assert "has a quorum of ACKs" not in shown
+        assert "played by the test" not in shown
+
+
+@on_screen
+async def test_an_edit_cancels_the_search_and_a_fruitless_one_keeps_the_failing_case():
+    forgets_to_decide = "def resume(self, recovered, ctx):\n    self.tell(self.verdict, ctx)"
+    async with in_editor((100, 30), step="after-a-crash") as learner:
+        await learner.run(forgets_to_decide)
+        learner.screen.action_run_until_it_breaks()
+        assert learner.screen.films.is_searching
+        await learner.screen.take_key(events.Paste(" "))
+        assert not learner.screen.films.is_searching
+        assert SEARCHING not in await learner.press()
+
+        await learner.run(forgets_to_decide)
+        await learner.press("escape", "f")
+        shown = await learner.wait()
+        assert "The search found no run" in shown
+        assert FAILING_CASE in shown
+        assert OFFER not in shown
+
+
+@on_screen
+async def test_the_search_is_not_offered_where_it_cannot_apply():
+    async with in_editor((100, 30), find_lesson("znodes"), "number-a-node") as learner:
+        shown = await learner.run("def numbered(self, path, parent):\n    return path + str(parent.cversion)")
+        assert FAILING_CASE in shown
+        assert OFFER not in shown + await learner.press("escape")
