@@ -204,7 +204,11 @@ def judge_touch(trial, tracker, id, timeout, now):
             "not learn that the session has ended.",
             returns(False),
         )
+    judge_other_sessions(trial, expected, after)
 
+
+def judge_other_sessions(trial, expected, after):
+    """Apart from what is expected of the touched session, nothing has changed."""
     for session_id in [*expected, *after]:
         trial.require(
             after.get(session_id) == expected.get(session_id),

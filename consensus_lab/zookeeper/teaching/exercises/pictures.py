@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 
 from consensus_lab.grading.findings import Finding
-from consensus_lab.grading.pictures.rows import State, first_sentence
+from consensus_lab.grading.pictures.rows import State, point_of_failure
 from consensus_lab.grading.pictures.runs import Stretch, compared_stretch
 from consensus_lab.grading.promises.due import Demand, Words, matches
 from consensus_lab.grading.promises.trial import Broken
@@ -186,7 +186,7 @@ def _happenings(game: Game, finding: Finding, lines: Sequence[Line]) -> Iterator
         is_about_row = {demand.kind for demand in _demands_of(game)} == {"has"}
         yield Action("does", waiting, is_marked=not is_about_row)
     elif marked is None:  # No line of the run shows it, as with a call of the recipe's callback.
-        yield Action("does", _shortened(first_sentence(finding.headline)), is_marked=True)
+        yield point_of_failure()
 
 
 def _blamed_writes(game: Game, finding: Finding, lines: Sequence[Line]) -> list[Line]:
