@@ -26,7 +26,7 @@ CHANGES = {
     EventType.CREATED: "{path} was created",
     EventType.DELETED: "{path} was deleted",
     EventType.CHANGED: "{path} has new data",
-    EventType.CHILD: "{path} has other children",
+    EventType.CHILD: "the children of {path} have changed",
 }
 """What each type of notification says about its node."""
 

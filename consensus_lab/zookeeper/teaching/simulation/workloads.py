@@ -17,6 +17,7 @@ from typing import Any, ClassVar
 from consensus_lab.kernel import Address, Context, Invariant
 from consensus_lab.zookeeper.client.api import ZooKeeper
 from consensus_lab.zookeeper.client.critical_section import OBSERVER
+from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.calls import Change, Conversation, changes_in, continued
 from consensus_lab.zookeeper.teaching.simulation.client_process import LateClient, ZooKeeperClient
@@ -57,6 +58,15 @@ class WorkloadClient(ZooKeeperClient):
 
     job: Job | None = None  # It is called with the client's recipe, in place of that recipe's `play`.
     conversation: Conversation = ()
+    reports: tuple[m.Reported, ...] = ()  # Unlike the run's decisions, these are forgotten in a crash.
+    sleeps: int = 0  # the timers that its program has set, and that have yet to fire
+
+    @property
+    def only_waits(self) -> bool:
+        """Whether its program is connected and running, but can go on only after a notification."""
+        view = self.view
+        is_busy = bool(view.pending or view.holds or self.sleeps)
+        return view.state is KeeperState.CONNECTED and not view.ended and not is_busy
 
     def _program(self) -> Recipe | None:
         return partial(_start_job, self.job, self.recipe) if self.job else self.recipe
@@ -65,6 +75,10 @@ class WorkloadClient(ZooKeeperClient):
         super().hear(received, ctx)
         (entry,) = self.history(1)
         self.conversation = continued(self.conversation, entry)
+        self.reports += tuple(message for message in entry.outcome.other_messages if isinstance(message, m.Reported))
+        self.sleeps += len(entry.outcome.sleeps)
+        if isinstance(received, m.Slept):
+            self.sleeps -= 1
 
 
 def _start_job(job: Job, recipe: object, zk: ZooKeeper) -> Coroutine[Any, Any, object]:
@@ -82,6 +96,7 @@ class WorkloadServer(ZooKeeperServer):
 
     workload: type[Workload]
     changes: tuple[Change, ...] = ()
+    changing_sessions: tuple[int, ...] = ()  # for each of these changes, the session of its client, or else 0
     # These two are kept only by a server that has expiry buckets.
     silent_ticks: tuple[tuple[int, int], ...] = ()  # (open session, the ticks since its last message)
     expired_after: tuple[tuple[Address, int], ...] = ()  # (client, those ticks when its session expired)
@@ -103,7 +118,9 @@ class WorkloadServer(ZooKeeperServer):
     def _pass_to_server(self, client: Address, message: Any, ctx: Context) -> None:
         super()._pass_to_server(client, message, ctx)
         (entry,) = self.history(1)
-        self.changes += tuple(changes_in(entry))
+        for change in changes_in(entry):
+            self.changes += (change,)
+            self.changing_sessions += (dict(entry.before.connected).get(change.client, 0),)
         if self.detail.buckets:
             self._count_silence(entry)
 

@@ -2,6 +2,9 @@
 
 A harm is an invariant in the client's terms, such as "no update is lost". It holds only for a certain workload, so it
 is checked only in a cast that names that workload. This module has the functions with which a harm looks at a run.
+
+A harm's sentence must be true of any run, and not only of its story. A viewer may crash, restart or pause a node, and a
+learner's program may sleep or ignore a reply. A harm may also go unnoticed, so its silence proves nothing.
 """
 
 from __future__ import annotations
@@ -11,7 +14,6 @@ from typing import Any
 from consensus_lab.kernel import Address, View
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.calls import Call, Change, Conversation
-from consensus_lab.zookeeper.teaching.simulation.invariants import clients_of
 from consensus_lab.zookeeper.teaching.simulation.live_server import ServerView, Znode
 from consensus_lab.zookeeper.teaching.simulation.workloads import Workload, WorkloadClient, WorkloadServer, report
 
@@ -26,12 +28,18 @@ __all__ = [
     "report",
     "reports_of",
     "server_of",
+    "sessions_that_changed",
     "tree_of",
 ]
 
 
 def _server(view: View) -> WorkloadServer | None:
     return next((process for process in view.processes.values() if isinstance(process, WorkloadServer)), None)
+
+
+def clients_of(view: View) -> dict[Address, WorkloadClient]:
+    """The clients that are up."""
+    return {address: process for address, process in view.processes.items() if isinstance(process, WorkloadClient)}
 
 
 def server_of(view: View) -> ServerView | None:
@@ -50,6 +58,15 @@ def changes_of(view: View) -> tuple[Change, ...]:
     """The changes to the tree since the server last started, oldest first."""
     server = _server(view)
     return server.changes if server else ()
+
+
+def sessions_that_changed(view: View, path: str) -> list[int]:
+    """The session behind each change to this node since the server last started."""
+    server = _server(view)
+    if server is None:
+        return []
+    changes = zip(server.changes, server.changing_sessions, strict=True)
+    return [session for change, session in changes if change.path == path]
 
 
 def expiries_of(view: View) -> tuple[tuple[Address, int], ...]:

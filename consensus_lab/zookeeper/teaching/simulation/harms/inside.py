@@ -8,7 +8,14 @@ from consensus_lab.kernel import Address, View, invariant
 from consensus_lab.zookeeper.client import ConnectionLoss, ZooKeeper
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.calls import Call
-from consensus_lab.zookeeper.teaching.simulation.harms import Workload, calls_of, clients_of, report, tree_of
+from consensus_lab.zookeeper.teaching.simulation.harms import (
+    Workload,
+    calls_of,
+    changes_of,
+    clients_of,
+    report,
+    tree_of,
+)
 
 # -- the client library ------------------------------------------------------------------------------------------------
 
@@ -31,9 +38,10 @@ def at_most_once(view: View) -> str | None:
     client = clients_of(view).get("c1")
     if client is None or client.lives:  # After a restart, the program itself orders again.
         return None
-    orders = [path for path in tree_of(view) or () if path.startswith(ORDER)]
+    others_nodes = {change.path for change in changes_of(view) if change.client != "c1"}
+    orders = [path for path in tree_of(view) or () if path.startswith(ORDER) and path not in others_nodes]
     sent = [call for call in calls_of(view, "c1", m.Create) if call.request.path == ORDER]
-    if len(orders) > 1 and len(sent) > 1:
+    if len(orders) > 1 and len(sent) > 1 and sent[0].is_lost:
         return "c1's program ordered once, but the server has created a second order"
     return None
 
@@ -68,6 +76,8 @@ def one_per_version(view: View) -> str | None:
     for client, call in _calls_on_lasting_nodes(view):
         match call.request:
             case m.SetData(path=path, version=version) if call.has_succeeded and version != m.ANY_VERSION:
+                if winners.get((path, version)) == client:
+                    return f"{client} replaced version {version} of {path} twice"
                 if (path, version) in winners:
                     first = winners[path, version]
                     return f"{first} and {client} both replaced version {version} of {path}"

@@ -60,7 +60,8 @@ def no_herd(view: View) -> str | None:
     for address, client in clients_of(view).items():
         tickets = [node.path for node in created if node.owner == client.session and _is_ticket(node.path)]
         reasons = sum(_departed_predecessors(view, ticket) for ticket in tickets)
-        if tickets and len(events_of(view, address)) > reasons:
+        events = [event for event in events_of(view, address) if event.path not in tickets]
+        if tickets and len(events) > reasons:
             return f"{address} was woken by a change that doesn't concern it"
     return None
 
@@ -91,11 +92,11 @@ def _is_ticket(path: str) -> bool:
 @invariant("ONE-MASTER", "at most one client acts as the master", failure="Two masters")
 def one_master(view: View) -> str | None:
     """Unlike ALONE, this also counts a client whose session has expired. No recipe can keep it if a master pauses."""
-    masters = [address for address, client in clients_of(view).items() if client.leads]
+    masters = [address for address, client in clients_of(view).items() if client.leads and not client.view.ended]
     if len(masters) < 2:
         return None
     first, second = masters[:2]
-    return f"{first} and {second} both act as the master"
+    return f"{first} and {second} both believe that they are the master"
 
 
 class TakingTurns(Workload):

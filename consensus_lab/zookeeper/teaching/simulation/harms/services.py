@@ -64,6 +64,8 @@ async def number_an_order(zk: ZooKeeper, recipe: type[Numbers]) -> None:
 @invariant("UNIQUE", "no two orders get the same number", failure="Duplicate number")
 def unique(view: View) -> str | None:
     for (one, number), (other, other_number) in combinations(reports_of(view, HAS_NUMBER), 2):
+        if number == other_number and one == other:
+            return f"two orders of {one} have the number {number}"
         if number == other_number:
             return f"the orders of {one} and {other} both have the number {number}"
     return None
@@ -107,7 +109,7 @@ def listed(view: View) -> str | None:
     if tree is None or any(path.startswith("/services/web/") for path in tree):
         return None
     for address, client in clients_of(view).items():
-        if client.view.ended:
+        if client.view.ended and not client.view.pending:
             return f"{address} is running, but no caller will find it again"
     return None
 

@@ -16,8 +16,12 @@ from consensus_lab.zookeeper.teaching.simulation.harms import (
     clients_of,
     report,
     reports_of,
+    server_of,
+    sessions_that_changed,
     tree_of,
 )
+from consensus_lab.zookeeper.teaching.simulation.live_server import ServerView
+from consensus_lab.zookeeper.wire.paths import SPECIAL
 
 # -- a counter ---------------------------------------------------------------------------------------------------------
 
@@ -51,17 +55,32 @@ def _total(view: View) -> int | None:
     return int(node.data) if node and node.data.isdigit() else None
 
 
-def _writers(view: View) -> list[Address]:
-    """The client of each write to the counter."""
-    return [change.client for change in changes_of(view) if change.path == COUNTER]
+def _has_job(view: View, client: Address) -> bool:
+    return client in view.cast.parameters["workload"].jobs
+
+
+def _typed_additions(view: View) -> int:
+    """A client that obeys typed commands makes no report, so each of its writes is a whole addition."""
+    writers = [change.client for change in changes_of(view) if change.path == COUNTER]
+    return sum(not _has_job(view, client) for client in writers)
+
+
+def _additions_begun(view: View, server: ServerView, write_count: int) -> int:
+    """How many additions may have written to the counter. A client that restarts begins another one."""
+    sessions = sessions_that_changed(view, COUNTER)
+    if len(sessions) >= write_count:
+        job_sessions = {session for session in sessions if _has_job(view, server.client_of(session))}
+        return len(job_sessions) + _typed_additions(view)
+    # The server has restarted, and has forgotten who wrote before that. It may have been anybody.
+    count = 0
+    for client, _ in server.sessions:
+        count += 1 if _has_job(view, client) else len(calls_of(view, client, (m.SetData, m.Multi)))
+    return count
 
 
 @invariant("NO-LOST-UPDATE", "the counter includes every addition that has finished", failure="Lost update")
 def no_lost_update(view: View) -> str | None:
-    finished = {client for client, _ in reports_of(view, COUNTED)}
-    # A client that obeys typed commands makes no report, so its write is its whole addition.
-    finished |= {name for name, client in clients_of(view).items() if not client.recipe and name in _writers(view)}
-    expected = FIRST_TOTAL + len(finished)
+    expected = FIRST_TOTAL + len(reports_of(view, COUNTED)) + _typed_additions(view)
     total = _total(view)
     if total is not None and total < expected:
         return f"the counter should be {expected}, but it is {total}"
@@ -70,11 +89,14 @@ def no_lost_update(view: View) -> str | None:
 
 @invariant("COUNTED-ONCE", "no addition is counted twice", failure="Counted twice")
 def counted_once(view: View) -> str | None:
-    writers = _writers(view)
-    has_repeated_writer = len(set(writers)) < len(writers)
-    expected = FIRST_TOTAL + len(set(writers))
+    server = server_of(view)
     total = _total(view)
-    if has_repeated_writer and total is not None and total > expected:
+    if server is None or total is None:
+        return None
+    write_count = next(node.version for node in server.nodes if node.path == COUNTER)
+    additions = _additions_begun(view, server, write_count)
+    expected = FIRST_TOTAL + additions
+    if write_count > additions and total > expected:
         return f"the counter should be {expected}, but it is {total}"
     return None
 
@@ -118,11 +140,11 @@ async def run_for_master(zk: ZooKeeper, recipe: type[Candidate]) -> None:
 
 @invariant("SINGLE-MASTER", "at most one worker acts as the master", failure="Two masters")
 def single_master(view: View) -> str | None:
-    masters = [client for client, _ in reports_of(view, IS_MASTER)]
+    masters = [name for name, client in clients_of(view).items() if m.Reported(IS_MASTER) in client.reports]
     if len(masters) < 2:
         return None
     first, second = masters[:2]
-    return f"{first} and {second} both hand out jobs"
+    return f"{first} and {second} both believe that they are the master"
 
 
 class TwoCandidates(Workload):
@@ -138,10 +160,11 @@ class TwoCandidates(Workload):
 
 @invariant("NO-PHANTOM", "a node that was never created is in nobody's way", failure="Phantom node")
 def no_phantom(view: View) -> str | None:
+    """A server that has restarted no longer knows which nodes it has deleted. A bare one never restarts."""
     tree = tree_of(view)
-    if tree is None:
+    if tree is None or not (view.cast.parameters.get("bare") or view.undisturbed):
         return None
-    real_paths = {*tree, *(change.path for change in changes_of(view))}
+    real_paths = {*SPECIAL, *tree, *(change.path for change in changes_of(view))}
     for client in clients_of(view):
         for call in calls_of(view, client, m.Create):
             path = call.request.path

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from consensus_lab.kernel import Address, View, invariant
+from consensus_lab.kernel import View, invariant
 from consensus_lab.zookeeper.client import ZooKeeper
-from consensus_lab.zookeeper.client.states import KeeperState
+from consensus_lab.zookeeper.client.watch_manager import WatchKind
 from consensus_lab.zookeeper.recipes.configuration import Follower
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.calls import Call
@@ -14,12 +14,13 @@ from consensus_lab.zookeeper.teaching.simulation.harms import (
     Workload,
     calls_of,
     clients_of,
-    conversation_of,
     events_of,
     report,
     server_of,
     tree_of,
 )
+from consensus_lab.zookeeper.teaching.simulation.live_client import split_watch
+from consensus_lab.zookeeper.teaching.simulation.workloads import WorkloadClient
 
 CONFIG = "/config"
 USES = "{client} switches to the configuration {value}"
@@ -31,7 +32,11 @@ async def follow(zk: ZooKeeper, recipe: type[Follower]) -> None:
     data = b"old"
     while data != b"new":
         data = await follower.newer(data)
-        report(USES, repr(data).removeprefix("b"))
+        report(USES, _shown(data))
+
+
+def _shown(data: object) -> str:
+    return repr(data).removeprefix("b")
 
 
 @invariant("NO-MISSED-CHANGE", "a client doesn't keep waiting with outdated data", failure="Missed change")
@@ -39,30 +44,31 @@ def no_missed_change(view: View) -> str | None:
     """A client that is cut off cannot be told, so only a connected one counts."""
     server = server_of(view)
     node = (tree_of(view) or {}).get(CONFIG)
-    if server is None or node is None or not view.at_rest:
+    if server is None or node is None or node.version == 0 or not view.at_rest:
         return None
     for address, client in clients_of(view).items():
-        if client.recipe is None:
-            is_waiting = bool(client.view.watches) and _has_just_watched(view, address)
-        else:
-            is_waiting = not client.view.ended and not client.view.pending
-        is_connected = client.state is KeeperState.CONNECTED and server.is_connected(address)
         # If only the client still has the watch, then the server has sent an event, which the network has lost.
-        has_lost_event = bool(client.view.watches) and (CONFIG, address) not in server.data_watches
-        if not is_waiting or not is_connected or has_lost_event:
+        is_watching = (CONFIG, WatchKind.DATA.value) in map(split_watch, client.view.watches)
+        has_lost_event = is_watching and (CONFIG, address) not in server.data_watches
+        if not client.only_waits or not server.is_connected(address) or has_lost_event:
             continue
-        reads = [call for call in calls_of(view, address, m.GetData) if call.request.path == CONFIG]
-        copies = [b"old", *(call.result[0] for call in reads if call.has_succeeded)]
-        if copies[-1] != node.data:
+        if _copy_in_use(client) not in (None, _shown(node.data)):
             return f"{address} waits, although /config has already changed"
     return None
 
 
-def _has_just_watched(view: View, client: Address) -> bool:
-    """Whether a client has read and watched the configuration, and has had no call or event since."""
-    conversation = conversation_of(view, client)
-    last = conversation[-1] if conversation else None
-    return isinstance(last, Call) and last.has_succeeded and last.request == m.GetData(CONFIG, watch=True)
+def _copy_in_use(client: WorkloadClient) -> str | None:
+    """The configuration that a client relies on, or None if it relies on none.
+
+    A program may discard a reply, so only its reports count. A client that obeys commands relies on what it has just
+    read with a watch.
+    """
+    if client.job is not None:
+        return str(client.reports[-1].value) if client.reports else _shown(b"old")
+    last = client.conversation[-1] if client.conversation else None
+    if isinstance(last, Call) and last.has_succeeded and last.request == m.GetData(CONFIG, watch=True):
+        return _shown(last.result[0])
+    return None
 
 
 @invariant("FIRES-ONCE", "an ordinary watch sends at most one event", failure="Needless event")
