@@ -324,7 +324,7 @@ def _tree_with_changes(old: Tree, new: Tree) -> Tree:
         has_vanished = watch not in new.watches
         if has_vanished and watch.path in items and _has_fired(watch, old, new, items):
             watches.append(watch._replace(fires=True))
-    return Tree(items, tuple(watches), title=new.title)
+    return Tree(items, tuple(watches), title=new.title, host=new.host)
 
 
 def _with_old_values(old: Tree, new: Tree) -> Tree:

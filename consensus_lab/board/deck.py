@@ -31,6 +31,7 @@ from consensus_lab.board.scenes.alarm import alarm_of
 from consensus_lab.board.scenes.arrows import (
     arrows_of,
     asked_about,
+    joins_two_clients,
     lost_with_connection,
     not_overtaken,
     still_in_flight,
@@ -39,10 +40,11 @@ from consensus_lab.board.scenes.arrows import (
     with_counts,
     with_mishaps,
 )
+from consensus_lab.board.scenes.clients import with_named_client
 from consensus_lab.board.scenes.folds import last_answers, last_wave, losses_after, questions_before, requests_beside
 from consensus_lab.board.slide import Arrow, Frame, NodeEvent, Scene, Slide
 from consensus_lab.board.style import Style, elected_leaders, style_of
-from consensus_lab.board.topics import ALL_TOPICS, SIDES, Topics, changed_topics
+from consensus_lab.board.topics import ALL_TOPICS, CLIENTS, SIDES, Topics, changed_topics
 from consensus_lab.board.variants import is_called_broken, variant_of
 from consensus_lab.kernel import Address, Disconnected, View
 from consensus_lab.kernel.context import TimeLimit
@@ -410,9 +412,11 @@ class Deck:
             round_numbers = range(first, last + 1)
             texts = tuple((self.sentence(round_number), self.narration(round_number)) for round_number in round_numbers)
             pictures = tuple(self.scene(round_number, details) for round_number in round_numbers)
+            is_scripted = self.telling.own_steps_from is None and not self.telling.is_live
+            is_whole_story = is_scripted and self.last <= limit
             # The same rounds with or without details keep their layout, because a viewer switches back and forth.
             self._frames = {key: frame for key, frame in self._frames.items() if key[:2] == (first, last)}
-            self._frames[first, last, details] = Frame(pictures, texts)
+            self._frames[first, last, details] = Frame(pictures, texts, is_whole_story=is_whole_story)
         return self._frames[first, last, details]
 
     def _question_after(self, at: int) -> Poll | None:
@@ -454,7 +458,10 @@ class Deck:
             is_fold=round_.opener == "fold",
             is_steered=round_.on_branch and not self.telling.is_replay,
         )
-        return focused(scene, occasion)
+        scene = focused(scene, occasion)
+        if any(CLIENTS in topics for topics in self.telling.topics.values()):
+            return with_named_client(scene, self._steps_of(round_), self.steps)
+        return scene
 
     def _main_thought(self, at: int) -> Thought | None:
         """The thought that comes before all others: the author's last one, or else the reason for a decision."""
@@ -564,9 +571,9 @@ class Deck:
         """
         round_ = self.told(at)
         words = dict.fromkeys(self._savers(at), NodeEvent(tr("saved to disk"), "write"))
+        world = self.world(at)
         for node, peer in _broken_connections(self._steps_of(self.rounds[at])):
-            are_clients = all(self.start.cast.processes[end].role == "client" for end in (node, peer))
-            if self.world(at).machines[node].up and not are_clients:  # Two clients have no connection to lose.
+            if world.machines[node].up and not joins_two_clients((node, peer), world):
                 words[node] = NodeEvent(tr("link to {node} broke", node=peer))
         for number in round_.shown if round_.opener != "fold" else ():  # a fold has too many events to tell
             choice = self.steps[number].choice
@@ -576,6 +583,8 @@ class Deck:
             if isinstance(choice, Fire) and round_.opener == "timer" and not is_heartbeat(choice.timer):
                 words[choice.node] = NodeEvent(tr("timer ran out"), "timeout")
             elif isinstance(choice, Deliver) and isinstance(choice.message, Disconnected):
+                if joins_two_clients((choice.sender, choice.to), world):
+                    continue
                 words[choice.to] = NodeEvent(tr("link to {node} broke", node=choice.sender))
         for node in self._deposed(at):
             words[node] = NodeEvent(tr("stepped down"))
@@ -584,10 +593,9 @@ class Deck:
         return words
 
     def _resets(self, at: int) -> frozenset[tuple[Address, Address]]:
-        """The connections that break in the round `at`. Two clients have no connection to lose."""
+        """The connections that break in the round `at`."""
         links = _broken_connections(self._steps_of(self.rounds[at]))
-        processes = self.start.cast.processes
-        return frozenset(link for link in links if any(processes[end].role != "client" for end in link))
+        return frozenset(link for link in links if not joins_two_clients(link, self.start))
 
     def _crashed_leaders(self, at: int) -> frozenset[Address]:
         """The nodes that were drawn as elected leaders before the round `at`, and are down after it."""

@@ -168,18 +168,27 @@ class Scene:
             return []
         drawn = {card.name for card in self.cards}
         whole = [(one, other) for one, other in self.repairs if (other, one) not in self.cuts]
-        pairs = {(min(link), max(link)) for link in whole if drawn.issuperset(link)}
+        pairs = {(min(link), max(link)) for link in whole if drawn.issuperset(link) and self._is_real(link)}
         return sorted(pairs) if len(pairs) <= MOST_DRAWN_REPAIRS else []
+
+    def _is_real(self, link: tuple[Address, Address]) -> bool:
+        """Two clients have no link to each other, although a partition may put them on different sides."""
+        return not {card.name for card in self.cards if card.is_client}.issuperset(link)
+
+    @property
+    def listed_cuts(self) -> frozenset[tuple[Address, Address]]:
+        """The cut links that this picture may mention."""
+        return frozenset(filter(self._is_real, self.cuts - self.idle_cuts))
 
     @property
     def drawn_cuts(self) -> list[tuple[Address, Address]]:
         """The cut links that get a line. Beside other news, only those that stop a message do."""
         if self.details or not (self.has_news_of_nodes or self.event or (self.bubble and self.has_old_cuts)):
-            return sorted(self.cuts - self.idle_cuts)
+            return sorted(self.listed_cuts)
         clients = {card.name for card in self.cards if card.is_client}
         if self.bubble and self.bubble.speaker in clients and not (self.arrows or self.has_news_of_nodes):
             # A client that gives up waiting does so because of its own cut link.
-            return [link for link in sorted(self.cuts - self.idle_cuts) if self.bubble.speaker in link]
+            return [link for link in sorted(self.listed_cuts) if self.bubble.speaker in link]
         blocking = [{arrow.sender, arrow.to} for arrow in self.arrows if (arrow.sender, arrow.to) in self.cuts]
         return [link for link in sorted(self.cuts) if set(link) in blocking]
 
@@ -211,6 +220,7 @@ class Frame:
     scenes: tuple[Scene, ...]
     texts: tuple[tuple[str, str], ...] = ()  # the sentence and the narration of each scene
     layouts: dict[Any, Any] = field(default_factory=dict)  # for the renderers to keep what they have measured
+    is_whole_story: bool = False  # it has every round of a scripted run, and no round of a viewer's own
     story: Frame | None = None  # if these are the pictures of a branch, those of its story, whose seats they keep
 
     @cached_property

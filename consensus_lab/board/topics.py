@@ -31,6 +31,8 @@ NAMES = "names"
 """The topic that stands for the technical names of all messages."""
 SIDES = "sides"
 """A story introduces this topic to show which side of a partition has a quorum, although a question follows."""
+CLIENTS = "clients"
+"""A story introduces this topic to say which of several outside clients a round is about."""
 BLANK_TOKEN = Chip()
 """It replaces a token that the reader could not understand yet, so that only the line is drawn."""
 

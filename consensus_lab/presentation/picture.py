@@ -191,6 +191,7 @@ class Tree(NamedTuple):
     # A client may watch both the data and the children of one item. That is drawn as one watch, which is listed here.
     doubled: tuple[Watch, ...] = ()
     title: str = ""  # what holds the tree, such as "ZooKeeper"
+    host: Address = ""  # the node that holds it; by default, a renderer guesses that from the messages
 
 
 class Field(NamedTuple):

@@ -3,7 +3,7 @@
 import pytest
 
 from consensus_lab.board.deck import Deck, deck_of
-from consensus_lab.board.topics import NAMES, SIDES, changed_topics
+from consensus_lab.board.topics import CLIENTS, NAMES, SIDES, changed_topics
 from consensus_lab.presentation.picture import Board, Tree
 from consensus_lab.scenarios.catalogue import protocols, scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
@@ -25,7 +25,7 @@ def test_each_topic_of_a_story_occurs_in_some_story_of_its_protocol(protocol):
     decks = [deck_of(story.perform()) for story in stories]
     unknown = {topic for deck in decks for topics in deck.telling.topics.values() for topic in topics}
     unknown |= {topic for deck in decks for topics in deck.telling.hidden_topics.values() for topic in topics}
-    unknown -= {NAMES, SIDES}
+    unknown -= {CLIENTS, NAMES, SIDES}
     for story, deck in zip(stories, decks, strict=True):
         unknown -= {name.lower() for name in story.words}
         if unknown:

@@ -281,12 +281,12 @@ def cuts_in_words(scene: Scene) -> str:
     if scene.sides:
         sides = [" ".join(side) for side in scene.sides]
         return tr("✂ The network is split: {sides}", sides="  │  ".join(sides))
-    cuts = scene.cuts - scene.idle_cuts
+    cuts = scene.listed_cuts
     if not cuts:
         return ""
     if scene.has_old_cuts and len(cuts) > MOST_OLD_CUTS and not scene.details:
         return tr("✂ Some links are still cut.")
-    if cuts == scene.new_cuts:
+    if cuts <= scene.new_cuts:
         return tr("✂ Just cut in the network: {links}", links=links_in_words(cuts))
     if (scene.has_old_cuts or scene.repairs) and not scene.new_cuts:
         return tr("✂ Still cut from before: {links}", links=links_in_words(cuts))

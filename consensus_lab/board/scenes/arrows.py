@@ -17,6 +17,7 @@ from consensus_lab.language.sentences import language, tr
 from consensus_lab.narrator.events import content_of, is_heartbeat
 from consensus_lab.presentation.picture import QUIET, Board, Standing
 from consensus_lab.scenarios.costs import left
+from consensus_lab.scenarios.stand_ins import StandIn
 from consensus_lab.sim import Deliver, Submit, World, WorldStep
 from consensus_lab.sim.faults import CrashWhileSending, Delay, Drop, Duplicate, Reset
 from consensus_lab.sim.network import Link
@@ -79,6 +80,11 @@ def is_inside_a_client(arrow: Arrow, world: World) -> bool:
 def is_client(node: Address, world: World) -> bool:
     processes = world.cast.processes
     return node == CLIENT or (node in processes and processes[node].role == "client")
+
+
+def joins_two_clients(link: tuple[Address, Address], world: World) -> bool:
+    """The simulator has a link between any two nodes, but clients never talk to each other."""
+    return all(is_client(end, world) for end in link)
 
 
 def with_counts(arrows: Sequence[Arrow], steps: Sequence[WorldStep], after: World) -> tuple[Arrow, ...]:
@@ -318,6 +324,8 @@ def arrow_of_step(step: WorldStep) -> Arrow | None:
     content = content_of(choice)
     if isinstance(content, Disconnected):
         return None  # a node notices by itself that a connection has ended: nobody sends that
+    if isinstance(choice, Submit) and isinstance(step.world.cast.processes.get(choice.to), StandIn):
+        return None  # The test tells a stand-in what to send. No client has sent that message.
     if isinstance(choice, Drop):
         return _arrow(choice.sender, choice.to, content, "lost")
     sender = CLIENT if isinstance(choice, Submit) else choice.sender

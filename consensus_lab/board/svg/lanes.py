@@ -55,6 +55,9 @@ def _split_of(scene: Scene) -> Split:
 
 def _servers(frame: Frame, company: Company) -> list[str]:
     """The server of a tree, or of a grid whose rows are no nodes, if there is one. It is the busiest guest."""
+    hosts = [tree.host for tree in frame.trees if tree.host]
+    if hosts:
+        return hosts[:1]
     has_node_rows = any(name in company.cards for name in frame.rows)
     servers = [] if has_node_rows else [name for name in company.guests if not is_outside(name)][:1]
     if not servers and not frame.grids:

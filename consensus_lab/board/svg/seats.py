@@ -187,6 +187,7 @@ class Company:
             for side in scene.sides:
                 if not any(name in self.nodes or name in ends for name in side if not is_outside(name)):
                     ends.update(side[:1])
+        ends.update({tree.host for tree in frame.trees if tree.host})
         names = dict.fromkeys([*earlier_guests, *(name for name, _ in ends.most_common())])  # the busiest comes first
         self.guests: list[str] = [name for name in names if name not in self.nodes]
         self.cards: dict[str, set[Card]] = {name: set() for name in (*self.guests, *self.nodes)}

@@ -1,8 +1,8 @@
 """Draws a slide in the cells of a terminal. It knows no protocol, and no library for terminals.
 
 At 80 by 24, the title has the first row, the picture the next twenty, the sentence row 22, the rounds row 23, and the
-keys the last. A larger window, or a slide with details, also has the narration. If the window is too low, the drawing
-has more lines than the window.
+keys the last. The narration takes the picture's last rows if the whole story can spare them. A larger window, or a
+slide with details, always has it. If the window is too low, the drawing has more lines than the window.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from typing import NamedTuple
 from consensus_lab.board.scenes import timer_in_words
 from consensus_lab.board.slide import FAILURE, Slide
 from consensus_lab.board.terminal.canvas import Area, Canvas, Line, Span, Spot, colored
-from consensus_lab.board.terminal.picture import Size, draw_scene, motion_seconds
+from consensus_lab.board.terminal.picture import Size, draw_scene, loses_nothing, motion_seconds
 from consensus_lab.board.text import width_of, wrapped
 
 __all__ = ["Drawing", "Foot", "Span", "Spot", "draw", "draw_picture", "margin_of", "motion_seconds"]
@@ -20,7 +20,9 @@ __all__ = ["Drawing", "Foot", "Span", "Spot", "draw", "draw_picture", "margin_of
 NARROWEST = 20
 WIDEST_TEXT = 110
 NARRATION_FROM = 30
-"""From this height on, the narration stands below the sentence even without details."""
+"""From this height on, every round has its whole sentence and its narration, even without details."""
+USUAL_PICTURE_ROWS = 20
+"""The rows that a picture gets at 80 by 24, for which every story is made."""
 QUESTION_ROWS = 6
 """No node sits in so many rows at the bottom of the window, so that a question can take them."""
 WIDEST_ROUND = 4
@@ -86,12 +88,14 @@ def draw(
     foot = foot or Foot(rows=len(key_lines), usual_rows=len(key_lines))
     has_narration = slide.scene.details or height >= NARRATION_FROM
     text_width = min(inner.width, WIDEST_TEXT)
-    words = [] if foot.replaces_words else _words(slide, text_width, has_narration)
     # The picture is laid out for the usual rows below it, so that it stays in place if a round needs more of them.
-    usual_rows = foot.usual_rows + (_most_narrated_rows(slide, text_width) + 1 if has_narration else 2)
-    rows_below = max(len(words) + foot.rows, usual_rows)
-    usual_height = max(height - top - usual_rows, 1)
-    size = Size(canvas.width, usual_height, reserve=max(QUESTION_ROWS - usual_rows, 2))
+    least_rows = foot.usual_rows + (_most_narrated_rows(slide, text_width) + 1 if has_narration else 2)
+    spare_rows = 0 if has_narration else _spare_rows(slide, canvas.width, height - top, least_rows, text_width)
+    usual_rows = least_rows + spare_rows
+    words = [] if foot.replaces_words else _words(slide, text_width, has_narration, has_spare_rows=spare_rows > 0)
+    has_left_story = slide.frame.story is not None and not slide.narration  # Its picture takes the spare rows back.
+    rows_below = max(len(words) + foot.rows, least_rows if has_left_story else usual_rows)
+    size = _size_above(usual_rows, canvas.width, height - top)
     canvas.paste(draw_scene(slide, size, rows_below - usual_rows, progress), top)
 
     words_top = len(canvas.rows)
@@ -106,14 +110,35 @@ def draw(
     return Drawing(canvas.lines(), canvas.spots, words_top, canvas.overflow)
 
 
-def _words(slide: Slide, width: int, has_narration: bool) -> list[Line]:
+def _size_above(rows_below: int, width: int, height: int) -> Size:
+    return Size(width, max(height - rows_below, 1), reserve=max(QUESTION_ROWS - rows_below, 2))
+
+
+def _spare_rows(slide: Slide, width: int, height: int, rows_below: int, text_width: int) -> int:
+    """The rows for a story's narration if all of its pictures can do without them, and otherwise 0."""
+    story = slide.frame.story or slide.frame
+    if not story.is_whole_story:
+        return 0
+    rows = max(len(wrapped(narration, text_width)) for _, narration in story.texts)
+    usual = _size_above(rows_below, width, height)
+    lower = _size_above(rows_below + rows, width, height)
+    has_room = lower.height >= USUAL_PICTURE_ROWS or loses_nothing(story, usual, lower)
+    return rows if has_room else 0
+
+
+def _words(slide: Slide, width: int, has_narration: bool, has_spare_rows: bool) -> list[Line]:
     """The lines below the picture. Why a run is stuck is always said, because no picture can show what is missing."""
     scene = slide.scene
+    headline = slide.headline or slide.sentence
     if has_narration:
         texts = [(slide.sentence, "ink", True), (slide.narration, "ink", False)]
         texts += [(scene.stuck, FAILURE, False), (timer_in_words(scene), "amber", False)]
+    elif has_spare_rows:
+        texts = [(headline, "ink", True), (slide.narration, "ink", False), (scene.stuck, "amber", False)]
+    elif slide.frame.is_whole_story and slide.at == 0 and 0 < len(wrapped(slide.narration, width)) <= 2:
+        texts = [(slide.narration, "ink", False)]  # The headline would only say that nothing has happened yet.
     else:
-        texts = [(slide.headline or slide.sentence, "ink", True), (scene.stuck, "amber", False)]
+        texts = [(headline, "ink", True), (scene.stuck, "amber", False)]
     return [colored(line, tone, is_bold) for text, tone, is_bold in texts for line in wrapped(text, width)]
 
 

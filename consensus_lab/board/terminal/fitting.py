@@ -100,4 +100,5 @@ def pruned(tree: Tree, most: int, last_first: bool = False) -> Tree:
     kept = sorted(tree.items, key=lambda path: (-weights[path], path))[: most - 1]
     items = {path: tree.items[path] for path in kept}
     items[AFTER_ALL_PATHS] = Item(Chip("… " + tr("and {count} more", count=len(tree.items) - len(kept)), "grey"))
-    return Tree(items, tuple(watch for watch in tree.watches if watch.path in items), title=tree.title)
+    watches = tuple(watch for watch in tree.watches if watch.path in items)
+    return Tree(items, watches, title=tree.title, host=tree.host)

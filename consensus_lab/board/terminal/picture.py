@@ -6,6 +6,7 @@ room become a line of text below the body.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping
 from typing import NamedTuple
 
@@ -105,6 +106,26 @@ def draw_scene(slide: Slide, size: Size, lent_rows: int = 0, progress: float = 1
         _add_below(canvas, still.remarks, room)
     canvas.row(len(still.canvas.rows) - 1)
     return canvas
+
+
+def loses_nothing(frame: Frame, usual: Size, lower: Size) -> bool:
+    """Whether every picture of a frame fits a lower size with all the words that it has in the usual one."""
+    key = ("terminal loses nothing", usual, lower, language())
+    if key not in frame.layouts:
+        indexes = range(len(frame.scenes))
+        frame.layouts[key] = all(_scene_loses_nothing(frame, index, usual, lower) for index in indexes)
+    return bool(frame.layouts[key])
+
+
+def _scene_loses_nothing(frame: Frame, index: int, usual: Size, lower: Size) -> bool:
+    whole = _still(_cached_layout(frame, usual), index, usual.width, usual.height).canvas
+    tight = _still(_cached_layout(frame, lower), index, lower.width, lower.height).canvas
+    return len(tight.rows) <= lower.height and not tight.overflow and _letters_of(whole) <= _letters_of(tight)
+
+
+def _letters_of(canvas: Canvas) -> Counter[str]:
+    text = "".join(span.text for line in canvas.lines() for span in line)
+    return Counter(filter(str.isalnum, text))
 
 
 def _cached_layout(frame: Frame, size: Size) -> Layout:

@@ -180,7 +180,7 @@ class TreePlan:
 
 def _host_of(frame: Frame) -> Address | None:
     """The node that the clients talk to, if there is only one and the board leaves it out while it runs."""
-    hosts = set()
+    hosts = {tree.host for tree in frame.trees if tree.host}
     for scene in frame.scenes:
         ends = {end for arrow in scene.arrows for end in (arrow.sender, arrow.to)}
         hosts |= ends - {CLIENT, *(card.name for card in scene.cards)}

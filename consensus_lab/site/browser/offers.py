@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+from consensus_lab.board.scenes.arrows import joins_two_clients
 from consensus_lab.kernel import Cast, Links
 from consensus_lab.kernel.cast import cast_words
 from consensus_lab.kernel.display import message_text
@@ -18,7 +19,18 @@ from consensus_lab.scenarios.free.boards import anew, size_of, variants
 from consensus_lab.scenarios.free.experiments import experiments, newcomer
 from consensus_lab.scenarios.free.typed import examples_in, receivers, sole_receiver
 from consensus_lab.sim import Choice, World, WorldStep
-from consensus_lab.sim.faults import MOST_SPLIT, Crash, Cut, Heal, HealAll, Partition, Reset, Wipe, while_sending
+from consensus_lab.sim.faults import (
+    MOST_SPLIT,
+    Crash,
+    Cut,
+    Heal,
+    HealAll,
+    Partition,
+    Reset,
+    Wipe,
+    while_sending,
+    why_never_fails,
+)
 from consensus_lab.sim.moves import Fire, OfEnvelope, Submit, distinct
 from consensus_lab.sim.network import Envelope
 
@@ -35,7 +47,7 @@ def offers_in(world: World, requests: Sequence[Submit]) -> Json:
     write, which menus show only on request.
     """
     extra_choices: list[Choice] = [*requests, *_single_node_partitions(world), *map(Wipe, world.cast.servers)]
-    choices = list(world.choices())
+    choices = [choice for choice in world.choices() if not _is_between_clients(choice, world)]
     choices += [choice for choice in extra_choices if world.refusal(choice) is None]
     choices.sort(key=lambda choice: choice.verb not in VERBS_LISTED_FIRST)
     offers = [_offer(choice, world) for choice in dict.fromkeys(choices)]  # without duplicates
@@ -49,6 +61,10 @@ def offers_in(world: World, requests: Sequence[Submit]) -> Json:
                 offers.append(_entry(reset, tr("lose it, with its connection")) | {"message": envelope.serial})
     offers += _crashes_while_sending(world, in_flight)
     return {"offers": offers, "flight": [_message_entry(envelope) for envelope in in_flight]}
+
+
+def _is_between_clients(choice: Choice, world: World) -> bool:
+    return isinstance(choice, Cut | Heal | Reset) and joins_two_clients((choice.sender, choice.to), world)
 
 
 def _single_node_partitions(world: World) -> list[Partition]:
@@ -66,6 +82,8 @@ def _crashes_while_sending(world: World, in_flight: Sequence[Envelope]) -> Itera
     whose menu can go back to the time before the message arrived.
     """
     for node in world.cast.servers:
+        if why_never_fails(world.cast, node):
+            continue
         for crash in while_sending(world, node):
             words = tr("crash while sending: {reach}", reach=reach(crash))
             # A crash after several messages have left is a "fine" detail, which a menu shows only on request.

@@ -13,7 +13,7 @@ from typing import NamedTuple
 from consensus_lab.board.slide import Arrow
 from consensus_lab.kernel import Address, Disconnected, Links
 from consensus_lab.kernel.display import message_text
-from consensus_lab.language.sentences import tr
+from consensus_lab.language.sentences import tr, translated
 from consensus_lab.narrator.events import happening, is_heartbeat
 from consensus_lab.presentation.facts import Names, called
 from consensus_lab.presentation.labels import label_of
@@ -38,7 +38,7 @@ from consensus_lab.sim import (
     Sync,
     World,
 )
-from consensus_lab.sim.faults import Wipe, while_sending
+from consensus_lab.sim.faults import Wipe, while_sending, why_never_fails
 from consensus_lab.sim.moves import distinct
 from consensus_lab.sim.network import Envelope
 from consensus_lab.tui.board.model import AHEAD, BoardModel
@@ -136,7 +136,7 @@ def marked(text: str, is_refused: object) -> str:
 
 def _crash(world: World, node: Address) -> Offer:
     if world.machines[node].up:
-        return Offer(tr("crash {node}", node=node), Crash(node))
+        return Offer(marked(tr("crash {node}", node=node), Crash(node).refusal(world)), Crash(node))
     return Offer(tr("restart {node}", node=node), Recover(node))
 
 
@@ -176,9 +176,9 @@ def disks(model: BoardModel, restart: bool = False) -> Menu:
     """Asks which node loses its disk."""
     entries = []
     for node in by_digit(model.world):
-        has_empty_disk = not model.world.journal(node)
+        is_refused = not model.world.journal(node) or why_never_fails(model.world.cast, node)
         experiment = _loss_of_disk(model.world, node, restart)
-        entries.append(Offer(marked(node, has_empty_disk), partial(model.try_out, experiment)))
+        entries.append(Offer(marked(node, is_refused), partial(model.try_out, experiment)))
     title = "Which node loses its disk and restarts?" if restart else "Which node crashes and loses its disk?"
     return Menu(tr(title), entries)
 
@@ -213,7 +213,8 @@ def _while_sending(model: BoardModel, nodes: Sequence[Address]) -> Offer:
     if len(sending_now) == 1 and not has_sender_in_sight:
         return Offer(text, sending_now[0].choice)
     title = tr("Who crashes while sending? Choosing a round rewinds the board.")
-    return Offer(text, Menu(title, senders, tr("No message is in flight.")))
+    nothing = tr("No node can crash while sending now." if on_their_way(model.world) else "No message is in flight.")
+    return Offer(text, Menu(title, senders, nothing))
 
 
 def _earlier_senders(model: BoardModel, nodes: Sequence[Address]) -> Iterator[Offer]:
@@ -241,8 +242,9 @@ def _who_is_reached(model: BoardModel, node: Address, back: int) -> Menu:
     if not while_sending(world, node) and Sync(node).refusal(world) is None:
         before_crash.append(Sync(node))
         world = world.take(Sync(node))
+    crashes = [] if why_never_fails(world.cast, node) else while_sending(world, node)
     entries = []
-    for crash in while_sending(world, node):
+    for crash in crashes:
         choices = tuple(map(str, [*before_crash, crash]))
         experiment = Experiment(happening(crash, message_text), choices=choices)
         entries.append(Offer(str(Names(crash.reached)) or tr("nobody"), partial(model.try_out, experiment, back)))
@@ -351,6 +353,15 @@ def _lost_already() -> None:
     raise BadInput(tr("That message is already lost."))
 
 
+def _why_nothing_is_lost(world: World, usual_reason: str) -> str:
+    """A simplified run may have no way to lose a message, even while some are in flight."""
+    for node in world.cast.addresses:
+        reason = why_never_fails(world.cast, node)
+        if reason:
+            return tr("That cannot be done: {reason}.", reason=translated(reason))
+    return usual_reason
+
+
 def losses(model: BoardModel) -> Menu:
     """The messages on their way or about to leave. If there are none, those of the round in sight can be lost."""
     world = model.world
@@ -359,7 +370,9 @@ def losses(model: BoardModel) -> Menu:
         arrived = [Offer(named(envelope), _drop(envelope, world), back=1) for envelope in _arrived(model)]
         world_before = model.deck.world(max(model.at - 1, 0))
         title = tr("Go back one round, and lose which message?")
-        return Menu(title, possible(world_before, arrived), tr("No message can be lost now."))
+        return Menu(
+            title, possible(world_before, arrived), _why_nothing_is_lost(world, tr("No message can be lost now."))
+        )
 
     # Messages that the viewer has just lost keep their places, so that the digits of the others stay the same.
     earlier_names = _losable(model, _world_before_losses(model))
@@ -411,4 +424,4 @@ def of_arrow(model: BoardModel, arrow: Arrow) -> Menu:
             lose = Offer(tr("lose {message}", message=named(envelope)), _drop(envelope, model.world))
             entries += possible(model.world, [lose, Offer(tr("duplicate it"), again)])
     nothing = tr("This message cannot be lost here. Press x to list the ones that can.")
-    return Menu(tr("What happens to the message?"), entries, nothing)
+    return Menu(tr("What happens to the message?"), entries, _why_nothing_is_lost(model.world, nothing))

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from functools import partial
 from itertools import permutations
 
+from consensus_lab.board.scenes.arrows import joins_two_clients
 from consensus_lab.kernel import Address, Cast, Links
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.sentences import tr
@@ -199,6 +200,8 @@ def _messages(kind: type[OfEnvelope], model: BoardModel) -> Menu:
 def _links(model: BoardModel) -> Menu:
     entries = []
     for sender, to in permutations(by_digit(model.world), 2):
+        if joins_two_clients((sender, to), model.world):
+            continue
         if model.world.network.is_cut((sender, to)):
             entries.append(Offer(f"{sender} ✂ {to}", Heal(sender, to)))
         else:

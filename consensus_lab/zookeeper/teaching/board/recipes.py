@@ -15,6 +15,8 @@ from consensus_lab.zookeeper.teaching.observed.answers import answered_calls, co
 from consensus_lab.zookeeper.teaching.observed.reading import Client, ZooKeeperWorld, quoted
 from consensus_lab.zookeeper.teaching.observed.received_calls import calls_in
 from consensus_lab.zookeeper.teaching.simulation import messages as m
+from consensus_lab.zookeeper.teaching.simulation.harms import inside, queues, services, tree, watches
+from consensus_lab.zookeeper.teaching.simulation.harms.locks import REJECTED
 from consensus_lab.zookeeper.teaching.simulation.live_server import Znode
 from consensus_lab.zookeeper.teaching.words.messages import is_mark, write_with_receipt
 from consensus_lab.zookeeper.wire.paths import parent_of
@@ -74,9 +76,55 @@ def progress_of(client: Client) -> Chip | None:
     return None
 
 
+def result_of(client: Client) -> Chip | None:
+    """What the job of a client has reported by its end. Beside a goal, a mere "finished" would read as a success."""
+    if acts_as_master(client):
+        return master_badge(client)
+    reports = client.reports()
+    if not reports:
+        is_candidate = client.world.cast.parameters.get("workload") is tree.TwoCandidates
+        return Chip(tr("not the master"), "grey") if is_candidate else None
+    value = reports[-1].value
+    commands = tr(", ").join(repr(report.value) for report in reports)
+    writes = [copy for copy in copies_in(answered_calls(client)) if copy.is_written]
+    labels = {
+        inside.ORDERED: tr("ordered once"),
+        inside.UNSURE: tr("outcome unknown"),
+        REJECTED: tr("write rejected"),
+        queues.HAS_SENT: tr("sent {value}", value=value),
+        queues.HAS_STARTED: tr("has passed"),
+        services.HAS_ADDRESS: tr("uses {value}", value=value),
+        services.HAS_NUMBER: tr("got number {number}", number=value),
+        services.HAS_MEMBERS: tr("sees {names}", names=value) if value else tr("sees none"),
+        services.HAS_EXECUTED: tr("ran {commands}", commands=commands),
+        tree.COUNTED: tr("wrote {data}", data=quoted(writes[-1].data)) if writes else tr("thinks it has added 1"),
+        watches.USES: tr("uses {value}", value=value),
+    }
+    label = labels.get(reports[-1].sentence, "")
+    return Chip(label) if 0 < len(label) <= LONGEST_LINE else None
+
+
+def acts_as_master(client: Client) -> bool:
+    """Whether a client acts as the master because it has written its name to a node, and not by means of a lock."""
+    return m.Reported(tree.IS_MASTER) in client.reports()
+
+
+def master_badge(client: Client) -> Chip:
+    """The status label of such a client. It is mistaken if the node has another name by now."""
+    is_replaced = any(node.path == "/master" and _names_another(node, client) for node in client.world.server.nodes)
+    return Chip(tr("thinks it is master"), "red") if is_replaced else Chip(tr("master"), "green")
+
+
+def _names_another(node: Znode, client: Client) -> bool:
+    name, _, _restarts = node.data.decode(errors="replace").partition("-")
+    return name != client.name
+
+
 def facts_of(client: Client) -> list[Chip]:
     """A client's role in its recipe, or what it has just achieved or failed to achieve."""
     recipe = client.world.recipe
+    if m.Reported(REJECTED) in client.reports() and not client.ended:
+        return [Chip(tr("write rejected"), "red")]
     if recipe is console_and_workers:
         return [Chip(tr("console") if client.name.startswith("c1") else tr("worker"))]
     if recipe in (DoubleBarrier, LockingQueue) and _has_worked(client) and not client.ended:

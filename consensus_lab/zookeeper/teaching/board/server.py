@@ -9,8 +9,11 @@ from consensus_lab.kernel import View
 from consensus_lab.language.sentences import counted, tr
 from consensus_lab.presentation.picture import Board, Chip, Diagram, Occupant, Pipe, Standing, Station, Thought
 from consensus_lab.zookeeper.core.txns import decode_txn
+from consensus_lab.zookeeper.teaching.board.stakes import stake
+from consensus_lab.zookeeper.teaching.observed.answers import answered_calls
 from consensus_lab.zookeeper.teaching.observed.reading import (
     RECENT,
+    Client,
     ZooKeeperWorld,
     configured_server,
     operation_name,
@@ -63,6 +66,7 @@ def processors_board(view: View) -> Board:
             standings[SERVER] = Standing(facts=(tree,))
         else:  # The words "just restarted" would hide a fact, but the reader must see what has survived.
             server_badge = tree
+            standings = {client.name: Standing(facts=_fate_of_last_node(client)) for client in world.clients}
     badges = {client.name: Chip() for client in world.clients}
     diagram = Diagram(stations, tuple(pipes), bands={0: tr("inside {node}", node=SERVER)})
     reason = _reason(world, calls) if has_slow_disk and calls else ""
@@ -94,6 +98,15 @@ def _occupants(world: ZooKeeperWorld, calls: Sequence[ReceivedCall]) -> dict[str
             verdict = Chip(tr("rejected"), "red") if _is_rejected(call) else Chip(tr("allowed"))
             occupants[PREP].append(Occupant(verdict._replace(text=f"{call.client}: {verdict.text}")))
     return occupants
+
+
+def _fate_of_last_node(client: Client) -> tuple[Chip, ...]:
+    """Whether the tree still has the node whose creation was the last thing confirmed to this client."""
+    match answered_calls(client)[-1:]:
+        case [(m.Create(), m.Reply(str() as path))] if len(path) <= LONGEST_PATH:
+            is_kept = any(node.path == path for node in client.world.server.nodes)
+            return (Chip(tr("created {path}", path=path)) if is_kept else stake(tr("its {path} is gone", path=path)),)
+    return ()
 
 
 def _version_chip(server: ServerView) -> Chip | None:

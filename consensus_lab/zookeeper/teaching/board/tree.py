@@ -77,7 +77,7 @@ def tree_board(view: View) -> Board:
     watch_counts = Counter((*world.server.data_watches, *world.server.child_watches))
     watches = tuple(Watch(client, key_of(path)) for path, client in watch_counts)
     doubled = tuple(Watch(client, key_of(path)) for (path, client), count in watch_counts.items() if count > 1)
-    tree = Tree(items, watches, _notification_counts(world), doubled, title="ZooKeeper")
+    tree = Tree(items, watches, _notification_counts(world), doubled, title="ZooKeeper", host=SERVER)
 
     # The arrow of a write to the store usually shows its fencing token: "Write no. 3". If the store ignores tokens, we
     # replace the label of the message Write by its bare name.
@@ -316,6 +316,8 @@ def _standing(client: Client) -> Standing:
         facts.append(Chip(tr("session {session}", session=client.session), topic="session"))
     if held_sections and locks.is_lock(held_sections[0]):
         return Standing("leader", "red" if is_stale else "green", tuple(facts))
+    if recipes.acts_as_master(client):
+        return Standing("leader", recipes.master_badge(client).tone, tuple(facts))
     return Standing(facts=tuple(facts))
 
 
@@ -482,6 +484,8 @@ def _ended_badge(client: Client) -> Chip:
     """The status label of a client whose recipe has returned or has raised an error."""
     if client.ended.startswith("raised"):
         return Chip(tr("failed"), "red")
+    if result := recipes.result_of(client):
+        return result
     if locks.has_released_lock(client):
         return Chip(tr("released the lock"), "grey")
     return Chip(tr("has left") if locks.has_left_election(client) else tr("finished"), "grey")
@@ -513,6 +517,8 @@ def _waiting_badge(client: Client) -> Chip:
         owner = owners.pop()
         if owner not in (client.name, world.graders_client()):
             return Chip(tr("waits for {node}", node=owner), "amber")
+        if _is_behind_own_ticket(client, watched_paths):
+            return Chip(tr("waits for itself"), "red")
 
     data = _data_just_read(client)
     has_watches = bool(watched_paths or client.view.watches)
@@ -522,6 +528,12 @@ def _waiting_badge(client: Client) -> Chip:
         wants_to_lead = locks.is_election(client.ephemeral_paths())
         return Chip(tr("wants to be master") if wants_to_lead else tr("wants the lock"))
     return Chip(tr("has read {data}", data=data)) if data else Chip()
+
+
+def _is_behind_own_ticket(client: Client, watched_paths: set[str]) -> bool:
+    """Whether a client does nothing but watch one of its tickets that is ahead of its last one."""
+    tickets = sorted(filter(locks.CONTENDER.search, client.ephemeral_paths()), key=key_of)
+    return not client.view.pending and not watched_paths.isdisjoint(tickets[:-1])
 
 
 def _data_just_read(client: Client) -> str:

@@ -81,13 +81,13 @@ def _as_facts(round_: Round, clauses: Iterable[str], weight: int = USUAL) -> lis
 
 
 def _news_of_clients(round_: Round, served: set[Address], reports: list[str]) -> list[str]:
-    """Say how the clients have changed. What a job reports comes after its cause, but before the job's end."""
+    """Say how the clients have changed. What a job reports comes after its cause, and says more than "finished"."""
     # With `infers_locks`, a client's znodes also show that it holds a lock, even if its recipe has not said so.
     news = partial(client_clauses, round_, served=served, infers_locks=True)
     if not reports:
         return list(news())
     ends = {ClientNews.FINISHED, ClientNews.FAILED}
-    return [*news(left_out=ends), *reports, *news(left_out=set(ClientNews) - ends)]
+    return [*news(left_out=ends), *reports, *news(left_out=set(ClientNews) - {ClientNews.FAILED})]
 
 
 def _report_clauses(round_: Round, calls: CallsOfRound) -> tuple[list[str], list[str]]:
