@@ -86,6 +86,7 @@ class Shell:
         self.report_wait: Callable[[str], None] = _print_wait_notice
         self.way_out: Callable[[], str] = lambda: ""
         self.should_give_up: Callable[[], bool] = lambda: False
+        self.explain: Callable[[Exception], str] = text.refusal  # It words the error of a command that has failed.
         self._loop = asyncio.new_event_loop()
         self._thread = threading.Thread(target=self._loop.run_forever, daemon=True)
 
@@ -255,7 +256,7 @@ class Shell:
                 self.context.remark(NOT_CONNECTED)
         except (ZookeeperError, NoServer, ValueError) as error:  # ValueError includes BadInput and a missing quote.
             self.failed = True
-            self.context.remark(text.refusal(error))  # the reason, in one line
+            self.context.remark(self.explain(error))
 
     def _run_command(self, name: str, words: list[str]) -> None:
         """Run one of the shell's own commands, such as `help`, or else a command that is sent to the server."""

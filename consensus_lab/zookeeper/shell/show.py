@@ -21,12 +21,13 @@ from threading import Thread
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.net.platforms.event_loop import plain_loop, run_on
 from consensus_lab.net.ports import HOST
-from consensus_lab.zookeeper.client import ZookeeperError
+from consensus_lab.zookeeper.client import ConnectionLoss, ZookeeperError
 from consensus_lab.zookeeper.connect import NoServer
 from consensus_lab.zookeeper.serve.errors import ServeError
 from consensus_lab.zookeeper.serve.faults.words import NO_LEADER
 from consensus_lab.zookeeper.serve.local_ensemble import HELP_WIDTH, WORDS, LocalEnsemble
 from consensus_lab.zookeeper.shell.shell import Shell
+from consensus_lab.zookeeper.shell.text import refusal
 
 CLOSE_TIMEOUT = 2.0
 """The seconds that the shell gets to close its session. Without a quorum it cannot do that at all."""
@@ -50,6 +51,8 @@ class Show:
         self.ensemble = ensemble
         self.said: SimpleQueue[str] = SimpleQueue()  # What the ensemble and the shell print, for the screen.
         self.waiting = ""  # The typed line of the request that has no answer yet, if there is one.
+        # This may add to the sentence about a request that has failed although its servers should have a quorum.
+        self.add_advice: Callable[[str, Exception], str] = lambda sentence, error: sentence
         # The typed lines for the ensemble, such as `kill 2`. The queue also holds one function for each typed request,
         # which passes the request on to `_requests`. So no request overtakes an earlier fault.
         self._ensemble_input: SimpleQueue[str | Callable[[], None]] = SimpleQueue()
@@ -234,16 +237,16 @@ class Show:
             command, _, address = line.strip().partition(" ")
             if command == "connect":
                 self._pending_connects.get()  # This `connect` is no longer pending.
+            servers = address if command == "connect" else self.ensemble.connect_string  # for the first session
             try:
                 if shell is not None:
                     shell.run(line)
-                elif command == "connect":
-                    shell = self._open_shell(address)
                 else:
-                    shell = self._open_shell(self.ensemble.connect_string)
-                    shell.run(line)
+                    shell = self._open_shell(servers)
+                    if command != "connect":
+                        shell.run(line)
             except (NoServer, ZookeeperError, ValueError) as error:
-                self._output.write(f"{error}\n")
+                self._output.write(f"{self._explain(error, servers)}\n")
             self.waiting = ""
             self._output.is_held = False
             self._output.flush()
@@ -257,7 +260,25 @@ class Show:
         shell.report_wait = self.said.put
         shell.way_out = self._way_out
         shell.should_give_up = lambda: not self._pending_connects.empty()
+        shell.explain = lambda error: self._explain(error, shell.servers)
         return shell.__enter__()
+
+    def _explain(self, error: Exception, addresses: str) -> str:
+        """Word the error of a request to these addresses. Unlike a client, we know which of our servers are running."""
+        sentence = refusal(error)
+        servers = {f"{HOST}:{server.port}": server for server in self.ensemble.servers.values()}
+        asked = set(addresses.split(","))
+        if not isinstance(error, NoServer | ConnectionLoss) or not asked <= servers.keys():
+            return sentence
+        if isinstance(error, NoServer):
+            sentence = tr("The client gets no session from the servers.")
+        else:
+            sentence = tr("The client's request failed: {error}.", error=sentence)
+        awake = {address for address, server in servers.items() if server.runs and not server.paused}
+        control = self.ensemble.control
+        if asked & awake and 2 * len(awake) > len(servers) and not (control.sides or control.switches.all_cut_off):
+            return self.add_advice(sentence, error)
+        return tr("{sentence} Some servers are down, paused or cut off: `status` lists them.", sentence=sentence)
 
     def _way_out(self) -> str:
         """Return advice for a session whose servers do not serve. It continues the sentence that says so."""

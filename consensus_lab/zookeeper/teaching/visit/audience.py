@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from typing import NamedTuple, Protocol
 
 from consensus_lab.board.slide import Arrow
@@ -15,7 +15,6 @@ from consensus_lab.zookeeper.connect import NoServer
 from consensus_lab.zookeeper.serve.errors import ServeError
 from consensus_lab.zookeeper.serve.local_ensemble import LOOK_EVERY
 from consensus_lab.zookeeper.shell.text import refusal
-from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, WrittenRule
 from consensus_lab.zookeeper.teaching.visit.servers import Servers, Setback
 
 SETBACKS = (Setback, ZookeeperError, NoServer, ServeError, BadInput, OSError)
@@ -49,17 +48,8 @@ class Audience(Protocol):
         """Play the board up to this moment, show the page, and return when the learner presses Enter."""
 
 
-def whose(rule: str, own: OwnRules) -> str:
-    """The name of a rule for a sentence, with its author. Without parentheses, `before` would read as a word."""
-    if rule in own.written:
-        return tr("your rule `{rule}`", rule=f"{rule}()")
-    return tr("the library's rule `{rule}`", rule=f"{rule}()")
-
-
-async def setback_sentence(
-    servers: Servers, error: Exception, rules: Iterable[WrittenRule], called_by_clients: Iterable[str] = ()
-) -> str:
-    """Say why an experiment has ended early, and which of these rules of the learner's to look at, if they have run."""
+async def setback_sentence(servers: Servers, error: Exception) -> str:
+    """Say why an experiment has ended early."""
     sentence = translated(str(error))
     if isinstance(error, ZookeeperError):
         sentence = tr("The client's request failed: {error}.", error=refusal(error))
@@ -69,10 +59,4 @@ async def setback_sentence(
         await servers.states()
         await asyncio.sleep(2 * LOOK_EVERY)
         sentence = servers.show.failure or sentence
-    called = {name for name, count in servers.ensemble.rule_calls().items() if count}
-    called.update(called_by_clients)
-    suspects = [rule.name for rule in rules if rule.name in called and rule.verdict != "passed"]
-    if suspects and not servers.show.failure:
-        advice = "{sentence} Look first at your rules that have not passed their tests: {rules}."
-        sentence = tr(advice, sentence=sentence, rules=", ".join(suspects))
     return sentence

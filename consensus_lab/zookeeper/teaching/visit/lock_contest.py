@@ -20,26 +20,18 @@ from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.zookeeper.client import SessionExpiredError, again
 from consensus_lab.zookeeper.connect.client import Client
-from consensus_lab.zookeeper.recipes.exactly_once import DIGITS
 from consensus_lab.zookeeper.serve.faults.child import END_OF_OUTPUT, Child
+from consensus_lab.zookeeper.teaching.own_server import lock_words
 from consensus_lab.zookeeper.teaching.own_server.lock_classes import lock_and_store
+from consensus_lab.zookeeper.teaching.own_server.lock_words import CLIENTS, Harm
 from consensus_lab.zookeeper.teaching.own_server.own_lock import OwnLock
 from consensus_lab.zookeeper.teaching.simulation.messages import Write
 from consensus_lab.zookeeper.teaching.visit import lock_client
 from consensus_lab.zookeeper.teaching.visit.lock_client import Mistake, Report
 from consensus_lab.zookeeper.teaching.visit.servers import Servers, Setback, unused_path
 
-CLIENTS = ("c1", "c2", "c3", "c4")
 SESSION_TIMEOUT = 10.0  # seconds, as in the course's stories
 LOOK_EVERY = 0.25  # seconds
-
-
-class Harm(Setback):
-    """The lock or the store has done something wrong. `rule` is the one that is meant to prevent that, if we know."""
-
-    def __init__(self, sentence: str, rule: str = "") -> None:
-        super().__init__(sentence)
-        self.rule = rule
 
 
 class LockNode(NamedTuple):
@@ -50,8 +42,7 @@ class LockNode(NamedTuple):
 
     @property
     def number(self) -> str:
-        digits = self.path[-DIGITS:]
-        return str(int(digits)) if digits.isdecimal() else "?"
+        return lock_words.number_of(self.path)
 
 
 class StoreWrite(NamedTuple):
@@ -226,9 +217,9 @@ class Contest:
             for client in holders:
                 if not await self.has_session(client):
                     raise _unplanned_expiry(client)
-            sentence = "Two holders: {first} and {second} both hold the lock, and both of their sessions are alive."
-            rule = "before" if all(map(self.nodes_of, holders)) else "stand_in_line"
-            raise Harm(tr(sentence, first=holders[0].name, second=holders[1].name), rule)
+            raise lock_words.two_holders(
+                holders[0].name, holders[1].name, have_tickets=all(map(self.nodes_of, holders))
+            )
 
     async def has_session(self, client: Contender) -> bool:
         sessions = await asyncio.to_thread(self.servers.ensemble.control.sessions)
@@ -244,11 +235,7 @@ class Contest:
             raise _unplanned_expiry(client)
         own_nodes = self.nodes_of(client)
         if len(own_nodes) > 1 and client.waits and self.watched_by(client) == own_nodes[-2:-1]:
-            sentence = (
-                "{client} is in line twice, and waits for its own earlier ticket. That ticket stays as long as "
-                "{client}'s session, so {client} is stuck, and so is everyone who comes after it."
-            )
-            raise Harm(tr(sentence, client=name), "stand_in_line")
+            raise lock_words.waits_for_itself(name)
 
 
 def _harm_of(mistake: Mistake, who: str) -> Harm:

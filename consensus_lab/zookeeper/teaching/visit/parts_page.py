@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 from consensus_lab.board.terminal import Span, Spot
 from consensus_lab.board.terminal.canvas import Area, Canvas, length_of
@@ -12,6 +12,7 @@ from consensus_lab.language.sentences import counted, tr, translated
 from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.sheet import MARGIN, Sheet
 from consensus_lab.tui.steps.layout import heading
+from consensus_lab.zookeeper.teaching.own_server.blame import disclaimer
 from consensus_lab.zookeeper.teaching.own_server.parts import PARTS, RULES, ServerPart, ServerRule
 from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, step_with
 
@@ -54,18 +55,26 @@ ROOMY_HEIGHT = 28
 
 
 def parts_page(
-    own: OwnRules, calls: Calls, chosen: ServerPart | None, width: int, height: int, setback: str = ""
+    own: OwnRules,
+    calls: Calls,
+    chosen: ServerPart | None,
+    width: int,
+    height: int,
+    trouble: str = "",
+    blamed: Collection[str] = (),
 ) -> Sheet:
-    """The whole page, without its keys. `setback` is a sentence that says that the visit has broken off."""
+    """The whole page, without its keys. `trouble` says what has gone wrong, and names the `blamed` rules."""
     spacing = 1 if height >= ROOMY_HEIGHT else 0
     title = tr("Your ZooKeeper") if calls is None else tr("What ran in your ZooKeeper")
     sheet = heading(title, tr("inside each of its three servers"), width)
-    sheet = sheet.say(setback, width, "red", bold=True).to(2)
-    sheet.say(_summary(own, calls), width, bold=True)
-    unused = [name for name in own.written if calls is not None and not calls.get(name)]
-    if unused:
-        line = tr("Not called so far: {rules}", rules=", ".join(unused))
-        sheet.say(shortened(line, width - 2 * MARGIN), width, "grey")
+    if trouble:
+        sheet = sheet.to(1 + spacing).say(trouble, width, "red", bold=True)
+    else:
+        sheet = sheet.to(2).say(_summary(own, calls), width, bold=True)
+        unused = [name for name in own.written if calls is not None and not calls.get(name)]
+        if unused:
+            line = tr("Not called so far: {rules}", rules=", ".join(unused))
+            sheet.say(shortened(line, width - 2 * MARGIN), width, "grey")
     sheet = sheet.to(max(len(sheet.lines), 4))
     sheet.add(_picture(own, calls, chosen, width, spacing))
     sheet = sheet.to(len(sheet.lines) + 1)
@@ -73,7 +82,12 @@ def parts_page(
         sheet.add(_rules_of(chosen, own, calls, width))
         rule = own.next_rule(chosen)
         return sheet.say(whereabouts(rule), width, "grey") if rule else sheet
-    return sheet.add(_remarks(own, width))
+    doubts = "" if calls is None else disclaimer(rule for rule in own.written.values() if rule.name not in blamed)
+    sheet.add(_remarks(own, doubts, width))
+    if not (trouble or doubts):  # Otherwise there is no room for the notes, which the first page has shown.
+        for note in own.notes:
+            sheet.say(one_line(note), width, "amber")
+    return sheet
 
 
 def _summary(own: OwnRules, calls: Calls) -> str:
@@ -94,7 +108,7 @@ def _status(own: OwnRules, rule: str) -> str:
     return own.written[rule].verdict if rule in own.written else "library"
 
 
-def _remarks(own: OwnRules, width: int) -> Sheet:
+def _remarks(own: OwnRules, doubts: str, width: int) -> Sheet:
     """The meaning of the marks in the picture, and what the learner should know about their rules."""
     meanings = {
         "passed": tr("yours, passed its tests"),
@@ -105,10 +119,10 @@ def _remarks(own: OwnRules, width: int) -> Sheet:
     in_use = {_status(own, rule.name) for rule in RULES}
     legend = [Span(f"{mark.text} {meanings[status]}", mark.tone) for status, mark in MARKS.items() if status in in_use]
     sheet = Sheet().flow([(entry, None) for entry in legend], width)
-    if "library" in in_use:
+    if doubts:
+        sheet.say(doubts, width, "amber")
+    elif "library" in in_use:
         sheet.say(tr("Choose a part to see its rules, and to open the lesson that makes it yours."), width)
-    for note in own.notes:
-        sheet.say(one_line(note), width, "amber")
     return sheet
 
 

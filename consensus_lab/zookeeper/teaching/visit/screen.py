@@ -25,8 +25,9 @@ from consensus_lab.tui.keys import Groups, Key
 from consensus_lab.tui.live import HURRY, MOST_BEHIND, LiveApp, LiveBoard
 from consensus_lab.tui.steps.layout import Offer, WordRoom, heading, key_row, picture_page
 from consensus_lab.tui.steps.prose import paragraph, verbatim
+from consensus_lab.zookeeper.teaching.own_server.blame import summary_of, with_suspects
 from consensus_lab.zookeeper.teaching.own_server.parts import REPEATED, RULES, ServerPart
-from consensus_lab.zookeeper.teaching.own_server.written import unit_with
+from consensus_lab.zookeeper.teaching.own_server.written import WrittenRule, unit_with
 from consensus_lab.zookeeper.teaching.recordings.feed import Window
 from consensus_lab.zookeeper.teaching.recordings.following import lost
 from consensus_lab.zookeeper.teaching.recordings.live_screen import recent_requests
@@ -75,7 +76,7 @@ class VisitApp(LiveApp):
         self.chosen_lesson = ""  # the lesson for which the learner has left
         self.chosen_exercise = ""  # the exercise in it, if any
         self.has_visited = False  # whether a visit has ended, in whatever way
-        self.has_broken_off = False  # whether the last visit has ended early
+        self.setback = ""  # why the last visit has ended early, if it has
 
     def on_mount(self) -> None:
         # Textual calls the base classes' `on_mount` after this one, and the board must be pushed first.
@@ -172,6 +173,7 @@ class PartsScreen(GuideScreen):
         super().__init__()
         self.calls = calls
         self.chosen: ServerPart | None = None
+        self._trouble, self._suspects = ("", []) if calls is None else _trouble_of(self.app.servers, self.app.setback)
 
     def sheet(self, width: int, height: int) -> Sheet:
         main = self._button()
@@ -183,15 +185,9 @@ class PartsScreen(GuideScreen):
         others.append((tr("q leave"), "app.quit"))
         _, main_action = main
         keys = key_row(main, [(words, action) for words, action in others if action != main_action], width)
-        page = parts_page(self.app.servers.own, self.calls, self.chosen, width, height, self._setback())
+        blamed = [rule.name for rule in self._suspects if rule.name in self._trouble]
+        page = parts_page(self.app.servers.own, self.calls, self.chosen, width, height, self._trouble, blamed)
         return page.above(keys, height)
-
-    def _setback(self) -> str:
-        if not self.app.has_broken_off:
-            return ""
-        if rule := self.app.servers.show.failed_rule:
-            return tr("The visit broke off, because the rule {rule} stopped a server.", rule=rule)
-        return tr("The visit broke off before its end.")
 
     def _button(self) -> Offer:
         own = self.app.servers.own
@@ -199,10 +195,10 @@ class PartsScreen(GuideScreen):
             _, lesson, exercise = own.next_rule(self.chosen) or self.chosen.rules[0]
             title = unit_with(lesson, exercise).title
             return tr("Enter: open “{title}”", title=title), f"lesson({lesson!r}, {exercise!r})"
-        culprit = own.written.get(self.app.servers.show.failed_rule)
-        if culprit is not None and culprit.asked in (*RULES, *REPEATED):  # Otherwise no lesson has its code.
-            action = f"lesson({culprit.lesson!r}, {culprit.exercise!r})"
-            return tr("Enter: repair rule {rule}", rule=culprit.name), action
+        for culprit in self._suspects:
+            if culprit.asked in (*RULES, *REPEATED):  # Otherwise no lesson has its code.
+                action = f"lesson({culprit.lesson!r}, {culprit.exercise!r})"
+                return tr("Enter: repair rule {rule}", rule=culprit.name), action
         if self.app.has_visited:
             return tr("Enter: stop the servers, and go on"), "app.quit"
         if self.calls is None and not self._has_seen_visit():
@@ -237,6 +233,27 @@ class PartsScreen(GuideScreen):
         self.app.chosen_lesson = name
         self.app.chosen_exercise = exercise
         self.app.exit()
+
+
+def _trouble_of(servers: Servers, setback: str) -> tuple[str, list[WrittenRule]]:
+    """Say what has gone wrong on the learner's servers so far, and return the suspects with the likeliest first."""
+    sentences = [summary_of(servers.mishaps)] if servers.mishaps else []
+    suspects = [rule for mishap in servers.mishaps for rule in mishap.suspects]
+    violations = [warning for warning in servers.feed.followed.warnings if warning.startswith("✗")]
+    if failed_rule := servers.show.failed_rule:
+        if setback:
+            sentences.append(tr("The visit broke off, because the rule {rule} stopped a server.", rule=failed_rule))
+        else:
+            sentences.append(tr("The rule {rule} has stopped a server.", rule=failed_rule))
+        if failed_rule in servers.own.written:
+            suspects.insert(0, servers.own.written[failed_rule])
+    elif setback:
+        sentences += [tr("The visit broke off before its end."), one_line(setback)]
+        suspects += servers.suspects()
+    elif violations and not sentences:  # Only the picture has noticed it.
+        suspects = servers.suspects()
+        sentences.append(with_suspects(one_line(violations[0]).rstrip(".。") + tr("."), suspects))
+    return " ".join(sentences), suspects
 
 
 class VisitScreen(GuideScreen):
@@ -274,10 +291,11 @@ class VisitScreen(GuideScreen):
         self.run_worker(self._visit())  # Textual cancels it when this screen goes.
 
     async def _visit(self) -> None:
-        is_whole = await Visit(self.app.servers, self, self.app.executor).run()
+        visit = Visit(self.app.servers, self, self.app.executor)
+        await visit.run()
         self.app.has_visited = True
-        self.app.has_broken_off = not is_whole
-        if is_whole:
+        self.app.setback = visit.setback
+        if not (visit.setback or self.app.servers.mishaps):
             self.app.preferences.remember(VISITED, True)
             self.app.preferences.remember(VISITED_RULES, len(self.app.servers.own.written))
         if self.app.screen is self:  # The learner may just have left for the prompt.
@@ -395,16 +413,23 @@ class VisitScreen(GuideScreen):
     def _sheet_of_lock(self, contest: Contest, width: int, height: int) -> Sheet:
         subject = tr("Your lock, on real servers") if contest.own.written else tr("The library's lock, on real servers")
         sheet = heading(self._experiment, subject, width).to(3 if height >= ROOMY_HEIGHT else 1)
-        sheet.add(lock_picture(contest, width)).add(self._words(width))
         others = [(tr("r start again"), "again")] if self.page else []
         others.append((tr("q leave"), "app.quit"))
         keys = key_row((self.page.button if self.page else "…", "forward"), others, width)
-        return sheet.above(keys, height)
+        picture = lock_picture(contest, width)
+        words = self._words(width)
+        fits = sum(len(piece.lines) for piece in (sheet, picture, words, keys)) <= height
+        if fits or self.page is None or not self.page.code:  # The page with the program can do without the picture.
+            sheet.add(picture)
+        return sheet.add(words).above(keys, height)
 
     def _words(self, width: int) -> Sheet:
         page = self.page
         if page is not None and page.code:
-            return paragraph(page.sentence, width, bold=True).add(verbatim(page.code, width))
+            sheet = paragraph(page.sentence, width, bold=True).add(verbatim(page.code, width))
+            for note in page.notes:
+                sheet.say(one_line(note), width, "amber")
+            return sheet
         sheet = self._last_command(width)
         if page is None:
             sheet.say(self._activity, width, "grey")
@@ -417,7 +442,7 @@ class VisitScreen(GuideScreen):
             sheet.add(paragraph(page.sentence, width, page.tone, bold=True))
         for note in page.notes:
             sheet.say(one_line(note), width)
-        free_rows = max(WORD_ROOM.usual - len(sheet.lines), 1)
+        free_rows = max(WORD_ROOM.usual - len(sheet.lines), 0 if page.notes else 1)
         return sheet.say(_credits(self._new_calls, width, free_rows), width, "grey")
 
     def _last_command(self, width: int) -> Sheet:

@@ -7,8 +7,10 @@ are Markdown, and speak of the past: the servers run on while a learner reads, b
 from __future__ import annotations
 
 import asyncio
+from collections import Counter
+from collections.abc import Awaitable
 from concurrent.futures import ThreadPoolExecutor
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
 from consensus_lab.board.slide import Arrow
 from consensus_lab.kernel.cast import CLIENT
@@ -18,13 +20,14 @@ from consensus_lab.protocols.zab.messages import address_of
 from consensus_lab.zookeeper.client import ConnectionLoss, NoNodeError
 from consensus_lab.zookeeper.connect.client import Client
 from consensus_lab.zookeeper.shell.text import refusal
+from consensus_lab.zookeeper.teaching.own_server.blame import caveats, has_failed, with_suspects
 from consensus_lab.zookeeper.teaching.recordings.znodes import short
 from consensus_lab.zookeeper.teaching.visit.audience import SETBACKS, Audience, Page, setback_sentence
-from consensus_lab.zookeeper.teaching.visit.servers import POLL_EVERY, Servers, spare_servers, unused_path
+from consensus_lab.zookeeper.teaching.visit.servers import COMMIT_RULE, POLL_EVERY, Servers, spare_servers, unused_path
 from consensus_lab.zookeeper.teaching.visit.tree_script import TreeVisit
 
-RULE = "may_commit"
-"""The rule whose work the visit shows."""
+T = TypeVar("T")
+
 DATA = b"hot"
 PROTOCOL_LESSONS = {"05_election", "06_zab"}
 TREE_LESSONS = {"07_znodes", "08_watches", "09_sessions"}
@@ -38,6 +41,10 @@ class LoneWrite(NamedTuple):
     was_confirmed: bool
 
 
+class Stalled(Exception):
+    """The leader will never commit a write, and the learner has read so. The visit cannot go on."""
+
+
 class Visit:
     """One visit to a learner's servers. `executor` is for `spare_servers`."""
 
@@ -45,22 +52,38 @@ class Visit:
         self._servers = servers
         self._audience = audience
         self._executor = executor
+        self.setback = ""  # a sentence on why the visit has broken off, unless that is among the servers' mishaps
+        self._earlier_calls: Counter[str] = Counter()  # of the learner's rules, before the present experiment
         lessons = {rule.lesson for rule in servers.own.written.values()}
         # Someone who has begun the course at ZooKeeper has never heard of a quorum or an ACK.
-        self._shows_protocol = bool(lessons & PROTOCOL_LESSONS) or not lessons or RULE in servers.own.written
+        self._shows_protocol = bool(lessons & PROTOCOL_LESSONS) or not lessons or COMMIT_RULE in servers.own.written
         self._shows_tree = bool(lessons & TREE_LESSONS) or not self._shows_protocol
 
-    async def run(self) -> bool:
-        """Lead through the experiments, and return whether they have reached their end."""
+    async def run(self) -> None:
+        """Lead through the experiments, as far as the servers allow."""
+        servers = self._servers
         try:
             await self._experiments()
+        except Stalled:
+            pass
         except SETBACKS as error:
-            sentence = await setback_sentence(self._servers, error, self._servers.own.written.values())
+            sentence = await setback_sentence(servers, error)
+            if not servers.show.failure:
+                sentence = with_suspects(sentence, servers.suspects())
+            self.setback = sentence
             await self._audience.tell(Page(sentence, tr("Enter: see what ran"), tone="red", is_setback=True))
-            return False
         finally:
-            await self._servers.close_client()
-        return True
+            await servers.close_client()
+
+    def _begin_experiment(self) -> None:
+        self._earlier_calls = self._servers.ensemble.rule_calls()
+
+    def _has_called(self, rule: str) -> bool:
+        """Whether the learner's version of this rule has run in the present experiment."""
+        return self._servers.ensemble.rule_calls()[rule] > self._earlier_calls[rule]
+
+    def _note_mishap(self, words: str, guard: str = "") -> None:
+        self._servers.note_mishap(words, self._servers.suspects(guard, self._earlier_calls))
 
     async def _experiments(self) -> None:
         leader = await self._elect()
@@ -68,6 +91,7 @@ class Visit:
         if self._shows_tree:
             await self._use_tree(leader, path)
         killed = await self._kill_and_read(path)
+        await self._write_without(killed)
         await self._restart(killed)
         if self._shows_protocol:
             await self._cut_off_leader()
@@ -83,12 +107,12 @@ class Visit:
     async def _cut_off_leader(self) -> None:
         servers = self._servers
         self._audience.turn_to(servers, tr("Cut off the leader"))
-        truncations = servers.ensemble.rule_calls()["truncate"]
+        self._begin_experiment()
         write = await self._write_in_partition(servers)
         if not write.was_confirmed:  # Otherwise the learner's own rule has just shown what the faulty one would.
             await servers.repair()
             await self._repeat_with_faulty_rule()
-        await self._heal(write, truncations)
+        await self._heal(write)
 
     # -- a write survives its leader -----------------------------------------------------------------------------------
 
@@ -120,10 +144,10 @@ class Visit:
         servers = self._servers
         activity = tr("A client opens a session, which is a write of its own, and sends its request …")
         self._audience.announce(activity)
-        client = await servers.client_at([leader])
+        client = await self._committed(servers.client_at([leader]), leader)
         path = await unused_path(servers, client, "pizza")
         self._audience.announce(activity, f"create {path} {DATA.decode()}")
-        created = await servers.answer_to(client.create(path, DATA))
+        created = await self._committed(client.create(path, DATA), leader)
         await servers.wait_until_applied(client.last_zxid)
         sentence = tr(
             "Every server has applied two new writes: one opened the client's session, and the other added `{path}` to "
@@ -162,9 +186,61 @@ class Visit:
             sentence = tr(
                 "{new} does not return what the client wrote to `{path}`, although it was confirmed.", **names
             )
-        button = tr("Enter: start {node} again", node=address_of(old))
+            servers.note_mishap(tr("a confirmed write was lost with its leader"), servers.suspects())
+        button = tr("Enter: write while {node} is down", node=address_of(old))
         await self._audience.tell(_with_read(Page(sentence, button, tone=tone), servers.contact, path, data))
         return old
+
+    async def _write_without(self, killed: int) -> None:
+        servers = self._servers
+        activity = tr("The client writes, and only two servers can store that …")
+        self._audience.turn_to(servers, tr("Write while a server is down"))
+        self._audience.announce(activity)
+        self._begin_experiment()
+        leader = await servers.leader_of(servers.other_than(killed))
+        client = await self._committed(servers.client_at([leader]), leader)
+        path = await unused_path(servers, client, "rice")
+        self._audience.announce(activity, f"create {path} {DATA.decode()}")
+        await self._committed(client.create(path, DATA), leader)
+        await servers.wait_until_applied(client.last_zxid)
+        sentence = tr(
+            "{old} is still down, and {rule} has committed `{path}` without it. That is what a quorum is for: two of "
+            "three servers are enough.",
+            old=address_of(killed),
+            rule=self._whose_rule(servers) if self._shows_protocol else address_of(leader),
+            path=path,
+        )
+        notes = caveats(COMMIT_RULE, servers.own)
+        button = tr("Enter: start {node} again", node=address_of(killed))
+        done = _reply(servers.contact, tr("done"), "green")
+        page = Page(sentence, button, f"Created {path}", tone="ink" if notes else "green", exchange=done, notes=notes)
+        await self._audience.tell(page)
+
+    async def _committed(self, request: Awaitable[T], leader: int) -> T:
+        """Return the answer to a request that needs a commit. If the leader refuses that, say so and raise Stalled."""
+        servers = self._servers
+        answer = asyncio.ensure_future(request)
+        try:
+            await servers.answer_to(_until_answered_or_refused(servers, leader, answer))
+            if answer.done():
+                return answer.result()
+        finally:
+            answer.cancel()
+        names = {"leader": address_of(leader), "rule": self._whose_rule(servers)}
+        if servers.ensemble.control.absent():
+            self._note_mishap(tr("no write was committed with one server down"), COMMIT_RULE)
+            sentence = tr(
+                "{leader} has two ACKs, which are a quorum, but {rule} does not commit the write. So a single crash "
+                "stops every write.",
+                **names,
+            )
+        else:
+            self._note_mishap(tr("a write with all three ACKs was never committed"), COMMIT_RULE)
+            sentence = tr(
+                "{leader} has the ACKs of all three servers, but {rule} does not commit the client's write.", **names
+            )
+        await self._audience.tell(Page(sentence, tr("Enter: see what ran"), tone="red"))
+        raise Stalled
 
     # -- a leader without a quorum -------------------------------------------------------------------------------------
 
@@ -232,12 +308,12 @@ class Visit:
 
     def _whose_rule(self, servers: Servers) -> str:
         if servers is not self._servers:
-            return tr("the faulty `{rule}`", rule=RULE)
-        if RULE in servers.own.written:
-            return tr("your `{rule}`", rule=RULE)
-        if any(not source.text for source in servers.own.sources):
+            return tr("the faulty `{rule}`", rule=COMMIT_RULE)
+        if self._has_called(COMMIT_RULE):
+            return tr("your `{rule}`", rule=COMMIT_RULE)
+        if COMMIT_RULE in servers.own.written or any(not source.text for source in servers.own.sources):
             return tr("the leader's code")  # A class from outside the lessons may commit without asking that rule.
-        return tr("the library's `{rule}`", rule=RULE)
+        return tr("the library's `{rule}`", rule=COMMIT_RULE)
 
     async def _tell_of_outcome(self, servers: Servers, old: int, path: str, was_confirmed: bool) -> None:
         others = servers.other_than(old)
@@ -245,11 +321,20 @@ class Visit:
         data = await servers.read(path, others)
         names = {"new": address_of(new), "rule": self._whose_rule(servers), "path": path}
         tone: Tone = "red" if was_confirmed else "green"
+        notes: list[str] = []
         if data is not None:
             tone = "amber"
             sentence = tr("{new} has taken over, and `{path}` exists, although the old leader was cut off.", **names)
         elif was_confirmed:
             sentence = tr("{new} has taken over without `{path}`, so {rule} has lost a confirmed write.", **names)
+            if servers is self._servers:
+                self._note_mishap(tr("a confirmed write was lost"), COMMIT_RULE)
+        elif has_failed(COMMIT_RULE, servers.own):
+            tone = "ink"
+            sentence = tr(
+                "{new} has taken over without `{path}`, but the client was never told that it was safe.", **names
+            )
+            notes = caveats(COMMIT_RULE, servers.own)
         else:
             sentence = tr(
                 "{new} has taken over without `{path}`, but thanks to {rule}, the client was never told that it was "
@@ -262,23 +347,24 @@ class Visit:
             button = tr("Enter: heal the network")
         else:
             button = tr("Enter: try that with a faulty rule")
-        await self._audience.tell(_with_read(Page(sentence, button, tone=tone), servers.contact, path, data))
+        page = Page(sentence, button, tone=tone, notes=notes)
+        await self._audience.tell(_with_read(page, servers.contact, path, data))
 
     async def _repeat_with_faulty_rule(self) -> None:
         """Other servers run the faulty rule, so that it spoils neither the learner's data nor the counts of calls."""
         self._audience.announce(tr("Three spare servers are starting …"))
-        async with spare_servers(self._servers.own.with_starting_rule(RULE), self._executor) as spare:
+        async with spare_servers(self._servers.own.with_starting_rule(COMMIT_RULE), self._executor) as spare:
             self._audience.turn_to(spare, tr("The same with a faulty rule"))
             await spare.leader_of(spare.numbers)
             sentence = tr(
                 "These three spare servers differ from yours in one rule: their faulty `{rule}` commits after a "
                 "single ACK.",
-                rule=RULE,
+                rule=COMMIT_RULE,
             )
             await self._audience.tell(Page(sentence, tr("Enter: cut off the leader, and write")))
             await self._write_in_partition(spare)
 
-    async def _heal(self, write: LoneWrite, earlier_truncations: int) -> None:
+    async def _heal(self, write: LoneWrite) -> None:
         """Let the old leader rejoin, and tell what becomes of the write that the others never had."""
         servers = self._servers
         self._audience.turn_to(servers, tr("Heal the network"))
@@ -289,16 +375,23 @@ class Visit:
             return
         data = await servers.read(write.path, [write.leader])
         names = {"node": address_of(write.leader), "path": write.path}
+        notes: list[str] = []
         if data is not None:
-            sentence = tr(
-                "{node} has rejoined, but it serves a `{path}` that the others lack: does your `truncate` remove it?",
-                **names,
-            )
-        elif servers.ensemble.rule_calls()["truncate"] > earlier_truncations:
+            self._note_mishap(tr("one server kept a write that the others lack"), "truncate")
+            if self._has_called("truncate"):
+                sentence = tr(
+                    "{node} has rejoined, but it serves a `{path}` that the others lack: does your `truncate` remove "
+                    "it?",
+                    **names,
+                )
+            else:
+                sentence = tr("{node} has rejoined, but it serves a `{path}` that the others lack.", **names)
+        elif self._has_called("truncate"):
             sentence = tr("{node} has rejoined and run your `truncate`, and its lone write `{path}` is gone.", **names)
+            notes = caveats("truncate", servers.own)
         else:
             sentence = tr("{node} has rejoined and adopted the new leader's log, which has no `{path}`.", **names)
-        page = Page(sentence, tr("Enter: go on"), tone="ink" if data is None else "red")
+        page = Page(sentence, tr("Enter: go on"), tone="ink" if data is None else "red", notes=notes)
         await self._audience.tell(_with_read(page, servers.contact, write.path, data))
 
     # -- other clients -------------------------------------------------------------------------------------------------
@@ -337,6 +430,11 @@ async def _until_decided(servers: Servers, leader: int, path: str, confirmation:
     """Wait for an answer, or until the leader has refused to commit. Mere silence might be due to a slow disk."""
     while not (confirmation.done() or servers.waits_with_own_ack(leader, path)):
         await asyncio.wait([confirmation], timeout=POLL_EVERY)
+
+
+async def _until_answered_or_refused(servers: Servers, leader: int, answer: asyncio.Future[T]) -> None:
+    while not (answer.done() or servers.refuses_to_commit(leader)):
+        await asyncio.wait([answer], timeout=POLL_EVERY)
 
 
 def _reply(node: str, words: str, tone: Tone) -> Arrow | None:

@@ -7,7 +7,8 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Iterator
+from collections import Counter
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, asynccontextmanager, contextmanager, suppress
 from contextvars import copy_context
@@ -19,18 +20,20 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.net.ports import HOST
 from consensus_lab.protocols.zab.messages import address_of
 from consensus_lab.zookeeper.client import KeeperState, NoNodeError
-from consensus_lab.zookeeper.connect import connect
+from consensus_lab.zookeeper.connect import NoServer, connect
 from consensus_lab.zookeeper.connect.client import Client
 from consensus_lab.zookeeper.serve.faults.reports import SERVING, State
 from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble
 from consensus_lab.zookeeper.shell.show import Show
-from consensus_lab.zookeeper.teaching.own_server.written import OwnRules
+from consensus_lab.zookeeper.teaching.own_server.blame import Mishap, suspects_among, with_suspects
+from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, WrittenRule
 from consensus_lab.zookeeper.teaching.recordings.feed import Feed
 from consensus_lab.zookeeper.teaching.recordings.following import Following, ensemble_folder
 from consensus_lab.zookeeper.teaching.recordings.stand_in import StandIn
 
 T = TypeVar("T")
 
+COMMIT_RULE = "may_commit"
 PATIENCE = 45.0
 """The seconds after which we stop waiting for the servers. A partition alone takes them ten seconds to notice."""
 POLL_EVERY = 0.1  # seconds
@@ -55,7 +58,9 @@ class Servers:
         self.own = own
         self.ensemble = show.ensemble
         self.numbers = tuple(show.ensemble.servers)
+        self.mishaps: list[Mishap] = []  # all that has gone wrong on these servers, in a visit or at the prompt
         self._client: Client | None = None
+        show.add_advice = self._advice_on_request
 
     def other_than(self, number: int) -> list[int]:
         return [other for other in self.numbers if other != number]
@@ -68,6 +73,29 @@ class Servers:
         """The board's name for the server to which the client is connected. Empty if there is none."""
         address = str(self._client.connection.server) if self._client is not None else ""
         return next((address_of(number) for number in self.numbers if self.client_address(number) == address), "")
+
+    # -- what has gone wrong -------------------------------------------------------------------------------------------
+
+    def suspects(self, guard: str = "", since: Counter[str] | None = None) -> list[WrittenRule]:
+        """Like `suspects_among`, for the rules that have been called since these counts of calls, or else at all."""
+        calls = self.ensemble.rule_calls() - (since or Counter())
+        return suspects_among(self.own.written.values(), calls, guard)
+
+    def note_mishap(self, words: str, suspects: Sequence[WrittenRule]) -> None:
+        mishap = Mishap(words, suspects)
+        if mishap not in self.mishaps:
+            self.mishaps.append(mishap)
+
+    def _advice_on_request(self, sentence: str, error: Exception) -> str:
+        """Name the suspects for a typed request that has failed. This runs on the shell's thread."""
+        if any(self.refuses_to_commit(number) for number in self.numbers):
+            suspects = self.suspects(COMMIT_RULE)
+        elif isinstance(error, NoServer):
+            suspects = self.suspects()
+        else:
+            return sentence  # Correct servers also close their connections when their leader changes.
+        self.note_mishap(tr("no answer to your command"), suspects)
+        return with_suspects(sentence, suspects)
 
     # -- waiting -------------------------------------------------------------------------------------------------------
 
@@ -112,12 +140,27 @@ class Servers:
 
     def waits_with_own_ack(self, leader: int, path: str) -> bool:
         """Whether the recordings show that this leader has counted its own ACK of this write, but not committed it."""
-        node = address_of(leader)
-        peer = self.feed.latest().stretches[-1].end.processes.get(node)
-        if not isinstance(peer, StandIn) or peer.differs is not None:
+        peer = self._recorded_peer(leader)
+        if peer is None:
             return False
-        waiting = [txn for txn in peer.history.log if peer.outstanding.get(txn.zxid) == {node}]
+        waiting = [txn for txn in peer.history.log if peer.outstanding.get(txn.zxid) == {address_of(leader)}]
         return any(path in txn.body.what for txn in waiting)
+
+    def refuses_to_commit(self, leader: int) -> bool:
+        """Whether the recordings show that this leader's oldest open proposal has the ACKs of all running servers.
+
+        Then no further ACK will come. A correct leader commits in the step in which it counts a quorum.
+        """
+        running = {address_of(number) for number, server in self.ensemble.servers.items() if server.runs}
+        peer = self._recorded_peer(leader)
+        if peer is None or not peer.outstanding or address_of(leader) not in running or len(running) < 2:
+            return False
+        return running <= peer.outstanding[min(peer.outstanding)]
+
+    def _recorded_peer(self, number: int) -> StandIn | None:
+        """A server's state according to the recordings. None if it is down, or if the real server differs from it."""
+        peer = self.feed.latest().stretches[-1].end.processes.get(address_of(number))
+        return peer if isinstance(peer, StandIn) and peer.differs is None else None
 
     # -- faults --------------------------------------------------------------------------------------------------------
 

@@ -9,11 +9,12 @@ from __future__ import annotations
 import asyncio
 import re
 from pathlib import Path
+from typing import TextIO
 
 import pytest
 
-from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.steps.methods import with_method
+from consensus_lab.zookeeper.shell import show
+from consensus_lab.zookeeper.shell.shell import Shell
 from consensus_lab.zookeeper.teaching.own_server.parts import LESSONS
 from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, rules_in
 from consensus_lab.zookeeper.teaching.visit import servers
@@ -24,7 +25,7 @@ from tests.patience import PATIENCE
 from tests.tui.screens import on_screen
 from tests.tui.test_picture import self_contained
 from tests.zookeeper.teaching.own_server.learner import write
-from tests.zookeeper.teaching.visit.visitor import Visitor, commit_rule, solutions, visiting
+from tests.zookeeper.teaching.visit.visitor import Visitor, commit_rule, solutions, visiting, with_verdicts
 
 pytestmark = pytest.mark.long
 
@@ -43,9 +44,8 @@ TREE_RULES = ("next_version", "all_or_nothing", "numbered", "concerned", "missed
 SOUND_TREE = (*(f"your rule {rule}()" for rule in TREE_RULES), "/pizza/cook", "your rule close_session()")
 
 
-async def write_survives_its_leader(
-    visitor: Visitor, tree_pages: tuple[str, ...] = (), *, is_new: bool = False
-) -> None:
+async def until_leader_is_dead(visitor: Visitor, tree_pages: tuple[str, ...] = (), *, is_new: bool = False) -> str:
+    """Return the name of the killed server."""
     leader = re.search(r"have elected n(\d)", await visitor.enter())[1]
     if is_new:
         await visitor.enter("while it has no leader", "BROADCAST")
@@ -56,7 +56,15 @@ async def write_survives_its_leader(
     await visitor.enter(f"n{leader}'s process is gone", "✗ down")
     assert not visitor.app.servers.ensemble.servers[int(leader)].runs
     await visitor.enter("get /pizza → 'hot'", tone="green")
-    await visitor.enter(f"n{leader} is back")
+    return f"n{leader}"
+
+
+async def write_survives_its_leader(
+    visitor: Visitor, tree_pages: tuple[str, ...] = (), *, is_new: bool = False
+) -> None:
+    killed = await until_leader_is_dead(visitor, tree_pages, is_new=is_new)
+    await visitor.enter("Created /rice", "rice 'hot'", f"{killed} is still down", "✗ down")
+    await visitor.enter(f"{killed} is back")
 
 
 async def picture_waits_for_a_slow_reader(visitor: Visitor) -> None:
@@ -106,7 +114,8 @@ async def test_a_sound_rule_prevents_the_loss_that_the_faulty_one_causes(rules: 
         program = visitor.app.screen.page.code
         await asyncio.to_thread(exec, f"{program}; zk.stop(); zk.close()", {})
         await visitor.sees("tea 'hot'")
-        await visitor.enter("What ran in your ZooKeeper")
+        text = await visitor.enter("What ran in your ZooKeeper", "You wrote" if own.written else "You have not")
+        assert ("does not vouch" in text) == bool(own.written)  # Nobody has tested these solutions.
         await prompt_leads_back(visitor)
         await visitor.pilot.press("5")
         assert ("truncate ×1" in visitor.text) == bool(own.written)  # The old leader has dropped /soup.
@@ -126,6 +135,8 @@ async def loses_a_write(visitor: Visitor) -> None:
     await visitor.pilot.press("escape")
     await visitor.sees("A committed write is lost")
     assert visitor.text.count("Not durable") == 1
+    await visitor.pilot.press("escape", "y")
+    await visitor.sees("What went wrong: a confirmed write was lost (see may_commit).")
 
 
 async def stops_its_server(visitor: Visitor) -> None:
@@ -140,17 +151,18 @@ async def stops_its_server(visitor: Visitor) -> None:
 
 async def never_commits(visitor: Visitor) -> None:
     await visitor.enter("have elected")
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(servers, "PATIENCE", 1)
-        await visitor.enter("The client gets no session", "have not passed their tests: may_commit")
-    await visitor.enter("What ran in your ZooKeeper")
+    await visitor.enter("all three servers, but your may_commit does not commit", tone="red")
+    await visitor.enter("was never committed (see may_commit)")
 
 
 async def keeps_a_lone_write(visitor: Visitor) -> None:
     await write_survives_its_leader(visitor)
     await visitor.enter("Created /soup")
     await visitor.enter("soup LOST", tone="red")
-    await visitor.enter("get /soup → 'hot'", "your truncate", tone="red")
+    await visitor.enter("get /soup → 'hot'", "that the others lack.", tone="red")  # The learner has no `truncate`.
+    await visitor.enter("zk shell")
+    await visitor.enter("kazoo")
+    await visitor.enter("a confirmed write was lost (see may_commit); one server kept a write")
 
 
 WRONG_RULES = {
@@ -175,13 +187,69 @@ async def test_the_visit_tells_what_a_wrong_rule_really_does(kind: str, tmp_path
         assert not visitor.app.preferences.get(VISITED)
 
 
+class Impatient(Shell):
+    """A shell that doesn't wait half a minute for its session."""
+
+    def __init__(self, servers: str, output: TextIO) -> None:
+        super().__init__(servers, output, patience=2)
+
+
+def zab_with(folder: Path, rule: str, method: str) -> OwnRules:
+    solutions(folder, "06_zab")
+    return rules_in([write(folder, rule, method).exercise])
+
+
+async def needs_every_server(visitor: Visitor) -> None:
+    await until_leader_is_dead(visitor)
+    await visitor.enter("your may_commit does not commit", "a single crash stops every write", tone="red")
+    await visitor.enter("with one server down (see may_commit)", "Enter: repair rule may_commit")
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(show, "Shell", Impatient)
+        await visitor.pilot.press("escape")
+        visitor.app.enter("create /after 1")
+        await visitor.until(lambda: "have not passed their tests: may_commit." in visitor.text)
+    assert "TLS" not in visitor.text
+
+
+async def gets_no_thanks(visitor: Visitor) -> None:
+    pages = [await visitor.enter()]
+    while "What ran in" not in pages[-1]:
+        pages.append(await visitor.enter())
+    assert not any("thanks" in page for page in pages)
+    assert sum("did no harm here, but it has failed its tests" in page for page in pages) == 2
+    assert "does not vouch for your rules that have not passed their tests: may_commit." in pages[-1]
+
+
+async def never_acknowledges(visitor: Visitor) -> None:
+    with_verdicts(visitor.app.servers.own, log_proposal="failed", truncate="failed")
+    await visitor.enter("have elected")
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(servers, "PATIENCE", 5)
+        await visitor.enter("have not passed their tests: log_proposal.")  # `truncate` has not been called.
+    await visitor.enter("broke off", "Enter: repair rule log_proposal")
+
+
+FAILED_RULES = {
+    "unanimous": ("may_commit", "return len(self.outstanding[arguments[0]]) == 3", needs_every_server),
+    "harmless-here": ("may_commit", "return len(self.outstanding[arguments[0]]) >= 2", gets_no_thanks),
+    "silent": ("log_proposal", "return", never_acknowledges),
+}
+
+
+@pytest.mark.soak(in_ci=["unanimous"], covering="a write with one server down, the last page, and a typed command")
+@pytest.mark.parametrize("kind", FAILED_RULES)
+@on_screen
+async def test_the_last_page_is_true_to_a_rule_that_has_failed_its_tests(kind: str, tmp_path: Path) -> None:
+    name, body, check = FAILED_RULES[kind]
+    own = zab_with(tmp_path, name, f"def {name}(self, *arguments):\n    {body}")
+    async with visiting(with_verdicts(own, **{name: "failed"})) as visitor:
+        await check(visitor)
+
+
 @on_screen
 async def test_a_typo_breaks_off_the_visit_and_enter_leads_to_its_repair(tmp_path: Path) -> None:
-    solutions(tmp_path, "06_zab")
-    file = tmp_path / "06_zab/exercise.py"
     typo = "def may_commit(self, zxid):\n    return self.outstandng"
-    file.write_text(with_method(file.read_text("utf-8"), find_lesson("zab"), "CommittingLeader", typo), "utf-8")
-    async with visiting(rules_in([file])) as visitor:
+    async with visiting(zab_with(tmp_path, "may_commit", typo)) as visitor:
         await visitor.enter("have elected")
         await visitor.enter("'CommittingLeader' object has no attribute")
         await visitor.enter("The visit broke off", "Enter: repair rule may_commit", "esc commands", "q leave")
@@ -208,6 +276,9 @@ async def test_a_learner_who_knows_no_protocol_sees_the_harms_of_the_tree_watche
     async with visiting(rules_in([tmp_path])) as visitor:
         await write_survives_its_leader(visitor, harms, is_new=True)
         await visitor.enter("zk shell 127.0.0.1:")
+        await visitor.enter("kazoo")
+        blamed = [f"(see {rule})" for rule in ("next_version", "numbered", "concerned", "missed", "close_session")]
+        await visitor.enter("a lost update", *blamed, "Enter: repair rule next_version")
 
 
 FORGETFUL_TREE = """from consensus_lab.zookeeper.core.data_tree import DataTree

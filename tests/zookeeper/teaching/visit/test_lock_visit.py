@@ -50,7 +50,7 @@ async def test_the_learners_lock_survives_four_faults_on_the_learners_servers(tm
         await visitor.enter("your rule takes() rejected", "✓ c3 #2 ✗ c2 #1 rejected", "session expired")
         await visitor.enter("c4 has it", "have not passed their tests")
         assert all(ensemble.rule_calls()[rule] for rule in ("numbered", "close_session", "concerned", "missed"))
-        await visitor.enter("class Lock(ExclusiveLock, SturdyLock)")
+        await visitor.enter("class Lock(ExclusiveLock, SturdyLock)", "does not vouch", "Enter: stop the servers")
         body = textwrap.indent(visitor.app.screen.page.code, "    ")
         command = [sys.executable, "-c", f"import asyncio\nasync def main():\n{body}\nasyncio.run(main())"]
         token = await asyncio.to_thread(subprocess.check_output, command, cwd=tmp_path / "12_locks", timeout=PATIENCE)
@@ -66,7 +66,9 @@ async def leave(visitor: Visitor) -> None:
 
 
 CREATE = "(await again(self.zk.create, '/lock/a__lock__', ephemeral={}, sequence=True))[6:]"
+AHEAD = "(name for name in await again(self.zk.get_children, self.path) if number(name) < number(self.mine))"
 WRONG_RULES = {
+    "herding": (f"async def before(self):\n    return min({AHEAD}, key=number, default=None)", "wake-up (see before)"),
     "impatient": ("async def before(self):\n    print('first!')", "Two holders: c1 and c2"),
     "looping": ("async def before(self):\n    while True: self = self", "c1 has stopped with TimeLimit"),
     "twice": (f"async def stand_in_line(self):\n    return {CREATE.format(True)}", "waits for itself"),
@@ -85,8 +87,8 @@ async def test_a_wrong_rule_shows_its_harm_and_enter_opens_it(kind: str, tmp_pat
     rule = re.search(r"def (\w+)", method)[1]
     lock = lock_in([write(tmp_path, rule, method).exercise])
     async with visiting(OwnRules(), lock=lock) as visitor:
-        while not visitor.app.screen.page.is_setback:
-            assert "have survived" not in await visitor.enter()
+        while not (visitor.app.screen.page.is_setback or visitor.app.screen.page.code):
+            assert "have survived" not in await visitor.enter() or kind == "herding"  # That only wastes time.
         assert harm in visitor.text
         await leave(visitor)
     assert (visitor.app.chosen_lesson, visitor.app.chosen_exercise) == ("12_locks", lock.written[rule].exercise)

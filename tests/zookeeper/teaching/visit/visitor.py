@@ -14,7 +14,7 @@ from textual.pilot import Pilot
 
 from consensus_lab.steps.preferences import Preferences
 from consensus_lab.zookeeper.teaching.own_server.own_lock import OwnLock
-from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, rules_in
+from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, Verdict, rules_in
 from consensus_lab.zookeeper.teaching.visit.lock_contest import Contest
 from consensus_lab.zookeeper.teaching.visit.screen import PartsScreen, VisitApp
 from consensus_lab.zookeeper.teaching.visit.servers import temporary_servers
@@ -42,6 +42,13 @@ def commit_rule(folder: Path, body: str) -> OwnRules:
     file = folder / "mine.py"
     file.write_text(COMMIT_RULE.format(body=body), encoding="utf-8")
     return rules_in([file])
+
+
+def with_verdicts(own: OwnRules, **verdicts: Verdict) -> OwnRules:
+    """These rules get these verdicts, and all others have passed."""
+    for name, rule in own.written.items():
+        own.written[name] = rule._replace(verdict=verdicts.get(name, "passed"))
+    return own
 
 
 @dataclass
@@ -79,6 +86,7 @@ class Visitor:
         text = self.text
         assert all(words in text for words in expected), screen_text(self.app)
         assert not any(words in text for words in ("0x", "too small", "lost track")), screen_text(self.app)
+        assert len(self.app.screen.canvas.sheet.lines) <= self.app.size.height, screen_text(self.app)
         assert not tone or self.app.screen.page.tone == tone, screen_text(self.app)
         return text
 
