@@ -6,6 +6,7 @@ the runs that `step_runs.py` makes.
 
 from __future__ import annotations
 
+import ast
 from collections.abc import Sequence
 from html import escape
 from typing import Any
@@ -45,6 +46,8 @@ Json = dict[str, Any]
 def step_html(lesson_argument: str, name: str, *, on_page: Sequence[str] = ()) -> str:
     """Return a step, followed by its rule. `on_page` lists stories of the page, as for a figure. Raises BadInput."""
     lesson, step = step_in_marker(lesson_argument, name)
+    if not (step.shell or step.story or step.turn) and _needs_real_servers(lesson, step):
+        return _way_to_terminal(lesson, step)
     facts: Json = {"lesson": lesson.name, "name": step.name, "files": stem_of(lesson, step)}
     facts |= _place_of(lesson, step)
     parts = []
@@ -65,6 +68,34 @@ def step_html(lesson_argument: str, name: str, *, on_page: Sequence[str] = ()) -
         return card
     rule = without_html(in_paragraphs(step.rule))
     return f'{card}\n\n<blockquote class="step-rule" markdown>\n\n{rule}\n\n</blockquote>'
+
+
+def _needs_real_servers(lesson: Lesson, step: Step) -> bool:
+    """Return whether each test of a step's exercise is marked ``server=True``, so that a browser can run none."""
+    marks = []
+    for node in lesson.parsed("test_exercise.py").body:
+        if isinstance(node, ast.ClassDef) and node.name == f"Test{step.exercise}":
+            calls = [call for call in ast.walk(node) if isinstance(call, ast.Call)]
+            marks += [call for call in calls if ast.unparse(call.func) == "points"]
+    return bool(marks) and all("server=True" in map(ast.unparse, mark.keywords) for mark in marks)
+
+
+def _way_to_terminal(lesson: Lesson, step: Step) -> str:
+    """Return the commands that take the place of a step's editor."""
+    why = tr("A browser cannot start real servers, so they need [the installed program](install.md#install).")
+    export = tr("In the editor of any lesson, press **More** and then **Export all progress**.")
+    start = tr(
+        "Run these commands in the folder of the download. The first imports your work, and the second opens the "
+        "steps that lead to “{title}”.",
+        title=translated(step.title),
+    )
+    commands = ["consensus-lab-progress.json", unit_of(lesson, step.name).name]
+    listing = "\n".join(f"consensus-lab learn steps {escape(argument)}" for argument in commands)
+    return (
+        f'<div class="step" id="step-{step.name}"><div class="step-exercise step-terminal" data-search-exclude>'
+        f"<p>{_inline(why)}</p><ol><li>{_inline(export)}</li>"
+        f"<li>{escape(start)}<pre><code>{listing}</code></pre></li></ol></div></div>"
+    )
 
 
 def _place_of(lesson: Lesson, step: Step) -> Json:
@@ -190,7 +221,8 @@ def _exercise(lesson: Lesson, step: Step, exercise: Exercise) -> tuple[str, Json
 def ending_html(unit_argument: str) -> str:
     """Return the text after a unit's main steps, and the offer to run the learner's rules. Raises BadInput."""
     unit = unit_in_marker(unit_argument)
-    home, board = _board_of(unit)
+    system_stop = system_stop_for(unit)
+    home, board = _board_of(unit, system_stop)
     on_board = [part.exercise for part in board.parts] if board else []
     rules = []
     for lesson, step in unit.all:
@@ -201,6 +233,8 @@ def ending_html(unit_argument: str) -> str:
             if step.further and not unit.whole_lesson:  # Its method's name would mean nothing to the reader yet.
                 names["title"] = translated(step.title)
             rules.append(names | {"further": step.further, "isOnBoard": exercise in on_board})
+    if system_stop and system_stop.program:  # Its card follows, and shows the rules of the main steps.
+        rules = [rule for rule in rules if rule["further"]]
     graded = _graded_exercises(unit)
     assigned = [{"lesson": task.lesson, "name": task.exercise} for task in tasks_of(unit)]
     lesson_names = sorted({each["lesson"] for each in (*rules, *graded, *assigned)})
@@ -208,7 +242,6 @@ def ending_html(unit_argument: str) -> str:
     facts |= {"assigned": assigned, "hasExercises": any(step.exercise for _, step in unit.all)}
 
     ahead = stops_after(unit)
-    system_stop = system_stop_for(unit)
     if board:
         # An offer such as "Run my ZAB" must not be taken for the real servers of the next card.
         is_ambiguous = system_stop in ahead
@@ -220,10 +253,12 @@ def ending_html(unit_argument: str) -> str:
     return f"{ending}\n\n{_system_html(unit, system_stop, ahead)}" if system_stop else ending
 
 
-def _board_of(unit: Unit) -> tuple[Lesson, OwnBoard | None]:
+def _board_of(unit: Unit, system_stop: Stop | None) -> tuple[Lesson, OwnBoard | None]:
     """Return the free board that an ending offers, with its lesson. A recipe has already run in its own step."""
     if lesson := unit.whole_lesson:
         return lesson, None if lesson.command else next(iter(own_boards(lesson)), None)
+    if system_stop:  # Parts of a server do nothing until a client asks, and the visit to real servers has clients.
+        return unit.lessons[0], None
     for placed in unit.main:
         for board in own_boards(placed.lesson):
             if any(part.exercise == placed.exercise and part.role == PART for part in board.parts):

@@ -21,6 +21,7 @@ VISIT = """
     misfits.push(...outOfSight(frame, selectors).map((misfit) => `${frame.id}, ${moment}: ${misfit}`));
   }
 
+  if (part(".step-terminal")) return misfits; // It has only the commands for a terminal.
   await part("lesson-step").ready;
   frame.scrollIntoView({ behavior: "instant" });
   const { shell, story, turn, exercise } = part("lesson-step").view.facts;

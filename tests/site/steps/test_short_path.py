@@ -56,21 +56,30 @@ def take_the_unit(browser, name: str) -> None:
 def run_my_lock(card: Place) -> None:
     card.click(".trial .step-words")
     until(lambda: card.numbers(".system-count")[:2] == [3, 3])
-    for action, holder in [("Play the simulation", "c1"), ("Kill the holder", "c2"), ("Kill the leader", "c2")]:
+    results = {
+        "Play the simulation": "c1 holds the lock",
+        "Kill the holder": "c2 now holds the lock",
+        "Kill the leader": "c2 still holds the lock",
+        "Lose a reply": "Thanks to your rule stand_in_line()",
+        "Pause the holder": "c3 holds the lock",
+        "Wake c2 up": "your rule takes() rejected",
+        "Release the lock": "have survived",
+    }
+    for action, result in results.items():
         assert card.read(".trial-next.step-primary") == action
         card.click(".trial-next")
-        assert card.read(".trial .step-heading").startswith(f"{holder} holds")
+        assert result in card.read(".trial .step-heading")
         assert not card.out_of_sight(".trial-picture", ".trial-next")
+    assert "have not passed" not in card.read(".trial .step-words")
+    assert not Place(card.browser, "#run-my-locks").all(".step-rules li"), "this card lists the rules already"
     assert "stand_in_line, before, takes" in card.read(".trial .step-words")
     assert "zk show --lock --peer progress-" in card.read(".system-real pre code")
 
 
 def a_syntax_error_is_not_my_rule(browser, card: Place) -> None:
     StepOnPage(browser, "paused-holder").write("def takes(self, write):\n    return write.token >=")
-    ending = Place(browser, "#run-my-locks")
-    ending.click(".step-ending")
-    assert "The library's" in ending.read("li[data-state=broken]")
     card.click(".trial .step-words")
+    card.find(".system-part [data-state=broken]")
     until(lambda: card.numbers(".system-count")[:2] == [2, 3])
 
 

@@ -1,93 +1,152 @@
-"""Plays "Run my lock" for the site: three clients compete for the learner's lock on three simulated servers.
+"""Plays "Run my lock" for the site: four clients compete for the learner's lock on three simulated servers.
 
-The run depends only on the learner's code and actions, so each request plays it again from its beginning. The page
-(`player/step/trial.js`) gets a *moment* for each change that matters to the lock, and none of the servers' messages.
+The experiments and their words (`lock_words.py`) are those of the terminal. The run depends only on the learner's code
+and actions, so each request plays it again from its beginning. The page (`player/step/trial.js`) gets a *moment* for
+each change that matters to the lock, and none of the servers' messages.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+import traceback
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from typing import Any, NamedTuple
 
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.kernel import Address, Cast
+from consensus_lab.kernel.context import Send
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.sim import RuleFailed, World
-from consensus_lab.sim.faults import Crash, Pause, Resume
-from consensus_lab.sim.moves import StartHeartbeats
+from consensus_lab.sim.faults import Crash, Pause, Reset, Resume
+from consensus_lab.sim.moves import Deliver, StartHeartbeats, Submit
 from consensus_lab.sim.pickers import Seeded, steps_of
 from consensus_lab.zookeeper.client import NodeExistsError, ZooKeeper, again, enter, leave, write
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.recipes.locks import Lock
+from consensus_lab.zookeeper.teaching.own_server import lock_words
+from consensus_lab.zookeeper.teaching.own_server.blame import Mishap, summary_of, suspects_among, with_suspects
 from consensus_lab.zookeeper.teaching.own_server.lock_classes import lock_and_store
+from consensus_lab.zookeeper.teaching.own_server.lock_words import CLIENTS, Harm, Outcome, number_of
 from consensus_lab.zookeeper.teaching.own_server.own_lock import OwnLock
+from consensus_lab.zookeeper.teaching.own_server.parts import LOCK_RULES
+from consensus_lab.zookeeper.teaching.own_server.written import Verdict, WrittenRule, step_with
+from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.cast import STORE
+from consensus_lab.zookeeper.teaching.simulation.client_process import ZooKeeperClient
 from consensus_lab.zookeeper.teaching.simulation.ensemble import Member, ensemble
 from consensus_lab.zookeeper.teaching.simulation.invariants import clients_of
+from consensus_lab.zookeeper.teaching.simulation.live_client import split_watch
 from consensus_lab.zookeeper.teaching.simulation.store_process import Store
 
 Json = dict[str, Any]
 
-CLIENTS = ("c1", "c2", "c3")
+C1, C2, C3, C4 = CLIENTS
 SERVERS = ("n1", "n2", "n3")
 PATH = "/lock"
-WRITE_INTERVAL = 2  # seconds
+WRITES = {C1: 1, C2: 3, C3: 1, C4: 1}
+"""How often each client writes before it releases the lock. c2 also writes under a new leader, and after its pause."""
+UNTIL_TOLD = 3600
+"""The seconds that a holder sleeps after a write. The run wakes it earlier."""
 PATIENCE = 30
 """The seconds that the run waits for the lock to recover, which are three session timeouts."""
+WATCH_WITHIN = 8
+"""The seconds that a client in line gets to set its watch. It may have to connect to another server first."""
 MOST_STEPS = 2_000
 """This ends the same wait if a lock asks the servers again and again."""
-REJECTED = "rejected"
-"""A client enters the section with this name to let the run know that the store has rejected its write."""
 
 
-def played(book: Workbook, actions: Sequence[str]) -> Json:
-    """Return what follows from the last of these actions, or from the start. Raises BadInput."""
+def played(book: Workbook, actions: Sequence[str], verdicts: Mapping[str, Verdict] | None = None) -> Json:
+    """Return what follows from the last of these actions, or from the start. Raises BadInput.
+
+    `verdicts` are those that the page has stored, by the name of the exercise.
+    """
     own = OwnLock()
     own.add_workbook(book)
-    run = LockRun(_cast(*lock_and_store(own.sources)))
+    for name, rule in own.written.items():
+        own.written[name] = rule._replace(verdict=(verdicts or {}).get(rule.exercise, rule.verdict))
+    run = LockRun(own)
     script = {
         "kill-holder": (tr("Kill the holder"), run.kill_holder),
         "kill-leader": (tr("Kill the leader"), run.kill_leader),
+        "lose-reply": (tr("Lose a reply"), run.lose_reply),
         "pause-holder": (tr("Pause the holder"), run.pause_holder),
+        "resume": (tr("Wake {client} up", client=C2), run.resume),
+        "release": (tr("Release the lock"), run.release),
     }
     try:
-        run.start()
+        outcome = run.compete()
         for action in actions:
             run.moments.clear()
             _, act = script[action]
-            act()
-    except (LockFailed, RuleFailed) as failure:
-        outcome: Json = {"result": _described(failure), "isHarmful": True, "next": None}
-    else:
-        offers = [{"action": name, "label": label} for name, (label, _) in script.items() if name not in actions]
-        result = tr("{client} holds the lock.", client=run.facts.holders[0])
-        outcome = {"result": result, "isHarmful": False, "next": offers[0] if offers else None}
-    limits = tr("The simulated servers are the library's, and one run can miss a mistake.")
-    return outcome | {"moments": run.moments, "credits": [*own.credits(), limits]}
+            outcome = act()
+    except (Harm, RuleFailed) as failure:
+        sentence, suspects = _described(failure, run)
+        return _answer(run, Outcome(sentence, "red"), suspects=suspects)
+    offers = [{"action": name, "label": label} for name, (label, _) in script.items() if name not in actions]
+    if not actions:
+        outcome = outcome._replace(notes=[*own.credits(), *outcome.notes])
+    return _answer(run, outcome, offers[0] if offers else None)
 
 
-def _described(failure: Exception) -> str:
+def _answer(run: LockRun, outcome: Outcome, offer: Json | None = None, suspects: Sequence[WrittenRule] = ()) -> Json:
+    """Without an `offer` of a next action, the run is over. Then the answer has all that went wrong in it."""
+    run.update_picture()
+    notes = list(outcome.notes)
+    repair = None
+    if offer is None:
+        notes = [*run.own.credits(), *notes]
+        if run.mishaps:
+            notes.append(summary_of(run.mishaps))
+        suspects = [*suspects, *(rule for mishap in run.mishaps for rule in mishap.suspects)]
+        repair = _link_to(suspects[0]) if suspects else None
+    return {
+        "moments": run.moments,
+        "result": outcome.sentence,
+        "isHarmful": outcome.tone == "red",
+        "credits": notes,
+        "next": offer,
+        "repair": repair,
+    }
+
+
+def _described(failure: Exception, run: LockRun) -> tuple[str, list[WrittenRule]]:
+    """The sentence about a harm or an exception, and the rules to look at."""
+    sentence = translated(str(failure))
+    guard = failure.rule if isinstance(failure, Harm) else ""
     error = failure.__cause__
-    if error is None:
-        return translated(str(failure))
-    return tr("The run has stopped at an error: {error}", error=f"{type(error).__name__}: {translated(str(error))}")
+    if error is not None:
+        described = f"{type(error).__name__}: {translated(str(error))}"
+        sentence = tr("The run has stopped at an error: {error}", error=described) + tr(".")
+        guard = _rule_that_raised(error)
+    suspects = suspects_among(run.own.written.values(), run.called, guard)
+    return with_suspects(sentence, [rule for rule in suspects if rule.name != guard]), suspects
+
+
+def _rule_that_raised(error: BaseException) -> str:
+    names = {rule.name for rule in LOCK_RULES}
+    frames = traceback.extract_tb(error.__traceback__)
+    return next((frame.name for frame in reversed(frames) if frame.name in names), "")
+
+
+def _link_to(rule: WrittenRule) -> Json | None:
+    step = step_with(rule.lesson, rule.exercise)
+    return {"step": step.name, "label": tr("Open your rule {rule}", rule=f"{rule.name}()")} if step else None
 
 
 def _cast(lock_class: type[Lock], store_class: type[Store]) -> Cast:
     async def compete(zk: ZooKeeper) -> None:
-        """Take the lock, and write to the store for as long as it accepts that."""
+        """Take the lock, and write to the store at once and each time that the run says so."""
         with suppress(NodeExistsError):
             await again(zk.create, PATH)
-        await zk.sleep(1 + CLIENTS.index(zk.me))  # so that they stand in the order of their names
+        await zk.sleep(UNTIL_TOLD)
         async with lock_class(zk, PATH) as token:
             await enter(PATH)
-            while await write(zk.me, token):
-                await zk.sleep(WRITE_INTERVAL)
+            for _ in range(WRITES[zk.me]):
+                await write(zk.me, token)
+                await zk.sleep(UNTIL_TOLD)
             await leave(PATH)
-            await enter(REJECTED)
 
     cast = ensemble(len(SERVERS), CLIENTS, early=CLIENTS)
     processes: dict[Address, Any] = {**cast.processes, STORE: store_class(fenced=True)}
@@ -96,158 +155,306 @@ def _cast(lock_class: type[Lock], store_class: type[Store]) -> Cast:
     return replace(cast, processes=processes)
 
 
-class LockFailed(Exception):
-    """The run has shown harm, which the message describes."""
+class Ticket(NamedTuple):
+    """A child of the lock's znode."""
+
+    path: str
+    owner: Address  # empty if it is not ephemeral
+
+
+class StoreWrite(NamedTuple):
+    client: Address
+    token: int
+    is_accepted: bool
 
 
 class Facts(NamedTuple):
     """What matters to the lock in one state of the run."""
 
     leader: Address = ""  # empty while no leader serves clients
-    line: tuple[str, ...] = ()  # the lock's nodes in the order of their creation, as the latest leader has them
-    sessions: frozenset[int] = frozenset()  # those that are open, likewise
-    holders: tuple[Address, ...] = ()  # the clients with an open session that believe that they hold the lock
-    connected: tuple[Address, ...] = ()
-    rejected: tuple[Address, ...] = ()  # the clients whose write the store has rejected
-    writer: str = ""  # whose text the store has
+    line: tuple[Ticket, ...] = ()  # in the order of their creation, as the latest leader has them
+    alive: frozenset[Address] = frozenset()  # the clients whose sessions are open, likewise
+    holders: tuple[Address, ...] = ()  # those of them that believe that they hold the lock
+    writes: tuple[StoreWrite, ...] = ()
 
 
 class LockRun:
-    """Each action plays on until the lock has recovered from it, or else raises LockFailed."""
+    """Each action plays on until the lock has recovered from it, or else raises Harm or RuleFailed."""
 
-    def __init__(self, cast: Cast) -> None:
-        self.world = World.of(cast).take(StartHeartbeats())
+    def __init__(self, own: OwnLock) -> None:
+        self.own = own
+        self.called: set[str] = set()  # the names of the rules that have run
+        self.mishaps: list[Mishap] = []  # those after which the experiments can go on
+        lock_class, store_class = lock_and_store(own.sources)
+        for kind in (lock_class, store_class):
+            self._follow_calls(kind)
+        self.world = World.of(_cast(lock_class, store_class)).take(StartHeartbeats())
         self.facts = Facts()
         self.moments: list[Json] = []
         self._picker = Seeded(1)
         self._client_of_session: dict[int, Address] = {}
+        self._asking: set[Address] = set()  # the clients that have been told to take the lock
+
+    def _follow_calls(self, kind: type) -> None:
+        """Note each call of a rule of this class, so that the run never blames one that has not run."""
+
+        def noting(name: str, rule: Callable[..., object]) -> Callable[..., object]:
+            def call(*arguments: object, **keywords: object) -> object:
+                self.called.add(name)
+                return rule(*arguments, **keywords)
+
+            return call
+
+        for rule in LOCK_RULES:
+            if hasattr(kind, rule.name):
+                setattr(kind, rule.name, noting(rule.name, getattr(kind, rule.name)))
 
     # -- the learner's actions -----------------------------------------------------------------------------------------
 
-    def start(self) -> None:
-        self._play_until(lambda: self._is_settled() and len(self.facts.line) >= len(CLIENTS))
+    def compete(self) -> Outcome:
+        self._play_until(self._are_ready, tr("The client gets no session from the servers."))
+        self._ask(C1)
+        self._until_it_holds(C1)
+        for client in (C2, C3):
+            self._ask(client)
+            self._until_it_waits(client)
+        return lock_words.in_line(self.own, C1)
 
-    def kill_holder(self) -> None:
-        holder = self.facts.holders[0]
-        self.world = self.world.take(Crash(holder))
-        self._observe(tr("You kill {client}. Its session is still open.", client=holder))
-        self._play_until(self._is_settled)
+    def kill_holder(self) -> Outcome:
+        earlier_events = self._client(C3).events
+        self.world = self.world.take(Crash(C1))
+        self._observe(tr("You kill {client}. Its session is still open.", client=C1))
+        self._until_it_takes_over(C2, C1)
+        self._until_it_waits(C3)
+        outcome = lock_words.holder_killed(self.own, C1, C2)
+        if self._client(C3).events > earlier_events:
+            suspects = suspects_among(self.own.written.values(), self.called, "before")
+            self.mishaps.append(Mishap(tr("a needless wake-up"), suspects))
+            return Outcome(outcome.sentence, "amber", [lock_words.needless_wake_up(C3)])
+        return outcome
 
-    def kill_leader(self) -> None:
-        leader = self.facts.leader
-        self.world = self.world.take(Crash(leader))
-        self._observe(tr("You kill the leader, {server}.", server=leader))
-        self._play_until(self._is_settled)
+    def kill_leader(self) -> Outcome:
+        old = self.facts.leader
+        self.world = self.world.take(Crash(old))
+        self._observe(tr("You kill the leader, {server}.", server=old))
+        self._play_until(self._are_ready, tr("Not every client has reconnected."))
         self._observe(tr("The clients are connected again, with the same sessions."))
+        self._until_it_waits(C3)
+        self._next_write(C2)
+        return lock_words.leader_killed(old, self.facts.leader, C2, C3)
 
-    def pause_holder(self) -> None:
-        holder = self.facts.holders[0]
-        self.world = self.world.take(Pause(holder))
-        self._observe(tr("You pause {client}, as a long garbage collection would.", client=holder))
-        self._play_until(lambda: holder not in self.facts.holders and self._is_settled())
-        self.world = self.world.take(Resume(holder))
-        self._observe(tr("{client} wakes up, and still believes that it holds the lock.", client=holder))
-        self._play_until(lambda: holder in self.facts.rejected)
+    def lose_reply(self) -> Outcome:
+        earlier = {ticket.path for ticket in self.facts.line}
+        self._ask(C4)
+        self._observe(tr("{client} sends its create, but will get no reply …", client=C4))
+        server = self._client(C4).server
+        # The server sends its reply in the step in which it adds the ticket to its tree.
+        if not self._play(PATIENCE, lambda: bool(set(self._paths_at(server)) - earlier)):
+            raise Harm(lock_words.not_waiting(C4))
+        self.world = self.world.take(Reset(server, C4))
+        self._observe(tr("{server} closes the connection, and {client} gets no reply.", server=server, client=C4))
+        self._until_it_waits(C4)
+        count = len(self._tickets_of(C4))
+        if count != 1:
+            raise lock_words.not_one_ticket(C4, count)
+        return lock_words.reply_lost(self.own, C4)
 
-    def _is_settled(self) -> bool:
-        facts = self.facts
-        are_connected = len(facts.connected) == len(clients_of(self.world))
-        return bool(facts.leader) and are_connected and facts.holders == (facts.writer,)
+    def pause_holder(self) -> Outcome:
+        self.world = self.world.take(Pause(C2))
+        self._observe(tr("You pause {client}, as a long garbage collection would.", client=C2))
+        self._until_it_takes_over(C3, C2)
+        return lock_words.holder_paused(C2, C3)
 
-    def _play_until(self, is_done: Callable[[], bool]) -> None:
-        self._play(PATIENCE, is_done)
-        if not is_done():
-            raise LockFailed(tr("After {count} seconds, the clients are still waiting.", count=PATIENCE))
-        self._play(0.5, lambda: False)  # A second client may be just about to take the lock.
+    def resume(self) -> Outcome:
+        newest = self.facts.writes[-1].token
+        self.world = self.world.take(Resume(C2))
+        self._observe(tr("{client} wakes up, and still believes that it holds the lock.", client=C2))
+        late = self._next_write(C2)
+        if late.is_accepted:
+            raise lock_words.late_write_accepted(C2, C3, late.token, newest)
+        self._play_until(
+            lambda: self._client(C2).state is KeeperState.EXPIRED_SESSION, tr("Not every client has reconnected.")
+        )
+        self._observe(tr("{client} learns that its session has expired.", client=C2))
+        return lock_words.late_write_rejected(self.own, C2, C3, late.token, newest)
 
-    def _play(self, seconds: float, is_done: Callable[[], bool]) -> None:
+    def release(self) -> Outcome:
+        self._wake(C3)
+        self._observe(tr("{client} releases the lock.", client=C3))
+        self._until_it_holds(C4)
+        return lock_words.released(self.own, C3, C4)
+
+    # -- telling the clients, and waiting for them ---------------------------------------------------------------------
+
+    def _wake(self, client: Address) -> None:
+        """End the client's sleep. A recipe has one timer at a time, so that has the number 1."""
+        self.world = self.world.take(Submit(client, m.Slept(1)))
+
+    def _ask(self, client: Address) -> None:
+        self._asking.add(client)
+        self._wake(client)
+
+    def _next_write(self, client: Address) -> StoreWrite:
+        earlier = len(self.facts.writes)
+        self._wake(client)
+        missing = tr("{client} has not written to the store.", client=client)
+        self._play_until(lambda: len(self.facts.writes) > earlier, missing)
+        return self.facts.writes[earlier]
+
+    def _are_ready(self) -> bool:
+        clients = clients_of(self.world).values()
+        return bool(self.facts.leader) and all(client.state is KeeperState.CONNECTED for client in clients)
+
+    def _until_it_waits(self, client: Address) -> None:
+        def waits() -> bool:
+            process = self._client(client)
+            return process.state is KeeperState.CONNECTED and bool(process.view.watches) and not process.view.pending
+
+        # A lock that asks again and again sets no watch, but it waits all the same.
+        if not self._play(WATCH_WITHIN, waits) and not self._tickets_of(client):
+            raise Harm(lock_words.not_waiting(client))
+        self._settle()
+
+    def _until_it_holds(self, client: Address) -> None:
+        def has_written() -> bool:
+            return any(write.client in self.facts.holders for write in self.facts.writes)
+
+        self._play_until(has_written, lock_words.stall(client))
+        (holder,) = self.facts.holders
+        if holder != client:
+            raise lock_words.out_of_turn(holder, client)
+
+    def _until_it_takes_over(self, successor: Address, silent: Address) -> None:
+        """Wait until the session of a killed or paused holder has expired, and the next client holds the lock."""
+        missing = tr("A stall: the servers have not deleted {client}'s ticket.", client=silent)
+        self._play_until(lambda: silent not in self.facts.alive, missing)
+        if self.facts.line and not self.facts.line[0].owner:
+            raise lock_words.ticket_not_ephemeral(silent)
+        self._until_it_holds(successor)
+
+    def _play_until(self, is_done: Callable[[], bool], otherwise: str) -> None:
+        if not self._play(PATIENCE, is_done):
+            raise Harm(otherwise)
+        self._settle()
+
+    def _settle(self) -> None:
+        """Play on for a moment, since a second client may be just about to take the lock."""
+        self._play(0.5, lambda: False)
+
+    def _play(self, seconds: float, is_done: Callable[[], bool]) -> bool:
+        """Return whether the condition has come true within these seconds."""
+        if is_done():
+            return True
         deadline = self.world.now + seconds * MICROSECOND
         for step in steps_of(self.world, self._picker, steps=MOST_STEPS):
             self.world = step.world
-            self._observe()
+            written = None
+            if isinstance(step.choice, Deliver) and isinstance(step.choice.message, m.Write):
+                is_accepted = any(isinstance(each, Send) and each.message.accepted for each in step.asked)
+                written = StoreWrite(step.choice.sender, step.choice.message.token, is_accepted)
+            self._observe(written=written)
             self._check()
-            if is_done() or self.world.now > deadline:
-                return
-        raise LockFailed(tr("The clients keep sending requests instead of waiting, so the simulation stops here."))
+            if is_done():
+                return True
+            if self.world.now > deadline:
+                return False
+        raise Harm(tr("The clients keep sending requests instead of waiting, so the simulation stops here."))
 
     # -- what has happened ---------------------------------------------------------------------------------------------
 
-    @property
-    def _store(self) -> Store:
-        store = self.world.processes[STORE]
-        assert isinstance(store, Store)
-        return store
+    def _client(self, name: Address) -> ZooKeeperClient:
+        return clients_of(self.world)[name]
 
-    def _observe(self, *sentences: str) -> None:
+    def _tickets_of(self, client: Address) -> list[Ticket]:
+        return [ticket for ticket in self.facts.line if ticket.owner == client]
+
+    def _watched_by(self, client: Address) -> list[Ticket]:
+        paths = [split_watch(watch)[0] for watch in self._client(client).view.watches]
+        return [ticket for ticket in self.facts.line if ticket.path in paths]
+
+    def _paths_at(self, name: Address) -> list[str]:
+        """The tickets in this server's tree, in the order of their creation."""
+        server = self.world.processes[name]
+        assert isinstance(server, Member)
+        nodes = server.history.application.database.tree.nodes
+        return sorted((path for path in nodes if path.startswith(f"{PATH}/")), key=lambda path: nodes[path].czxid)
+
+    def _observe(self, *sentences: str, written: StoreWrite | None = None) -> None:
         """Bring the facts up to date, and add a moment if there is anything to say."""
         before = self.facts
-        self.facts = self._present_facts()
         for name, client in clients_of(self.world).items():
             self._client_of_session[client.session] = name
+        self._client_of_session.pop(0, None)
+        self.facts = self._present_facts()
+        if written is not None:
+            self.facts = self.facts._replace(writes=(*before.writes, written))
         news = [*sentences, *self._changes_since(before)]
         if news:
             time = tr("{seconds} s", seconds=f"{self.world.now / MICROSECOND:.1f}")
             self.moments.append({"time": time, "sentence": " ".join(news), "rows": self._rows()})
 
     def _present_facts(self) -> Facts:
-        facts = self.facts._replace(leader="", writer=self._store.text)
+        facts = self.facts._replace(leader="")
+        owners = self._client_of_session
         for name, server in self.world.processes.items():
             if isinstance(server, Member) and server.leads and server.clients.server:
                 database = server.history.application.database
                 nodes = database.tree.nodes
-                paths = [path for path in nodes if path.startswith(f"{PATH}/")]
-                paths.sort(key=lambda path: nodes[path].czxid)
-                line = tuple(path.removeprefix(f"{PATH}/") for path in paths)
-                facts = facts._replace(leader=name, line=line, sessions=frozenset(database.sessions))
+                line = tuple(Ticket(path, owners.get(nodes[path].ephemeral_owner, "")) for path in self._paths_at(name))
+                alive = frozenset(owners[session] for session in database.sessions if session in owners)
+                facts = facts._replace(leader=name, line=line, alive=alive)
         clients = clients_of(self.world).items()
-        return facts._replace(
-            holders=tuple(name for name, each in clients if PATH in each.holds and each.session in facts.sessions),
-            connected=tuple(name for name, each in clients if each.state is KeeperState.CONNECTED),
-            rejected=tuple(name for name, each in clients if REJECTED in each.holds),
-        )
+        holders = tuple(name for name, client in clients if PATH in client.holds and name in facts.alive)
+        return facts._replace(holders=holders)
 
     def _changes_since(self, before: Facts) -> Iterator[str]:
         now = self.facts
         if now.leader and now.leader != before.leader:
             yield tr("The servers have elected {server} as their leader.", server=now.leader)
-        for session in sorted(before.sessions - now.sessions):
-            yield tr("The session of {client} expires.", client=self._client_of_session.get(session, hex(session)))
-        for node in _added(now.line, before.line):
-            yield tr("The node {node} is deleted.", node=node)
-        for node in _added(before.line, now.line):
-            yield tr("The node {node} joins the line.", node=node)
-        for client in _added(before.holders, now.holders):
-            yield tr("{client} takes the lock.", client=client)
-        if now.writer != before.writer:
-            yield tr("The store accepts a write from {client}.", client=now.writer)
-        for client in _added(before.rejected, now.rejected):
-            yield tr("The store rejects a write from {client}.", client=client)
+        for client in sorted(before.alive - now.alive):
+            yield tr("The session of {client} expires.", client=client)
+        for ticket in before.line:
+            if ticket not in now.line:
+                yield tr("The ticket {ticket} is deleted.", ticket=_label(ticket))
+        for ticket in now.line:
+            if ticket not in before.line:
+                yield tr("The ticket {ticket} joins the line.", ticket=_label(ticket))
+        for client in now.holders:
+            if client not in before.holders:
+                yield tr("{client} takes the lock.", client=client)
+        yield from map(_news_of, now.writes[len(before.writes) :])
 
     def _check(self) -> None:
-        if len(self.facts.holders) > 1:
-            first, second, *_ = self.facts.holders
-            raise LockFailed(tr("Two holders: {first} and {second} both hold the lock.", first=first, second=second))
-        if self._store.overwritten:
-            sentence = "A stale write: {client} has lost the lock, but has overwritten its successor's data."
-            raise LockFailed(tr(sentence, client=self.facts.writer))
-        for name, client in clients_of(self.world).items():
-            if client.session not in self.facts.sessions:
+        facts = self.facts
+        if len(facts.holders) > 1:
+            first, second, *_ = facts.holders
+            raise lock_words.two_holders(first, second, have_tickets=all(map(self._tickets_of, facts.holders)))
+        for client, token, is_accepted in facts.writes:
+            if not is_accepted and client in facts.holders:
+                raise lock_words.holder_rejected(client, token)
+        for name, process in clients_of(self.world).items():
+            if name not in facts.alive:
                 continue
-            if name in self.facts.rejected:
-                raise LockFailed(tr("The store has rejected {client}, although it held the lock.", client=name))
-            if client.recipe_ended:
-                raise LockFailed(translated(f"the recipe of {name} {client.recipe_ended}"))
+            if process.recipe_ended.startswith("raised "):
+                error = translated(process.recipe_ended.removeprefix("raised "))
+                raise Harm(tr("{who} has stopped with {error}", who=name, error=error) + tr("."))
+            tickets = self._tickets_of(name)
+            if len(tickets) > 1 and self._watched_by(name) == tickets[-2:-1]:
+                raise lock_words.waits_for_itself(name)
 
     # -- the picture ---------------------------------------------------------------------------------------------------
 
+    def update_picture(self) -> None:
+        """Let the last moment show the present, in which the clients may have set their watches."""
+        if self.moments:
+            self.moments[-1]["rows"] = self._rows()
+
     def _rows(self) -> list[Json]:
-        store = self._store
-        written = _box(tr("written by {client}", client=store.text), tr("highest token: {token}", token=store.newest))
         return [
             {"title": tr("Servers"), "boxes": [self._server_box(name) for name in SERVERS]},
-            {"title": PATH, "boxes": [_box("", node) for node in self.facts.line]},
+            {"title": tr("Tickets"), "boxes": [_box(_label(ticket), "") for ticket in self.facts.line]},
             {"title": tr("Clients"), "boxes": [self._client_box(name) for name in CLIENTS]},
-            {"title": tr("The store"), "boxes": [written] if store.text else []},
+            {"title": tr("The store"), "boxes": [_write_box(write) for write in self.facts.writes]},
         ]
 
     def _server_box(self, name: Address) -> Json:
@@ -265,14 +472,41 @@ class LockRun:
             return _box(name, tr("paused"), "stopped")
         if name in self.facts.holders:
             return _box(name, tr("holds the lock"), "leading")
+        if client.state is KeeperState.EXPIRED_SESSION:
+            return _box(name, tr("session expired"), "stopped")
         if client.holds:
-            return _box(name, tr("has lost the lock"))
-        return _box(name, tr("waits"))
+            return _box(name, tr("thinks it holds"))
+        if name not in self._asking:
+            return _box(name, tr("not in line"))
+        if any(write.client == name for write in self.facts.writes):
+            return _box(name, tr("has released it"))
+        return _box(name, self._wait_of(name))
+
+    def _wait_of(self, client: Address) -> str:
+        tickets = self._watched_by(client)
+        if not tickets:
+            return tr("wants the lock")
+        if tickets[-1].owner == client:
+            return tr("waits for itself")
+        return tr("waits for {client}", client=tickets[-1].owner or _label(tickets[-1]))
+
+
+def _label(ticket: Ticket) -> str:
+    return f"#{number_of(ticket.path)} {ticket.owner}".strip()
+
+
+def _news_of(write: StoreWrite) -> str:
+    if write.is_accepted:
+        return tr("The store accepts a write from {client}.", client=write.client)
+    return tr("The store rejects a write from {client}.", client=write.client)
+
+
+def _write_box(write: StoreWrite) -> Json:
+    words = f"{write.client} #{write.token}"
+    if write.is_accepted:
+        return _box("", f"✓ {words}")
+    return _box("", tr("✗ {write} rejected", write=words), "stopped")
 
 
 def _box(name: str, state: str, tone: str = "") -> Json:
     return {"name": name, "state": state, "tone": tone}
-
-
-def _added(before: Sequence[str], after: Sequence[str]) -> list[str]:
-    return [each for each in after if each not in before]

@@ -79,6 +79,14 @@
     return bar.box;
   }
 
+  /** A link to a step, which also opens its editor. @param {string} tag @param {string} step @param {Node | string} label */
+  function linkToRule(tag, step, label) {
+    const card = () => /** @type {any} */ (document.querySelector(`#step-${step} > lesson-step`))?.view;
+    const link = make(tag, { href: `#step-${step}` }, label);
+    link.addEventListener("click", () => card()?.go(card().writing));
+    return link;
+  }
+
   class Ending {
     remaining = make("p.step-remaining");
     elsewhere = make("p.step-aside");
@@ -185,9 +193,7 @@
       const state = stateOf({ lesson, name });
       const isRead = state === "unwritten" && desks.get(lesson).progressOf(step).read;
       const words = isRead ? lab.tr("The library's, which you have read") : whoseRule(state);
-      const card = () => /** @type {any} */ (document.querySelector(`#step-${step} > lesson-step`))?.view;
-      const link = make("a", { href: `#step-${step}` }, make("code", rule));
-      link.addEventListener("click", () => card()?.go(card().writing));
+      const link = linkToRule("a", step ?? "", make("code", rule));
       const remark = this.offer && !isOnBoard && make("span.step-aside", " ", lab.tr("(This board runs without it.)"));
       return make("li", { "data-state": state }, make("span.step-tick", { "data-state": state, "aria-hidden": "true" }, SIGNS[state]), link, make("span", words, remark));
     }
@@ -203,5 +209,5 @@
     }
   }
 
-  Object.assign(lab.step, { Ending, SIGNS, isOwn, isDoubtful, whenCalmAndNear, whoseRule, wayOnward });
+  Object.assign(lab.step, { Ending, SIGNS, isOwn, isDoubtful, whenCalmAndNear, whoseRule, wayOnward, linkToRule });
 })(window.ConsensusLab);

@@ -41,7 +41,8 @@
     const whose = count ? lab.tr("{count} of {total} yours", { count, total: rules.length }) : lab.tr("The library's");
     const ticks = rules.map(({ name }, index) => tick(states[index], `${name}: ${lab.step.whoseRule(states[index])}`));
     const attributes = { href: next.sources[0].address, style: `grid-area: ${row} / ${column}`, "data-lines": lines, "data-own": count > 0 && "" };
-    return make("a.system-part", attributes, make("strong", title), make("span.step-aside", job), make("span.system-rules", ticks), make("span", whose));
+    const onlyRule = rules.length === 1 && make("code", rules[0].name);
+    return make("a.system-part", attributes, make("strong", title), make("span.step-aside", job), make("span.system-rules", ticks, onlyRule), make("span", whose));
   }
 
   class System {

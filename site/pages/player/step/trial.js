@@ -12,9 +12,10 @@
    * @typedef {{time: string, sentence: string, rows: {title: string, boxes: Box[]}[]}} Moment
    * @typedef {object} Outcome
    * @property {Moment[]} moments
-   * @property {string} result what the run has come to
+   * @property {string} result what the run has come to, with the names of rules between backticks
    * @property {boolean} isHarmful
-   * @property {string[]} credits whose rules run
+   * @property {string[]} credits whose rules run, and other remarks
+   * @property {{step: string, label: string} | null} repair the step whose rule is the likeliest cause of a harm
    * @property {{action: string, label: string} | null} next
    */
 
@@ -46,7 +47,8 @@
     /** @param {string[]} actions */
     async #play(actions) {
       const { engine, files, hasPython } = this.desk;
-      const request = { files, actions };
+      const verdicts = Object.fromEntries(this.desk.lesson.exercises.map((/** @type {any} */ { name }) => [name, this.desk.stateOf(name)]));
+      const request = { files, actions, verdicts };
       this.#request = request;
       const progress = make("p.step-loading", lab.tr("The simulator is computing what happens next …"));
       const stopShowing = hasPython ? null : lab.showLoading(progress);
@@ -81,11 +83,14 @@
     }
 
     /** @param {Outcome} outcome @param {string[]} actions */
-    #showOutcome({ result, isHarmful, credits, next }, actions) {
+    #showOutcome({ result, isHarmful, credits, next, repair }, actions) {
       const onward = next
         ? button("trial-next.step-primary", next.label, () => this.#play([...actions, next.action]))
         : button("trial-next.step-plain", lab.tr("Start again"), () => this.#play([]));
-      this.bar.show(isHarmful ? "bad" : "plain", [make("p.step-heading", result), make("p.step-aside", credits.join(" "))], [onward]);
+      const words = result.split("`").map((piece, index) => (index % 2 ? make("code", piece) : piece));
+      const remarks = credits.length > 0 && make("p.step-aside", credits.join(" "));
+      const toRule = repair && lab.step.linkToRule("a.step-link.trial-repair", repair.step, repair.label);
+      this.bar.show(isHarmful ? "bad" : "plain", [make("p.step-heading", words), remarks], [toRule, onward]);
       if (actions.length > 0) this.onAction();
     }
   }
