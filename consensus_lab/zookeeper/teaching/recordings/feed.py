@@ -22,7 +22,7 @@ from weakref import proxy
 
 from consensus_lab.board.deck import StoryNarration
 from consensus_lab.board.scenes import Split
-from consensus_lab.kernel import View
+from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
 from consensus_lab.net import right_of_way
 from consensus_lab.presentation import facts
@@ -56,6 +56,7 @@ class Followed(Protocol):
     captions: dict[int, list[str]]  # `news` adds to these two, and the caller may empty them
     splits: list[Split]
     warnings: list[str]
+    wrong_trees: dict[Address, str]  # those of the warnings that say that a user's rules have left a wrong tree
     has_violation: bool  # whether an invariant was found to be violated
     start_time: float  # the time of `start`, in seconds since 1970
     complete_until: float  # the time up to which `news` has repeated all events, in seconds since 1970

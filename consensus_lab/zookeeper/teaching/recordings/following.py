@@ -91,6 +91,7 @@ class Following:
         self._merging = Merging(first_lines, stand_in_with(classes or (), self.warnings.append))
         self._merging.has_users_rules = classes is not None
         self._merging.warnings = self.warnings
+        self.wrong_trees = self._merging.wrong_trees
         self._first_changes = self._merging.changes  # until some writes are forgotten
 
         self.start = self._merging.world

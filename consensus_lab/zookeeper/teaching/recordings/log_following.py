@@ -131,6 +131,7 @@ class FollowingLog:
         self.captions = self._folding.captions
         self.splits = self._folding.splits  # It stays empty, because here a partition is a step.
         self.warnings: list[str] = []
+        self.wrong_trees: dict[Address, str] = {}  # These servers run the library's tree.
         self.has_violation = False  # This cast has no invariants.
         self.complete_until = time.time()
         self.start_time = self._began / SECOND

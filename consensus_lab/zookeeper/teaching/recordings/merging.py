@@ -212,7 +212,7 @@ class Merging:
         self._until = inf
         self._accounts = dict.fromkeys(recordings, Account(State.LOOKING.value))  # the last one of each server
         self._lost_writes = LostWrites()
-        self._with_other_tree: set[Address] = set()  # the servers whose trees were found to differ from the picture
+        self.wrong_trees: dict[Address, str] = {}  # the warning for each server whose tree differs from the picture
         # A forwarded request is recorded twice: a learner is asked, and then the leader writes.
         self._writes: dict[RequestId, list[Entry]] = defaultdict(list)
         self._ask_times: dict[RequestId, list[int]] = defaultdict(list)  # of those that are not repeated yet
@@ -506,7 +506,7 @@ class Merging:
         """Warn once if a server's real znodes are not those that the writes up to its last zxid should leave."""
         node = entry.node
         zxid = self._accounts[node].zxid
-        if not self.has_users_rules or zxid is None or node in self._with_other_tree:
+        if not self.has_users_rules or zxid is None or node in self.wrong_trees:
             return True
         if any(loss.includes(zxid) for loss in self.losses):
             return True  # It has yet to learn of the loss, which the picture already shows.
@@ -514,9 +514,9 @@ class Merging:
         znodes, count = entry.facts
         path = drawn.first_difference(KnownTree.of((znodes, count))) if drawn.zxid <= zxid else None
         if path is not None:
-            self._with_other_tree.add(node)
             sentence = "On your rules, {node}'s real tree differed from this picture at {path}, after {zxid}."
-            self.warnings.append(tr(sentence, node=node, path=one_line(path), zxid=brief(zxid)))
+            self.wrong_trees[node] = tr(sentence, node=node, path=one_line(path), zxid=brief(zxid))
+            self.warnings.append(self.wrong_trees[node])
         return True
 
     def _mark(self, node: Address, differing: Account | None) -> None:

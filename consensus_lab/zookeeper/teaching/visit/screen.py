@@ -239,7 +239,9 @@ def _trouble_of(servers: Servers, setback: str) -> tuple[str, list[WrittenRule]]
     """Say what has gone wrong on the learner's servers so far, and return the suspects with the likeliest first."""
     sentences = [summary_of(servers.mishaps)] if servers.mishaps else []
     suspects = [rule for mishap in servers.mishaps for rule in mishap.suspects]
-    violations = [warning for warning in servers.feed.followed.warnings if warning.startswith("✗")]
+    followed = servers.feed.followed
+    violations = [warning for warning in followed.warnings if warning.startswith("✗")]
+    violations += followed.wrong_trees.values()
     if failed_rule := servers.show.failed_rule:
         if setback:
             sentences.append(tr("The visit broke off, because the rule {rule} stopped a server.", rule=failed_rule))

@@ -298,6 +298,9 @@ async def test_a_learner_leaves_the_script_and_is_told_of_a_tree_that_differs(tm
         for line in ("connect leader", "create -e /mine", "close"):
             visitor.app.enter(line)
         await visitor.sees("real tree differed from this picture at /mine")
+        visitor.app.show_parts()
+        await visitor.sees("What ran in your ZooKeeper")
+        await visitor.sees("real tree differed from this picture at /mine")
 
 
 def test_the_parts_show_each_verdict_and_fit_a_small_window(tmp_path: Path) -> None:
