@@ -20,7 +20,7 @@ from consensus_lab.board.branch_rounds import CALM
 from consensus_lab.board.branches import leave_story, next_round, why_nothing
 from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.board.terminal import draw
-from consensus_lab.kernel import Links
+from consensus_lab.kernel import CLIENT, Links
 from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
@@ -199,8 +199,13 @@ def idle_untruths(deck, at):
     for node, process in after.processes.items():
         if before.journal(node) != after.journal(node) or before.processes[node].state != process.state:
             yield f"{node} changes"
-    if [card.badge.text for card in deck.scene(at - 1).cards] != [card.badge.text for card in deck.scene(at).cards]:
+    if badges_of_nodes(deck.scene(at - 1)) != badges_of_nodes(deck.scene(at)):
         yield "a badge changes"
+
+
+def badges_of_nodes(scene):
+    """The outside client is no node. It leaves the picture together with its last message."""
+    return [card.badge.text for card in scene.cards if card.name != CLIENT]
 
 
 def show(name, at, fault, drawn):

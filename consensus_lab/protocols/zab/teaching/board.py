@@ -172,7 +172,7 @@ def clients(view: View) -> Board:
     for me, peer in peers.items():
         if peer.unanswered or peer.waiting:  # it still owes a client an answer
             cells[me, ANSWER] = Chip(tr("not yet"), "amber")
-    headings = {STATE: _data_heading(peers), ANSWER: tr("told client")}
+    headings = {STATE: _data_heading(peers), ANSWER: tr("answered")}
     return _logs(view, peers, headings, cells)
 
 
