@@ -11,6 +11,8 @@ from consensus_lab.scenarios.descriptor import descriptor_of
 from consensus_lab.scenarios.progress import reaches
 from consensus_lab.sim import Fire
 from consensus_lab.sim.faults import HealAll, Recover, Resume
+from consensus_lab.zookeeper.teaching.simulation.harms import reports_of
+from consensus_lab.zookeeper.teaching.simulation.harms.queues import HAS_SENT, OneBill
 from consensus_lab.zookeeper.teaching.simulation.invariants import clients_of, sessions_that_live
 
 PATIENCE = 200 * MICROSECOND
@@ -72,6 +74,8 @@ def stall(world, picker, unmet):
 def open_goal(world):
     if recipe_of(world) == "election" and any(client.leads for client in clients_of(world).values()):
         return None  # a master never finishes
+    if world.cast.parameters.get("workload") is OneBill and reports_of(world, HAS_SENT):
+        return None  # the other consumer rightly waits for a second bill
     needs_all = recipe_of(world) not in ("", *TAKING_TURNS)
     if needs_all and not all(lives for client, lives in world.processes["zk"].view.sessions if client):
         return None
