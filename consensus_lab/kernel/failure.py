@@ -40,7 +40,9 @@ def describe_failure(process: Process, rule: str, happening: str, error: BaseExc
         place = stated_place or f"{frame.filename}, line {frame.lineno}"
         where = f" ({place})"
     what = shortened(f"{type(error).__name__} on {happening}: {error_text(error)}")
-    return f"rule {rule} raised {what}{where}{_hint_at_return_types(process, frame)}"
+    # A failed assertion of the library is about a value, and says nothing about its type.
+    hint = "" if isinstance(error, AssertionError) else _hint_at_return_types(process, frame)
+    return f"rule {rule} raised {what}{where}{hint}"
 
 
 def is_users_file(file: str) -> bool:

@@ -18,6 +18,8 @@ from consensus_lab.grading.promises.missing_calls import add_advice
 from consensus_lab.kernel import Context, Process
 from consensus_lab.kernel.python_errors import error_text, explained
 from consensus_lab.protocols.ping.messages import Request
+from consensus_lab.steps.methods import with_method
+from tests.grading.failures import first_failure_of
 from tests.grading.lessons import UNWRITTEN, started
 
 
@@ -386,3 +388,12 @@ def test_a_field_with_a_name_of_process_is_named_as_the_cause(name):
 def test_fields_in_the_wrong_order_are_not_blamed_on_the_role():
     said = error_of_class_with("role: ClassVar[str] = 'server'", "term: int = 0", "me: str")
     assert said.startswith("non-default argument 'me'")
+
+
+@pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
+def test_a_rule_that_is_needlessly_a_coroutine_is_told_so(tmp_path):
+    lesson = find_lesson("two-phase-commit")
+    rule = "async def inquire(self, reason, ctx):\n    self.ask(DecisionRequest(self.tx), ctx)"
+    text = with_method(lesson.read("exercise.py"), lesson, "DoubtfulParticipant", rule)
+    failure = first_failure_of(lesson, "DoubtfulParticipant", text, tmp_path)
+    assert "inquire never runs, because it is an async def" in failure.error.failure.headline

@@ -254,7 +254,7 @@ class _Call:
         self._latest_rounds[visit.statement] = visit
         visit.rounds = previous.rounds + 1 if previous else 1
         visit.outcome = (
-            tr("the last of {count} iterations", count=visit.rounds) if previous else tr("the only iteration")
+            tr("the last of {count} iterations", count=visit.rounds) if previous else tr("the first iteration")
         )
         node = visit.statement.node
         if isinstance(node, ast.For):

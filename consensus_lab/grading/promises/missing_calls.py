@@ -17,7 +17,7 @@ from copy import copy
 from dataclasses import dataclass, field, is_dataclass, replace
 from difflib import get_close_matches
 from functools import partial
-from inspect import isfunction, signature
+from inspect import iscoroutinefunction, isfunction, signature
 from itertools import pairwise
 from pathlib import Path
 from traceback import walk_stack, walk_tb
@@ -95,7 +95,8 @@ def add_advice(failure: Refuted, file: Path, exercise: str, loaded: ModuleType, 
         if missing_await:
             parts = parts._replace(reason=_without_general_advice(parts.reason, failure))
         advice = (
-            missing_await
+            _find_needless_async(code, loaded, file.name)
+            or missing_await
             or _find_dead_line(code, file.name)
             or _find_misspelled_field(code, module, loaded, file.name)
             or _find_shared_collection(code, file.name)
@@ -188,6 +189,21 @@ def _child_lists(code: ast.AST) -> Iterator[list[Any]]:
         for _, child in ast.iter_fields(node):
             if isinstance(child, list):
                 yield child
+
+
+def _find_needless_async(code: ast.AST, loaded: ModuleType, file_name: str) -> str:
+    """Find an `async def` that replaces a plain method of the library. Its caller never awaits it."""
+    if not isinstance(code, ast.ClassDef):
+        return ""
+    library_base = getattr(loaded, code.name).__mro__[1]
+    for method in code.body:
+        if not isinstance(method, ast.AsyncFunctionDef):
+            continue
+        replaced = getattr(library_base, method.name, None)
+        if isfunction(replaced) and not iscoroutinefunction(replaced):
+            sentence = "{rule} never runs, because it is an async def. Write it as a plain def ({file}, line {number})."
+            return tr(sentence, rule=method.name, file=file_name, number=method.lineno)
+    return ""
 
 
 def _find_missing_await(code: ast.AST, loaded: ModuleType, file_name: str) -> str:

@@ -238,7 +238,8 @@ def _substitute_in_words(kind: due.DemandKind, found: Any, wanted: Any) -> str:
     """Contrast a message, a record or a decision with the one that is `wanted`, in as few words as tell them apart."""
     found_text = _named(found)
     wanted_text = _named(wanted)
-    is_spelled_out = are_brief(found, wanted) and not isinstance(wanted, due.Like)
+    is_long_record = kind == "writes" and is_dataclass(wanted) and len(fields(wanted)) > 2
+    is_spelled_out = are_brief(found, wanted) and not isinstance(wanted, due.Like) and not is_long_record
     if not is_spelled_out and type(found) is _class_of(wanted):
         speeches = {"found": speech_of(found).rstrip(".。"), "expected": speech_of(wanted).rstrip(".。")}
         if kind == "sends" and all(speeches.values()) and speeches["found"] != speeches["expected"]:

@@ -77,8 +77,7 @@ class JoinsWithItsOwnNode(Requirement):
         """Check that the caller's session owns a node in the list."""
         if not run.owned(call.client, self.path):
             call.fail(
-                "{client} returned, but its session owns no child of {path}. A node from an earlier session disappears "
-                "when that session expires.",
+                "{client} returned, but its current session owns no child of {path}.",
                 must="{client} creates an ephemeral child of {path}",
                 plainly=tr("Your worker has no node of its own in the list."),
                 path=self.path,

@@ -345,7 +345,7 @@ class StandsInLineOnce(InLine):
             )
         if call.result not in own_nodes:
             call.fail(
-                "{client} returned {result}, which is another client's node. Both clients will hold the lock at the "
+                "{client} returned {result}, which is another client's node. Both clients can hold the lock at the "
                 "same time.",
                 must="{client} returns the name of its own node below {path}",
                 path=self.path,
