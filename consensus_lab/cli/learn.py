@@ -403,6 +403,8 @@ def harm_command(lesson: str, named: str) -> None:
     require_started(book)
     harm = search_for_harm(book, book.lesson.exercise_named(named) if named else book.next)
     print_lines(harm.sentence)
+    if harm.error:
+        print_lines(harm.error)
     if harm.trace is None:
         sys.exit(ExitCode.INCONCLUSIVE)
     click.echo(tr(LOOK, command=play_command(harm.trace, step=0)))

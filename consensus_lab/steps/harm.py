@@ -32,7 +32,7 @@ from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import cast_words
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.facts import with_articles
-from consensus_lab.scenarios.catalogue import RECIPE, make_cast, protocol, recast
+from consensus_lab.scenarios.catalogue import NO_REQUESTS, RECIPE, make_cast, protocol, recast
 from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.scenarios.free.boards import without_script
 from consensus_lab.scenarios.scenario import Scenario
@@ -63,6 +63,7 @@ class Harm(NamedTuple):
     sentence: str
     trace: Path | None = None  # the run, which ends where the harm shows; None if the search found none
     run: Replay | None = None  # the same run for a screen; a project has only the trace
+    error: str = ""  # the first error that has stopped a run, if no harm was found; too technical for a screen
 
 
 def search_for_harm(book: Workbook, exercise: Exercise) -> Harm:
@@ -111,7 +112,8 @@ class _Search:
         if finding := self._in_trials() or self._in_tests():
             return Harm(finding.headline, finding.keep(), _run_of(finding))
         if self._error:
-            return Harm(tr("A run with your rule ends in an error before any harm appears: {error}", error=self._error))
+            sentence = tr("The search found no harm, but some runs with your rule stopped at an error.")
+            return Harm(sentence, error=self._error)
         if self._has_played:
             return Harm(tr(NONE_FOUND, name=self._exercise.name))
         return Harm(tr(NO_RUNS, name=self._exercise.name))
@@ -123,7 +125,7 @@ class _Search:
             run = replay(self._lesson, step, self._file) if step else None
         except Unrepeatable:
             return None
-        if run is None or not run.harm:
+        if run is None or not (run.harm and run.shows_harm):
             return None
         cast = run.deck.start.cast
         violation, *_ = run.deck.world(run.deck.last).violations()
@@ -172,7 +174,7 @@ def _run_of(finding: Finding) -> Replay:
     """The run for a screen. It begins to play where the student's rule first acts differently from the library's."""
     steps = finding.steps
     has_banner = bool(steps[-1].world.violations())  # The board itself announces a violated invariant.
-    captions = {} if has_banner else {len(steps): [finding.headline]}
+    captions = {} if has_banner else {len(steps): [f"✗ {finding.headline}"]}
     deck = Deck(World.of(finding.cast), steps, StoryNarration(captions=captions))
     difference = first_difference(finding.cast, steps)
     first_different_round = deck.round_of(difference.step) if difference else 0
@@ -254,5 +256,9 @@ def _harm_in(trial: EditTrial, cast: Cast, outcome: TrialOutcome) -> Finding | N
     # Only the classes of nodes can be compared with the library's, step by step.
     if own_classes(cast) and first_difference(cast, outcome.steps) is None:
         return None
+    if cast.requests != recast(cast, {}).requests:
+        # The trace would open with the protocol's usual requests still waiting. An invariant that is judged only when
+        # nothing is left to do would then hold.
+        cast = replace(cast, parameters={**cast.parameters, **dict([NO_REQUESTS])})
     sentence = with_articles(outcome.headline)
     return Finding(sentence, how="", cast=cast, picker=Seeded(1), steps=tuple(outcome.steps), refutes=outcome.broken)

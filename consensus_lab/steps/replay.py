@@ -45,8 +45,8 @@ class Replay:
 
     @property
     def shows_harm(self) -> bool:
-        """Whether this run may stand beside the verdict of a failed test."""
-        return bool(self.harm) or self.is_stuck
+        """Whether this run may stand beside the verdict of a failed test. Without a step, it would explain nothing."""
+        return bool(self.deck.steps) and (bool(self.harm) or self.is_stuck)
 
 
 class Unrepeatable(BadInput):

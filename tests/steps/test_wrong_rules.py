@@ -51,6 +51,8 @@ def false_reasons(deck) -> list[str]:
                 counted = [each for each in received if type(each.message).__name__ == kind]
                 senders = {each.sender for each in counted if str(subject_of(each.message)) == reason["what"]}
                 node = deck.start.cast.processes[reason["who"]]
+                if kind == "Notification" and deck.world(at).processes[reason["who"]].candidate == reason["what"]:
+                    senders.add(reason["who"])  # A server counts its own vote without a message.
                 quorum = node.accept_quorum if kind == "Accepted" else node.quorum
                 if not quorum.reached(senders):
                     false.append(reason[0])
@@ -82,10 +84,11 @@ def untruths(run, step, end) -> list[str]:
     in_ci=[
         "two-phase-commit/in-doubt",
         "three-phase-commit/decide-alone",
+        "paxos/keep-the-promise",
         "znodes/check-the-version",
         "watches/miss-nothing",
     ],
-    covering="a missed goal, a story that stalls, a part of the server, and a recipe",
+    covering="a missed goal, a story that stalls, an invariant of a finished run, a part of the server, and a recipe",
 )
 @pytest.mark.parametrize("name", STEPS)
 def test_every_run_beside_a_failed_test_ends_in_harm_that_is_true(name, tmp_path):
@@ -103,8 +106,8 @@ def test_every_run_beside_a_failed_test_ends_in_harm_that_is_true(name, tmp_path
             assert found.run or not (story and story.shows_harm), answer.what
             if found.run:
                 saved = recorded_scenario(found.trace).perform()
+                assert len(saved.trace) == len(found.run.deck.steps), answer.what
                 problems += [(answer.what, problem) for problem in untruths(found.run, step, saved.end)]
-            print("SEEN", name, "story" if story and story.shows_harm else "found" if found.run else "none")
     assert problems == []
 
 

@@ -459,7 +459,11 @@ class WritingScreen(ExerciseScreen):
         self.films.is_searching = False
         self.films.found = film
         if film.shows_harm:
-            self._play(tr("A whole run with your rule"), film)
+            picture = self._failure.picture if self._failure else None
+            if picture is not None and picture.is_whole_run:  # The search may have found the test's own run.
+                self._play(tr("A whole run with your rule"), film)
+            else:
+                self._play(tr("Another run, in which your rule does harm"), film)
             self.action_show("board")
 
     def _stop_searching(self) -> None:

@@ -44,7 +44,7 @@ async def test_one_key_finds_a_whole_run_that_ends_at_the_harm():
     async with in_editor((100, 30), ZAB, "when-to-commit") as learner:
         assert OFFER in await learner.run(TWO_ACKS)
         await learner.press("escape", "f")
-        assert "A whole run with your rule" in await learner.wait()
+        assert "Another run, in which your rule does harm" in await learner.wait()
         slides = learner.screen.projector.film.slides
         shown = await learner.press(*["right"] * len(slides))
         assert "2 of 4 disks" in shown

@@ -408,6 +408,13 @@
     }
 
     /** @param {Failure} failure */
+    #titleOfHarm({ test, run }) {
+      if (run.showsHarm) return this.#titleOfHarmfulReplay;
+      // If the test has played a whole run, the search may have found the same one.
+      return test.picture.is_whole_run ? lab.tr("A whole run with your rule") : lab.tr("Another run, in which your rule does harm");
+    }
+
+    /** @param {Failure} failure */
     #buttonToFailingCase(failure) {
       return button("step-switch.step-link", lab.tr("The failed test"), () => this.#showFailingCase(failure));
     }
@@ -444,8 +451,7 @@
       }
       if (!note.isConnected) return; // The reader has moved on.
       if (failure.run.deck) {
-        const title = failure.run.showsHarm ? this.#titleOfHarmfulReplay : lab.tr("A whole run with your rule");
-        this.#playOnBoard(title, failure.run, this.#buttonToFailingCase(failure));
+        this.#playOnBoard(this.#titleOfHarm(failure), failure.run, this.#buttonToFailingCase(failure));
       } else {
         offer.remove();
         note.textContent = failure.run.sentence;
