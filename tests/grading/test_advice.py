@@ -31,15 +31,16 @@ from tests.grading.failures import (
 )
 from tests.grading.lessons import started
 
-LESSONS = [find_lesson(number) for number in ("00", "01", "02", "03", "04", "05", "06", "17")]
+LESSONS = [find_lesson(f"{number:02}") for number in range(18)]
 EXERCISES = [
     pytest.param(lesson, exercise, id=f"{lesson.name[:2]}-{exercise}")
     for lesson in LESSONS
     for exercise in exercises_with_code(lesson)
+    if exercise != "MyEnsemble"  # It is tested only on real servers.
 ]
 LIST_OF_DEEDS = re.compile(r"\w+ (sent|wrote|decided)\b")
 LONG_VALUE = re.compile(r"\w\((?:[^()]|\([^()]*\)){40}")
-FIELD = re.compile(r"\b[a-z]\w*(?= ?=)|(?<=\b[a-z]\d\.)[a-z_]{3,}|(?<=\bself\.)\w+")
+FIELD = re.compile(r"\b[a-z]\w+(?= ?=)|(?<=\b[a-z]\d\.)[a-z_]{3,}|(?<=\bself\.)\w+")
 """A name before an equals sign, or after a node or `self` and a dot."""
 
 

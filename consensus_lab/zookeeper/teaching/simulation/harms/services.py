@@ -33,6 +33,8 @@ async def read_address(zk: ZooKeeper, recipe: type[Configuration]) -> None:
 @invariant("WHOLE", "a subscriber reads all parts of one version", failure="Broken configuration")
 def whole(view: View) -> str | None:
     for client, address in reports_of(view, HAS_ADDRESS):
+        if address == "?:?":
+            return f"{client} has found neither a host nor a port"
         if address not in ("db1:5432", "db2:6000"):
             return f"{client} has read {address}, which is neither the old address nor the new one"
     return None
