@@ -50,7 +50,7 @@ from consensus_lab.steps.searchable import WHOLE_RUN_JUDGES
 
 NO_RUNS = "The simulator has no place for {name}, so there is no whole run to search."
 NONE_FOUND = (
-    "The search found no run in which {name} does harm. That does not show that the rule is right: it tried only some "
+    "The search found no run in which your code does harm. That does not show that the rule is right: it tried only some "
     "stories and random runs."
 )
 MOST_PLAYED_ROUNDS = 12
@@ -85,7 +85,7 @@ def _failure_of_stage(book: Workbook, stage: Exercise) -> Harm:
     report = grade(book, only=stage.name, briefly=True)
     failures = [result for result in report.results if result.status != "pass"]
     if not failures:
-        return Harm(tr(NONE_FOUND, name=stage.name))
+        return Harm(tr(NONE_FOUND))
     failure = failures[0].failure
     return Harm(failure.headline, Path(failure.run.trace) if failure.run and failures[0].written else None)
 
@@ -115,7 +115,7 @@ class _Search:
             sentence = tr("The search found no harm, but some runs with your rule stopped at an error.")
             return Harm(sentence, error=self._error)
         if self._has_played:
-            return Harm(tr(NONE_FOUND, name=self._exercise.name))
+            return Harm(tr(NONE_FOUND))
         return Harm(tr(NO_RUNS, name=self._exercise.name))
 
     def _in_story(self) -> Harm | None:
@@ -174,7 +174,7 @@ def _run_of(finding: Finding) -> Replay:
     """The run for a screen. It begins to play where the student's rule first acts differently from the library's."""
     steps = finding.steps
     has_banner = bool(steps[-1].world.violations())  # The board itself announces a violated invariant.
-    captions = {} if has_banner else {len(steps): [f"✗ {finding.headline}"]}
+    captions = {} if has_banner else {len(steps): [f"✗ {finding.plain_claim or finding.headline}"]}
     deck = Deck(World.of(finding.cast), steps, StoryNarration(captions=captions))
     difference = first_difference(finding.cast, steps)
     first_different_round = deck.round_of(difference.step) if difference else 0

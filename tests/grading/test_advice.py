@@ -206,3 +206,8 @@ def test_no_report_of_any_test_has_a_field_that_its_lesson_never_introduces(less
                     messages.append(error.failure._replace(run=None).message)
     assert messages
     assert set(FIELD.findall("\n".join(messages))) - taught_in(lesson) == set()
+
+
+def test_the_picture_of_a_call_lists_the_event_that_has_caused_it(tmp_path):
+    picture = failure_of("06", "waits for ACKs of all servers", tmp_path).picture
+    assert "has ACKs from" in picture.before.actions[-2].text

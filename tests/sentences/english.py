@@ -374,6 +374,24 @@ def _said_in(path: Path) -> Iterator[str]:
             names = [each.id for each in node.args if isinstance(each, ast.Name)]
             latest = {name: value for name in names for line, value in assignments[name] if line < node.lineno}
             yield from _said(node, constants | latest)
+    for function in nodes:
+        if isinstance(function, ast.FunctionDef | ast.AsyncFunctionDef):
+            yield from _said_in_branches(function, constants)
+
+
+def _said_in_branches(function: ast.AST, constants: dict[str, ast.expr]) -> Iterator[str]:
+    """The sentences that an `if` and its `else` assign to one variable, which a later call then uses."""
+    for choice in ast.walk(function):
+        if not (isinstance(choice, ast.If) and choice.orelse):
+            continue
+        later_calls = [call for call in ast.walk(function) if isinstance(call, ast.Call)]
+        later_calls = [call for call in later_calls if call.lineno > choice.end_lineno]
+        for statement in choice.body:
+            match statement:
+                case ast.Assign(targets=[ast.Name(id=name)], value=ast.Constant(value=str()) as value):
+                    for call in later_calls:
+                        if any(isinstance(each, ast.Name) and each.id == name for each in call.args[:1]):
+                            yield from _said(call, constants | {name: value})
 
 
 def _said(call: ast.Call, constants: dict[str, ast.expr]) -> Iterator[str]:

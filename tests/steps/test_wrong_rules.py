@@ -68,6 +68,8 @@ def untruths(run, step, end) -> list[str]:
         problems.append(f"it ends with reassurance: {ending.narration}")
     if any(isinstance(process, StandIn) for process in end.cast.processes.values()):
         problems.append("it has stand-ins")
+    if any(re.search("receives (Call|Age) ", deck.sentence(at)) for at in range(deck.last + 1)):
+        problems.append("it takes an order of the test for a client's message")
     if not (ending.scene.alarm or ending.narration):
         problems.append("its last picture names no harm")
 

@@ -211,6 +211,8 @@ class _CasePicture:
         moment = self._moment
         earlier_count = moment.steps_before - 1 if moment.is_described else moment.steps_before
         is_call = moment.node is None
+        if is_call:  # A requirement may describe the occasion of a call only once the call has failed.
+            earlier_count = self._trial.length
         if is_call and self._setting:  # A call has no message, so its setting is all that makes the case special.
             yield Action("does", self._setting)
         yield from _background(self._trial, earlier_count, "" if is_call else self._setting)

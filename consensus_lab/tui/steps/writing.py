@@ -648,8 +648,9 @@ class WritingScreen(ExerciseScreen):
         assert self.projector is not None
         mistake = Sheet()
         # The story takes the place of the report, unless the window is wide enough for both.
-        if self._failure is not None and self.films.found is None and not self._is_wide:
-            sentence = without_folder(self._failure.shown.headline, self._judged)
+        failure = self.verdict.failure if self.verdict is not None else None
+        if failure is not None and self.films.found is None and not self._is_wide:
+            sentence = without_folder(failure.shown.headline, self._judged)
             mistake.say(tr("In a test: {mistake}", mistake=sentence), width, bold=True)
         return mistake.add(self.projector.sheet(width, rows - len(mistake.lines), self.motion.progress))
 

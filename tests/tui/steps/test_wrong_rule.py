@@ -28,6 +28,7 @@ async def test_the_story_is_the_picture_only_if_it_shows_harm(size):
         assert "the story on your rule" in shown
         assert mistake[:40] in shown
         assert learner.screen.projector.film.slides[-1].scene.alarm
+        assert mistake[:40] in await learner.press("x"), "it stays in sight during the repair"
 
         shown = await learner.run(DOES_NOTHING)
         assert learner.screen.projector is None

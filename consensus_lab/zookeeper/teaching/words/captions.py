@@ -192,6 +192,7 @@ def _arrival_clauses(round_: Round) -> Iterator[str]:
     yield from _next_requests(round_)
     yield from _passing_time(round_)
     yield from _ended_connections(round_)
+    yield from _orders_of_test(round_)
 
     # `Turn` lets a client go on inside its critical section, and `Slept` ends a sleep. If the client then sends a
     # Delete, it has finished its work.
@@ -206,6 +207,13 @@ def _arrival_clauses(round_: Round) -> Iterator[str]:
         yield tr("the disk finishes a write, and the server answers nobody")
     if round_.receivers_of(m.LogRead):
         yield tr("the server has read its log")
+
+
+def _orders_of_test(round_: Round) -> Iterator[str]:
+    """Say what the test of a recipe has ordered. No client has sent these messages."""
+    for step in round_.steps:
+        if isinstance(step.message, m.Call | m.Age):
+            yield step.message.arrival(tr("the test"), step.to)
 
 
 def _arrivals_at_clients(round_: Round) -> Iterator[str]:

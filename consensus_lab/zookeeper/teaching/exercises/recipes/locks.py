@@ -356,8 +356,8 @@ class StandsInLineOnce(InLine):
         name_pattern = re.escape(me) + ".*" + WRITER + r"\d{10}"  # as in c1__lock__0000000007
         if not re.fullmatch(name_pattern, call.result):
             call.fail(
-                "{client} named its node {result}. Clients recognize a lock's node by self.zk.me, __lock__ and its "
-                "number.",
+                "{client} named its node {result}. The name must begin with self.zk.me, and have __lock__ directly "
+                "before the number that the server appends.",
                 must="{client} gives its node a name that begins with {me} and has __lock__ before the number",
                 me=me,
                 result=brief(call.result),
