@@ -50,8 +50,8 @@ from consensus_lab.steps.searchable import WHOLE_RUN_JUDGES
 
 NO_RUNS = "The simulator has no place for {name}, so there is no whole run to search."
 NONE_FOUND = (
-    "The search found no run in which your code does harm. That does not show that the rule is right: it tried only some "
-    "stories and random runs."
+    "The search found no run in which your code does harm. That does not show that the rule is right: it tried only "
+    "some stories and random runs."
 )
 MOST_PLAYED_ROUNDS = 12
 """A screen plays at most so many rounds by itself. A run that never makes progress can be much longer."""

@@ -225,7 +225,10 @@ def _found_leader(me: Address, new: Elector, received: Sequence[Delivery]) -> Fa
             "No better vote has arrived, so {who} {who:settles|settle} on {leader}.",
             **names,
         )
-    if not _has_heard_a_quorum(new):  # A faulty rule may join all the same.
+    # A faulty rule may join without a quorum. Recordings of real servers have only the
+    # result of an election, and none of its notifications.
+    has_heard = any(isinstance(each.message, m.Notification) for each in received)
+    if has_heard and not _has_heard_a_quorum(new):
         return fact("{who} {who:joins|join} {leader}.", **names)
     return fact(
         "{who} {who:learns|learn} that a quorum has elected {leader}, "
