@@ -604,7 +604,7 @@ def judge_due(trial, due, *, must_leave, must_ping, sent):
     elif must_ping:
         trial.require(
             due is Due.PING,
-            "it asks for no ping, although the client has sent nothing for a third of "
+            "it asks for no ping. The client has sent nothing for a third of "
             "the timeout. Without pings, the session may expire.",
             returns(Due.PING),
         )

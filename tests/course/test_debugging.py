@@ -204,7 +204,9 @@ def test_a_generated_case_has_the_step_numbers_of_its_report_and_is_found_withou
     assert_shows("...".join(map(" ".join, steps)), output)
     code, output = lab("replay", *file.parent.glob("*/*generated*.trace"))
     assert code == 3
-    assert_shows("still fails ... {x: 3}", lab(*words_of(output.rpartition("consensus-lab ")[2].strip()))[1])
+    assert_shows(
+        "still fails ... has 3 ... should have 2", lab(*words_of(output.rpartition("consensus-lab ")[2].strip()))[1]
+    )
 
 
 def test_the_debugger_says_so_if_a_case_has_no_step_to_choose(monkeypatch, capsys):

@@ -57,7 +57,7 @@ WRONG = {
         record = Prepared(tx, undo="old", redo=tx)
         ctx.force(record), ctx.reply(Yes(tx)), ctx.set_timer(DecisionOverdue(tx), DECISION_WITHIN), self.restore(record)
         """,
-        "instead of Prepared(tx=T1, undo=T0, redo=T1)",
+        "Prepared has undo=old instead of T0",
     ),
     "RepairedCoordinator.proceed": (
         "self.conclude(Commit(overdue.tx) if self.prepared else Abort(overdue.tx), ctx)",

@@ -129,7 +129,7 @@ def test_only_the_extra_deed_is_named_and_marked(mistake, sentence, extra, tmp_p
     [
         (
             ("01", "PromisingParticipant", "undo=self.value, redo=tx", "undo=tx, redo=self.value"),
-            "instead of Prepared(tx=T1, undo=old, redo=T1).",
+            "Prepared has undo=T1 instead of old.",
         ),
         (("02", "KnowingCoordinator", "force(PreCommit(tx))", "force(PreCommit(self.tx))"), "instead of PreCommit(T1)"),
         (("03", "RestartedProposer", "Round(ballot)", "Round(self.ballot)"), "after a crash, self.ballot would be"),

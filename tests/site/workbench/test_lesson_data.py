@@ -46,7 +46,8 @@ def test_each_exercise_has_its_task_and_hints_and_no_command_is_in_sight(languag
 
 
 def test_a_task_has_the_messages_and_calls_beside_it():
-    calls = {name: described(find_lesson(name))["exercises"][1]["calls"] for name in ("ping", "paxos", "locks")}
+    calls = {name: described(find_lesson(name))["exercises"][1]["calls"] for name in ("ping", "paxos")}
+    calls["locks"] = described(find_lesson("locks"))["exercises"][0]["calls"]
     assert "Request(seat)" in calls["ping"]
     assert "Promise(ballot, accepted)" in calls["paxos"]
     assert ("self.zk.get_children" in calls["locks"], "ctx." in calls["locks"]) == (True, False)

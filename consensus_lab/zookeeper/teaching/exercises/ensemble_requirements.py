@@ -212,7 +212,7 @@ def _check_lookups(trial: Trial, lookups: list[Lookup], expected: Lookup) -> Non
     for lookup in lookups:
         trial.require(
             lookup == expected,
-            "it passes the wrong arguments to self.client_service.revalidate, which needs the follower that has asked, "
+            "it passes the wrong arguments to self.client_service.revalidate. That needs the follower that has asked, "
             "the session and the requested timeout. It called {call}.",
             must,
             call=_lookup_text(lookup),

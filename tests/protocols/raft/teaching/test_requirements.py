@@ -33,7 +33,7 @@ WRONG = {  # the exercise, a part of the solution, what takes its place, and wor
         "Candidate",
         "self.current_term, self.last_log_index, self.last_log_term",
         "self.current_term, self.commit_index, self.term_at(self.commit_index)",
-        "because voters compare their last entry with the candidate's",
+        "with the candidate's term and its last entry",
     ),
     "refuses with its own length": (
         "Follower",
