@@ -45,7 +45,7 @@ from consensus_lab.sim.trace_files import Filing, filing
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.methods import blocking_flaw
 from consensus_lab.steps.own_rules import PART, Part, casts_of, class_in_role, further_casts_of, parts_of
-from consensus_lab.steps.replay import Replay, Unrepeatable, replay
+from consensus_lab.steps.replay import Replay, replay
 from consensus_lab.steps.searchable import WHOLE_RUN_JUDGES
 
 NO_RUNS = "The simulator has no place for {name}, so there is no whole run to search."
@@ -119,11 +119,11 @@ class _Search:
         return Harm(tr(NO_RUNS, name=self._exercise.name))
 
     def _in_story(self) -> Harm | None:
-        """Play the story of the exercise's step, so that the search never misses the harm that the step has shown."""
-        step = next((step for step in steps_of(self._lesson).all if step.exercise == self._exercise.name), None)
+        """Play the story of the exercise's step, in case it violates an invariant."""
         try:
+            step = next((step for step in steps_of(self._lesson).all if step.exercise == self._exercise.name), None)
             run = replay(self._lesson, step, self._file) if step else None
-        except Unrepeatable:
+        except BadInput:  # The rule is unrepeatable, or a teacher's step is faulty. The other runs need no step.
             return None
         if run is None or not (run.harm and run.shows_harm):
             return None

@@ -11,6 +11,7 @@ from importlib import import_module
 from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.kernel import Process
 from consensus_lab.kernel.cast import PACKAGE_PREFIX
+from consensus_lab.scenarios.user_files import BadInput
 
 WHOLE_RUN_JUDGES = frozenset({"script", "storm", "crash_at_every_point", "withstands", "every_schedule"})
 """The names of the functions with which a test plays whole runs."""
@@ -24,10 +25,12 @@ def can_search(lesson: Lesson, exercise: Exercise) -> bool:
     """
     if lesson.is_project:  # Its failing test is a whole run already.
         return False
-    judges = WHOLE_RUN_JUDGES & _names_in_tests(lesson, exercise)
-    if judges == {"script"}:
-        return _is_a_node(lesson, exercise)
-    return bool(judges)
+    try:
+        judges = WHOLE_RUN_JUDGES & _names_in_tests(lesson, exercise)
+        return _is_a_node(lesson, exercise) if judges == {"script"} else bool(judges)
+    except (BadInput, ImportError, AttributeError):
+        # In a lesson that is not installed, exercise.py is the learner's own file, which may be half-written.
+        return True
 
 
 def _names_in_tests(lesson: Lesson, exercise: Exercise) -> set[str]:

@@ -19,6 +19,7 @@ from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.handed_out import refresh_authors_copy
 from consensus_lab.steps.methods import starting_method, with_method
 from consensus_lab.steps.replay import replay
+from consensus_lab.steps.searchable import can_search
 from consensus_lab.turns.files import load_turn
 from consensus_lab.turns.preview import preview
 from consensus_lab.turns.slides import TurnSlide
@@ -177,3 +178,11 @@ def test_a_mistake_is_named(lesson: Lesson, file: str, old: str, new: str, messa
 def test_a_wrong_name_is_explained(name: str, message: str):
     refused = invoke("lesson", "turns", name)
     assert (refused.exit_code, message in refused.stderr) == (2, True)
+
+
+def test_a_half_written_file_in_a_teachers_lesson_does_not_keep_the_search_from_being_offered(lesson):
+    exercise = lesson.exercises[0]
+    only_a_story = f"class Test{exercise.name}:\n    def test_story(self, exercise):\n        script(exercise)\n"
+    (lesson.folder / "test_exercise.py").write_text(only_a_story, "utf-8")
+    edit(lesson, "exercise.py", "class ", "if (\nclass ")
+    assert can_search(lesson, exercise)
