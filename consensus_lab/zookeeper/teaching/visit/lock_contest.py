@@ -137,7 +137,7 @@ class Contest:
     def called_rules(self) -> set[str]:
         """The names of the rules that the clients and the store have called so far."""
         called = {name for client in self.clients for name in client.report.called}
-        if self.writes:
+        if self.writes or self._store_mistake is not None:
             called.add("takes")
         return called
 
