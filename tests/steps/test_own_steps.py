@@ -184,5 +184,5 @@ def test_a_half_written_file_in_a_teachers_lesson_does_not_keep_the_search_from_
     exercise = lesson.exercises[0]
     only_a_story = f"class Test{exercise.name}:\n    def test_story(self, exercise):\n        script(exercise)\n"
     (lesson.folder / "test_exercise.py").write_text(only_a_story, "utf-8")
-    edit(lesson, "exercise.py", "class ", "if (\nclass ")
+    edit(lesson, "exercise.py", "\nclass ", "\nif (\nclass ")
     assert can_search(lesson, exercise)

@@ -21,7 +21,7 @@ BROKEN = rf"{LOST}|held the lock at the same time|different commands at one inde
 """Which harm of a wrong log shows first depends on the run."""
 CAUSES = {
     "ForcesNothing": "SameLog|different|delivers",
-    "WritesNothing": rf"{LOST}(?s:.*)1  killed: s1.*s2.*s3.*\n +2  started again",
+    "WritesNothing": rf"{LOST}(?s:.*)1  killed: s1.*s2.*s3.*\n +2  restarted",
     "WaitsOnlyForItsKind": r"c\d \(with your lock\).* held the lock at the same time",
     "leaves_out_the_sturdy_lock": "does not inherit from your SturdyLock",
 }
