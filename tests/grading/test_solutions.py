@@ -40,7 +40,9 @@ def assert_that_the_solution_earns_all_points(lesson: Lesson, tmp_path: Path):
     book.exercise.write_text(lesson.read(SOLUTIONS), "utf-8")
     graded = invoke("grade", folder, "--strict", "--json", "-")
     told = json.loads(graded.output)
-    assert [test["message"] for test in told["tests"] if test["message"]] == []
+    messages = [test["message"] for test in told["tests"] if test["message"]]
+    # A trial on real servers says what it has judged, even if it passes.
+    assert [message for message in messages if not message.startswith("The servers ran ")] == []
     assert (graded.exit_code, told["status"], told["borrowed"], told["suspicious"]) == (0, "pass", [], [])
     extra_credit = sum(test["points"] for test in told["tests"] if test["extra"])
     assert told["score"] - extra_credit == told["max_score"] > 0
