@@ -268,3 +268,13 @@ def test_a_recipe_with_a_clock_gets_no_replay(answer, tmp_path, write):
     answer("Member", "join(self)", body, name="ListedWorker")
     with pytest.raises(Unrepeatable):
         replay_of_join(tmp_path)
+
+
+def test_a_failure_that_depends_on_a_clock_shows_no_other_run_in_its_place(answer):
+    body = 'import time\nawait self.zk.create(f"{self.path}/{time.perf_counter_ns()}")'
+    with pytest.raises(Refuted) as refuted:
+        withstands(answer("Member", "join(self)", body), JoinsWithItsOwnNode, faults=False, runs=5)
+    failure = refuted.value.failure
+    assert failure.headline.startswith("Your worker's node would outlive the worker.")
+    assert "acts differently each time" in failure.headline
+    assert (failure.run, refuted.value.finding) == (None, None)

@@ -11,10 +11,12 @@ from itertools import groupby
 from typing import NoReturn
 from weakref import WeakKeyDictionary
 
-from consensus_lab.grading.findings import Finding, NeverEnds, Refuted, not_written
+from consensus_lab.grading.failure import Failure
+from consensus_lab.grading.findings import Finding, NeverEnds, Refuted, not_written, plain_reason
 from consensus_lab.grading.promises.trial import Broken
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.lines import repeated
+from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.sim.pickers import Seeded
 from consensus_lab.sim.printing import Printed
@@ -63,6 +65,8 @@ def refute(game: Game, rule: str, retell: Retell | None) -> NoReturn:
     with Printed(lambda: len(replay.steps) + 1) as printed, rule_limit():
         # If the last step has used up the time or the memory, we leave it out, because it would do so again.
         replay.play(game.run, with_last_step=not is_final(error))
+    if not _is_repeatable(replay, game):
+        raise _without_run(error, game, plain_reason(reason, rule)) from None
 
     heading = tr("The smallest case that the adversary found, as a run:")
     error_class = NeverEnds if is_final(error) else Refuted
@@ -84,6 +88,25 @@ def refute(game: Game, rule: str, retell: Retell | None) -> NoReturn:
         finding = replace(finding, how=tr("What matters in this run:"), lines=lines)
     finding = replace(finding, printed=printed.text, grader=game.run.other)  # `other` is the grader's own client
     finding.refute(LostGame(game))  # raises the error; `grade --again` can repeat this game
+
+
+def _is_repeatable(replay: Replay, game: Game) -> bool:
+    """Whether a second replay takes the same steps. If not, the first one was not the run that has failed either."""
+    second = Replay(replay.start.cast)
+    with unnoticed(), rule_limit():  # `unnoticed` hides what the recipe prints this time
+        second.play(game.run, with_last_step=not is_final(game.error))
+    return [step.choice for step in second.steps] == [step.choice for step in replay.steps]
+
+
+def _without_run(error: BaseException, game: Game, reason: str) -> Refuted:
+    """The failure of a recipe whose run cannot be reproduced, so that a picture might contradict the verdict."""
+    why_no_run = tr("No run is shown, because your code acts differently each time, as it does if it reads a clock.")
+    failure = Failure.of(reason)._replace(
+        plain_reason=_plain_claim(error, game.recipe_class),
+        advice=why_no_run,
+        has_raised=not isinstance(error, Broken),
+    )
+    return NeverEnds(failure) if is_final(error) else Refuted(failure)
 
 
 def _plain_claim(error: BaseException, recipe_class: type) -> str:
