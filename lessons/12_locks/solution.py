@@ -19,6 +19,9 @@ class ExclusiveLock(WriteLock):
     again after each event. In that case, however, a single release would wake up
     several clients, only one of which could proceed.
 
+    Read the list with `self.line()`, which raises an error if your own node is missing.
+    Nobody waits for a node that has been deleted, so its owner must not take the lock.
+
     Check whether the node exists and set the watch in the same request, and wait only
     if the node exists. `exists` sets a watch even if there is no such node, and that
     watch fires when the node is created. Since a node with this name will never be
@@ -26,7 +29,7 @@ class ExclusiveLock(WriteLock):
     """
 
     async def before(self) -> str | None:
-        names = await again(self.zk.get_children, self.path)
+        names = await self.line()
         return max(
             (name for name in names if number(name) < number(self.mine)),
             key=number,
@@ -56,12 +59,15 @@ class SturdyLock(Lock):
 
     If you lose track of a node, it continues to exist until your session ends, and
     every client behind it has to wait, including you. You can recognize your node
-    because no other client uses `zk.me`, and even the same client gets a different name
-    after a restart.
+    because `zk.new_name()` gives each attempt a name of its own. The client's name is
+    not enough, since two tasks may share a client.
+
+    Call `sync` before you look. You may have reconnected to a server that has not
+    applied your `create` yet, and `sync` makes that server catch up.
     """
 
     async def stand_in_line(self) -> str:
-        prefix = f"{self.zk.me}{self.name}"
+        prefix = f"{self.zk.new_name()}{self.name}"
         while True:
             try:
                 path = await self.zk.create(
@@ -69,6 +75,7 @@ class SturdyLock(Lock):
                 )
                 return path.rpartition("/")[2]
             except ConnectionLoss:
+                await again(self.zk.sync, self.path)
                 for name in await again(self.zk.get_children, self.path):
                     if name.startswith(prefix):
                         return name
