@@ -27,6 +27,7 @@ LENT = (
 )
 HALVED = "Test {number} is essential: as long as it fails, the other tests of {exercise} earn only half their points."
 """This sentence avoids the word "unsafe", because a rule that merely does nothing may also fail a test of safety."""
+SHORTCOMING = "A note on {exercise}, which costs no points: {sentence}"
 FOUND_BY_EXTRA = "The extra stage {number} found this run, but the run does not depend on anything in that stage."
 CUT_SHORT = (
     "The extra stage {number} was cut short, so some of its runs were not judged. The project is not done until that "
@@ -62,6 +63,7 @@ class Result:
     printed: str = ""  # the output of the student's code
     # How much the test has tried, such as {"seeds": 200} for 200 random runs.
     judged: dict[str, int] = field(default_factory=dict, compare=False)
+    shortcomings: tuple[str, ...] = ()  # what the answer lacks although this test has passed: see `for_a_note`
     extra: bool = False  # whether the test belongs to an extra stage, which is an optional part of a project
     unsafe: bool = False  # whether it found a safety violation, which halves the points of its exercise
     # Whether the failure that an extra stage found also occurs without that stage's feature, so that the bug is in
@@ -72,9 +74,9 @@ class Result:
     parts: Failure | None = field(default=None, compare=False)  # of the `message`, unless that is only a text
 
     def as_json(self) -> dict[str, Any]:
-        """The fields that reports have, which are all but the picture and the parts."""
+        """The fields that reports have for each test. They list the shortcomings by exercise instead."""
         fields = asdict(replace(self, picture=None, parts=None))
-        del fields["picture"], fields["parts"]
+        del fields["picture"], fields["parts"], fields["shortcomings"]
         return fields
 
     @property
@@ -141,10 +143,29 @@ class Report:
 
     @property
     def notes(self) -> tuple[str, ...]:
-        """The sentences to show below the points: about halved points, tests that could not run, and warnings."""
+        """The sentences below the points: halved points, tests that could not run, shortcomings and warnings."""
         cut_short = [result.exercise_number for result in self.results if result.extra and result.cut_short]
         unfinished = [tr(CUT_SHORT, number=number) for number in without_repeats(cut_short)]
-        return (*self.halved, *unfinished, *self.left_out, *self.warnings)
+        return (*self.halved, *unfinished, *self.left_out, *self.shortcoming_notes, *self.warnings)
+
+    @property
+    def shortcomings(self) -> dict[str, tuple[str, ...]]:
+        """What the exercises that have passed still lack, by their names. Hidden tests must not reveal anything."""
+        found = {}
+        for name in self.passed:
+            visible = [result for result in self.exercises[name] if not result.hidden]
+            sentences = without_repeats(sentence for result in visible for sentence in result.shortcomings)
+            if sentences:
+                found[name] = sentences
+        return found
+
+    @property
+    def shortcoming_notes(self) -> list[str]:
+        """A line for each shortcoming, which names its exercise."""
+        lines = []
+        for name, sentences in self.shortcomings.items():
+            lines += [tr(SHORTCOMING, exercise=name, sentence=sentence) for sentence in sentences]
+        return lines
 
     @property
     def halved(self) -> tuple[str, ...]:
@@ -376,6 +397,7 @@ def own(report: Report) -> str:
             "absent": list(report.absent),
             "left_out": list(report.left_out),
             "warnings": list(report.warnings),
+            **({"shortcomings": report.shortcomings} if report.shortcomings else {}),
             "execution_time": report.execution_time,
         }
     )

@@ -308,7 +308,8 @@ class LoggedRun:
         result.processor_time = processor_time()
         if result.status == "pass":
             properties: dict[str, Any] = dict(report.user_properties)
-            result.message = properties.get("remark", " ".join([*notes.remarks, *notes.shortcomings]))
+            result.message = properties.get("remark", " ".join(notes.remarks))
+            result.shortcomings = list(notes.shortcomings)
         self._log.write({"finished": report.nodeid, "ending": vars(result)})
 
     def pytest_sessionfinish(self) -> None:

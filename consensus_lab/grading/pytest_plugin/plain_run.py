@@ -168,6 +168,7 @@ class PlainRun:
         self._notes += [result.message for result in report.results if result.status == "absent"]
         self._notes += lending(report)  # the exercises that the library's code has solved
         self._notes += report.halved  # those whose points are halved for a safety violation
+        self._notes += report.shortcoming_notes
         self._notes += report.warnings
         for result in report.results:
             if result.status == "unjudged":

@@ -50,7 +50,14 @@ class Verdict:
         return next((result.printed for result in self.results if result.printed.strip()), "")
 
     @property
+    def shortcomings(self) -> tuple[str, ...]:
+        """What the rule still lacks, although it has passed."""
+        return self.report.shortcomings.get(self.exercise, ()) if self.report else ()
+
+    @property
     def headline(self) -> Span:
+        if self.shortcomings:
+            return Span(tr("✓ Your rule earns its points, but there is a note on it."), "amber", bold=True)
         if self.has_passed:
             return Span(tr("✓ Your rule passes all of its tests."), "green", bold=True)
         if self.failure is not None:
@@ -89,11 +96,14 @@ class Examiner:
 
 
 def report_sheet(verdict: Verdict, book: Workbook, width: int) -> Sheet:
-    """The first failure with its picture, or else the tests that have passed and what the rule has printed."""
+    """The first failure with its picture, or else the notes, what the rule has printed, and the passed tests."""
     failure = verdict.failure
     if failure is not None:
         return _failure_sheet(failure, book, width)
     sheet = Sheet().say(verdict.trouble, width, "amber")
+    for sentence in verdict.shortcomings:
+        sheet.say(sentence, width, "amber")
+        sheet.lines.append([])
     if verdict.has_passed and verdict.printed:
         lines = verdict.printed.splitlines()
         sheet.say(tr("It printed:"), width, bold=True).add(verbatim("\n".join(lines[:MOST_PRINTED]), width))

@@ -377,7 +377,7 @@ class WritingScreen(ExerciseScreen):
             self.action_leave_editor()
             if self.walk.step.replayed_story:
                 self.projector = Projector(tr("A run on your rule"), PENDING)
-                if not verdict.printed:
+                if not (verdict.printed or verdict.shortcomings):
                     self.action_show("board")
         self._show_story()
 

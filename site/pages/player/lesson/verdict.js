@@ -99,7 +99,9 @@
   // A misspelt rule fails all its tests with the same words.
   function distinct(tests) { return tests.filter((test, at) => tests.findIndex(({ message }) => message === test.message) === at); }
 
-  function warnings(report) { return report.warnings.map((warning) => make("p.work-aside", warning)); }
+  function warnings(report) {
+    return [...report.shortcoming_notes.map((note) => make("p.work-shortcoming", note)), ...report.warnings.map((warning) => make("p.work-aside", warning))];
+  }
 
   function prints(test) { return test.printed && make("details.work-prints", { open: "" }, make("summary", lab.tr("Your code printed")), listing(test.printed)); }
 

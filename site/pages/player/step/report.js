@@ -104,12 +104,16 @@
     const hasRunAll = tests.length > 1 && tests.every(({ status }) => status === "pass");
     let heading = hasRunAll ? lab.tr("Your rule passes all {count} tests.", { count: tests.length }) : lab.tr("Your rule passes its tests.");
     if (hasUnjudgedTests) heading = lab.tr("Your rule passes the tests that a browser can run.");
+    /** @type {string[]} */
+    const shortcomings = report?.shortcomings[facts.name] ?? [];
+    if (shortcomings.length > 0) heading = lab.tr("Your rule earns its points, but there is a note on it.");
+    const notes = shortcomings.map((sentence) => make("p.step-shortcoming", sentence));
     const unjudged = hasUnjudgedTests && make("p.step-aside", lab.tr("Its tests on real servers were not run, because they need the installed program."));
     const rules = mainRulesOf(card.facts.unit);
     const count = rules.filter(({ lesson, exercise }) => lab.step.desks.get(lesson)?.stateOf(exercise.name) === "passed").length;
     const tally = rules.length > 1 && !card.facts.further
       && make("p", lab.tr("You have written {count} of {total} rules.", { count, total: rules.length }));
-    return [make("p.step-heading", `✓ ${heading}`), unjudged, tally, ...(report ? [...warnings(report), prints(report.printed)] : [])];
+    return [make("p.step-heading", `✓ ${heading}`), ...notes, unjudged, tally, ...(report ? [...warnings(report), prints(report.printed)] : [])];
   }
 
   lab.step.report = { Lines, failure, success, unfinished };
