@@ -7,9 +7,10 @@ import re
 from functools import cache
 from typing import NamedTuple
 
+from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.sentences import language, tr, translated
 from consensus_lab.site.sources import SOURCES, read_yaml
-from consensus_lab.steps.path import Destination, Stop
+from consensus_lab.steps.path import Destination, SideTrip, Stop
 from consensus_lab.steps.units import unit_named
 
 PATHS = ("Build consensus", "Use ZooKeeper")
@@ -56,6 +57,16 @@ def title_of_stop(stop: Stop) -> str:
         return unit_named(stop.unit).title
     titles = {chapter.page: tr(chapter.title) for chapter in chapters()}
     return titles[stop.page] if stop.lesson else tr("The tour")
+
+
+def title_of_trip(trip: SideTrip) -> str:
+    """Return what the site calls a side trip, in the current language."""
+    if trip.title:
+        return translated(trip.title)
+    if is_later_unit(trip):
+        return unit_named(trip.unit).title
+    titles = {chapter.page: tr(chapter.title) for chapter in chapters()}
+    return titles.get(trip.page) or find_lesson(trip.lesson).title
 
 
 def is_later_unit(destination: Destination) -> bool:

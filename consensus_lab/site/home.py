@@ -27,6 +27,7 @@ from consensus_lab.site.chapters import (
     is_later_unit,
     question_of,
     title_of_stop,
+    title_of_trip,
 )
 from consensus_lab.site.figures import FOLDER, poster_picture, rounds_script
 from consensus_lab.site.page_frame import lessons_in_steps, lessons_of
@@ -200,17 +201,10 @@ def _side_trips_after(page: str) -> str:
     trips = [trip for stop in stops() if stop.page == page for trip in stop.side_trips]
     if not trips or page == "index":
         return ""
-    links = "\n".join(f"[{_title_of_trip(trip)}]({trip.page}.md)" for trip in trips if trip.page != page)
+    links = "\n".join(f"[{title_of_trip(trip)}]({trip.page}.md)" for trip in trips if trip.page != page)
     words = tr("**Side trips.** These pages fit here, but nothing on the path depends on them.")
     row = f'<div class="course-path map-projects" markdown>\n\n{links}\n\n</div>'
     return f'\n\n<div class="path-invitation screen" data-search-exclude markdown>\n\n{words}\n\n{row}\n\n</div>\n'
-
-
-def _title_of_trip(trip: SideTrip) -> str:
-    if is_later_unit(trip):
-        return unit_named(trip.unit).title
-    titles = {chapter.page: tr(chapter.title) for chapter in chapters()}
-    return titles.get(trip.page) or find_lesson(trip.lesson).title
 
 
 def _route_through(page: str) -> list[str]:
@@ -261,7 +255,7 @@ def course_outline() -> str:
         units.append(_outline_of(stop, title_of_stop(stop), "entrance" if stop.entrance else kind))
         for trip in stop.side_trips:
             if trip.lesson or trip.unit:
-                units.append(_outline_of(trip, _title_of_trip(trip), "side trip"))
+                units.append(_outline_of(trip, title_of_trip(trip), "side trip"))
     return f"\n\n<div hidden data-outline={json_attribute(units)}></div>\n"
 
 

@@ -29,6 +29,8 @@ class Destination:
 class SideTrip(Destination):
     """It is off the path. The terminal offers it only if it has a unit or a lesson."""
 
+    title: str = ""  # if it is only a section of its page; show it through `translated`
+
 
 @dataclass(frozen=True)
 class Stop(Destination):

@@ -37,6 +37,7 @@ from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.site.downloads import Role, role_of
 from consensus_lab.site.widgets import Widget
 from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.path import stops
 from consensus_lab.steps.units import listed_units
 from consensus_lab.tui.describe import role
 from consensus_lab.tui.keys import BOARD_GROUPS, GROUPS, LECTURE_GROUPS, SHOW_GROUPS, START_GROUPS, TOUR_GROUPS
@@ -314,6 +315,8 @@ def of_steps(subject: str) -> Iterator[Sentence]:
     for unit in listed_units():
         if unit.lessons[0].folder in lesson_folders(subject):
             yield from _paragraphs([unit.file.title, unit.ending], f"the unit {unit.name}")
+    for trip in (trip for stop in stops() if subject and stop.system == subject for trip in stop.side_trips):
+        yield from _paragraphs([trip.title], "a side trip")
     described = built_in().get(subject)
     if described and described.own_system:
         yield Sentence(described.own_system.offer, "the learner's system")

@@ -18,7 +18,7 @@ from consensus_lab.presentation.facts import called
 from consensus_lab.scenarios.descriptor import Protocol, descriptor, descriptors
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.site.chapters import address_of, title_of_stop
+from consensus_lab.site.chapters import address_of, title_of_stop, title_of_trip
 from consensus_lab.site.figures import figure, performed, poster_picture
 from consensus_lab.site.workbench.data import addresses_of_steps, as_html, asks_for_a_rule, withholds_solution
 from consensus_lab.site.workbench.escaping import json_attribute, without_html
@@ -295,6 +295,8 @@ def _system_html(unit: Unit, stop: Stop, ahead: Sequence[Stop]) -> str:
     command = " ".join(["consensus-lab", *system.command, system.work_option])
     facts: Json = {"lesson": unit.lessons[0].name, "parts": parts, "command": command, "isServer": not stop.program}
     facts |= {"heading": title_of_stop(stop), "onward": _links_onward([later for later in ahead if later != stop])}
+    if stop.program:  # Many readers have come only for this, and now need a program for their work.
+        facts["onward"] += [{"address": address_of(trip), "label": title_of_trip(trip)} for trip in stop.side_trips]
     anchor = stop.anchor
     if stop not in ahead:
         anchor = f"{stop.anchor}-after-{unit.name}"

@@ -102,6 +102,9 @@ def test_a_newcomer_gets_from_the_first_znode_to_their_own_lock(newcomer, addres
     run_my_lock(card)
     a_syntax_error_is_not_my_rule(newcomer, card)
 
+    card.click("a[href='locks.html#your-lock-at-work']")
+    page.find("#your-lock-at-work")
+    card.find("a[href='in-practice.html']")
     card.click(".step-next")
     page.find(".md-footer__link--next[href='sessions.html#unit-sessions-server']")
 
