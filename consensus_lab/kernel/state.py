@@ -11,6 +11,8 @@ that has no default, never keep one container in two fields, and never depend on
 
 from __future__ import annotations
 
+import builtins
+import gc
 import sys
 from ast import literal_eval
 from collections import OrderedDict, defaultdict, deque
@@ -26,10 +28,14 @@ from operator import attrgetter
 from types import (
     BuiltinFunctionType,
     CellType,
+    CodeType,
+    EllipsisType,
     FunctionType,
+    MappingProxyType,
     MemberDescriptorType,
     MethodType,
     ModuleType,
+    NotImplementedType,
     SimpleNamespace,
 )
 from typing import Any, Generic, NamedTuple
@@ -39,6 +45,8 @@ from consensus_lab.language.sentences import tr
 
 PACKAGE_PREFIX = f"{__package__.partition('.')[0]}."
 """The prefix of the names of this package's own modules, which tells its classes from those of users."""
+CACHED = type(cache(id))
+"""The type of a function with `functools.cache`, which has no public name."""
 
 
 @cache
@@ -88,7 +96,13 @@ class UnsupportedState(Unfreezable, BadInput):
 
 
 def _unsupported(value: Any) -> UnsupportedState:
-    if isinstance(value, IOBase):
+    kind = type(value).__name__
+    if type(value) is CACHED:
+        kind = "functools.cache"
+        remedy = tr("call the method directly, or keep its results in a dict")
+    elif isinstance(value, memoryview):
+        remedy = tr("keep the bytearray itself, or a copy of its bytes")
+    elif isinstance(value, IOBase):
         remedy = tr("write to the journal with ctx.force(record), or use print for debugging")
     elif isinstance(value, Iterable):
         remedy = tr("keep its items in a list, or its position in a number")
@@ -96,7 +110,7 @@ def _unsupported(value: Any) -> UnsupportedState:
         remedy = tr("leave out the lock, because a rule always runs alone, and use collections.deque as a queue")
     else:
         remedy = tr("keep its data in numbers, text, collections, or objects of your own classes")
-    problem = tr("{field} holds a {kind}, which cannot be copied or compared", field=FIELD, kind=type(value).__name__)
+    problem = tr("{field} holds a {kind}, which cannot be copied or compared", field=FIELD, kind=kind)
     return UnsupportedState(problem, remedy)
 
 
@@ -136,6 +150,13 @@ def _mapping(base: Any) -> Storage:
             base.__setitem__(mapping, key, item)
 
     return _container(base, lambda mapping: chain.from_iterable(base.items(mapping)), fill)
+
+
+def _fixed_mapping(base: Any) -> Storage:
+    def make(original: Any, items: Sequence[Any]) -> Any:
+        return base.__new__(type(original), zip(items[::2], items[1::2], strict=True))
+
+    return Storage(_mapping(base).items, make)
 
 
 def _fixed_collection(base: Any) -> Storage:
@@ -179,6 +200,28 @@ def _count_items(counter: Any) -> Iterable[Any]:
         raise _unsupported(counter) from None
 
 
+def _viewed_bytes(view: Any) -> Iterable[Any]:
+    """A `memoryview` is supported only if it shows bytes, which cannot change. A copy may then keep the same view."""
+    with suppress(ValueError):  # the view has been released
+        if type(view.obj) is bytes:
+            return view.tobytes(), view.format, view.shape
+    raise _unsupported(view)
+
+
+def _exception(base: Any) -> Storage:
+    """The constructor of a subclass is bypassed, because it may take other arguments than those that it passes on."""
+
+    def make(original: Any, arguments: Sequence[Any]) -> Any:
+        try:
+            error = base.__new__(type(original), *arguments)
+            base.__init__(error, *arguments)
+        except TypeError:
+            raise _unsupported(original) from None
+        return error
+
+    return Storage(lambda error: base.__reduce__(error)[1], make)
+
+
 def _pickled_items(value: Any) -> tuple[Any, ...]:
     """Ask a built-in object, such as an iterator or an array, for the function, arguments and state that rebuild it."""
     try:
@@ -193,16 +236,22 @@ def _pickled_items(value: Any) -> tuple[Any, ...]:
 
 def _unpickle(original: Any, items: Sequence[Any]) -> Any:
     make, arguments, state = items
-    value = make(*arguments)
+    try:
+        value = make(*arguments)
+    except TypeError:  # the constructor of a subclass takes other arguments
+        raise _unsupported(original) from None
     if state is not None:
         value.__setstate__(state)
     return value
 
 
+FROZEN_DICTS: tuple[type, ...] = (vars(builtins)["frozendict"],) if hasattr(builtins, "frozendict") else ()
+"""Python has this type since 3.15."""
 PICKLED = Storage(_pickled_items, _unpickle)
 STORAGES: dict[type, Storage] = {
     **{base: _container(base, lambda _: (), lambda *_: None) for base in (object, SimpleNamespace)},
     **{base: _mapping(base) for base in (dict, defaultdict, OrderedDict)},
+    **{base: _fixed_mapping(base) for base in FROZEN_DICTS},
     **{base: _fixed_collection(base) for base in (tuple, frozenset)},
     **{base: _scalar(base) for base in (int, float, str, bytes)},
     list: _container(list, list.__iter__, list.extend),
@@ -214,6 +263,9 @@ STORAGES: dict[type, Storage] = {
         lambda queue, items: deque.__init__(queue, items[1:], items[0]),
     ),
     count: Storage(_count_items, lambda original, items: count.__new__(type(original), *items)),
+    # Only the garbage collector reveals the mapping behind a proxy.
+    MappingProxyType: Storage(gc.get_referents, lambda _, items: MappingProxyType(*items)),
+    memoryview: Storage(_viewed_bytes, lambda original, _: original),
     CellType: _container(CellType, _cell_items, _fill_cell),
     FunctionType: Storage(_function_items, _make_function),
     MethodType: Storage(attrgetter("__func__", "__self__"), lambda _, items: MethodType(*items)),
@@ -224,12 +276,15 @@ STORAGES: dict[type, Storage] = {
 
 PLAIN = frozenset[type]({str, int, float, bool, bytes, type(None)})
 """The built-in immutable types without parts."""
-ATOMS = set(PLAIN)
-"""The types whose values never change and are compared as they are. `layout_of` adds others, such as each Enum."""
-VALUE_MODULES = frozenset({"builtins", "datetime", "decimal", "fractions", "ipaddress", "pathlib", "re", "uuid"})
+ATOMS = {*PLAIN, complex, range, CodeType, EllipsisType, NotImplementedType}
+"""The types whose values never change and are compared as they are. `layout_of` adds others, such as each Enum.
+
+It never adds a type of the module `builtins` for being hashable. A `frozendict` is, but its values may change.
+"""
+VALUE_MODULES = frozenset({"datetime", "decimal", "fractions", "ipaddress", "pathlib", "re", "uuid"})
 """The standard modules in which a class that is hashed by its value is immutable."""
-CODE_TYPES = (type, ModuleType, type(cache(id)), type(str.lower), type(int.__add__), type(list[int]))
-"""Classes, modules, cached functions and the like belong to the program. `check.shared_state` watches their data."""
+CODE_TYPES = (type, ModuleType, type(str.lower), type(int.__add__), type(list[int]))
+"""Classes, modules and the like belong to the program. `check.shared_state` watches their data."""
 HEAP_TYPE = 1 << 9
 IMMUTABLE_TYPE = 1 << 8
 """Two bits of a class's `__flags__`. A class that is written in Python has the first, and lacks the second."""
@@ -279,9 +334,12 @@ def _find_layout(cls: Any) -> Layout:
     fixed_parts: Callable[[Any], Collection[Any]] | None = None
     if base in (tuple, frozenset) and (is_ours or not has_dict):
         fixed_parts = base if cls.__iter__ is base.__iter__ else lambda value: tuple(base.__iter__(value))
+    elif base in FROZEN_DICTS and not has_dict and not slots:
+        fixed_parts = _keys_and_values
     elif base is object and _is_frozen(cls, is_ours):
         fixed_parts = _fields_getter(cls) if is_ours or not has_dict else _names_and_values
-    return Layout(base, STORAGES.get(base, PICKLED), slots, has_dict, is_ours, fixed_parts)
+    storage = _exception(base) if issubclass(base, BaseException) else STORAGES.get(base, PICKLED)
+    return Layout(base, storage, slots, has_dict, is_ours, fixed_parts)
 
 
 layout_of: Callable[[type], Layout] = _find_layout
@@ -341,6 +399,10 @@ def _fields_getter(cls: Any) -> Callable[[Any], Collection[Any]]:
         return lambda _: ()
     (name,) = names
     return lambda value: (getattr(value, name),)
+
+
+def _keys_and_values(mapping: Any) -> Collection[Any]:
+    return tuple(layout_of(type(mapping)).storage.items(mapping))
 
 
 def _names_and_values(value: Any) -> Collection[Any]:
@@ -407,6 +469,10 @@ def is_code(value: Any) -> bool:
     """
     if type(value) is BuiltinFunctionType:
         return isinstance(value.__self__, ModuleType | type | None)
+    if type(value) is CACHED:
+        # The cache of a method would go on calling it on the old copy of its object.
+        parts = objects_in(value.__wrapped__, skip=lambda part: type(part) is CACHED or is_immutable(part))
+        return all(type(part) in (FunctionType, MethodType, CellType, tuple) for part in parts)
     if type(value) is not FunctionType:
         return False
     is_local = "<locals>" in value.__qualname__
@@ -428,6 +494,9 @@ def is_immutable(value: Any) -> bool:
     elif value_type is FunctionType:
         has_data = value.__closure__ or value.__kwdefaults__ or vars(value) or not is_immutable(value.__defaults__)
         if has_data and not is_code(value):
+            return False
+    elif value_type is CACHED:
+        if not is_code(value):
             return False
     else:
         return value_type in ATOMS or (value_type is BuiltinFunctionType and is_code(value))

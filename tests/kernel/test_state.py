@@ -1,13 +1,19 @@
 """What cannot be part of a node's state is refused by name, and the rest survives copying, renaming and printing."""
 
+import builtins
+import sys
 import threading
 from collections import defaultdict
 from dataclasses import dataclass, field
+from functools import cache, lru_cache
+from itertools import chain, cycle, islice, repeat
+from types import MappingProxyType
 from typing import Any
 
 import pytest
 
 from consensus_lab.check import explore
+from consensus_lab.check.engine.freeze import freeze_process
 from consensus_lab.check.fuzz import Campaign
 from consensus_lab.check.fuzz.scene import bytes_in, opened_fields
 from consensus_lab.check.lint.trial import try_out
@@ -130,3 +136,66 @@ def test_the_adversary_finds_a_log_inside_of_helpers():
     log = Box([entry])
     log.content.append(log)
     assert bytes_in([opened_fields(Bank(0, log))["ledger.content"]]) == [b"a1"]
+
+
+class Rejected(Exception):
+    def __init__(self, term: int, reason: Any) -> None:
+        super().__init__(f"rejected in term {term}")
+        self.reason = reason
+
+
+READ_ONLY_MAPPINGS = [MappingProxyType, *filter(None, [getattr(builtins, "frozendict", None)])]
+
+
+@pytest.mark.parametrize("mapping", READ_ONLY_MAPPINGS)
+def test_the_values_of_a_read_only_mapping_are_copied_and_compared(mapping):
+    bank = Bank(0, mapping({"T1": Box(0)}))
+    copy = bank.clone()
+    assert type(copy.ledger) is mapping
+    assert freeze_state(copy) == freeze_state(bank)
+    copy.ledger["T1"].content += 1
+    assert bank.ledger["T1"].content == 0
+    assert freeze_state(copy) != freeze_state(bank)
+
+
+def test_a_view_of_a_dict_follows_the_copy_of_that_dict():
+    votes: dict[str, int] = {}
+    copied_votes, view = own([votes, MappingProxyType(votes)])
+    copied_votes["p1"] = 1
+    assert (dict(view), votes) == ({"p1": 1}, {})
+
+
+def test_an_exception_is_copied_without_calling_its_constructor():
+    errors = [Rejected(3, Box(0)), FileNotFoundError(2, "gone", "log.1"), KeyError("term")]
+    copies = own(errors)
+    assert list(map(str, copies)) == list(map(str, errors))
+    assert freeze_state(copies) == freeze_state(errors)
+    copies[0].reason.content += 1
+    assert errors[0].reason.content == 0
+
+
+@pytest.mark.parametrize("value", [memoryview(bytearray(1)), cache(Box([]).__init__), lru_cache(Box().__init__)])
+def test_a_way_into_the_old_copy_is_refused_by_name(value):
+    for use in (Bank.clone, freeze_process):
+        with pytest.raises(UnsupportedState, match=r"^Bank.ledger holds a .* Instead, "):
+            use(Bank(0, value))
+
+
+@pytest.mark.parametrize("value", [memoryview(b"log"), cache(brief), cache(lambda: 1), range(3), 1j, ...])
+def test_a_built_in_value_that_cannot_change_is_shared(value):
+    assert Bank(0, value).clone().ledger is value
+    assert freeze_process(Bank(0, value)) in {freeze_process(Bank(0, value))}
+
+
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")  # Python 3.12 and 3.13 warn before they pickle these
+@pytest.mark.parametrize("make", [lambda: cycle("ab"), lambda: chain("a", "b"), lambda: repeat("a", 2)])
+def test_an_iterator_of_itertools_is_copied_or_refused_by_name(make):
+    bank = Bank(0, make())
+    if sys.version_info >= (3, 14):
+        with pytest.raises(UnsupportedState, match=r"^Bank.ledger holds a (cycle|chain|repeat),"):
+            bank.clone()
+        return
+    copy = bank.clone()
+    next(copy.ledger)
+    assert freeze_process(copy) != freeze_process(bank)
+    assert list(islice(bank.ledger, 2)) == list(islice(make(), 2))
