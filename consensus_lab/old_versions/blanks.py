@@ -1,5 +1,7 @@
 """Recognizes the blanks of earlier releases that differ from today's, mostly by a first attempt in a comment.
 
+The table also has the starting code of earlier steps, where it differs from today's.
+
 A step replaces a blank with its starting code. It must not simply ignore comments, which may be the learner's notes.
 """
 
@@ -25,7 +27,8 @@ CHECKSUMS: dict[str, tuple[int, ...]] = {
     "PendingRequests": (1148443754, 1682834066),
     "LastingInstance": (394753318, 1610864263),
     "CarefulReader": (1597795125, 2992281723),
-    "ExclusiveLock": (2064499950, 3117211261),
+    "ExclusiveLock": (2064499950, 3117211261, 3458953039),
+    "SturdyLock": (3486066430,),
     "AttentiveParty": (1316554470,),
     "DiligentWorker": (1423391518, 1621325107),
     "RelievedWorker": (518691878, 3153690202),

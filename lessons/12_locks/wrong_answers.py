@@ -13,7 +13,7 @@ class ByName(ExclusiveLock):
     """compares whole names instead of numbers"""
 
     async def before(self):
-        names = await again(self.zk.get_children, self.path)
+        names = await self.line()
         return max((name for name in names if name < self.mine), default=None)
 
 
@@ -21,7 +21,7 @@ class OnlyTheNext(ExclusiveLock):
     """lets only the second client wait, and the others take the lock"""
 
     async def before(self):
-        names = sorted(await again(self.zk.get_children, self.path), key=number)
+        names = sorted(await self.line(), key=number)
         return names[0] if names.index(self.mine) == 1 else None
 
 
@@ -55,7 +55,7 @@ class NumberBefore(ExclusiveLock):
     """looks only for the number directly below its own, which may be gone"""
 
     async def before(self):
-        for name in await again(self.zk.get_children, self.path):
+        for name in await self.line():
             if number(name) == number(self.mine) - 1:
                 return name
         return None
@@ -72,7 +72,7 @@ class Twice(SturdyLock):
     """creates a second node after a lost answer"""
 
     async def stand_in_line(self):
-        prefix = f"{self.path}/{self.zk.me}{self.name}"
+        prefix = f"{self.path}/{self.zk.new_name()}{self.name}"
         path = await again(self.zk.create, prefix, ephemeral=True, sequence=True)
         return path.rpartition("/")[2]
 
@@ -89,6 +89,7 @@ class FormerLife(SturdyLock):
                 )
                 return path.rpartition("/")[2]
             except ConnectionLoss:
+                await again(self.zk.sync, self.path)
                 for name in await again(self.zk.get_children, self.path):
                     if name.startswith(prefix):
                         return name
@@ -98,12 +99,13 @@ class LooksOnce(SturdyLock):
     """expects only one lost answer"""
 
     async def stand_in_line(self):
-        prefix = f"{self.zk.me}{self.name}"
+        prefix = f"{self.zk.new_name()}{self.name}"
         try:
             path = await self.zk.create(
                 f"{self.path}/{prefix}", ephemeral=True, sequence=True
             )
         except ConnectionLoss:
+            await again(self.zk.sync, self.path)
             for name in await again(self.zk.get_children, self.path):
                 if name.startswith(prefix):
                     return name
@@ -111,6 +113,22 @@ class LooksOnce(SturdyLock):
                 self.zk.create, f"{self.path}/{prefix}", ephemeral=True, sequence=True
             )
         return path.rpartition("/")[2]
+
+
+class RenamesItself(SturdyLock):
+    """looks for a new name instead of the one that it has given its node"""
+
+    async def stand_in_line(self):
+        while True:
+            prefix = f"{self.path}/{self.zk.new_name()}{self.name}"
+            try:
+                path = await self.zk.create(prefix, ephemeral=True, sequence=True)
+                return path.rpartition("/")[2]
+            except ConnectionLoss:
+                await again(self.zk.sync, self.path)
+                for name in await again(self.zk.get_children, self.path):
+                    if name.startswith(self.zk.new_name()):
+                        return name
 
 
 class ComparesTexts(FencedStore):
@@ -124,7 +142,7 @@ class IgnoresReaders(ExclusiveLock):
     """waits only for writers, so it takes the lock while a reader holds it"""
 
     async def before(self):
-        names = await again(self.zk.get_children, self.path)
+        names = await self.line()
         writers = [name for name in names if "__lock__" in name]
         earlier = [name for name in writers if number(name) < number(self.mine)]
         return max(earlier, key=number, default=None)
@@ -142,6 +160,7 @@ class SplitsTheName(SturdyLock):
                 path = await self.zk.create(prefix, ephemeral=True, sequence=True)
                 return path.rpartition("/")[2]
             except ConnectionLoss:
+                await again(self.zk.sync, self.path)
                 for name in await again(self.zk.get_children, self.path):
                     if name.split("_")[0] == self.zk.me:
                         return name

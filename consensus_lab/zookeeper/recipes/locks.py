@@ -143,9 +143,14 @@ class Lock(Recipe, AsyncOnly):
         return max(blockers, key=number, default=None)
 
     async def line(self, watch: Watcher | None = None) -> list[str]:
-        """Return the names of all nodes in line, in no particular order."""
+        """Return the names of all nodes in line, in no particular order.
+
+        Raises PlaceDeleted if this client has got in line, but its node is missing.
+        """
         while True:
             names = await children_of(self.zk, self.path, watch)
+            if self.mine == "":  # `stand_in_line` is still looking for its node.
+                return names
             self.refuse_if_missing(names)
             # Curator's clients must not sort this node ahead of an older one of theirs.
             if curator.last_overtaken(names, self.mine) is None:

@@ -33,7 +33,7 @@ class TakesTheNewest(Lock):
     """Takes the last node in line for its own after a lost reply."""
 
     async def stand_in_line(self) -> str:
-        prefix = f"{self.path}/{self.zk.me}{self.name}"
+        prefix = f"{self.path}/{self.zk.new_name()}{self.name}"
         while True:
             try:
                 path = await self.zk.create(prefix, ephemeral=True, sequence=True)

@@ -20,7 +20,7 @@ class Twice(Lock):
     """Creates a second node after a lost reply."""
 
     async def stand_in_line(self) -> str:
-        prefix = f"{self.path}/{self.zk.me}{self.name}"
+        prefix = f"{self.path}/{self.zk.new_name()}{self.name}"
         path: str = await again(self.zk.create, prefix, ephemeral=True, sequence=True)
         return path.rpartition("/")[2]
 

@@ -152,15 +152,15 @@
   /**
    * Whether a file lacks this exercise, or still has the blank that the lesson came with.
    * @param {string} file @param {string} shipped @param {string} exercise
-   * @param {number[]} released the checksums of this exercise's blanks in earlier releases
+   * @param {number[]} released the checksums of this exercise's blanks and starting code in earlier releases
    */
   function isUnwritten(file, shipped, exercise, released = []) {
     const method = methodIn(file, exercise);
     if (method === null) return true;
-    if (!method.includes("raise NotImplementedError")) return false;
     // The blank of an earlier release may ask its question in other words.
     const withoutQuestion = method.replace(QUESTION, "");
-    return withoutQuestion === givenMethod(file, shipped, exercise).replace(QUESTION, "") || released.includes(checksumOfWords(withoutQuestion));
+    if (released.includes(checksumOfWords(withoutQuestion))) return true;
+    return method.includes("raise NotImplementedError") && withoutQuestion === givenMethod(file, shipped, exercise).replace(QUESTION, "");
   }
 
   /**

@@ -20,6 +20,7 @@
     for (const source of sources) {
       const { lesson, record, broken } = works.get(source.lesson) ?? {};
       if (!record) continue;
+      if (methods.isUnwritten(record.files[MAIN], lesson.shipped, source.exercise, lesson.released_blanks[source.exercise])) continue;
       const codeIn = (/** @type {string} */ file) => methods.codeOfRule(methods.methodIn(file, source.exercise) ?? "", name);
       const given = ["", codeIn(lesson.shipped), methods.codeOfRule(source.start, name)];
       if (given.includes(codeIn(record.files[MAIN]))) continue;

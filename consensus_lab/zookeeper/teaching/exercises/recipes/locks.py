@@ -25,6 +25,9 @@ from consensus_lab.zookeeper.teaching.simulation.messages import Call, Create, C
 WRITER = "__lock__"
 READER = "__rlock__"
 
+UUID = "(?:[0-9a-fA-F]-?){32}"
+"""Matches a UUID, with which kazoo's lock begins its names. Like `zk.me`, it differs after a restart of the client."""
+
 LOOKALIKES = ("c9", "c10", "c1-20", "ac1", "sherlock", "db_1", "c21")
 """Names of other clients that a careless recipe confuses with c1, or with a part of the name of a lock's node."""
 
@@ -353,13 +356,12 @@ class StandsInLineOnce(InLine):
                 plainly=tr("Your lock can have two holders."),
             )
         me = run.clients[call.client].me
-        name_pattern = re.escape(me) + ".*" + WRITER + r"\d{10}"  # as in c1__lock__0000000007
+        name_pattern = rf"({re.escape(me)}|.*{UUID}).*{WRITER}\d{{10}}"  # as in c1__lock__0000000007
         if not re.fullmatch(name_pattern, call.result):
             call.fail(
-                "{client} named its node {result}. The name must begin with self.zk.me, and have __lock__ directly "
-                "before the number that the server appends.",
-                must="{client} gives its node a name that begins with {me} and has __lock__ before the number",
-                me=me,
+                "{client} named its node {result}. The name must begin with self.zk.new_name() or a UUID, and have "
+                "__lock__ directly before the number that the server appends.",
+                must="{client} gives its node a unique name that has __lock__ before the number",
                 result=brief(call.result),
                 plainly=tr("Your client gave its node a name that others do not recognize."),
             )
