@@ -5,7 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from consensus_lab.zookeeper.core import recording
-from consensus_lab.zookeeper.core.acl import Ids, allows, covers, fix_up
+from consensus_lab.zookeeper.core.acl import (
+    Ids,
+    covers,
+    fix_up,
+    has_entry,
+    needs_no_entry,
+)
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE, AccessList
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.quota import (
@@ -41,12 +47,14 @@ class Authority:
         """
         if acl is None or acl is self.unchecked_acl or self._settings.skip_acl:
             return True
-        return self.grants(acl, perms, ids)
+        if needs_no_entry(acl, ids):
+            return True
+        # `perms` may be an IntFlag, on which `&` is slow.
+        return bool(self.grants(acl, int(perms), ids))
 
     def grants(self, acl: AccessList, perms: int, ids: Ids) -> bool:
-        """Return whether this ACL gives a client one of these permissions."""
-        # `perms` may be an IntFlag, on which `&` is slow.
-        return allows(acl, int(perms), ids, self._settings.providers)
+        """Return whether an entry gives a client one of these permissions."""
+        return has_entry(acl, perms, ids, self._settings.providers)
 
     def means(self, id: Id, ids: Ids) -> bool:
         """Return whether the `id` in an ACL applies to a client with these `ids`."""

@@ -148,6 +148,10 @@ class Connection:
     def session_id(self) -> int:
         return self.session.id if self.session else 0
 
+    def __lt__(self, other: Connection) -> bool:
+        """Order by session. A student's rule may sort watchers, as its tests allow."""
+        return self.session_id < other.session_id
+
     @property
     def waiting(self) -> int:
         """The number of requests that are not answered yet."""

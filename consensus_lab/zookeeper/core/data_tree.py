@@ -291,11 +291,7 @@ class DataTree:
         return node
 
     def close_session(self, session_id: int, paths: Iterable[str], zxid: int) -> None:
-        """Delete a session's ephemeral nodes.
-
-        `paths` are those that the transaction names. That list may be incomplete, so
-        the session's other nodes are deleted after them.
-        """
+        """Delete a session's ephemeral nodes, beginning with those in `paths`."""
         owned_paths = self.ephemerals.get(session_id, ())
         unique_paths = dict.fromkeys([*paths, *owned_paths])
         for path in unique_paths:

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
@@ -100,7 +101,7 @@ class Database:
         tree = self.tree
         dead_sessions = [id for id in tree.ephemerals if id not in self.sessions]
         for session_id in dead_sessions:
-            tree.close_session(session_id, (), tree.last_processed_zxid)
+            self._delete_ephemerals(session_id, (), tree.last_processed_zxid)
 
     def _change(
         self, applied: Applied, txn: Any, session_id: int, zxid: int, time: int
@@ -139,7 +140,27 @@ class Database:
         elif type == OpCode.close_session:
             self.sessions.pop(session_id, None)
             # This transaction may come without a record, and then lists no paths.
-            tree.close_session(session_id, txn.paths_to_delete if txn else (), zxid)
+            logged_paths = txn.paths_to_delete if txn else None
+            self._delete_ephemerals(session_id, logged_paths or (), zxid)
+
+    def _delete_ephemerals(
+        self, session_id: int, logged_paths: Sequence[str], zxid: int
+    ) -> None:
+        """End a session in the tree, and tell it exactly which nodes the session owns.
+
+        The log may name too few of them. In a replay over a snapshot, it may also name
+        nodes that are gone already, or that another session has created again.
+        """
+        owned_paths = self.tree.ephemerals.get(session_id, {})
+        paths: dict[str, None] = {}  # an ordered set, which keeps the order of the log
+        for path in logged_paths:
+            if path in owned_paths:
+                paths[path] = None
+            else:
+                with suppress(KeeperError):
+                    self.tree.delete(path, zxid)
+        paths.update(owned_paths)
+        self.tree.close_session(session_id, tuple(paths), zxid)
 
     def _set_acl(self, txn: r.SetACLTxn, zxid: int) -> bytes:
         """Change a node's ACL, and return its encoded Stat."""

@@ -101,6 +101,8 @@ class Server:
     _opening_class: type[SessionOpening] = SessionOpening
     _write_types = WRITES
     connection_class = Connection  # a student's class may take its place
+    _most_at_once = 0  # the most writes for one call of Sync's `durable`; 0 means all
+    _assumed_size = 0  # counted for each reply that a student's rule may have made
 
     def __init__(
         self,
@@ -181,6 +183,8 @@ class Server:
         self.authority.unchecked_acl = None
         self._fast_reads = {}
         self._fast_paths = {}
+        self._assumed_size = ASSUMED_REPLY_SIZE
+        self._most_at_once = 100  # a student's `durable` may call itself for each write
 
     def connect(self, address: str, now: Now, ids: Ids = ()) -> Connection:
         """Register a new client. `ids` are those that its TLS certificate proves."""
@@ -201,7 +205,7 @@ class Server:
         else:
             is_open = self.sessions.touch(session.id, connection.timeout, now.elapsed)
             if recording.recorder:
-                recording.recorder.session_touched(is_open, by=self.sessions.touch)
+                recording.recorder.session_touched(bool(is_open), self.sessions.touch)
             if not is_open:
                 return  # this connection is about to close
         # `greet` may have given the connection a session, or closed it.
@@ -248,8 +252,10 @@ class Server:
         The reads that waited for them are answered, too.
         """
         self._set_time(now)
+        while self._most_at_once and count > self._most_at_once:
+            self._chain.sync.durable(self._most_at_once)
+            count -= self._most_at_once
         self._chain.sync.durable(count)
-        self._chain.sync.release_reads()
 
     def tick(self, now: Now) -> None:
         """End expired sessions, and delete unused containers and expired TTL nodes."""
@@ -320,7 +326,6 @@ class Server:
         """
         may_send = self._identification.admits(connection) and not connection.throttled
         reads = self._fast_reads if may_send else NO_HANDLERS
-        fast_paths = self._fast_paths if may_send else NO_HANDLERS
         longest, end = self.settings.longest_frame, len(data)
         count = xid = type = reply_bytes = 0
         while end - at >= HEAD_SIZE and reply_bytes < MAX_UNSENT_BYTES:
@@ -328,7 +333,7 @@ class Server:
             frame_end = at + 4 + length  # the length does not count its own 4 bytes
             if frame_end > end or not 8 <= length <= longest:
                 break  # the frame is incomplete, or its length is impossible
-            if type in fast_paths:
+            if type in self._fast_paths and may_send:
                 batch_end = self._take_on_fast_path(type, connection, data, at)
                 if batch_end > at:
                     at = batch_end
@@ -339,6 +344,7 @@ class Server:
                 handle = self._handler_for(type, may_send=may_send)
                 if handle(connection, xid, data, at + HEAD_SIZE, frame_end):
                     break  # the rest of the data must be ignored
+                reply_bytes += self._assumed_size if type in READS else 0
             elif connection.written > connection.applied:
                 # The client has unanswered writes, and this read must wait for them.
                 # Such a read is called a "follower" of those writes.

@@ -129,7 +129,7 @@ class SessionOpening:
             return
         is_open = self._sessions.touch(session_id, connection.timeout, now.elapsed)
         if recording.recorder:
-            recording.recorder.session_touched(is_open, by=self._sessions.touch)
+            recording.recorder.session_touched(bool(is_open), by=self._sessions.touch)
         if not is_open:
             final.finish_session(connection, valid=False)
             return

@@ -91,10 +91,11 @@ class SessionTracker:
         """Create a session with a new id."""
         id = self._next_id
         if id is None:
-            id = self.first_id(self._server_id, self._start_time)
+            # An id has room for only the lowest byte of the server's number.
+            id = self.first_id(self._server_id & 0xFF, self._start_time)
         # Ids come from a clock that restarts with the machine, so a session from before
-        # a reboot may already have this one.
-        while id in self.sessions:
+        # a reboot may already have this one. And one id is taken, to mark containers.
+        while id in self.sessions or id == CONTAINER_OWNER:
             id += 1
         self._next_id = id + 1
         return self.track(id, timeout, now, local=local)

@@ -132,9 +132,13 @@ class WatchManager:
         """
         if not self.heed(path):  # a quick test for the usual case: nobody watches
             return ()
-        # `recursive` is the number of recursive watches, which lie on ancestors.
-        recursive_watchers = self.concerned_from_above(path) if self.recursive else ()
-        direct_watchers = self.concerned(path)  # this also removes one-time watches
+        # `recursive` is the number of recursive watches, which may lie on ancestors.
+        if self.recursive:
+            recursive_watchers = self.concerned_from_above(path)
+            direct_watchers = self._concerned_in_any_mode(path)
+        else:
+            recursive_watchers = ()
+            direct_watchers = self.concerned(path)  # this also removes one-time watches
         # A watcher with several matching watches still gets only one event.
         watchers = dict.fromkeys((*direct_watchers, *recursive_watchers))
         if watchers and self.heard is not None:
@@ -142,6 +146,26 @@ class WatchManager:
         for watcher in watchers:
             if watcher not in told:
                 watcher.notify(event, path, zxid, acl)
+        return watchers
+
+    def _concerned_in_any_mode(self, path: str) -> Collection[Watcher]:
+        """Call `concerned`, which need not know about recursive watches.
+
+        On its own node, a recursive watch acts like a persistent one. So it appears as
+        such in the table until that call returns.
+        """
+        modes = self.by_path.get(path, {})
+        hidden = {
+            watcher: mode for watcher, mode in modes.items() if mode & Mode.RECURSIVE
+        }
+        for watcher, mode in hidden.items():
+            modes[watcher] = Mode.PERSISTENT | (mode & Mode.STANDARD)
+        watchers = list(self.concerned(path))
+        for watcher, mode in hidden.items():
+            if modes.get(watcher) is Mode.PERSISTENT:  # no one-time watch is left
+                modes[watcher] = mode & ~Mode.STANDARD
+            elif watcher in modes:
+                modes[watcher] = mode
         return watchers
 
     def concerned(self, path: str) -> Collection[Watcher]:

@@ -348,7 +348,8 @@ class LearnerSessionTracker(SessionTracker):
         self.touched: dict[int, int] = {}
 
     def track(self, id: int, timeout: int, now: int, *, local: bool = False) -> Session:
-        if local:
+        known = self.sessions.get(id)
+        if local or (known is not None and known.local):
             return super().track(id, timeout, now, local=True)
         return self.sessions.setdefault(id, Session(id, timeout))
 

@@ -208,7 +208,7 @@ class PrepRequestProcessor:
             self._authority.demand_room(
                 self.changes.tree, path, added_bytes, more_nodes=0
             )
-        version = self.next_version(node.version, asked.version)
+        version = int32(self.next_version(node.version, asked.version))
         return self._write(request, path, node, asked.data, version)
 
     def _write(
@@ -239,7 +239,7 @@ class PrepRequestProcessor:
         acl = self._authority.fix_up(asked.acl, request.ids)
         node = self.changes.get(path)
         self._authority.demand(self.changes.access_of(node), Perms.ADMIN, request.ids)
-        aversion = self.next_version(node.aversion, asked.version)
+        aversion = int32(self.next_version(node.aversion, asked.version))
         record = self.changes.change(path, node)
         record.aversion = aversion
         record.access = acl
@@ -253,7 +253,7 @@ class PrepRequestProcessor:
         self._sessions.check(request.session_id, request.owner)
         node = self._existing_node(asked.path)
         self._authority.demand(self.changes.access_of(node), Perms.READ, request.ids)
-        version = self.next_version(node.version, asked.version)
+        version = int32(self.next_version(node.version, asked.version))
         return r.CheckVersionTxn(asked.path, version)
 
     # -- deleting ----------------------------------------------------------------------
@@ -427,7 +427,10 @@ class PrepRequestProcessor:
         return node
 
     def next_version(self, current: int, expected: int) -> int:
-        """Call the function `next_version`. A lesson overrides this method."""
+        """Call the function `next_version`.
+
+        A lesson overrides this method and ignores overflow, so callers apply `int32`.
+        """
         if recording.recorder:
             recording.recorder.version_checked(current, expected, by=next_version)
         return next_version(current, expected)

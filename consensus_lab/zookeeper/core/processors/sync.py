@@ -8,7 +8,8 @@ fsync.)
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from functools import partial
 from typing import Any
 
 from consensus_lab.zookeeper.core import recording
@@ -116,29 +117,37 @@ class SyncRequestProcessor:
             count -= len(batch.writes)
             apply(batch)
 
-    def release_reads(self) -> None:
-        """Release the reads whose marks from `hold_reads` are first in the queue.
-
-        `durable` passes a mark only on its way to a later write.
-        """
-        while self._batches:
-            release, batch = self._batches[0]
-            if batch.writes:
-                break
-            self._batches.popleft()
-            release(batch)
-
     def next_batch(self, most: int) -> tuple[Apply, Batch]:
         """Remove and return the oldest batch, with the function that applies it.
 
-        If the batch has more than `most` writes, the others stay in the queue.
+        If the batch has more than `most` writes, the others stay in the queue. The
+        empty batches of `hold_reads` are never returned. Instead, the function for the
+        write before them also releases their reads.
         """
         self._last = NO_BATCH  # later writes must begin a new batch
-        apply, batch = self._batches.popleft()
+        batches = self._batches
+        apply, batch = batches.popleft()
         if len(batch.writes) > most:
             remainder = Batch(batch.connection, batch.now, batch.writes[most:])
-            self._batches.appendleft((apply, remainder))
-            batch = Batch(batch.connection, batch.now, batch.writes[:most])
+            batches.appendleft((apply, remainder))
+            return apply, Batch(batch.connection, batch.now, batch.writes[:most])
+
+        marks = []
+        while batches and not batches[0][1].writes:
+            marks.append(batches.popleft())
+        if marks:
+            return partial(self._apply_before_reads, apply, marks), batch
         return apply, batch
+
+    def _apply_before_reads(
+        self, apply: Apply, marks: Iterable[tuple[Apply, Batch]], batch: Batch
+    ) -> None:
+        apply(batch)
+        self.release_reads(marks)
+
+    def release_reads(self, marks: Iterable[tuple[Apply, Batch]] = ()) -> None:
+        """Answer the reads that wait for these empty batches of `hold_reads`."""
+        for release, mark in marks:
+            release(mark)
 
     next_row = next_batch  # solutions of lesson 15 may call it by this name

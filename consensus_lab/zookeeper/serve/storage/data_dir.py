@@ -80,9 +80,16 @@ class DataDir:
 
         A log is named after its first zxid. So the last log that begins at or before this zxid is included, too.
         """
-        log_by_name = {log.path.name: log for log in self.logs()}
+        logs = self.logs()
+        log_by_name = {log.path.name: log for log in logs}
         needed_names = self.log_names(log_by_name).after(zxid)
-        return [log_by_name[name] for name in needed_names]
+        needed = [log_by_name[name] for name in needed_names]
+
+        # A student's rule may leave out a log that ends with this very zxid, but our callers look for it there.
+        earlier = [log for log in logs if log.zxid <= zxid]
+        if earlier and needed and needed[0].zxid == zxid + 1:
+            needed.insert(0, earlier[-1])
+        return needed
 
     def log_named(self, zxid: int) -> Path:
         return self.log_dir / f"log.{zxid:x}"

@@ -479,7 +479,7 @@ class HeldServer:
 
     def write(self, records: int) -> None:
         """Let the disk write this many records."""
-        self._live.server.durable(records, self._live.now)
+        self._live.server._chain.sync.durable(records)  # in one call, which the server would divide
 
     def answers(self, client: str) -> Iterator[tuple[int, Reply | Refused | None]]:
         """Yield (request number, answer) for each new answer to a client. An unknown number comes with None."""

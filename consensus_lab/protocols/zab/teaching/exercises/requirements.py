@@ -241,6 +241,28 @@ def compares_the_logs(trial: Trial) -> None:
         )
 
 
+UNUSUAL_REPORTS = (
+    m.ACKEPOCH(m.ZERO, 0),
+    m.ACKEPOCH(Zxid(1, 1), 1),
+    m.ACKEPOCH(Zxid(2, 1), 0),  # It crashed after the history, and before the epoch.
+    m.ACKEPOCH(Zxid(1, 2), -1),  # It had accepted the new epoch before.
+)
+
+
+def compares_unusual_logs(trial: Trial, log: str, ack: m.ACKEPOCH) -> None:
+    """The same holds for a leader's empty `log`, and for the UNUSUAL_REPORTS."""
+    leader = _student_server(trial, 3, log).process
+    own_history = (leader.current_epoch, leader.history.last_processed)
+    answer = bool(leader.is_ahead(ack))
+    trial.require(
+        answer == ((ack.current_epoch, ack.zxid) > own_history),
+        "it returned {answer}. {why}",
+        due.returns(not answer),
+        answer=answer,
+        why=_why_ahead_or_not(ack, *own_history),
+    )
+
+
 def _why_ahead_or_not(ack: m.ACKEPOCH, epoch: int, last: Zxid) -> str:
     if ack.current_epoch > epoch:
         return tr(
