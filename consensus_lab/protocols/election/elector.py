@@ -121,12 +121,14 @@ class Elector(Process):
     def weigh(self, heard: Notification, ctx: Context) -> None:
         """Take a vote or the news of a leader into account.
 
-        Ignore notifications about servers that cannot be elected.
+        Ignore notifications about servers that cannot be elected. A server that may
+        have lost its data neither wins votes nor supports another candidate.
         """
         if address_of(heard.vote.sid) not in self.quorum.members:
             return
         if heard.state is State.LOOKING:
-            self.compare(heard, ctx)
+            if UNTRUSTED not in (self.initial_vote().zxid, heard.vote.zxid):
+                self.compare(heard, ctx)
         elif heard.state is not State.OBSERVING:
             self.join(heard, ctx)
 
@@ -136,13 +138,10 @@ class Elector(Process):
         Join a later round, ignore an earlier round, and within the same round adopt the
         better vote.
         """
-        mine = self.initial_vote()
-        if (
-            UNTRUSTED in (mine.zxid, heard.vote.zxid)
-            or heard.election_epoch < self.logical_clock
-        ):
+        if heard.election_epoch < self.logical_clock:
             return
         if heard.election_epoch > self.logical_clock:
+            mine = self.initial_vote()
             self.logical_clock = heard.election_epoch
             self.recvset = {}
             self.proposal = heard.vote if self.succeeds(heard.vote, mine) else mine

@@ -111,15 +111,18 @@ class History:
 
         Raises ValueError if that is before the base.
         """
-        if zxid < self.base.zxid:
-            raise ValueError(
-                f"the log begins after {self.base.zxid}: it cannot be cut after {zxid}"
-            )
+        self._check_cut(zxid)
         del self.log[self._position(zxid, bisect_right) :]
         self.application.restore(self.base.state)
         self.processed = 0
         self.fast_forward()
         self.last_processed = zxid
+
+    def _check_cut(self, zxid: Zxid) -> None:
+        if zxid < self.base.zxid:
+            raise ValueError(
+                f"the log begins after {self.base.zxid}: it cannot be cut after {zxid}"
+            )
 
     def install(self, snapshot: Snapshot) -> None:
         """Replace the history with a snapshot."""

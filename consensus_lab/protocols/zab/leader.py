@@ -125,7 +125,7 @@ class Leader(Primary):
         handler = self.handlers[ctx.sender]
         handler.stage, handler.summary = Stage.ACKED, ack
         if self.zab_state is not ZabState.DISCOVERY:  # the epoch has begun already
-            self.synchronise(ctx.sender, ctx)
+            self.begin_synchronization(ctx.sender, ctx)
         elif self.is_ahead(ack):
             self.drop(ctx.sender, f"{ctx.sender} is ahead of its leader", ctx)
         elif ack.current_epoch != -1:
@@ -163,7 +163,11 @@ class Leader(Primary):
         ctx.send(ctx.me, ACK(Zxid(self.epoch, 0)))
         self.await_quorum(ctx)
         for learner in self.learners(Stage.ACKED):
-            self.synchronise(learner, ctx)
+            self.begin_synchronization(learner, ctx)
+
+    def begin_synchronization(self, learner: Address, ctx: Context) -> None:
+        """Synchronize a learner at once. A real server may make an observer wait."""
+        self.synchronise(learner, ctx)
 
     def synchronise(self, learner: Address, ctx: Context) -> None:
         """Send a learner what it lacks, what is outstanding, and NEWLEADER.

@@ -13,7 +13,8 @@ one is active. A leader that does not belong to it names its successor, and the 
 follow that one without an election.
 
 `ReconfigPeer` adds this to a ZAB server. Without a `configuration` it behaves like any
-other one.
+other one. It overrides no rule that a lesson asks for, because a student's version of
+that rule would replace the override. It extends the rule's caller instead.
 """
 
 from __future__ import annotations
@@ -24,6 +25,7 @@ from typing import Any
 
 from consensus_lab.kernel import Address, Context, upon
 from consensus_lab.kernel.quorum import Joint, Quorum
+from consensus_lab.protocols.election.elector import SETTLED
 from consensus_lab.protocols.zab.application import (
     Configuration,
     Counter,
@@ -273,13 +275,8 @@ class ReconfigPeer(Peer):
         """
         if zxid in self.outstanding:
             self.outstanding[zxid].add(ctx.sender)
-        super().hear_proposal_ack(zxid, ctx)
-
-    def may_commit(self, zxid: Zxid) -> bool:
-        """Return whether to commit this proposal. A leader that has named its successor
-        commits nothing more.
-        """
-        return self.successor is None and super().may_commit(zxid)
+        if self.successor is None:  # once it has named one, it commits nothing more
+            super().hear_proposal_ack(zxid, ctx)
 
     def commit(self, zxid: Zxid, ctx: Context) -> None:
         """Commit a proposal. If it is a configuration, also tell all servers who leads
@@ -310,7 +307,7 @@ class ReconfigPeer(Peer):
         """Commit later proposals: some may only have waited for the quorum of the old
         configuration.
         """
-        while self.outstanding:
+        while self.outstanding and self.successor is None:
             oldest = next(iter(self.outstanding))
             if not self.may_commit(oldest):
                 break
@@ -386,21 +383,28 @@ class ReconfigPeer(Peer):
         proposed. Its transaction has then arrived already, and it becomes active with
         its commit instead of with UPTODATE. (In ZooKeeper 3.9 it is active at once.)
         """
-        uncommitted = self.not_logged[len(self.to_commit) :]
-        outstanding = self._configurations_in(uncommitted)
-        only_proposed = any(
-            other.version == proposed.configuration.version for other in outstanding
-        )
+        outstanding = self._uncommitted_configurations()
+        only_proposed = self._waits_for_commit(proposed.configuration)
         self.epoch_begins_with = None if only_proposed else proposed.configuration
         for configuration in (proposed.configuration, *outstanding):
             self.see(configuration, ctx)  # stores it on disk as proposed
+
+    def _uncommitted_configurations(self) -> list[Configuration]:
+        """Return those that came during synchronization without their commit."""
+        return self._configurations_in(self.not_logged[len(self.to_commit) :])
+
+    def _waits_for_commit(self, configuration: Configuration) -> bool:
+        versions = [other.version for other in self._uncommitted_configurations()]
+        return configuration.version in versions
 
     def go_live(self, uptodate: UPTODATE, ctx: Context) -> None:
         """Use the configuration with which this epoch begins, because a quorum has
         it.
         """
-        if self.epoch_begins_with is not None:
-            self.activate(self.epoch_begins_with, leader=None, ctx=ctx)
+        configuration = self.epoch_begins_with
+        # A student's leader may send its outstanding proposals after NEWLEADER.
+        if configuration is not None and not self._waits_for_commit(configuration):
+            self.activate(configuration, leader=None, ctx=ctx)
         super().go_live(uptodate, ctx)
 
     def hang_up(self, ctx: Context) -> None:
@@ -429,7 +433,7 @@ class ReconfigPeer(Peer):
             return super().initial_vote()
         return NOBODY
 
-    def compare(self, heard: Notification, ctx: Context) -> None:
+    def weigh(self, heard: Notification, ctx: Context) -> None:
         """Support a candidate of an earlier round, if this server has no vote and
         supports nobody yet.
 
@@ -438,9 +442,11 @@ class ReconfigPeer(Peer):
         because this server's notifications name nobody. So this server goes back to the
         candidate's round. (In ZooKeeper 3.9 both wait until one of them restarts.)
         """
-        if self.configuration is not None and self.proposal == NOBODY:
+        is_voter = heard.vote.candidate in self.quorum.members
+        is_candidacy = heard.state is State.LOOKING and is_voter
+        if self.configuration is not None and self.proposal == NOBODY and is_candidacy:
             self.logical_clock = min(self.logical_clock, heard.election_epoch)
-        super().compare(heard, ctx)
+        super().weigh(heard, ctx)
 
     def learning_state(self, ctx: Context) -> State:
         """Return the role of a learner. A server that is not a member follows without a
@@ -458,13 +464,15 @@ class ReconfigPeer(Peer):
             ctx.broadcast(self.quorum.members - {ctx.me}, Activated(self.configuration))
         super().send_notifications(ctx)
 
-    def answer(self, heard: Notification, ctx: Context) -> None:
+    @upon(Notification, when=SETTLED)
+    def hear_when_settled(self, heard: Notification, ctx: Context) -> None:
         """Tell a server that looks for a leader who leads, and the active
         configuration.
         """
         if self.configuration is not None and heard.state is State.LOOKING:
             ctx.reply(Activated(self.configuration))
-        super().answer(heard, ctx)
+        if self.has_vote(ctx):
+            self.answer(heard, ctx)
 
     @upon(Activated, when=State.LOOKING)
     def catch_up(self, heard: Activated, ctx: Context) -> None:

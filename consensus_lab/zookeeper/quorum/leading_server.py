@@ -156,10 +156,10 @@ class LeadingServer(Server):
         # A local session of the leader's own client is not valid at any other server.
         if tracked is None or tracked.local:
             return False
-        is_open = self.sessions.touch(session, timeout, now.elapsed)
-        if is_open:
-            tracked.owner = learner
-        return is_open
+        if not self.sessions.touch(session, timeout, now.elapsed):
+            return False
+        tracked.owner = learner
+        return True
 
 
 class LeaderSessionTracker(SessionTracker):

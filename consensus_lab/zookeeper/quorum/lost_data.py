@@ -9,7 +9,7 @@ quorum, and only joins a leader that a quorum of the others has elected. That le
 sends it the whole tree. Once the tree is on its disk, it again has everything that it
 ever helped to commit, and is a server like the others.
 
-`Elector.compare` already ignores the votes of such a server, and all votes at such a
+`Elector.weigh` already ignores the votes of such a server, and all votes at such a
 server. (Apache: FileTxnSnapLog.restore, FastLeaderElection.lookForLeader,
 Leader.waitForEpochAck.)
 """

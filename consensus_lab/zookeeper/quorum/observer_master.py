@@ -63,7 +63,7 @@ class Master(Protocol):
     def configuration_in(self, txn: m.Txn) -> object: ...
     def choose_sync(self, peer: m.Zxid) -> Sync: ...
     def queue(self, learner: Address, packets: Iterable[Any], ctx: Context) -> None: ...
-    def send_to_leader(
+    def pass_on_requests(
         self, words: Sequence[m.REQUEST | m.REVALIDATE], origin: Address, ctx: Context
     ) -> None: ...
 
@@ -131,9 +131,9 @@ class ObserverMaster:
             case m.PING(_, sessions):
                 peer.history.application.client_service.touch(sessions)
             case Requests():
-                peer.send_to_leader(packet.requests, observer, ctx)
+                peer.pass_on_requests(packet.requests, observer, ctx)
             case m.REQUEST() | m.REVALIDATE():
-                peer.send_to_leader((packet,), observer, ctx)
+                peer.pass_on_requests((packet,), observer, ctx)
             case _:
                 self.drop(observer, f"{observer} is no observer", ctx)
 

@@ -149,20 +149,38 @@ class QuorumPeer(ReconfigPeer, OldNames):
         return self.history.application.client_service
 
     @upon(Requests, when=LEARNING)
+    def take_own_requests(self, requests: Requests, ctx: Context) -> None:
+        """Pass on what this server's own clients need from the leader."""
+        self.pass_on_requests(requests.requests, ctx.me, ctx)
+
+    def pass_on_requests(
+        self, words: Sequence[m.REQUEST | m.REVALIDATE], origin: Address, ctx: Context
+    ) -> None:
+        """Pass on the writes and session checks of this server or of its observer.
+
+        All writes and syncs go through `forward`, which may be a student's. So the
+        leader answers the syncs in the order in which they are noted here.
+        """
+        if self.takes_observers:
+            self.observer_master.note_asker(origin, words)
+        for packet in batches.with_requests(words):
+            if isinstance(packet, Requests):
+                self.forward(packet, ctx)
+            else:
+                self.send_to_leader((packet,), origin, ctx)
+
     def forward(self, requests: Requests, ctx: Context) -> None:
-        """Forward a batch of writes of this server's clients to the leader."""
+        """Forward a batch of writes to the leader."""
         self.send_to_leader(requests.requests, ctx.me, ctx)
 
     def send_to_leader(
         self, words: Sequence[m.REQUEST | m.REVALIDATE], origin: Address, ctx: Context
     ) -> None:
         """Send forwarded writes and session checks in their order, with neighboring
-        writes as one batch.
+        writes as one batch. `origin` remains only for subclasses of earlier releases.
 
         They do not wait for this server's disk, because a request promises nothing.
         """
-        if self.takes_observers:
-            self.observer_master.note_asker(origin, words)
         for packet in batches.with_requests(words):
             ctx.send(str(self.leader), packet, eager=True)
 
@@ -305,7 +323,7 @@ class QuorumPeer(ReconfigPeer, OldNames):
 
     # -- 3. long histories and large trees ---------------------------------------------
 
-    def synchronise(self, learner: Address, ctx: Context) -> None:
+    def begin_synchronization(self, learner: Address, ctx: Context) -> None:
         """Send an observer away if it needs the tree, and too many others are being
         sent it.
         """
@@ -316,7 +334,7 @@ class QuorumPeer(ReconfigPeer, OldNames):
         if refusal:
             self.drop(learner, refusal, ctx)
         else:
-            super().synchronise(learner, ctx)
+            super().begin_synchronization(learner, ctx)
 
     def queue(self, learner: Address, packets: Iterable[Any], ctx: Context) -> None:
         """Note who is sent the tree, and send what a learner lacks as one message."""
@@ -460,6 +478,8 @@ class QuorumPeer(ReconfigPeer, OldNames):
         """
         if self.handshake.has_refused(heard.vote):
             return False
+        if self.lacks_data and heard.vote.sid == self.sid:
+            return False  # its followers have not noticed yet that it has lost its data
         if super().is_established(heard, votes, ctx):
             return True
         if heard.vote.sid == self.sid:
@@ -494,17 +514,6 @@ class QuorumPeer(ReconfigPeer, OldNames):
         """
         if not self.lacks_data:
             super().count_votes(ctx)
-
-    def check_leader(
-        self,
-        heard: m.Notification,
-        votes: Mapping[Address, m.Notification],
-        ctx: Context,
-    ) -> bool:
-        """Do not lead those who have not noticed yet that their leader was away."""
-        if self.lacks_data and heard.vote.sid == self.sid:
-            return False
-        return super().check_leader(heard, votes, ctx)
 
     def welcome(self, info: m.FOLLOWERINFO | m.OBSERVERINFO, ctx: Context) -> None:
         self.lost_data.note(ctx.sender, lacks_data=info.zxid.epoch == NO_EPOCH)

@@ -340,7 +340,11 @@ class ServerHistory(History):
     # -- replacing the history ---------------------------------------------------------
 
     def truncate(self, zxid: Zxid) -> None:
-        """Delete all transactions after `zxid`, and reload the tree if it has any."""
+        """Delete all transactions after `zxid`, and reload the tree if it has any.
+
+        Raises ValueError if that is before the base.
+        """
+        self._check_cut(zxid)
         keep_count = self._position(zxid, bisect_right)
         # The tree is safe if the first deleted transaction is still waiting to be
         # applied. That is known only if this transaction is still in memory.

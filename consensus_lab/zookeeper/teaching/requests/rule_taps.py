@@ -370,7 +370,7 @@ class RecordedNode(Node):
 
 
 class LessonPoints(Peer):
-    """Reports the lesson's version of two methods that a real server extends."""
+    """Reports the lesson's version of two methods that a real server or a student's class extends."""
 
     _taps: ClassVar[RuleTaps]
     _asked: tuple[CodeType, ...] = ()  # the versions of `may_commit` that the last question reached, innermost first
@@ -395,6 +395,10 @@ class OuterPoints(QuorumPeer):
         super().__init_subclass__()
         cls.RULES = original.RULES
         cls.in_batches = original.in_batches
+
+    def forward(self, requests: Requests, ctx: Context) -> None:
+        with self._taps.running(super().forward, ctx):
+            super().forward(requests, ctx)
 
     def propose(self, session: int, cxid: int, operation: Any, ctx: Context) -> None:
         with self._taps.running(super().propose, ctx):
@@ -422,7 +426,8 @@ class OuterPoints(QuorumPeer):
         super().process_next(ctx)
 
     def may_commit(self, zxid: m.Zxid) -> bool:
-        self._asked = (code_of(super().may_commit),)
+        outermost = code_of(super().may_commit)
+        self._asked = () if outermost is LessonPoints.may_commit.__code__ else (outermost,)
         answer = super().may_commit(zxid)
 
         zxids = [zxid]

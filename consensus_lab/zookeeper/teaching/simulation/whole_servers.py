@@ -199,7 +199,7 @@ class WholeServer(QuorumPeer):
         elif isinstance(server, LearningServer):
             requests = server.take_batch()
             if requests:
-                self.forward(Requests(tuple(requests)), ctx)
+                self.take_own_requests(Requests(tuple(requests)), ctx)
         self._send_output(server, ctx)
 
     def _send_output(self, server: Server | None, ctx: Context) -> None:
