@@ -2,7 +2,7 @@
 
 import ast
 import asyncio
-import contextlib
+import functools
 import io
 import re
 
@@ -36,14 +36,21 @@ def check_examples(page, folder):
     with serving(folder) as server:
         address = f"127.0.0.1:{server.port}"
         for code, output in english:
-            with contextlib.redirect_stdout(io.StringIO()) as printed:
-                if "asyncio.run(" in code or "await " not in code:
-                    exec(code.replace("127.0.0.1:2181", address), {})
-                else:
-                    asyncio.run(_with_client(code, address))
+            printed = io.StringIO()
+            run_example(code, address, printed)
             assert printed.getvalue() == output, printed.getvalue()
 
 
-async def _with_client(code, address):
+def run_example(code, address, printed):
+    """Run an example against the servers at this address. What it prints goes to the file `printed`."""
+    names = {"print": functools.partial(print, file=printed)}
+    if "asyncio.run(" in code or "await " not in code:
+        exec(code.replace("127.0.0.1:2181", address), names)
+    else:
+        asyncio.run(_with_client(code, address, names))
+
+
+async def _with_client(code, address, names):
     async with connect(address) as zk:
-        await eval(compile(code, "example", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT), {"zk": zk, "asyncio": asyncio})
+        example = compile(code, "example", "exec", ast.PyCF_ALLOW_TOP_LEVEL_AWAIT)
+        await eval(example, {**names, "zk": zk, "asyncio": asyncio})

@@ -24,8 +24,9 @@ def assert_says(page: str, english: str, chinese: str | None = None) -> None:
 
 
 def printed_by_example(page: str, language: str, folder: Path, capsys: pytest.CaptureFixture[str]) -> list[str]:
-    """The lines that the page's one Python program prints, against a server of its own."""
-    (program,) = re.findall(r"^```python\n(.*?)^```$", text_of(page, language), re.MULTILINE | re.DOTALL)
+    """The lines that the page's one program for our client prints, against a server of its own."""
+    listings = re.findall(r"^```python\n(.*?)^```$", text_of(page, language), re.MULTILINE | re.DOTALL)
+    (program,) = [listing for listing in listings if "consensus_lab" in listing]
     with serving(folder) as server:
         capsys.readouterr()
         exec(program.replace("127.0.0.1:2181", f"127.0.0.1:{server.port}"), {})

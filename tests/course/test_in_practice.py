@@ -48,15 +48,20 @@ def need_curator():
         missing("needs Curator's recipes: apt install libcurator-recipes-java")
 
 
+def class_path(program):
+    """The class path that the page gives for a Java program."""
+    jars = re.search(r"^java -cp (\S+)", both(PAGE)[0], re.MULTILINE)[1].replace("$J", str(JARS))
+    jars += f":{CURATOR}" if "curator" in program else ""
+    return jars
+
+
 @pytest.mark.soak(in_ci=["Locked.java"], covering="Curator on top of Apache's client, with the longest class path")
 @pytest.mark.parametrize("name", PROGRAMS)
 def test_the_java_program_prints_the_same(name, tmp_path):
-    """With the class path that the page gives."""
     need_curator()
     needs("javac")
     program, _, output = PROGRAMS[name]
-    jars = re.search(r"^java -cp (\S+)", both(PAGE)[0], re.MULTILINE)[1].replace("$J", str(JARS))
-    jars += f":{CURATOR}" if "curator" in program else ""
+    jars = class_path(program)
     with serving(tmp_path) as server:
         (tmp_path / name).write_text(program.replace(":2181", f":{server.port}"), "utf-8")
         command = [needs("java"), "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", jars, str(tmp_path / name)]

@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Any
 
 from consensus_lab.zookeeper.serve.layout import create_home, member_line, write_zoo_cfg
 from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble
@@ -55,18 +56,25 @@ class Ensemble:
     host: str = "127.0.0.1"
     client_host: str = "127.0.0.1"
     inside: Callable[[int], list[str]] = lambda sid: []  # the beginning of a server's command
+    # Given two servers and the quorum port of the second, the port at which the first calls it.
+    route: Callable[[int, int, int], int] = lambda caller, callee, port: port
     running: dict[int, subprocess.Popen[bytes]] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
         self.clients = dict(enumerate(free_ports(len(self.kinds)), 1))
-        members = [
-            member_line(sid, *free_ports(2), observes=kind.isupper(), host=self.host.format(sid=sid))
-            for sid, kind in enumerate(self.kinds, 1)
-        ]
+        peer_ports = {sid: free_ports(2) for sid in self.clients}
         for sid, port in self.clients.items():
+            members = [self._member_line(sid, other, *ports) for other, ports in peer_ports.items()]
             create_home(self.folder / str(sid), sid)
             write_zoo_cfg(self.folder / str(sid), port, [*LINES, *members, self.more], self.client_host.format(sid=sid))
             self.start(sid)
+
+    def _member_line(self, reader: int, sid: int, quorum: int, election: int) -> str:
+        """The line for the server `sid` in the zoo.cfg of the server `reader`."""
+        if reader != sid:
+            quorum = self.route(reader, sid, quorum)
+        observes = self.kinds[sid - 1].isupper()
+        return member_line(sid, quorum, election, observes=observes, host=self.host.format(sid=sid))
 
     @property
     def hosts(self) -> str:
@@ -147,10 +155,10 @@ class Ensemble:
 
 @contextmanager
 def ensemble(
-    folder: Path, kinds: str, more: str = "", *java: str, settled: bool = True, host: str = "127.0.0.1"
+    folder: Path, kinds: str, more: str = "", *java: str, settled: bool = True, **options: Any
 ) -> Iterator[Ensemble]:
-    """An ensemble that serves, and is ended afterwards."""
-    made = Ensemble(folder, kinds, more, java, host)
+    """An ensemble that serves, and is ended afterwards. `options` are further fields of `Ensemble`."""
+    made = Ensemble(folder, kinds, more, java, **options)
     try:
         if settled:
             made.settle()

@@ -1,0 +1,286 @@
+"""The lessons' recipes and the chapters' programs work on real ensembles, Apache's and ours, whatever request fails.
+
+Apache's servers matter here, because ours sync for a client that reconnects, which hides a missing `sync`. All tests
+are in this one file, so that they share an ensemble.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+import runpy
+from collections.abc import Callable, Iterator
+from functools import cache, partial
+from pathlib import Path
+from typing import Any
+
+import pytest
+from kazoo.exceptions import LockTimeout
+
+from consensus_lab.zookeeper.connect import connect
+from consensus_lab.zookeeper.recipes.locks import Lock
+from tests.course.recipe_pages import LANGUAGES, assert_says
+from tests.ensemble import taught_recipes as uses
+from tests.ensemble.client_faults import Case, Fault, Scenario, play, strike_each_request
+from tests.ensemble.printed_programs import (
+    KazooLock,
+    all_programs,
+    compile_java,
+    in_thread,
+    run_java,
+    run_python,
+    without_comments,
+)
+from tests.ensemble.quorum_links import RelayedEnsemble, relayed_ensemble
+from tests.ensemble.servers import APACHE, OURS, RELEASE
+from tests.released.history import source_of
+
+pytestmark = pytest.mark.long
+
+LESSONS = Path(__file__).resolve().parents[2] / "lessons"
+USES: dict[str, tuple[str, uses.Use]] = {
+    "Increment": ("07_znodes", uses.add_once),
+    "CompareAndSet": ("07_znodes", uses.add_at_most_once),
+    "NewestFollower": ("08_watches", uses.follow_a_change),
+    "ListedWorker": ("09_sessions", uses.join_at_most_once),
+    "OrderNumbers": ("11_services", uses.take_numbers),
+    "LastingInstance": ("11_services", uses.stay_listed),
+    "WholeConfiguration": ("11_services", uses.publish_once),
+    "FairBalancer": ("11_services", uses.count_one_load),
+    "CarefulReader": ("11_services", uses.read_the_latest),
+    "ExclusiveLock": ("12_locks", uses.wait_in_line),
+    "SharedLock": ("12_locks", uses.wait_in_line),
+    "SturdyLock": ("12_locks", uses.wait_in_line),
+    "AttentiveParty": ("13_cluster", uses.notice_members),
+    "DiligentWorker": ("13_cluster", uses.obey_each_command_once),
+    "RelievedWorker": ("13_cluster", uses.never_note_less),
+    "CautiousMaster": ("13_cluster", uses.lead_until_disconnected),
+    "FairQueue": ("14_queues_and_barriers", uses.take_each_element_once),
+    "SafeQueue": ("14_queues_and_barriers", uses.work_until_it_succeeds),
+    "StartLine": ("14_queues_and_barriers", uses.wait_for_the_start),
+    "MeetingPoint": ("14_queues_and_barriers", uses.meet_twice),
+}
+
+
+@pytest.fixture(scope="module", params=[APACHE, OURS], ids=["apache", "ours"])
+def servers(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[RelayedEnsemble]:
+    with relayed_ensemble(tmp_path_factory.mktemp("ensemble"), request.param) as made:
+        yield made
+
+
+@cache
+def classes_in(file: Path) -> dict[str, type]:
+    names = runpy.run_path(str(file), run_name="solution")
+    return {name: kind for name, kind in names.items() if inspect.isclass(kind) and kind.__module__ == "solution"}
+
+
+def solution(lesson: str, name: str) -> type:
+    return classes_in(LESSONS / lesson / "solution.py")[name]
+
+
+def whole_lock() -> type:
+    return type("WholeLock", (solution("12_locks", "SturdyLock"), solution("12_locks", "ExclusiveLock")), {})
+
+
+RECIPES: dict[str, tuple[Callable[[], Any], uses.Use]] = {
+    **{name: (partial(solution, lesson, name), use) for name, (lesson, use) in USES.items()},
+    "whole lock": (whole_lock, uses.wait_in_line),
+    "FencedStore": (lambda: (whole_lock(), solution("12_locks", "FencedStore")), uses.fence_off_old_holders),
+    "master": (partial(solution, "24_workers", "Program"), uses.be_the_master),
+    "worker": (partial(solution, "24_workers", "Program"), uses.be_the_worker),
+}
+
+
+def scenario_of(kind: Any, use: uses.Use) -> Scenario:
+    async def scenario(case: Case) -> None:
+        async with connect(case.hosts, timeout=600) as zk:
+            await use(kind, zk, case)
+            # A client that is left with nothing to do might close before it has reconnected.
+            await uses.outcome(zk, case)
+        assert case.has_returned or not case.struck, "the servers had recovered before the client came back"
+
+    return scenario
+
+
+def test_every_recipe_of_the_lessons_is_listed() -> None:
+    recipes = set()
+    for file in LESSONS.glob("*/solution.py"):
+        if "zookeeper.recipes" in file.read_text("utf-8"):
+            for name, kind in classes_in(file).items():
+                is_derived = any(".zookeeper.recipes." in base.__module__ for base in kind.__mro__)
+                if is_derived or "zk" in inspect.signature(kind.__init__).parameters:
+                    recipes.add((file.parent.name, name))
+    listed = {(lesson, name) for name, (lesson, _) in USES.items()}
+    assert recipes - listed == {("24_workers", "Program"), ("07_znodes", "StatReader")}  # The last sends no request.
+
+
+@pytest.mark.soak(in_ci=["apache-Increment", "apache-whole lock"], covering="both ways to recognize one's own write")
+@pytest.mark.parametrize("name", RECIPES)
+def test_a_recipe_survives_each_fault_at_each_request(servers: RelayedEnsemble, name: str) -> None:
+    load, use = RECIPES[name]
+    counts = {fault: len(strike_each_request(servers, fault, scenario_of(load(), use))) for fault in Fault}
+    print(name, "cases:", *counts.values())
+    only_reads = name in ("NewestFollower", "AttentiveParty", "StartLine")
+    assert {fault for fault in Fault if not counts[fault]} == {f for f in Fault if only_reads and f.needs_a_write}
+
+
+@pytest.mark.soak(
+    in_ci=["apache-SturdyLock-MOVE_BEFORE_COMMIT", "apache-Increment-LAGGING_FOLLOWER"],
+    covering="each recipe, and each way in which a server can lack a write",
+)
+@pytest.mark.parametrize("fault", ["MOVE_BEFORE_COMMIT", "LAGGING_FOLLOWER"])
+@pytest.mark.parametrize(
+    ("name", "harm"), [("SturdyLock", "in line twice"), ("Increment", "is wrong")], ids=["SturdyLock", "Increment"]
+)
+def test_only_apaches_servers_expose_a_missing_sync(servers: RelayedEnsemble, name: str, harm: str, fault: str) -> None:
+    """The solutions of release 0.8.0 had this mistake."""
+    lesson, use = USES[name]
+    kind = classes_in(Path(source_of(RELEASE).name) / "lessons" / lesson / "solution.py")[name]
+    strike = partial(strike_each_request, servers, Fault[fault], scenario_of(kind, use))
+    if servers.kind == APACHE:
+        with pytest.raises(AssertionError, match=harm):
+            strike()
+    else:
+        assert strike()
+
+
+# -- the programs of the chapters --------------------------------------------------------------------------------------
+
+PROGRAMS = {name: program for name, program in all_programs().items() if not program.uses_kazoo}
+STATED_IN_WORDS = {
+    "locks 2": "".join(f"UPDATE stock SET amount = 9, token = {token} WHERE token <= {token}\n" for token in (0, 1)),
+    "queues-and-barriers 1": "2 30\n",
+    "services 1": "['10.0.0.1']\n[]\n",
+    "using-zookeeper 1": "b'hello' 0\n",
+}
+"""The output of the programs whose page gives it in a comment or a sentence."""
+
+
+def test_both_editions_print_the_same_programs() -> None:
+    english, chinese = (
+        {name: without_comments(each) for name, each in all_programs(edition).items()} for edition in LANGUAGES
+    )
+    assert english == chinese
+    assert STATED_IN_WORDS.keys() == {name for name, program in PROGRAMS.items() if program.shown_output is None}
+    assert [name for name in english if name not in PROGRAMS] == ["locks 1"]  # kazoo's lock has its own tests
+
+
+@pytest.mark.soak(in_ci=["apache-services 1"], covering="two clients, one of which reads what the other has written")
+@pytest.mark.parametrize("name", PROGRAMS)
+def test_a_program_prints_its_result_or_stops_as_its_page_says(
+    servers: RelayedEnsemble, name: str, tmp_path: Path
+) -> None:
+    program = PROGRAMS[name]
+    expected = program.shown_output or STATED_IN_WORDS[name]
+    run = (
+        partial(run_java, compile_java(program, tmp_path))
+        if program.language == "java"
+        else partial(run_python, program)
+    )
+
+    async def scenario(case: Case) -> None:
+        printed, has_stopped = await run(case)
+        if has_stopped:
+            assert case.struck
+            assert expected.startswith(printed)
+            assert_says(program.page, "t handle `ConnectionLoss`", "不处理 `ConnectionLoss`")
+        else:
+            assert printed == expected
+
+    counts = [len(strike_each_request(servers, fault, scenario)) for fault in Fault]
+    print(name, "cases:", *counts)
+    assert all(counts)
+
+
+# -- the lock in kazoo -------------------------------------------------------------------------------------------------
+
+
+def kazoo_listing(edition: str = "pages") -> str:
+    return all_programs(edition)["locks 1"].code
+
+
+def writes_with(token: int) -> list[tuple[int, int]]:
+    return [(item, token) for item in range(3)]
+
+
+async def kazoo_tokens_rise(code: str, case: Case) -> None:
+    for token in (0, 1):
+        program = KazooLock(code, case)
+        assert await program.ending is None
+        assert program.remaining_reports() == writes_with(token)
+    assert await case.bystander.get_children("/stock-lock") == []
+
+
+async def suspended_in_its_first_write(code: str, case: Case) -> KazooLock:
+    program = KazooLock(code, case, stops_at_first_write=True)
+    try:
+        assert await program.reports.get() == (0, 0)
+        case.is_reachable = False
+        case.hang_up()
+        await in_thread(program.is_suspended.wait)
+    finally:
+        program.may_go_on.set()
+    assert await program.reports.get() == "pauses"
+    return program
+
+
+async def kazoo_pauses_while_suspended(code: str, case: Case) -> None:
+    program = await suspended_in_its_first_write(code, case)
+    assert not await Lock(case.bystander, "/stock-lock").acquire(blocking=False)
+    assert program.remaining_reports() == []
+    case.is_reachable = True
+    assert await program.ending is None
+    assert program.remaining_reports() == writes_with(0)[1:]
+    assert await case.bystander.get_children("/stock-lock") == []
+
+
+async def kazoo_stops_when_lost(code: str, case: Case) -> None:
+    program = await suspended_in_its_first_write(code, case)
+    (session,) = {(each.session, each.password) for each in case.connections if each.has_sent_requests}
+    async with connect(case.servers.leader, timeout=600, client_id=session):
+        pass  # Closing the session ends it, as its timeout would.
+    async with Lock(case.bystander, "/stock-lock") as token:
+        assert token > 0
+        case.is_reachable = True
+        assert await program.ending == "The session has expired."
+    assert program.remaining_reports() == []
+
+
+async def kazoo_gives_up_waiting(code: str, case: Case) -> None:
+    async with Lock(case.bystander, "/stock-lock"):
+        program = KazooLock(code.replace("timeout=60", "timeout=0.01"), case)
+        with pytest.raises(LockTimeout):
+            await program.ending
+        assert program.remaining_reports() == []
+        assert len(await case.bystander.get_children("/stock-lock")) == 1
+
+
+@pytest.mark.soak(in_ci=["apache-pages", "ours-zh"], covering="each kind of server, and each edition")
+@pytest.mark.parametrize("edition", LANGUAGES)
+def test_the_kazoo_lock_does_what_its_page_says(servers: RelayedEnsemble, edition: str) -> None:
+    for scenario in (kazoo_tokens_rise, kazoo_pauses_while_suspended, kazoo_stops_when_lost, kazoo_gives_up_waiting):
+        play(Case(servers, fault=None), partial(scenario, kazoo_listing(edition)))
+
+
+@pytest.mark.soak(in_ci=["apache-MOVE_BEFORE_COMMIT"], covering="the limit that the page states")
+@pytest.mark.parametrize("fault", Fault.__members__)
+def test_the_kazoo_lock_survives_a_fault_or_waits_for_itself(servers: RelayedEnsemble, fault: str) -> None:
+    """kazoo looks for its node without `sync`. If this test finds that it no longer does, correct the page."""
+    waited = []
+
+    async def scenario(case: Case) -> None:
+        program = KazooLock(kazoo_listing(), case)
+        async with uses.in_background(case.until(lambda: case.watched)) as watching:
+            await asyncio.wait([program.ending, watching], return_when=asyncio.FIRST_COMPLETED)
+        if case.watched:  # Nobody else is in line. Don't wait for the program's timeout.
+            waited.append(case)
+            await case.bystander.delete(case.watched[0])
+        assert await program.ending is None
+        assert program.remaining_reports() == writes_with(token=len(case.watched))
+        assert await case.bystander.get_children("/stock-lock") == []
+
+    cases = strike_each_request(servers, Fault[fault], scenario)
+    print("kazoo cases:", len(cases))
+    assert cases
+    is_misled = servers.kind == APACHE and fault in ("LAGGING_FOLLOWER", "MOVE_BEFORE_COMMIT")
+    assert len(waited) == int(is_misled)
