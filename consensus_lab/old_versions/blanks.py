@@ -1,13 +1,14 @@
 """Recognizes the blanks of earlier releases that differ from today's, mostly by a first attempt in a comment.
 
-The table also has the starting code of earlier steps, where it differs from today's.
-
+The untouched starting code of an earlier step counts as such a blank, so that today's step opens with its own.
 A step replaces a blank with its starting code. It must not simply ignore comments, which may be the learner's notes.
 """
 
 from zlib import crc32
 
-CHECKSUMS: dict[str, tuple[int, ...]] = {
+from consensus_lab.old_versions.starts import STARTS
+
+OF_BLANKS: dict[str, tuple[int, ...]] = {
     "RecoveringCoordinator": (1212597476, 2980538054, 3022459124, 3133296801),
     "Forecast": (1560736895, 2490921185, 2522834152, 3008829250, 3895987834),
     "RepairedCoordinator": (175939859, 1547703448, 2609305924),
@@ -27,8 +28,7 @@ CHECKSUMS: dict[str, tuple[int, ...]] = {
     "PendingRequests": (1148443754, 1682834066),
     "LastingInstance": (394753318, 1610864263),
     "CarefulReader": (1597795125, 2992281723),
-    "ExclusiveLock": (2064499950, 3117211261, 3458953039),
-    "SturdyLock": (3486066430,),
+    "ExclusiveLock": (2064499950, 3117211261),
     "AttentiveParty": (1316554470,),
     "DiligentWorker": (1423391518, 1621325107),
     "RelievedWorker": (518691878, 3153690202),
@@ -46,6 +46,16 @@ CHECKSUMS: dict[str, tuple[int, ...]] = {
 def checksum(method: str) -> int:
     """`method` is what a step's editor would show, without the statements that raise NotImplementedError."""
     return crc32(" ".join(method.split()).encode("utf-8", "replace"))
+
+
+def _with_starts() -> dict[str, tuple[int, ...]]:
+    checksums = dict(OF_BLANKS)
+    for (_lesson, exercise), starts in STARTS.items():
+        checksums[exercise] = (*checksums.get(exercise, ()), *map(checksum, starts))
+    return checksums
+
+
+CHECKSUMS = _with_starts()
 
 
 def is_released_blank(exercise: str, method: str) -> bool:

@@ -124,6 +124,8 @@ class OwnSystem:
     simulation: str = ""  # or a reference to a function that plays the learner's actions: see player/step/trial.js
     # For each lesson that repeats earlier work, a reference to its `Filler`: see steps/earlier_work.py.
     fill_in: Mapping[str, str] = field(default_factory=dict)
+    remedies: str = ""  # a reference to a function that says why it cannot run a class: see grading/admission.py
+    built_on: Texts = ()  # the other subjects whose classes it runs
 
     @property
     def offer(self) -> str:
@@ -440,6 +442,7 @@ class Protocol:
             "browser.answers": [answer.code for answer in self.browser.answers.values()],
             "markers": [marker.text for marker in markers] + [marker.files for marker in markers],
             "own_system.parts": [self.own_system.parts] if self.own_system else [],
+            "own_system.remedies": [self.own_system.remedies] if self.own_system else [],
             "shell": [self.shell],
             "attach": [self.attach],
             "example_request": [self.example_request],

@@ -234,13 +234,21 @@ def with_method(text: str, lesson: Lesson, exercise: str, method: str) -> str:
     return body_for_writing(text, lesson, exercise).holding(method).file_text
 
 
-# -- whose code it is, and whether it can run --------------------------------------------------------------------------
+# -- whether a text may be replaced, and whether it can be judged ------------------------------------------------------
 
 
 def is_unwritten(text: str, lesson: Lesson, exercise: str) -> bool:
-    """Whether a file lacks this exercise, or still has the blank that the lesson came with."""
+    """Whether a file lacks this exercise, or has only its blank or the starting code of an earlier release.
+
+    Such a text may be replaced, so even a comment makes this false.
+    To learn whether a rule should run, ask `ExerciseCode.written_rules` instead.
+    """
     body = body_of(text, exercise)
     if body is None:
+        return True
+    # The blank of an earlier release may ask its question in other words.
+    without_question = QUESTION.sub("", body.method)
+    if not lesson.own and is_released_blank(exercise, without_question):
         return True
     blank = body_of(lesson.read("exercise.py"), exercise)
     if blank is None or "raise NotImplementedError" not in body.method:
@@ -248,11 +256,7 @@ def is_unwritten(text: str, lesson: Lesson, exercise: str) -> bool:
     # A student's copy of a teacher's lesson has no other blanks than those that we first saw, which may have had work.
     if lesson.own and not (lesson.folder / SOLUTIONS).is_file() and not _only_asks(body.method):
         return False
-    # The blank of an earlier release may ask its question in other words.
-    without_question = QUESTION.sub("", body.method)
-    if without_question == QUESTION.sub("", reindented(blank.method, blank.indent, body.indent)):
-        return True
-    return not lesson.own and is_released_blank(exercise, without_question)
+    return without_question == QUESTION.sub("", reindented(blank.method, blank.indent, body.indent))
 
 
 def _only_asks(method: str) -> bool:

@@ -11,8 +11,10 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache
-from typing import NamedTuple
+from inspect import getattr_static
+from typing import Any, NamedTuple
 
+from consensus_lab.grading.admission import Additions, admit
 from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.grading.projects.used_files import used_files
 from consensus_lab.grading.workbook import Workbook, writing
@@ -26,7 +28,7 @@ from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import is_recipe, load_module
 from consensus_lab.sim.trace_files import write_whole
-from consensus_lab.steps.methods import is_unwritten
+from consensus_lab.steps.exercise_code import ExerciseCode
 
 FILE = "my_rules.py"
 FILE_HEADER = '''\
@@ -35,13 +37,15 @@ FILE_HEADER = '''\
 from importlib import import_module
 from pathlib import Path
 
-from consensus_lab.steps.own_rules import joined, listing
+from consensus_lab.steps.own_rules import joined, listing, without
 from consensus_lab.scenarios.user_modules import load_module
 
 exercise = load_module(Path({exercise!r}))
 '''
-ROLE_IN_FILE = "{name} = joined({name!r}, __name__, import_module({base.__module__!r}).{base.__name__}, [{classes}])\n"
-PARTS_IN_FILE = "{name} = listing({name!r}, __name__, [{classes}])\n"
+ROLE_IN_FILE = (
+    "{name} = joined({name!r}, __name__, import_module({base.__module__!r}).{base.__name__}, [{classes}], {rules!r})\n"
+)
+PARTS_IN_FILE = "{name} = listing({name!r}, __name__, [{classes}], {rules!r})\n"
 PART = "part"
 """The parameter of a cast for a class that replaces an object inside a node, such as a server's table of watches."""
 
@@ -244,7 +248,7 @@ def own_board(book: Workbook, exercise: Exercise | None = None, *, may_be_unwrit
 
     plan = _with_written_parts(book, plan)
     assert plan.cast is not None
-    if may_be_unwritten and all(is_unwritten(book.text, book.lesson, part.exercise.name) for part in plan.parts):
+    if may_be_unwritten and not _written(book, plan.parts):
         return free_board(plan.cast.protocol)
 
     first = plan.parts[0]
@@ -266,14 +270,14 @@ def own_board(book: Workbook, exercise: Exercise | None = None, *, may_be_unwrit
 
 
 def _written(book: Workbook, parts: Sequence[Part]) -> list[Part]:
-    text = book.text
-    return [part for part in parts if not is_unwritten(text, book.lesson, part.exercise.name)]
+    code = ExerciseCode(book.lesson, book.text)
+    return [part for part in parts if code.written_rules(part.exercise.name)]
 
 
 def _with_written_parts(book: Workbook, plan: OwnBoard) -> OwnBoard:
-    """Leave out the exercises that the student has not begun, so that the library's rules take their place.
+    """Leave out the exercises that the student has not written, so that the library's rules take their place.
 
-    If none is begun, all stay, and the board reports the first missing rule.
+    If none is written, all stay, and the board reports the first missing rule.
     """
     written = _written(book, plan.parts)
     if not written or len(written) == len(plan.parts):
@@ -288,19 +292,30 @@ def _joined_classes(book: Workbook, cast: Cast, parts: Sequence[Part]) -> list[t
     """Write the file with one class for each role. Return the parameters that put these classes into the cast."""
     file = (book.traces / FILE).absolute()
     text = FILE_HEADER.format(exercise=str(book.exercise.absolute()))
+    code = ExerciseCode(book.lesson, book.text)
     parameters = []
     for role in dict.fromkeys(part.role for part in parts):
         name = "My" + role.title().replace("_", "")
-        classes = ", ".join(f"exercise.{part.exercise.name}" for part in parts if part.role == role)
+        classes = ", ".join(_class_in_file(part.exercise, code) for part in parts if part.role == role)
+        rules = [rule for part in parts if part.role == role for rule in part.exercise.rules]
         if role == PART:
-            text += PARTS_IN_FILE.format(name=name, classes=classes)
+            text += PARTS_IN_FILE.format(name=name, classes=classes, rules=rules)
         else:
-            text += ROLE_IN_FILE.format(name=name, base=class_in_role(cast, role), classes=classes)
+            text += ROLE_IN_FILE.format(name=name, base=class_in_role(cast, role), classes=classes, rules=rules)
         parameters.append((role, quoted(f"{file}:{name}")))
     with writing(file):
         file.parent.mkdir(parents=True, exist_ok=True)
         write_whole(file, text)
     return parameters
+
+
+def _class_in_file(exercise: Exercise, code: ExerciseCode) -> str:
+    """The expression for an exercise's class. If only some of its rules are written, it leaves out the others."""
+    written = code.written_rules(exercise.name)
+    unwritten = [rule for rule in exercise.rules if rule not in written]
+    if written and unwritten:
+        return f"without(exercise.{exercise.name}, {unwritten!r})"
+    return f"exercise.{exercise.name}"
 
 
 def _files_of_project(book: Workbook) -> dict[str, str]:
@@ -332,31 +347,34 @@ def own_command(book: Workbook) -> list[str]:
 # -- the functions that the written file calls -------------------------------------------------------------------------
 
 
-def listing(name: str, module: str, classes: Sequence[type]) -> type:
+def without(kind: type, rules: Sequence[str]) -> type:
+    """A subclass of a learner's class that has the library's versions of these rules again."""
+    base = Additions(kind).base
+    members = {rule: getattr_static(base, rule) for rule in rules}
+    subclass: Any = type(kind.__name__, (kind,), {"__module__": kind.__module__, **members})
+    if issubclass(kind, Process):
+        subclass.RULES = kind.RULES  # The marks of `@upon` on the library's methods would change their order.
+    return subclass  # type: ignore[no-any-return]
+
+
+def listing(name: str, module: str, classes: Sequence[type], rules: Sequence[str] = ()) -> type:
     """Make the class for a cast's PART that stands for all of these. Raises BadInput if they get in the way."""
-    for base in {kind.__mro__[1] for kind in classes}:
-        _refuse_equal_names([kind for kind in classes if kind.__mro__[1] is base])
+    for base in dict.fromkeys(Additions(kind).base for kind in classes):
+        admit([kind for kind in classes if Additions(kind).base is base], rules)
     return type(name, (), {"__module__": module, "PARTS": tuple(classes)})
 
 
-def joined(name: str, module: str, base: type[Process], classes: Sequence[type[Process]]) -> type[Process]:
+def joined(
+    name: str, module: str, base: type[Process], classes: Sequence[type[Process]], rules: Sequence[str] = ()
+) -> type[Process]:
     """Make one class of several that each replace some rules of `base`. Raises BadInput if they get in the way."""
-    _refuse_equal_names(classes)
+    admit(classes, rules)
     kind: type[Process] = dataclass(type(name, (*classes, base), {"__module__": module}))
     # Python would list the rules of the first class first, including those that `base` has replaced with its own.
-    added_rules = [rule for part in classes for rule in part.RULES if rule not in part.__mro__[1].RULES]  # type: ignore[attr-defined]
+    added_rules = [rule for part in classes for rule in part.RULES if rule not in _inherited_rules(part)]
     kind.RULES = (*added_rules, *base.RULES)
     return kind
 
 
-def _refuse_equal_names(classes: Sequence[type]) -> None:
-    """Raise BadInput if two classes define the same name, because one would then call the helper of the other."""
-    owners: dict[str, type] = {}
-    for kind in classes:
-        for name, member in vars(kind).items():
-            if name.startswith("__") or name == "RULES":
-                continue
-            other = owners.setdefault(name, kind)
-            if other is not kind and vars(other)[name] != member:
-                sentence = "{first} and {second} both define {name}. Rename one, so that they can run together."
-                raise BadInput(tr(sentence, first=other.__name__, second=kind.__name__, name=name))
+def _inherited_rules(kind: type[Process]) -> Sequence[object]:
+    return getattr(Additions(kind).base, "RULES", ())

@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from consensus_lab.board.deck import Deck, StoryNarration, story_narration_of
+from consensus_lab.grading.admission import remedies_for
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import quoted
@@ -76,7 +77,11 @@ def replay(lesson: Lesson, step: Step, file: Path) -> Replay | None:
             run = rerun(story, cast)
     except CannotStart as failure:  # A recipe runs up to its first request when its client starts.
         narration = story_narration_of(story).for_other_rules(0, step.title)
-        return Replay(Deck(story.start, (), narration), 0, error=_error_in_words(failure.__cause__))
+        return Replay(
+            Deck(story.start, (), narration),
+            0,
+            error=_remedy_for(lesson, step, file) or _error_in_words(failure.__cause__),
+        )
 
     harm = ""
     error = ""
@@ -85,7 +90,7 @@ def replay(lesson: Lesson, step: Step, file: Path) -> Replay | None:
         harm = violation.in_words
         run = replace(run, steps=run.steps[:step_count])
     elif run.failure:
-        error = _error_in_words(run.failure)
+        error = _remedy_for(lesson, step, file) or _error_in_words(run.failure)
     elif descriptor_of(cast).inner_roles:  # After one recipe's end, another may still be busy.
         run = _until_last_change(run)
     else:
@@ -101,6 +106,14 @@ def replay(lesson: Lesson, step: Step, file: Path) -> Replay | None:
     deck = Deck(run.start, run.steps, narration)
     first = deck.round_of(shared + 1) if shared < min(len(run.steps), len(story.trace)) else 0
     return Replay(deck, first, harm, error, is_stuck)
+
+
+def _remedy_for(lesson: Lesson, step: Step, file: Path) -> str:
+    """A skipped constructor or a hidden helper raises an error that would only mislead, so its remedy is shown."""
+    rules = [rule for exercise in lesson.exercises if exercise.name == step.exercise for rule in exercise.rules]
+    if not rules:
+        return ""  # This class is joined from several, which have been admitted.
+    return remedies_for(load_class(f"{quoted(str(file.absolute()))}:{step.exercise}"), rules).alone
 
 
 def _error_in_words(failure: BaseException | None) -> str:

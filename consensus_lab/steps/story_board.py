@@ -11,15 +11,16 @@ from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.free.boards import without_script
 from consensus_lab.scenarios.scenario import Scenario
+from consensus_lab.steps.exercise_code import ExerciseCode
 from consensus_lab.steps.files import Step, Steps
-from consensus_lab.steps.methods import is_unwritten
 from consensus_lab.steps.replay import replay
 
 
 def written_step(book: Workbook, steps: Steps) -> Step | None:
     """The last main step that has both a story and a rule of the learner's."""
+    code = ExerciseCode(book.lesson, book.text)
     for step in reversed(steps.main):
-        if step.exercise and step.replayed_story and not is_unwritten(book.text, book.lesson, step.exercise):
+        if step.exercise and step.replayed_story and code.written_rules(step.exercise):
             return step
     return None
 

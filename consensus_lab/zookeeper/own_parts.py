@@ -44,6 +44,10 @@ REPLACEABLE = (
 """The classes of a real server that a student's class may extend."""
 
 
+class OpenConnection(Connection):
+    """A connection that has a `__dict__`, as a student's subclass does. Otherwise it could not change to that class."""
+
+
 def server_parts(server: Server) -> Iterator[object]:
     """The objects inside a server whose classes a student may replace, also in the simulator."""
     processors = server._chain  # the request processors, through which every write passes
@@ -84,7 +88,7 @@ class OwnParts:
             return
         server.take_no_short_cuts()
         self.put_into([*server_parts(server), server.containers])
-        server.connection_class = self.class_for(Connection)
+        server.connection_class = self.class_for(OpenConnection)
         server._chain.sync.archive_class = self.class_for(OutputArchive)
         # The library's rule has already given the sessions from the disk a time of expiry.
         for session_id, timeout in server.database.sessions.items():
@@ -93,21 +97,9 @@ class OwnParts:
     def put_into(self, parts: Iterable[Any]) -> None:
         """Change the class of each of these objects that a student's class extends."""
         for part in parts:
-            original = type(part)
-            own = self._extensions_of(original)
-            if not own:
-                continue
-            if hasattr(part, "__dict__"):
-                part.__class__ = self.class_for(original)
-                continue
-            # The part has only slots, so its new class must have the same layout. A
-            # student's class usually adds a `__dict__`, so we take only its methods.
-            members: dict[str, object] = {"__slots__": ()}
-            for kind in reversed(own):
-                for name, member in vars(kind).items():
-                    if callable(member):
-                        members[name] = member
-            part.__class__ = type(own[-1].__name__, (original,), members)
+            own_class = self.class_for(type(part))
+            if own_class is not type(part):
+                part.__class__ = own_class
 
     def _extensions_of(self, original: type) -> list[type]:
         """The classes that `original` lacks and that fit it, the latest one first."""

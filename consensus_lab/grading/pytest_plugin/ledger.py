@@ -4,19 +4,21 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Generator, Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any
 
 import pytest
 
+from consensus_lab.grading.admission import Remedies
 from consensus_lab.grading.credit.signed_log import Orders
-from consensus_lab.grading.findings import NotWritten, Refuted
+from consensus_lab.grading.findings import NotJudged, NotWritten, Refuted
 from consensus_lab.grading.judged import notes
 from consensus_lab.grading.predictions import Prediction
 from consensus_lab.grading.projects.guards import guarding
 from consensus_lab.grading.promises.missing_calls import add_advice
 from consensus_lab.grading.pytest_plugin.items import describe_test, exercise_of, is_stage, points_mark, why_left_out
-from consensus_lab.grading.pytest_plugin.submission import Submission
+from consensus_lab.grading.pytest_plugin.submission import NotAdmitted, Submission
 from consensus_lab.grading.runner.child_process import TIME_IS_UP
 from consensus_lab.grading.runner.events import CollectedTest
 from consensus_lab.grading.schedules import Adversary
@@ -63,8 +65,10 @@ class Ledger:
             return (yield)  # At each `yield`, pytest runs the test.
         seconds = self._time_limit_of(item)
         submission = _submission_of(item)
+        remedies = Remedies()
         if submission is not None:
             submission.require_rules(exercise_of(item))
+            remedies = submission.remedies(exercise_of(item))
 
         # In a project, guards catch code that reads a clock, floods the network or shares a variable between servers.
         runs_other_programs = points_mark(item).kwargs.get("programs")
@@ -74,7 +78,7 @@ class Ledger:
         endless_classes = set() if is_stage(item) else self.endless_classes
         timed_classes = (Process, Prediction, Adversary)  # Each call of a method of these has a time limit of its own.
         time_limits = rule_limit(endless_classes, in_all=seconds, roles=timed_classes, ticked=self.on_progress)
-        with guarding(guarded_module, seconds), time_limits:
+        with _giving(remedies), guarding(guarded_module, seconds), time_limits:
             try:
                 return (yield)
             except Refuted as error:
@@ -108,6 +112,24 @@ class Ledger:
         partial_credit = properties.get("earned")
         if partial_credit is not None:
             self.earned[report.nodeid] = min(max(0.0, float(partial_credit)), points)
+
+
+@contextmanager
+def _giving(remedies: Remedies) -> Iterator[None]:
+    """A test that passes keeps its points, and gets the remedies as notes.
+
+    If it fails, the cause may be a skipped constructor or a hidden helper, whose symptoms would only mislead.
+    """
+    __tracebackhide__ = True
+    try:
+        yield
+    except (NotWritten, NotJudged):
+        raise
+    except Exception:
+        if not remedies.alone:
+            raise
+        raise NotAdmitted(remedies.alone) from None
+    notes.shortcomings.extend(filter(None, remedies))
 
 
 def _submission_of(item: pytest.Item) -> Submission | None:

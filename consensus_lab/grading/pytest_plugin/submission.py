@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 
+from consensus_lab.grading.admission import Remedies, remedies_for
 from consensus_lab.grading.credit.signed_log import Orders
 from consensus_lab.grading.exercise_text import set_aside_broken
 from consensus_lab.grading.findings import NotWritten
@@ -41,6 +42,10 @@ class NoClass(AssertionError):
 
 class NoRule(AssertionError):
     """The class of an exercise lacks the method that the student is to write."""
+
+
+class NotAdmitted(AssertionError):
+    """A test has failed on a class that must be changed before it can run anywhere: see `grading.admission`."""
 
 
 class Unloadable(pytest.fail.Exception):  # type: ignore[name-defined,misc]
@@ -82,6 +87,15 @@ class Submission:
             if rule not in defined_by_student:
                 other_names = sorted(defined_by_student.difference(rules))  # One of them may be the rule, misspelled.
                 raise NoRule(missing_rule(student_class, rule, other_names))
+
+    def remedies(self, exercise: str) -> Remedies:
+        """What keeps the class of an exercise from running outside of its tests."""
+        student_class = getattr(self.module, exercise, None)
+        if not isinstance(student_class, type) or exercise not in self.orders.bases:
+            return Remedies()
+        neighbors = [getattr(self.module, name, None) for name in self.orders.bases]
+        classes = [neighbor for neighbor in neighbors if isinstance(neighbor, type)]
+        return remedies_for(student_class, self.orders.rules.get(exercise, []), classes)
 
     def _how_to_reset(self, name: str) -> str:
         """The advice on how to restore a missing class, to be appended to a message."""

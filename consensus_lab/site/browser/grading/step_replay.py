@@ -11,14 +11,14 @@ from consensus_lab.grading.exercise_text import (
     class_block,
     lines_of,
     set_aside_broken,
-    with_exercise_of,
     with_needs_of,
 )
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
 from consensus_lab.site.browser.lesson_boards import exported_run
+from consensus_lab.steps.exercise_code import ExerciseCode
 from consensus_lab.steps.files import Step, steps_of
-from consensus_lab.steps.methods import blocking_flaw, hand_in_notice, is_as_given, is_unwritten, missing_def_advice
+from consensus_lab.steps.methods import blocking_flaw, hand_in_notice, missing_def_advice
 from consensus_lab.steps.own_rules import FILE, class_in_role, own_board, parts_of
 from consensus_lab.steps.replay import Unrepeatable, replay, story_of
 
@@ -72,13 +72,11 @@ def simulated(workbook: Workbook, story: str, rendition: Rendition | None = None
     """Play a story on the rules that the learner has written in this lesson, whose nodes must have a single role."""
     lesson = workbook.lesson
     text = workbook.text
-    for step in steps_of(lesson).all:
-        if step.start and is_as_given(text, lesson, step):  # An untouched faulty rule is not the learner's.
-            text = with_exercise_of(text, lesson.read("exercise.py"), step.exercise)
     workbook.exercise.write_text(set_aside_broken(text).text, encoding="utf-8")
     notice = notice_of_missing_rules(text)
 
-    parts = [part for part in parts_of(lesson) if not is_unwritten(workbook.text, lesson, part.exercise.name)]
+    code = ExerciseCode(lesson, text)
+    parts = [part for part in parts_of(lesson) if code.written_rules(part.exercise.name)]
     if not parts:
         whose = tr("This run uses only the library's rules.")
         return exported_run(deck_of(story_of(story)), rendition=rendition) | {"whose": f"{whose} {notice}"}
@@ -86,7 +84,7 @@ def simulated(workbook: Workbook, story: str, rendition: Rendition | None = None
     assert joined is not None
     run = replay(lesson, Step("simulation", story=story, exercise=joined.__name__), workbook.traces / FILE)
     assert run is not None
-    rules = tr(", ").join(part.exercise.rule for part in parts)
+    rules = tr(", ").join(rule for part in parts for rule in code.written_rules(part.exercise.name))
     whose = tr("This run uses your {rules}, and the library's other rules.", rules=rules)
     words = {"whose": f"{whose} {notice}", "trouble": run.harm or run.error}
     return exported_run(run.deck, rendition=rendition) | words

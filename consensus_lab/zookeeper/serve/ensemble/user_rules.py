@@ -148,7 +148,9 @@ def put_upon(server: type[PeerT], layer: type, attributes: dict[str, Any]) -> ty
     # the class has been created from those methods.
     class_cell = CellType()
     namespace = {name: copy_for_class(value, class_cell) for name, value in attributes.items()}
-    annotations = {name: annotation for name, annotation in get_annotations(layer).items() if name in attributes}
+    # Without `@dataclass`, an annotated attribute is no field.
+    declared = get_annotations(layer) if "__dataclass_fields__" in vars(layer) else {}
+    annotations = {name: annotation for name, annotation in declared.items() if name in attributes}
     namespace["__module__"] = layer.__module__
     namespace["__doc__"] = layer.__doc__
     namespace["__annotations__"] = annotations

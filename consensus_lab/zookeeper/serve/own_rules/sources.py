@@ -10,20 +10,17 @@ import json
 import os
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
-from itertools import combinations
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from types import CodeType, FunctionType
 
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.election.elector import Elector
 from consensus_lab.scenarios.time_limit import time_limit
 from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.scenarios.user_modules import MODULES, load_class
 from consensus_lab.zookeeper.own_parts import REPLACEABLE
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
-from consensus_lab.zookeeper.serve.ensemble.user_rules import is_of_the_library, own_attributes, server_of
+from consensus_lab.zookeeper.serve.ensemble.user_rules import is_of_the_library, own_attributes
 
 LOAD_WITHIN = 20.0  # seconds of CPU time for the code outside of the rules, including its imports
 
@@ -92,56 +89,14 @@ def is_peer(kind: type, *, simulated: bool = False) -> bool:
 
 
 def load_classes(sources: Sequence[ClassSource]) -> list[type]:
-    """Return the class of each source. Raises BadInput unless they can form one server."""
+    """Return the class of each source. Raises BadInput unless a server has a place for each."""
     with time_limit(LOAD_WITHIN):
         classes = [source.load() for source in sources]
     for kind in classes:
         if not is_server_class(kind):
             parts = ", ".join(part.__name__ for part in REPLACEABLE)
             raise BadInput(f"{kind.__name__} is not a server of the protocols election or zab, nor one of {parts}")
-    _refuse_equal_helpers([kind for kind, source in zip(classes, sources, strict=True) if source.text])
-    server_of(filter(is_peer, classes))  # It raises BadInput for a method that no real server calls.
     return classes
-
-
-def _refuse_equal_helpers(exercises: Sequence[type]) -> None:
-    """Raise BadInput if a helper that was tested in one exercise would replace another method in the whole server."""
-    for kind in filter(is_peer, exercises):
-        for name in _own_members(kind):
-            if hasattr(QuorumPeer, name) and not hasattr(_library_base(kind), name):
-                raise BadInput(
-                    tr(
-                        "A real server already has a {name}. Rename the one in {exercise}.",
-                        name=name,
-                        exercise=kind.__name__,
-                    )
-                )
-    for first, second in combinations(exercises, 2):
-        if any(issubclass(first, part) and issubclass(second, part) for part in (Elector, *REPLACEABLE)):
-            refuse_shared_helper(first, second)
-
-
-def refuse_shared_helper(first: type, second: type) -> None:
-    """Raise BadInput if two classes that are to be combined have different helpers of the same name."""
-    sentence = "{first} and {second} both define {name}. Rename one, so that they can run together."
-    of_second = _own_members(second)
-    for name, member in _own_members(first).items():
-        is_helper = not hasattr(_library_base(first), name)
-        if is_helper and name in of_second and _meaning(member) != _meaning(of_second[name]):
-            raise BadInput(tr(sentence, first=first.__name__, second=second.__name__, name=name))
-
-
-def _meaning(member: object) -> object:
-    """A value that is equal for two copies of a helper, wherever they stand in their files."""
-    if isinstance(member, property):
-        return _meaning(member.fget)
-    if isinstance(member, staticmethod | classmethod):
-        return _meaning(member.__func__)
-    if isinstance(member, FunctionType):
-        return _meaning(member.__code__), member.__defaults__
-    if isinstance(member, CodeType):
-        return member.co_code, member.co_names, [_meaning(constant) for constant in member.co_consts]
-    return member
 
 
 def _library_base(kind: type) -> type:

@@ -18,7 +18,7 @@ EARLIER_LESSONS = ("05_election", "06_zab")
 
 ONLY_THIS_LESSON = """\
 def rules(self) -> Sequence[type]:
-    return MyPeer, AnyServer
+{notice}    return MyPeer, AnyServer
 """
 WITH_EARLIER_LESSONS = """\
 def rules(self) -> Sequence[type]:
@@ -53,8 +53,6 @@ def listable_classes(lesson: str) -> list[str]:
 
 def method_that_lists(entries: Mapping[str, Entry], *, with_notice: bool = True) -> str:
     """`entries` are by the names of their lessons. Release 0.8.0 wrote the method without the notice."""
-    if not entries:
-        return ONLY_THIS_LESSON
     lines = ""
     for lesson, entry in sorted(entries.items()):
         lines += f"        {json.dumps(entry.folder, ensure_ascii=False)}: [\n"
@@ -62,13 +60,15 @@ def method_that_lists(entries: Mapping[str, Entry], *, with_notice: bool = True)
         lines += "        ],\n"
     checksum = crc32(lines.encode("utf-8", "replace"))
     notice = NOTICE.format(checksum=checksum) if with_notice else ""
-    return WITH_EARLIER_LESSONS.format(notice=notice, entries=lines)
+    template = WITH_EARLIER_LESSONS if entries else ONLY_THIS_LESSON
+    return template.format(notice=notice, entries=lines)
 
 
 def extended(method: str, found: Mapping[str, Entry]) -> str | None:
     """Add the classes that were found to the method of an earlier fill. None if it was edited, or has them all."""
     entries = _entries_in(method)
-    is_from_0_8 = method == method_that_lists(entries, with_notice=False)
+    # Without the notice and the list, the method is what a learner would type, too.
+    is_from_0_8 = bool(entries) and method == method_that_lists(entries, with_notice=False)
     if method != method_that_lists(entries) and not is_from_0_8:
         return None
     has_grown = False

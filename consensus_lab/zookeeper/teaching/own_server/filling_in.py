@@ -12,6 +12,7 @@ from collections.abc import Iterator, Mapping
 from consensus_lab.grading.exercise_text import first_line_of, parse
 from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.steps.earlier_work import EarlierFile, Filled, report_on
+from consensus_lab.steps.exercise_code import ExerciseCode, class_in, methods_of
 from consensus_lab.steps.methods import INDENT, indent_in, is_unwritten, method_in, reindented, with_method
 from consensus_lab.zookeeper.teaching.own_server.class_list import (
     EARLIER_LESSONS,
@@ -20,7 +21,6 @@ from consensus_lab.zookeeper.teaching.own_server.class_list import (
     listable_classes,
     method_that_lists,
 )
-from consensus_lab.zookeeper.teaching.own_server.exercise_code import ExerciseCode, methods_of
 from consensus_lab.zookeeper.teaching.own_server.parts import RULES, ServerRule
 
 PEER = "MyPeer"
@@ -36,7 +36,7 @@ def fill_in(lesson: Lesson, text: str, earlier: Mapping[str, EarlierFile]) -> Fi
     listed: dict[str, Entry] = {}  # by the name of the lesson
     for rule in RULES:
         code = codes.get(rule.lesson)
-        if code is None or not code.written_rules(rule.exercise, [rule.name]):
+        if code is None or rule.name not in code.written_rules(rule.exercise):
             continue
         if rule.exercise in listable_classes(rule.lesson):
             entry = listed.setdefault(rule.lesson, Entry(earlier[rule.lesson].folder, set()))
@@ -46,7 +46,7 @@ def fill_in(lesson: Lesson, text: str, earlier: Mapping[str, EarlierFile]) -> Fi
             if changed:
                 text = changed
                 filled.append(f"{PEER}.{rule.name}")
-        elif rule.name in methods_of(own_code.module, PEER) and not own_code.written_rules(PEER, [rule.name]):
+        elif rule.name in methods_of(own_code.module, PEER) and rule.name not in own_code.written_rules(PEER):
             begun.append(f"{PEER}.{rule.name}")
 
     uses_earlier_work = bool(filled or listed)
@@ -75,14 +75,21 @@ def _has_blank_list(lesson: Lesson, text: str) -> bool:
 
 
 def _with_copy_of(rule: ServerRule, source: str, lesson: Lesson, text: str) -> str | None:
-    """Copy a rule with its helpers and imports from `source` into `MyPeer`, in place of its blank.
+    """Copy a rule with its helpers, fields and imports from `source` into `MyPeer`, in place of its blank.
 
-    Returns None if the copy would need a name that already has another meaning.
+    Returns None if the copy would need a name that already has another meaning, or a base class of the learner's.
     """
     code = ExerciseCode(lesson, text)
     present = methods_of(code.module, PEER)
     body = method_in(source, rule.exercise) or ""
-    definitions = _missing_definitions(body, source, code.module)
+    original = class_in(parse(source), rule.exercise)
+    peer = class_in(code.module, PEER)
+    if original is None or peer is None or list(map(ast.unparse, original.bases)) != ["Peer"]:
+        return None
+    # Without its `@dataclass`, the copy would lack the fields that the learner has added.
+    present_decorators = list(map(ast.unparse, peer.decorator_list))
+    decorators = [each for each in map(ast.unparse, original.decorator_list) if each not in present_decorators]
+    definitions = _missing_definitions("\n".join([*decorators, body]), source, code.module)
     if definitions is None or present.keys() & methods_of(parse(source), rule.exercise).keys() != {rule.name}:
         return None
 
@@ -93,9 +100,11 @@ def _with_copy_of(rule: ServerRule, source: str, lesson: Lesson, text: str) -> s
     body_lines = old_body.split("\n")
     body_lines[first_line_of(blank) - 1 : blank.end_lineno] = body.rstrip("\n").split("\n")
     lines = with_method(text, lesson, PEER, "\n".join(body_lines)).split("\n")
+    above_class = [f"{definition}\n" for definition in definitions]
     if definitions:
-        peer = [node for node in code.module.body if PEER in _names_bound_by(node)][-1]
-        lines.insert(first_line_of(peer) - 1, "\n\n".join(definitions) + "\n\n")
+        above_class.append("")
+    above_class += [f"@{decorator}" for decorator in decorators]
+    lines[first_line_of(peer) - 1 : first_line_of(peer) - 1] = above_class
     return "\n".join(lines)
 
 

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from itertools import combinations
 
+from consensus_lab.grading.admission import admit
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.time_limit import time_limit
 from consensus_lab.zookeeper.client import ZooKeeper, write
 from consensus_lab.zookeeper.recipes.locks import Lock, WriteLock
-from consensus_lab.zookeeper.serve.own_rules.sources import LOAD_WITHIN, ClassSource, refuse_shared_helper
+from consensus_lab.zookeeper.serve.own_rules.sources import LOAD_WITHIN, ClassSource
 from consensus_lab.zookeeper.teaching.simulation.store_process import Store
 
 
@@ -33,8 +33,9 @@ def lock_and_store(sources: Sequence[ClassSource], module: str = __name__) -> tu
             raise BadInput(tr("{exercise} must keep the base class that the lesson gave it.", exercise=kind.__name__))
     locks = [kind for kind in classes if issubclass(kind, Lock)]
     stores = [kind for kind in classes if issubclass(kind, Store)]
-    for first, second in combinations(locks, 2):
-        refuse_shared_helper(first, second)
+    rules = [rule for source in sources for rule in source.rules]
+    admit(locks, rules)
+    admit(stores, rules)
     lock = type("MyLock", (*locks, WritingLock), {"__module__": module})
     store = type("MyStore", (*stores, Store), {"__module__": module})
     return lock, store

@@ -12,18 +12,21 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import ClassVar, Literal, NamedTuple
 
+from consensus_lab.grading.admission import refuse
 from consensus_lab.grading.lessons import Lesson, find_lesson, recognized
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import BadInput, python_name, read_text
 from consensus_lab.scenarios.user_modules import classes_in, load_class, load_module
+from consensus_lab.steps.exercise_code import ExerciseCode
 from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.methods import with_method
 from consensus_lab.steps.path import stop_of
 from consensus_lab.steps.units import Unit, unit_of
 from consensus_lab.work.reader import Work, is_archive, opened
+from consensus_lab.zookeeper.serve.ensemble.user_rules import server_of
 from consensus_lab.zookeeper.serve.own_rules.sources import ClassSource, is_peer, is_server_class, load_classes
-from consensus_lab.zookeeper.teaching.own_server.exercise_code import ExerciseCode
+from consensus_lab.zookeeper.teaching.own_server.admission import remedies_for, remedy_for
 from consensus_lab.zookeeper.teaching.own_server.parts import PARTS, REPEATED, RULES, ServerPart, ServerRule
 
 Verdict = Literal["passed", "failed", "untested"]
@@ -69,8 +72,19 @@ class OwnRules:
         return next(iter(broken + failed + untested + unwritten), None)
 
     def classes(self) -> list[type]:
-        """Run the learner's code, and return its classes without their unwritten rules. Raises BadInput."""
-        return load_classes(self.sources)
+        """Run the learner's code, and return its classes without their unwritten rules.
+
+        Raises BadInput with the remedy if they cannot form one server, so call this before any server starts.
+        """
+        classes = load_classes(self.sources)
+        exercises = [kind for kind, source in zip(classes, self.sources, strict=True) if source.text]
+        for kind, source in zip(classes, self.sources, strict=True):
+            if source.text:
+                refuse(remedies_for(kind, source.rules, exercises))
+            else:
+                refuse([remedy_for(kind, may_override=True)])
+        server_of(filter(is_peer, classes))  # It raises BadInput for a method that no real server calls.
+        return classes
 
     def peer_classes(self) -> list[type]:
         """Those of the `classes` that a simulated server of ZAB can run: see `user_rules.with_rules`."""
@@ -186,7 +200,7 @@ class OwnRules:
                 )
                 self.broken += [rule for rule in asked_rules if rule.exercise == exercise]
                 continue
-            written_names = code.written_rules(exercise, names)
+            written_names = [name for name in code.written_rules(exercise) if name in names]
             verdict = verdicts.get(exercise, "untested")
             for name in written_names:
                 self._choose(WrittenRule(name, lesson.name, exercise, file, verdict))

@@ -164,7 +164,8 @@
   }
 
   /**
-   * The code of one rule among the methods of a class, without comments and layout. Empty if it is not there.
+   * The code of one rule among the methods of a class, without comments and layout. Empty if it is not there,
+   * or if no call can get past the blank's question.
    * @param {string} method @param {string} rule
    */
   function codeOfRule(method, rule) {
@@ -172,7 +173,21 @@
     const start = lines.findLastIndex(({ code }) => /^(?:async +)?def +(\w+)/.exec(code)?.[1] === rule);
     if (start < 0) return "";
     const end = lines.findIndex((line, row) => row > start && isStatement(line) && !indentationOf(line.code));
-    return codeOf(lines.slice(start, end < 0 ? undefined : end)).replace(/\s+/g, "");
+    const own = lines.slice(start, end < 0 ? undefined : end);
+    const statements = own.slice(1).filter(isStatement);
+    const question = `${indentationOf(statements[0]?.code ?? "")}raise NotImplementedError`;
+    const alwaysAsks = statements.at(-1)?.code.startsWith(question) && !/\breturn\b/.test(codeOf(own));
+    return alwaysAsks ? "" : codeOf(own).replace(/\s+/g, "");
+  }
+
+  /**
+   * Whether a rule is the learner's own. This follows `ExerciseCode.written_rules`, for a page that has no Python yet.
+   * @param {string} method @param {string} rule @param {string[]} given the exercise's blank, and its starting code in any release
+   */
+  function isWritten(method, rule, given) {
+    const code = codeOfRule(method, rule);
+    if (!code) return new RegExp(`^${rule} *=`, "m").test(method);
+    return given.every((each) => codeOfRule(each, rule) !== code);
   }
 
   /**
@@ -187,5 +202,5 @@
     return { first, last, next: last + 1 + scan(body.after).findIndex(isStatement) };
   }
 
-  lab.step.methods = { bodyOf, methodIn, givenMethod, isUnwritten, codeOfRule, linesOf };
+  lab.step.methods = { bodyOf, methodIn, givenMethod, isUnwritten, isWritten, linesOf };
 })(window.ConsensusLab);

@@ -20,10 +20,9 @@
     for (const source of sources) {
       const { lesson, record, broken } = works.get(source.lesson) ?? {};
       if (!record) continue;
-      if (methods.isUnwritten(record.files[MAIN], lesson.shipped, source.exercise, lesson.released_blanks[source.exercise])) continue;
-      const codeIn = (/** @type {string} */ file) => methods.codeOfRule(methods.methodIn(file, source.exercise) ?? "", name);
-      const given = ["", codeIn(lesson.shipped), methods.codeOfRule(source.start, name)];
-      if (given.includes(codeIn(record.files[MAIN]))) continue;
+      const methodIn = (/** @type {string} */ file) => methods.methodIn(file, source.exercise) ?? "";
+      const given = [methodIn(lesson.shipped), source.start, ...(lesson.released_starts?.[source.exercise] ?? [])];
+      if (!methods.isWritten(methodIn(record.files[MAIN]), name, given)) continue;
       if (!broken?.includes(source.exercise)) return marks.verdictOf(lesson, record, source.exercise);
       state = "broken";
     }

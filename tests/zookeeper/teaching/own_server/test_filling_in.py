@@ -122,6 +122,13 @@ def test_a_first_attempt_and_the_comment_of_an_old_blank_are_not_the_learners(tm
         assert "MyPeer.succeeds" in filled_in(book, [election]).rules
 
 
+def test_a_list_that_the_learner_has_typed_stays_as_it_is(tmp_path: Path):
+    book = write(tmp_path, "forward")
+    typed = "def rules(self) -> Sequence[type]:\n    return MyPeer, AnyServer\n"
+    book.write(with_method(book.text, book.lesson, "MyEnsemble", typed))
+    assert not filled_in(book, [write(tmp_path, "truncate")]).rules
+
+
 def test_without_earlier_work_the_report_does_not_claim_any(tmp_path: Path):
     book = write(tmp_path, "forward")
     on_the_site = folders.filled(book, {})["report"]

@@ -105,7 +105,7 @@ def test_a_rule_finds_its_helpers_below_its_class_and_in_other_files(tmp_path: P
     assert [rules_in([place]).classes()[0].round_up(None, 1) for place in (tmp_path, export)] == [6, 7]
 
 
-@pytest.mark.parametrize(("helper", "refusal"), [("enough", "both define enough"), ("commit", "already has a commit")])
+@pytest.mark.parametrize(("helper", "refusal"), [("enough", "both define enough"), ("commit", "uses the name commit")])
 def test_a_helper_never_replaces_another_method_silently(tmp_path: Path, helper: str, refusal: str):
     write(tmp_path, "may_commit", "def may_commit(self, zxid):\n    return 1\ndef enough(self):\n    return 1\n")
     write(tmp_path, "succeeds", f"def succeeds(self, new, old):\n    return 1\ndef {helper}(self):\n    return 2\n")

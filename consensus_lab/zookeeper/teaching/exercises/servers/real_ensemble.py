@@ -26,6 +26,7 @@ from typing import Any, NoReturn
 from kazoo.exceptions import KazooException
 from kazoo.handlers.threading import KazooTimeoutError
 
+from consensus_lab.grading.admission import remedies_for
 from consensus_lab.grading.findings import ASKED, Refuted, not_written
 from consensus_lab.grading.judged import notes, tally
 from consensus_lab.grading.lessons import lesson_of
@@ -47,6 +48,7 @@ from consensus_lab.zookeeper.teaching.exercises.servers.trial_process import (
     last_line_of,
     outcome_of,
 )
+from consensus_lab.zookeeper.teaching.own_server.parts import RULES
 
 # -- Apache's server ---------------------------------------------------------------------------------------------------
 
@@ -129,8 +131,13 @@ def carried(ensemble: Ensemble, needed: Sequence[type], *, beside_apache: bool =
     if beside_apache:
         arguments.append(BESIDE_APACHE)
     outcome = outcome_of(__name__, arguments)  # runs this module as a program, in a process of its own
+    # The trial runs even the classes that `--peer` refuses, so that an answer keeps the points that it has earned.
+    rules = [server_rule.name for server_rule in RULES]
+    remedies = [remedy for kind in server_classes for remedy in remedies_for(kind, rules, server_classes) if remedy]
     if outcome.wrong:
-        raise _refuted(tr("{rule} fails on three real servers: {wrong}", rule=rule, wrong=outcome.wrong))
+        wrong = remedies[0] if remedies else outcome.wrong
+        raise _refuted(tr("{rule} fails on three real servers: {wrong}", rule=rule, wrong=wrong))
+    notes.shortcomings.extend(remedies[:1])
     tally.update(ensembles=1 if server_classes else 0)  # Without any classes, only the library's rules have run.
     if server_classes and not beside_apache:
         names = ", ".join(server_class.__name__ for server_class in server_classes)

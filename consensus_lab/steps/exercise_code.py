@@ -1,15 +1,19 @@
-"""Reads a learner's exercise.py without running it: which rules are written, and which lines they need."""
+"""Reads a learner's exercise.py without running it: which rules are written, and which lines they need.
+
+`ExerciseCode.written_rules` alone decides whether a rule runs, on a board, on the site and in real servers. Whether a
+text may be overwritten is another question, since a comment or half a rule is work too: see `steps.methods`.
+"""
 
 from __future__ import annotations
 
 import ast
 import re
-import textwrap
 import tokenize
 
 from consensus_lab.grading.exercise_text import Function, first_line_of, lines_of, parse, set_aside_broken, tokens_of
-from consensus_lab.grading.lessons import Lesson
+from consensus_lab.grading.lessons import SOLUTIONS, Lesson
 from consensus_lab.old_versions.blanks import is_released_blank
+from consensus_lab.old_versions.starts import STARTS
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.methods import QUESTION
 
@@ -26,11 +30,30 @@ class ExerciseCode:
         self._steps = steps_of(lesson).all
         self._shipped = lesson.parsed("exercise.py")
 
-    def written_rules(self, exercise: str, names: list[str]) -> list[str]:
-        """Those of an exercise's rules that are neither blank nor a step's faulty start."""
+    def written_rules(self, exercise: str) -> list[str]:
+        """The rules of an exercise that are the learner's own. The library's versions run in place of the others."""
+        node = class_in(self.module, exercise)
+        if node is None:
+            return []
         methods = methods_of(self.module, exercise)
         untouched = {essence_of(method) for method in self._given_methods(exercise)}
-        return [name for name in names if name in methods and essence_of(methods[name]) not in untouched]
+        written = []
+        for name in self._lesson.exercise_named(exercise).rules:
+            method = methods.get(name)
+            if method is None:
+                is_written = self._may_come_from_elsewhere(name, node)
+            else:
+                is_written = not _always_asks(method) and essence_of(method) not in untouched
+            if is_written:
+                written.append(name)
+        return written
+
+    def _may_come_from_elsewhere(self, rule: str, node: ast.ClassDef) -> bool:
+        """Whether a class without a `def` for this rule assigns it, or has a base of the learner's, such as a mixin."""
+        assignments = [part for part in node.body if isinstance(part, ast.Assign)]
+        if any(ast.unparse(target) == rule for part in assignments for target in part.targets):
+            return True
+        return len(node.bases) > 1 or any(rule in methods_of(self.module, ast.unparse(base)) for base in node.bases)
 
     def is_as_given(self, exercise: str, name: str) -> bool:
         """Whether a rule is its blank or a step's faulty start, without even a comment of the learner's."""
@@ -49,11 +72,16 @@ class ExerciseCode:
         return is_released_blank(exercise, QUESTION.sub("", "".join(sources.values())))
 
     def _given_methods(self, exercise: str) -> list[Function]:
-        """An exercise's blanks, and the faulty rules with which its steps start."""
-        given = list(methods_of(self._shipped, exercise).values())
-        for step in self._steps:
-            if step.exercise == exercise:
-                given += [node for node in parse(textwrap.dedent(step.start)).body if isinstance(node, Function)]
+        """An exercise's blanks, and the faulty rules with which its steps start or have started in any release."""
+        # The exercise.py of a teacher's lesson may itself have work in it, especially in a student's copy.
+        is_original = not self._lesson.own or (self._lesson.folder / SOLUTIONS).is_file()
+        shipped = methods_of(self._shipped, exercise).values() if is_original else ()
+        given = [method for method in shipped if not self._lesson.own or _asks(method)]
+        starts = [step.start for step in self._steps if step.exercise == exercise]
+        if not self._lesson.own:
+            starts += STARTS.get((self._lesson.name, exercise), ())
+        for start in starts:
+            given += _methods_in(start)
         return given
 
     def needed_by(self, exercise: str) -> str:
@@ -85,12 +113,33 @@ class ExerciseCode:
         return not is_docstring(node)
 
 
+def class_in(module: ast.Module, name: str) -> ast.ClassDef | None:
+    """As in Python, the last definition of a class counts."""
+    classes = (node for node in reversed(module.body) if isinstance(node, ast.ClassDef))
+    return next((node for node in classes if node.name == name), None)
+
+
 def methods_of(module: ast.Module, class_name: str) -> dict[str, Function]:
-    """The methods of a class by their names. As in Python, the last definition of a class or a method counts."""
-    for node in reversed(module.body):
-        if isinstance(node, ast.ClassDef) and node.name == class_name:
-            return {part.name: part for part in node.body if isinstance(part, Function)}
-    return {}
+    """The methods of a class by their names. As in Python, the last definition of a method counts."""
+    node = class_in(module, class_name)
+    return {part.name: part for part in node.body if isinstance(part, Function)} if node else {}
+
+
+def _methods_in(start: str) -> list[Function]:
+    try:
+        return [node for node in parse(start).body if isinstance(node, Function)]
+    except SyntaxError:  # A teacher's step may have any text there.
+        return []
+
+
+def _asks(method: Function) -> bool:
+    """Whether a method ends with a blank's question."""
+    return ast.unparse(method.body[-1]).startswith("raise NotImplementedError")
+
+
+def _always_asks(method: Function) -> bool:
+    """Whether no call can get past the blank's question, whatever the learner or an earlier release put above it."""
+    return _asks(method) and not any(isinstance(node, ast.Return) for node in ast.walk(method))
 
 
 def _source_of(method: Function, text: str) -> str:

@@ -1,0 +1,92 @@
+"""The faulty rules with which steps of earlier releases began, where today's step begins with another one.
+
+A step saves its starting code in exercise.py. So a learner's file may still have one of these, without any work in it.
+"""
+
+STARTS: dict[tuple[str, str], tuple[str, ...]] = {
+    ("11_services", "WholeConfiguration"): (
+        """\
+async def publish(self, parts: Mapping[str, bytes]) -> None:
+    prefix = f"{self.path}/version-"
+    folder = await again(self.zk.create, prefix, sequence=True)
+    folder_name = folder.rpartition("/")[2]
+    await self.zk.set(self.path, folder_name.encode())
+    for name, value in parts.items():
+        await self.zk.create(f"{folder}/{name}", value)
+""",
+    ),
+    ("12_locks", "ExclusiveLock"): (
+        """\
+async def wait_until_gone(self, name: str) -> None:
+    gone = Watcher()
+    if await again(self.zk.exists, f"{self.path}/{name}", watch=gone):
+        await gone
+
+async def before(self) -> str | None:
+    names = await again(self.zk.get_children, self.path)
+    holder = min(names, key=number)
+    if holder == self.mine:
+        return None
+    return holder
+""",
+    ),
+    ("12_locks", "SturdyLock"): (
+        """\
+async def stand_in_line(self) -> str:
+    prefix = f"{self.zk.me}__lock__"
+    while True:
+        try:
+            path = await self.zk.create(
+                f"{self.path}/{prefix}", ephemeral=True, sequence=True
+            )
+            return path.split("/")[-1]
+        except ConnectionLoss:
+            continue
+""",
+    ),
+    ("14_queues_and_barriers", "FairQueue"): (
+        """\
+async def get(self) -> bytes:
+    while True:
+        changed = Watcher()
+        names = await again(self.zk.get_children, self.path, watch=changed)
+        if not entries(names):
+            await changed
+            continue
+        first = f"{self.path}/{entries(names)[0]}"
+        try:
+            data, _ = await again(self.zk.get, first)
+        except NoNodeError:
+            continue
+        await delete_once(self.zk, first)
+        return data
+""",
+    ),
+    ("14_queues_and_barriers", "SafeQueue"): (
+        """\
+async def work(self, do: Do) -> None:
+    element = await self.get()
+    await self.consume()
+    await do(element)
+""",
+    ),
+    ("17_raft", "Candidate"): (
+        """\
+def start_election(self, timeout: ElectionTimeout, ctx: Context) -> None:
+    self.save_term(self.current_term + 1, self.me, ctx)
+    self.state = State.CANDIDATE
+    self.votes_granted = frozenset({self.me})
+    self.reset_election_timer(ctx)
+    request = RequestVote(self.current_term, self.last_log_index, self.last_log_term)
+    ctx.broadcast(self.peers, request)
+
+def count_vote(self, reply: RequestVoteReply, ctx: Context) -> None:
+    self.update_term(reply.term, ctx)
+    if reply.vote_granted:
+        self.votes_granted |= {ctx.sender}
+        if self.is_majority(self.votes_granted):
+            self.become_leader(ctx)
+""",
+    ),
+}
+"""By the names of the lesson and the exercise."""
