@@ -80,9 +80,9 @@ class Increment(Counter):
     If the connection breaks, the counter can't tell you whether your write was
     executed, because another client may have written the same total or added to yours.
     The receipt can tell you, since only you create it, and only together with the
-    write. The library's `commit_once` does this for any transaction. It also calls
-    `sync` before concluding that a receipt is missing, because in an ensemble the next
-    server may be lagging.
+    write. Call `sync` before you look for it, because your next server may not have
+    applied the write yet. The library's `commit_once` does all this for any
+    transaction.
     """
 
     async def add(self, amount: int) -> int:
@@ -95,8 +95,13 @@ class Increment(Counter):
             )
             try:
                 results = await writes.create(receipt, ephemeral=True).commit()
-                is_done = not isinstance(results[0], BadVersionError)
+                if isinstance(results[0], Exception):
+                    raise results[0]
+                is_done = True
+            except BadVersionError:
+                is_done = False
             except ConnectionLoss:
+                await again(self.zk.sync, self.path)
                 is_done = await again(self.zk.exists, receipt) is not None
             if is_done:
                 await delete_once(self.zk, receipt)

@@ -1,4 +1,4 @@
-"""The requirement that a read is not stale, checked at a server that lags behind the others.
+"""Requirements that are checked at a server that lags behind: a read is not stale, and a delayed write counts once.
 
 An ensemble has one log, and each server has applied a prefix of it. So one real server is enough to play the reader's
 server. Writes that were committed elsewhere wait in a list, until something makes this server catch up:
@@ -72,6 +72,46 @@ def reads_nothing_old(
             found=call.result,
             newest=fresh_values[0],
         )
+
+
+def counts_once_at_a_lagging_server(trial: Trial, delayed_write: int) -> None:
+    """Require that `add` counts once and returns the right total, although its next server lacks one of its writes.
+
+    `delayed_write` says which write of the call that is, counted from 1. The write is committed, but its answer is
+    lost, and the client moves to a server that applies it only when it has to catch up.
+    """
+    path = "/counter"
+    run = RecipeRun(trial.kind, Caller, client_count=1, path=path)
+    run.write("", m.Create(path, data=b"10"))
+    trial.step("{client} calls {call}", client=READER, call="add(5)")
+    try:
+        run.call(READER, m.Call("add", given=(5,), made_with=(path,)))
+        _run_with_delayed_write(run, delayed_write)
+    except RecipeMistake as mistake:
+        raise Broken(explain_mistake(mistake, trial.kind)) from None
+    call = run.latest[READER]
+    has_counted_once = call.returned and call.result == 15 and run.tree.data(path) == b"15"
+    trial.require(has_counted_once, "it miscounts at a server that has not applied its write yet.")
+
+
+def _run_with_delayed_write(run: RecipeRun, delayed_write: int) -> None:
+    """Let the client's call go on until it ends or is stuck. Its write with this number is applied late."""
+    writes_sent = 0
+    missing: m.Described | None = None  # the write that the client's server has not applied
+    for _ in range(MOST_STEPS):
+        request = run.next_request(READER)
+        is_write = isinstance(request, WRITES)
+        is_idle = not run.busy()  # No server lags forever.
+        if missing is not None and (is_write or is_idle or isinstance(request, m.Sync)):
+            run.apply_late(READER, missing)
+            missing = None
+        if is_write:
+            writes_sent += 1
+        if is_write and writes_sent == delayed_write:
+            missing = request
+            run.take(Step.LOSE_REQUEST, READER)
+        elif not run.take(Step.GO_ON, READER):
+            return
 
 
 class _LaggingServer:

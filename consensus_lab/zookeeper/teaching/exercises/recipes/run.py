@@ -309,6 +309,18 @@ class RecipeRun:
             self._disconnect(step, client)
         return True
 
+    def apply_late(self, client: str, write: m.Described) -> None:
+        """Carry out a write that the client sent on a connection that has since broken. The client gets no reply.
+
+        This is not in the log, so such a run cannot be replayed in a `World`.
+        """
+        outcome = self.server.tell(Received(client, write))
+        if outcome.records:
+            self._update_tree(writer=self.latest.get(client))
+        for receiver, message in outcome.sent:
+            if receiver in self.clients and isinstance(message, m.Event):
+                self._deliver_to_client(receiver, message)
+
     def _go_on(self, client: str) -> bool:
         """Deliver the client's next request, or else fire its next timer. Returns False if it has neither."""
         if self.requests[client]:
