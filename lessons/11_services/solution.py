@@ -57,6 +57,9 @@ class LastingInstance(Instance):
     can't create another, so call `restart` to start a new session. The session can also
     expire while `register` is waiting for its reply, which means that this call needs
     the same error handling.
+
+    Closing the client raises that error, too. The program is then shutting down, so a
+    new session would list a server that no longer answers.
     """
 
     async def stay_registered(self) -> None:
@@ -66,6 +69,8 @@ class LastingInstance(Instance):
                 while True:
                     await self.zk.state_change()
             except SessionExpiredError:
+                if self.zk.client_state == "CLOSED":
+                    return
                 await self.zk.restart()
 
 
@@ -106,11 +111,12 @@ class FairBalancer(LoadBalancer):
         while True:
             loads = {}
             for name in await again(self.zk.get_children, self.path):
-                loads[name] = await again(self.zk.get, f"{self.path}/{name}")
-            name = min(loads, key=lambda name: int(loads[name][0]))
-            data, stat = loads[name]
+                data, stat = await again(self.zk.get, f"{self.path}/{name}")
+                loads[name] = (int(data or b"0"), stat.version)
+            name = min(loads, key=lambda name: loads[name][0])
+            load, version = loads[name]
             write = self.zk.transaction().set_data(
-                f"{self.path}/{name}", str(int(data) + 1).encode(), stat.version
+                f"{self.path}/{name}", str(load + 1).encode(), version
             )
             try:
                 await commit_once(self.zk, write, beside=self.path)

@@ -14,9 +14,11 @@ reports the smallest case that fails.
 
 import pytest
 from consensus_lab.grading.exercise_checks import script
+from consensus_lab.grading.for_a_note import for_a_note
 from consensus_lab.grading.predictions import foretold
 from consensus_lab.grading.promises import pools
 from consensus_lab.grading.promises.judge import keeps
+from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.teaching.exercises.recipe_checks import clients
 from consensus_lab.zookeeper.teaching.exercises.recipes.adversary import withstands
 from consensus_lab.zookeeper.teaching.exercises.recipes.numbers import (
@@ -35,6 +37,7 @@ from consensus_lab.zookeeper.teaching.exercises.recipes.services import (
 )
 from consensus_lab.zookeeper.teaching.exercises.servers.beside_kazoo import (
     shares_services,
+    stops_with_its_client,
 )
 from consensus_lab.zookeeper.teaching.exercises.stories import NUMBERS
 
@@ -107,6 +110,13 @@ class TestLastingInstance:
         expired
         """
         shares_services(exercise.LastingInstance)
+        goes_on = tr(
+            "Your server does not stop when the program closes its client, so it may "
+            "be listed again after it has shut down. Return if `self.zk.client_state` "
+            'is `"CLOSED"`.'
+        )
+        with for_a_note(goes_on):
+            stops_with_its_client(exercise.LastingInstance)
 
 
 class TestWholeConfiguration:

@@ -14,6 +14,9 @@ The master keeps nothing in memory. It reads the tree again after each event, so
 master has nothing to recover. The masters take turns by waiting for a lock. There is no
 need for a fencing token, because an old master writes only to ZooKeeper, which rejects
 requests from an expired session.
+
+As the task says, each process has its own client and runs one role forever. So `zk.me`
+identifies a worker. The program also assumes that nobody else deletes its nodes.
 """
 
 from contextlib import suppress

@@ -7,7 +7,7 @@ It does not guarantee that an old master learns in time that it has been replace
 master stops as soon as its connection is lost. If it waited until it hears that its
 session has expired, another master could already lead. A master that was paused cannot
 stop in time, so a store must reject an old master's writes by their fencing token, as
-with a lock.
+with a lock. Nor does a master notice if somebody deletes its node while it leads.
 """
 
 from __future__ import annotations
