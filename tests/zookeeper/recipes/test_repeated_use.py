@@ -24,6 +24,8 @@ SMALL: dict[type[Trial], Bound] = {
     **dict.fromkeys((data.Party, data.Follower, data.Configuration, data.Worker), ONE_ANSWER),
     **dict.fromkeys((data.LockingQueueWithOneElement, data.ReplacedWorker, data.Reader), ONE_ANSWER),
     data.ShallowParty: ONE_ANSWER,
+    data.Member: Bound((1, 1), C1, expiries=1),
+    waiting.Master: Bound((1, 1), resets=1),
     waiting.Semaphore: ONE_ANSWER._replace(rounds=(1, 1)),
     data.Instance: ONE_ANSWER._replace(rounds=(2, 2)),
     data.Queue: ONE_ANSWER._replace(rounds=(1, 1)),  # c1 calls `put` twice in a round

@@ -208,6 +208,29 @@ class ShallowParty(Party):
         return frozenset(path.partition("-")[2] for path in seen.below("/p/"))
 
 
+class OutlivesItsSession(membership.Member):
+    async def join(self) -> None:
+        await again(self.zk.create, f"/p/{self.identifier}-", sequence=True)
+
+
+class Member(Trial):
+    """Each client joins under the same identifier in every session, and never leaves. It may name its node freely."""
+
+    kind = membership.Member
+    wrong = ((OutlivesItsSession, "RESULT"),)
+
+    def make(self, zk: ZooKeeper) -> Any:
+        return self.kind(zk, "/p", who(zk))
+
+    async def round(self, zk: ZooKeeper, recipe: Any, turn: int) -> None:
+        await recipe.join()
+        note(zk, "joined")
+
+    def at_last(self, seen: Seen) -> bool:
+        members = [client for client in seen.with_a_session if seen.last_note(client) == "joined"]
+        return len(seen.below("/p/")) == len(members)
+
+
 class ReadsAndThenWatches(configuration.Follower):
     async def newer(self, known: bytes) -> bytes:
         while (data := await data_of(self.zk, self.path)) == known:

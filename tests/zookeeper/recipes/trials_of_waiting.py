@@ -145,6 +145,28 @@ class Election(Trial):
         await recipe.run(lead)
 
 
+class ReturnsWhileItLeads(election.Master):
+    async def lead(self, lost: Watcher) -> None:
+        await enter(self.path)
+        await lost
+
+
+class Master(Trial):
+    """Each client leads until its connection is lost, so the bound needs a reset."""
+
+    kind = election.Master
+    wrong = ((ReturnsWhileItLeads, "ALONE"),)
+
+    async def round(self, zk: ZooKeeper, recipe: Any, turn: int) -> None:
+        await recipe.run(recipe.lead)
+
+    def may_wait(self, seen: Seen) -> bool:
+        return True
+
+    def at_last(self, seen: Seen) -> bool:
+        return len(seen.below("/p/")) == len(seen.waiting)
+
+
 class PassesAtAnyEvent(barriers.Barrier):
     async def wait(self, timeout: float | None = None) -> bool:  # noqa: ASYNC109
         if await again(self.zk.exists, self.path, watch=(changed := Watcher())):
