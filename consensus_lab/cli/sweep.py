@@ -10,6 +10,7 @@ from typing import Any
 
 import click
 
+from consensus_lab.check.fuzz.fault_profile import refuse_unsimulated
 from consensus_lab.check.wrong_variants import bank
 from consensus_lab.classroom.class_list import identify, read_class_list
 from consensus_lab.classroom.gradebook import Gradebook
@@ -143,6 +144,8 @@ def bounds(target: str, parameters: str, states: int, seconds: float, **options:
     cast = cast_of(target, read_parameters(parameters), search=True)
     if not cast.invariants:
         raise BadInput("there is nothing to check: the cast claims no invariants")
+    if any(limits.get("crashes", ())):
+        refuse_unsimulated(cast_of(target, read_parameters(parameters)), ["crash"])  # the cast that the workers search
     run_checks_and_exit(Work("bounds", common | {"states": states, "seconds": seconds}), searches, options)
 
 

@@ -32,6 +32,7 @@ from consensus_lab.check.fuzz.nodes import Delivery, DiskSync, Event, Step, Time
 from consensus_lab.check.fuzz.simulation import SIDE_EFFECT, ConnectionRun, FuzzRun
 from consensus_lab.kernel import CLIENT, Address
 from consensus_lab.sim import Duplicate
+from consensus_lab.sim.faults import why_never_fails
 from consensus_lab.sim.network import Link
 
 QUICK_RESTART = 1_000
@@ -316,7 +317,8 @@ class Nemesis:
         if not run.profile.hold:
             # Act as if the connections had timed out. `a < b` picks one of the two directions of each connection.
             for a, b in links:
-                if a < b and a in run.servers and b in run.servers:
+                may_break = not why_never_fails(run.cast, a) and not why_never_fails(run.cast, b)
+                if a < b and a in run.servers and b in run.servers and may_break:
                     run.reset(SIDE_EFFECT, a, b)
         if links and len(links) == len(run.cuts):
             run.heal_all(links)

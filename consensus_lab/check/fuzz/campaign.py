@@ -18,7 +18,7 @@ from typing import Any
 from consensus_lab.check.engine.local_states import ADVICE, NotDeterministic, RuleRaised
 from consensus_lab.check.engine.search import let_grow_old, uncollected
 from consensus_lab.check.explore import is_interrupt
-from consensus_lab.check.fuzz.fault_profile import MENU, FaultProfile, profile_of
+from consensus_lab.check.fuzz.fault_profile import MENU, FaultProfile, profile_of, refuse_unsimulated
 from consensus_lab.check.fuzz.nodes import CachedNodes, NodeEngine, NodesInPlace
 from consensus_lab.check.fuzz.phases import Costs, Phases, play_plainly
 from consensus_lab.check.fuzz.schedules import SCHEDULES, Mix, Schedule, plan_of
@@ -133,6 +133,7 @@ class Campaign:
         self.cast = cast
         self.schedule = schedule
         self.menu = schedule.kinds_for(cast) if schedule else menu
+        refuse_unsimulated(cast, self.menu)
         self.steps = steps
         self.statistics = Statistics()
         self.learns_first = True  # whether to `_warm_up` first; a caller with only a few seeds turns it off

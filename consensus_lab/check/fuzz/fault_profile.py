@@ -17,8 +17,10 @@ from typing import NamedTuple
 
 from consensus_lab.kernel import Address, Cast, Links, Process
 from consensus_lab.kernel.process import can_lead
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.sim.chance import Distribution, Exponential, HeavyTail, Stream, Uniform, openings
 from consensus_lab.sim.conditions import DATAGRAM, FSYNC
+from consensus_lab.sim.faults import why_never_fails
 from consensus_lab.sim.machine import microseconds
 
 # -- the kinds of faults -----------------------------------------------------------------------------------------------
@@ -126,6 +128,11 @@ OF_CONNECTIONS = frozenset({"reset", "half-open"})
 """The kinds that can happen only on connections."""
 OF_DISKS = frozenset({"slow-disk", "disk-error", "lazy-disk", "cut-writer", "cut-starter", "crash-writer", "echo"})
 """The kinds that can happen only to a protocol that writes to a disk."""
+CRASHES_AND_RESETS = frozenset({
+    "crash", "power", "late", "leader", "rolling", "disk-error", "tear", *OF_CONNECTIONS, *FAULT_SCRIPTS,
+    *(kind for kind in KINDS if kind.startswith(("crash-", "reset-"))),
+})  # fmt: skip
+"""The kinds that may crash a node or break a connection."""
 
 RECURRING = ("crash", "leader", "rolling", "power", "pause", "cut", "partition", "swizzle", "reset", "half-open")
 """The kinds that happen at random moments. The other kinds in MENU affect a message, a write or the whole run."""
@@ -194,6 +201,7 @@ def menu_of(cast: Cast, wanted: Sequence[str] | None = None) -> tuple[str, ...]:
     if wanted is None:
         return withstood(cast, MENU)
     kinds = in_order(wanted)
+    refuse_unsimulated(cast, kinds)
     reasons = impossible_for(cast)
     for kind in wanted:
         if kind in reasons:
@@ -214,7 +222,9 @@ def withstood(cast: Cast, kinds: Iterable[str]) -> tuple[str, ...]:
 
     A claim about a general kind, such as "crash", includes its special cases, such as "crash-writer".
     """
-    impossible = impossible_for(cast)
+    impossible = set(impossible_for(cast))
+    if _why_nothing_fails(cast):
+        impossible |= CRASHES_AND_RESETS
     claimed = KINDS if cast.withstands is None else cast.withstands
     selected = []
     for kind in kinds:
@@ -223,6 +233,18 @@ def withstood(cast: Cast, kinds: Iterable[str]) -> tuple[str, ...]:
         if kind in claimed or GENERAL_KIND.get(kind) in claimed:
             selected.append(kind)
     return tuple(selected)
+
+
+def refuse_unsimulated(cast: Cast, kinds: Iterable[str]) -> None:
+    """Raise BadInput if one of these kinds is a crash or a reset, and the cast is too simplified to have those."""
+    reason = _why_nothing_fails(cast)
+    if reason and not CRASHES_AND_RESETS.isdisjoint(kinds):
+        raise BadInput(reason)
+
+
+def _why_nothing_fails(cast: Cast) -> str | None:
+    reasons = (why_never_fails(cast, node) for node in cast.servers)
+    return next(filter(None, reasons), None)
 
 
 def impossible_for(cast: Cast) -> dict[str, str]:

@@ -18,6 +18,7 @@ from typing import Any, NamedTuple, TypeVar
 
 from consensus_lab.check.fuzz.fault_profile import (
     CERTAIN,
+    CRASHES_AND_RESETS,
     KINDS,
     RECURRING,
     FaultProfile,
@@ -27,6 +28,7 @@ from consensus_lab.check.fuzz.fault_profile import (
     in_order,
     profile_from,
     random_states,
+    refuse_unsimulated,
     withstood,
 )
 from consensus_lab.kernel import Cast
@@ -98,8 +100,10 @@ class Schedule:
         """Return all kinds of faults that a seed of this cast can have.
 
         Unless the user has asked for exactly these kinds, those that the protocol does not claim to withstand are left
-        out.
+        out. Raises BadInput if every mix is built on a fault that the cast does not simulate.
         """
+        if all(CRASHES_AND_RESETS.intersection(mix.always) for mix in self.mixes):
+            refuse_unsimulated(cast, CRASHES_AND_RESETS)
         mentioned: list[str] = []
         for mix in self.mixes:
             mentioned += mix.always

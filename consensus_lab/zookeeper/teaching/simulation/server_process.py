@@ -57,6 +57,11 @@ class ZooKeeperServer(Process):
     log: tuple[m.Logged | m.Saved, ...] = ()  # the records on its disk, only while it recovers
 
     @property
+    def never_fails(self) -> bool:
+        """A bare server has no log and no zxids, so a crash or a reconnect would show harm that cannot happen."""
+        return self.bare
+
+    @property
     def view(self) -> ServerView:
         """The nodes, watches and sessions of the server."""
         if self.life is None:

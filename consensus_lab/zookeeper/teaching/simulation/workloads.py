@@ -101,11 +101,6 @@ class WorkloadServer(ZooKeeperServer):
     silent_ticks: tuple[tuple[int, int], ...] = ()  # (open session, the ticks since its last message)
     expired_after: tuple[tuple[Address, int], ...] = ()  # (client, those ticks when its session expired)
 
-    @property
-    def never_fails(self) -> bool:
-        """A bare server has no log and no zxids, so a crash or a reconnect would show harm that cannot happen."""
-        return self.bare
-
     def initial_nodes(self) -> tuple[Received, ...]:
         requests = []
         for path in self.nodes:
