@@ -9,6 +9,8 @@ whether a rule *does* something else because of it. So a project's guard keeps w
 loaded. Once a variable has changed, the guard runs each rule twice, with the old contents and with the new, and
 compares. Contents are put back into the same objects, so that `is` and all aliases keep their meaning.
 
+A search is stricter, because it is to prove something: after any change it judges nothing (`SharedChanges`).
+
 The objects are the student's, so they can be of any type.
 """
 
@@ -17,28 +19,55 @@ from __future__ import annotations
 import gc
 import sys
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sized
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
-from enum import Enum
-from functools import cache, partial
-from operator import length_hint
-from types import CellType, FunctionType, MemberDescriptorType, MethodType, ModuleType, SimpleNamespace
+from dataclasses import Field, is_dataclass
+from enum import Enum, EnumType
+from functools import cached_property, partial
+from io import IOBase
+from itertools import chain, filterfalse
+from operator import call, is_, length_hint
+from types import (
+    CellType,
+    FrameType,
+    FunctionType,
+    GeneratorType,
+    GetSetDescriptorType,
+    MappingProxyType,
+    MemberDescriptorType,
+    MethodType,
+    ModuleType,
+    SimpleNamespace,
+    UnionType,
+)
 from typing import Any, TypeVar
 
 from consensus_lab.kernel import Address, Cast
 from consensus_lab.kernel.failure import is_users_file
+from consensus_lab.kernel.freezing import is_same_state
+from consensus_lab.kernel.introspection import names_in
+from consensus_lab.kernel.state import (
+    ATOMS,
+    CACHED,
+    PLAIN,
+    UnsupportedState,
+    attributes_of,
+    is_code,
+    is_immutable,
+    is_users_class,
+    layout_of,
+    objects_in,
+)
 
 MOST_VARIABLES = 2_000
-"""How many variables of one file are watched."""
+"""How many variables of one file a guard watches."""
 MOST_CHANGED = 2_000
 """The most items that the changed variables may gain before they are reset to their first contents for good.
 
 Copying more than that in every step would be too slow. A variable that serves as a cache is then simply filled anew.
 """
 MISSING = object()
-CACHED = type(cache(id))
-"""The type of a function with `functools.cache`, which has no public name."""
 MUTABLE_CONTAINERS = (list, dict, set, deque, bytearray)
 
 NamedObject = tuple[str, Any]
@@ -142,126 +171,181 @@ def put_back(variables: Iterable[Variable]) -> None:
         variable.put(variable.first)
 
 
-# -- finding the variables ---------------------------------------------------------------------------------------------
+# -- finding what all nodes share --------------------------------------------------------------------------------------
+# `kernel.state` says what any value consists of, but it stops at code: modules, classes, functions, and the members of
+# an Enum. The user's code can hold data, too. So this walk enters that code, and leaves all else to the kernel.
+
+UNWATCHED_TYPES = (IOBase, FrameType, GetSetDescriptorType, MemberDescriptorType, UnionType)
+"""Files, and objects of Python's own that hold no data of the user's."""
+UNWATCHED_PACKAGES = ("_abc", "weakref")
+"""Python keeps its own caches in the objects of these packages, such as that of `functools.singledispatch`."""
 
 
-def variables_of(module: ModuleType) -> list[Variable]:
-    """Return all mutable objects of the student's that can be reached from this module."""
-    variables: list[Variable] = []
-    for name, value in reachable(module):
-        with suppress(TypeError, ValueError):  # an unusual subclass of a container, or a cell that is still empty
-            if len(variables) < MOST_VARIABLES and _can_change(value, module):
-                variables.append(Variable(name, value))
-    return variables
-
-
-def reachable(module: ModuleType) -> Iterator[NamedObject]:
-    """Yield the module and each object that can be reached from its variables, breadth first."""
-    seen_ids: set[int] = set()
-    queue: deque[NamedObject] = deque([("", module)])
+def reachable(roots: Iterable[NamedObject], enters: Callable[[str, Any], bool]) -> Iterator[NamedObject]:
+    """Yield the roots and all that can be reached from them, breadth first, but only through what `enters` accepts."""
+    seen: dict[int, Any] = {}  # this keeps each object alive, so that no other one gets its id
+    queue = deque(roots)
     while queue:
         name, value = queue.popleft()
-        if id(value) in seen_ids:
+        if type(value) in PLAIN or id(value) in seen or not enters(name, value):
             continue
-        seen_ids.add(id(value))
+        seen[id(value)] = value
         yield name, value
-        with suppress(TypeError, ValueError):
-            queue.extend(_objects_in(name, value, module))
+        queue.extend(_named_parts(name, value))
 
 
-def _attributes(value: Any) -> Any:
-    """Return the attributes of an object by name, whether it keeps them in a dict or in slots."""
-    if hasattr(value, "__dict__"):
-        return vars(value)
-    attributes = {}
-    for name in dir(type(value)):
-        is_slot = isinstance(getattr(type(value), name), MemberDescriptorType)
-        if is_slot and hasattr(value, name):
-            attributes[name] = getattr(value, name)
-    return attributes
-
-
-def _belongs_to(value: Any, module: ModuleType) -> bool:
-    """Return whether this is the module, a class or function of it, an object of such a class, or a plain namespace."""
-    if value is module:
-        return True
-    definition = value if isinstance(value, type | FunctionType | MethodType | CACHED) else type(value)
-    return definition is SimpleNamespace or definition.__module__ == module.__name__
-
-
-def _can_change(value: Any, module: ModuleType) -> bool:
-    """Return whether an object is a mutable one that a student's rule might change, and so must be watched.
-
-    Each watched object costs time after every step. So frozen dataclasses such as messages, enums, and functions
-    without attributes are left out.
-    """
-    if isinstance(value, MUTABLE_CONTAINERS):
-        return True
-    if isinstance(value, CellType):
-        return not isinstance(value.cell_contents, type | FunctionType)
-    if not _belongs_to(value, module) or isinstance(value, Enum | tuple | MethodType | CACHED):
+def _may_hold_users_data(name: str, value: Any) -> bool:
+    """This leaves out the library's code and objects, the code of other libraries, loggers, and files."""
+    cls = type(value)
+    layout = layout_of(cls)  # this may add the class to ATOMS
+    if issubclass(cls, ModuleType | type | Enum) or cls in (FunctionType, CACHED):
+        return _is_users_code(value)
+    if cls in ATOMS or issubclass(cls, UNWATCHED_TYPES) or cls.__module__ in UNWATCHED_PACKAGES:
         return False
-    if isinstance(value, FunctionType):
-        # The decorator `@upon` gives every rule an attribute of that name.
-        return any(name != "upon" and not name.startswith("__") for name in vars(value))
-    cls = value if isinstance(value, type) else type(value)
-    dataclass_settings = getattr(cls, "__dataclass_params__", None)
-    is_frozen = getattr(dataclass_settings, "frozen", False)
-    return not issubclass(cls, Enum) and not is_frozen
+    return not layout.is_ours and not is_code(value)
 
 
-def _objects_in(name: str, value: Any, module: ModuleType) -> Iterator[NamedObject]:
-    """Yield the objects that a value holds, each with a name for messages. An item is named like its container."""
-    if isinstance(value, dict):
-        yield from _named(name, value.values())
-    elif isinstance(value, list | tuple | deque):
-        yield from _named(name, value)
-    elif isinstance(value, CellType):
-        yield name, value.cell_contents
-    elif isinstance(value, staticmethod | classmethod):
-        yield name, value.__func__
-    elif _wraps_own_function(value, module):
+def _is_users_code(value: Any) -> bool:
+    """Whether a module is in one of the user's files, or whether a class, a function or a member of an Enum is."""
+    if _is_users_function(value):  # the site puts a reader's rule into a class of the library
+        return True
+    module = _module_of(value)
+    return module is not None and is_users_file(vars(module).get("__file__") or "<built-in>")
+
+
+def _is_users_function(value: Any) -> bool:
+    return type(value) is FunctionType and is_users_file(value.__code__.co_filename)
+
+
+def _module_of(code: Any) -> ModuleType | None:
+    return code if isinstance(code, ModuleType) else sys.modules.get(getattr(code, "__module__", ""))
+
+
+def _named_parts(name: str, value: Any) -> Iterator[NamedObject]:
+    """Yield what a value refers to. An item is named like its container."""
+    cls = type(value)
+    for item in _items(value):
+        yield name, item
+    for attribute, part in _attributes(value).items():
+        if _is_variable(attribute, value) or _is_written_by_user(attribute, part):
+            yield _name_of_attribute(name, value, attribute), part
+
+    if cls is FunctionType:
+        yield from _defaults_and_closure(value)
+    elif cls is CACHED:
         # The dict inside a `functools.cache` is allowed to grow, so only the results in it are yielded, not the dict.
         for referent in gc.get_referents(value):
-            yield from _named(name, referent.values() if type(referent) is dict else [referent])
-    elif _belongs_to(value, module) and not _is_enum_class(value):
-        yield from _named_attributes(name, value)
-        if isinstance(value, FunctionType):
-            yield from _defaults_and_closure(value)
+            results = referent.values() if type(referent) is dict else [referent]
+            yield from ((name, result) for result in results)
+    elif issubclass(cls, type):
+        yield from ((base.__name__, base) for base in value.__bases__)
+        for field in vars(value).get("__dataclass_fields__", {}).values():
+            yield f"{name}.{field.name}", field
+    yield cls.__name__, cls
+    if cls in (FunctionType, CACHED) or issubclass(cls, type):
+        yield "", _module_of(value)  # its global variables
 
 
-def _named(name: str, objects: Iterable[Any]) -> Iterator[NamedObject]:
-    return ((name, value) for value in objects)
+def _is_written_by_user(name: str, member: Any) -> bool:
+    """Whether a member such as `__init__` is the user's function, and not one that Python or a decorator has made."""
+    return type(member) is CACHED or (_is_users_function(member) and not name.startswith("__annotate"))
 
 
-def _wraps_own_function(value: Any, module: ModuleType) -> bool:
-    """Return whether this is a bound method, a `partial` or a cached form of one of the module's functions."""
-    if not isinstance(value, MethodType | partial | CACHED):
-        return False
-    function = getattr(value, "func", value)  # only a `partial` has `func`
-    return _belongs_to(function, module)
+def _name_of_attribute(owner_name: str, owner: Any, attribute: str) -> str:
+    """Name an attribute for a message. What is inside another library's object, such as a queue, is named like it."""
+    if isinstance(owner, ModuleType):
+        return attribute
+    is_users = isinstance(owner, type | FunctionType | SimpleNamespace) or _is_users_code(type(owner))
+    return f"{owner_name}.{attribute}" if is_users and attribute != "_member_map_" else owner_name
 
 
-def _is_enum_class(value: Any) -> bool:
-    return isinstance(value, type) and issubclass(value, Enum)
+def _items(value: Any) -> Iterable[Any]:
+    """Return the items of a value as the kernel reads them. If it cannot, return as much as Python reveals."""
+    cls = type(value)
+    if cls in ATOMS or cls in (FunctionType, CACHED):
+        return ()
+    try:
+        return layout_of(cls).storage.items(value)
+    except UnsupportedState:
+        frame = value.gi_frame if cls is GeneratorType else None  # a generator that has ended has none
+        position = frame.f_lasti if frame else None
+        remaining = length_hint(value) if issubclass(cls, Iterator) else None
+        return [position, remaining, *gc.get_referents(value)]
 
 
-def _named_attributes(owner_name: str, owner: Any) -> Iterator[NamedObject]:
-    """Yield the attributes of an object, apart from Python's own and those that the library adds to rules."""
-    for name, value in _attributes(owner).items():
-        if not name.startswith("__") and name not in ("upon", "RULES"):
-            full_name = f"{owner_name}.{name}".lstrip(".")  # the module has no name
-            yield full_name, value
+def _attributes(value: Any) -> Mapping[str, Any]:
+    return vars(value) if issubclass(type(value), type) else attributes_of(value)
+
+
+def _is_special(name: str) -> bool:
+    return name.startswith("__") and name.endswith("__")
+
+
+def _is_variable(name: object, owner: Any) -> bool:
+    """Whether an attribute is the user's, and not Python's own or one that the library adds to rules."""
+    if not isinstance(name, str):
+        return True
+    if isinstance(owner, Enum | EnumType) and name.startswith("_") and name.endswith("_"):
+        return name in ("_value_", "_member_map_")  # the others are caches, or never change
+    return not _is_special(name) and name not in ("upon", "RULES")
 
 
 def _defaults_and_closure(function: FunctionType) -> Iterator[NamedObject]:
     """Yield the default values of a function's parameters, and the cells of the variables that it captures."""
     code = function.__code__
+    is_wrapper = "__wrapped__" in vars(function) and not _is_users_function(function)
+    if is_wrapper or code.co_filename.startswith("<"):
+        return  # `dataclass` has generated it, or it is another library's wrapper around the user's function
     parameters = code.co_varnames[: code.co_argcount]
     defaults = function.__defaults__ or ()
     yield from zip(reversed(parameters), reversed(defaults), strict=False)  # only the last parameters have defaults
     yield from (function.__kwdefaults__ or {}).items()
-    yield from zip(code.co_freevars, function.__closure__ or (), strict=True)
+    for name, cell in zip(code.co_freevars, function.__closure__ or (), strict=True):
+        if not _is_special(name):  # Python adds some, such as `__class__` for `super()`
+            yield name, cell
+
+
+# -- the variables that a project's guard can reset --------------------------------------------------------------------
+
+
+def variables_of(module: ModuleType) -> list[Variable]:
+    """Return the objects in a student's module whose first contents a guard can safely put back.
+
+    A guard fails a stage, so it keeps to the module's own objects and to plain containers. A search sees the rest.
+    """
+
+    def enters(name: str, value: Any) -> bool:
+        if name.rpartition(".")[2].startswith("__") or isinstance(value, EnumType):
+            return False
+        is_plain = isinstance(value, (*MUTABLE_CONTAINERS, tuple, CellType, staticmethod, classmethod))
+        return is_plain or value is module or _belongs_to(value, module)
+
+    variables: list[Variable] = []
+    for name, value in reachable([("", module)], enters):
+        with suppress(TypeError, ValueError):  # an unusual subclass of a container, or a cell that is still empty
+            if len(variables) < MOST_VARIABLES and _is_worth_guarding(value):
+                variables.append(Variable(name, value))
+    return variables
+
+
+def _belongs_to(value: Any, module: ModuleType) -> bool:
+    """Whether this is a class or a function of the module, an object of such a class, or a plain namespace."""
+    function = value.func if isinstance(value, partial) else value
+    definition = function if isinstance(function, type | FunctionType | MethodType | CACHED) else type(value)
+    return definition is SimpleNamespace or definition.__module__ == module.__name__
+
+
+def _is_worth_guarding(value: Any) -> bool:
+    """Each variable costs time after every step, so messages, constants and ordinary functions are left out."""
+    if isinstance(value, CellType):
+        return not isinstance(value.cell_contents, type | FunctionType)
+    if isinstance(value, FunctionType):
+        return any(_is_variable(name, value) for name in vars(value))
+    if isinstance(value, Enum | tuple | MethodType | partial | CACHED | staticmethod | classmethod):
+        return False
+    cls = value if isinstance(value, type) else type(value)
+    dataclass_settings = getattr(cls, "__dataclass_params__", None)
+    return not getattr(dataclass_settings, "frozen", False)
 
 
 # -- changes during a search -------------------------------------------------------------------------------------------
@@ -275,58 +359,155 @@ CHANGES = (
     "{node} changes {name}, which is shared by all nodes and invisible to a search. Keep it in a field, or in a "
     "recipe's own variable. To cache values that never change, use functools.cache"
 )
+CHANGES_FROZEN = (
+    "{node} changes {name} although its class is frozen, and a search cannot follow that. Make a new object with "
+    "dataclasses.replace, or leave out frozen=True"
+)
+FIXED_REFERENCES = (Field, MappingProxyType, MethodType, classmethod, property, staticmethod)
+"""An object of these types always refers to the same objects, so only those need to be watched."""
+WAYS_AROUND_FROZEN = frozenset({"__setattr__", "__dict__", "vars"})
+"""Only code that uses one of these names can change an object of a frozen dataclass."""
+
+
+class Watched:
+    """One object, with the items and the attributes that it had at first."""
+
+    def __init__(self, name: str, value: Any) -> None:
+        self.name = name
+        self.value = value
+        self._first_items = tuple(_items(value))
+        self._first_attributes = dict(_attributes(value))
+
+    def change(self) -> str:
+        """Return the name of what has changed, or "" if nothing has."""
+        if not _is_unchanged(self._first_items, tuple(_items(self.value))):
+            return self.name
+        attributes = dict(_attributes(self.value))
+        for name in attributes | self._first_attributes:
+            first = self._first_attributes.get(name, MISSING)
+            is_filled_cache = first is MISSING and _is_cached_property(name, self.value)
+            if is_filled_cache or not _is_variable(name, self.value):
+                continue
+            if not _is_unchanged(first, attributes.get(name, MISSING)):
+                return _name_of_attribute(self.name, self.value, name)
+        return ""
+
+
+def _is_cached_property(name: str, owner: Any) -> bool:
+    return isinstance(getattr(type(owner), str(name), None), cached_property)
+
+
+def _is_unchanged(first: Any, present: Any) -> bool:
+    """Compare two parts of an object. A part that is the same object has its own `Watched`, so it is not entered."""
+    if first is present:
+        return True
+    if type(first) is not type(present):
+        return False
+    if type(first) is tuple:
+        return len(first) == len(present) and all(map(_is_unchanged, first, present))
+    return is_same_state(first, present)
+
+
+class Snapshot:
+    """The present contents of some objects, with a quick test for whether all of them are still as they are now.
+
+    That test runs twice for each step. So it reads most objects through a few flat lists, without a loop in Python.
+    """
+
+    def __init__(self, objects: Iterable[NamedObject]) -> None:
+        self._watched: list[Watched] = []
+        self._read_slowly: list[Watched] = []  # such as an iterator, which is not among the following
+        self._containers: list[Collection[Any]] = []  # lists, sets, and views of the keys and values of dicts
+        self._sized: list[Sized] = []  # the same, and each object's dict of attributes
+        self._getters: list[Callable[[Any], Any]] = []  # each returns one attribute when it is given its argument
+        self._arguments: list[Any] = []
+        for name, value in objects:
+            if type(value) not in FIXED_REFERENCES:
+                self._add(Watched(name, value))
+        self._sized += self._containers
+        self._sizes = list(map(len, self._sized))
+        self._first_contents = list(self._contents())
+
+    def _add(self, watched: Watched) -> None:
+        self._watched.append(watched)
+        value = watched.value
+        cls = type(value)
+        layout = layout_of(cls)
+        is_program = cls in ATOMS or cls in (FunctionType, CACHED)
+        has_fixed_items = is_program or layout.base in (object, SimpleNamespace, tuple, frozenset)
+        if cls is dict:
+            self._containers += [value.keys(), value.values()]
+        elif cls in (list, set, deque):
+            self._containers.append(value)
+        elif not has_fixed_items or not layout.slots.keys() <= _attributes(value).keys():
+            self._read_slowly.append(watched)
+        else:
+            self._getters += [slot.__get__ for slot in layout.slots.values()]
+            self._arguments += [value] * len(layout.slots)
+            attributes = vars(value) if layout.has_dict else {}
+            names = [name for name in attributes if _is_variable(name, value)]
+            self._getters += [attributes.__getitem__] * len(names)
+            self._arguments += names
+            self._sized.append(attributes)
+
+    def _contents(self) -> Iterator[Any]:
+        return chain(map(call, self._getters, self._arguments), chain.from_iterable(self._containers))
+
+    def is_current(self) -> bool:
+        """Whether every object is exactly as it was."""
+        if list(map(len, self._sized)) != self._sizes:
+            return False
+        try:
+            is_identical = all(map(is_, self._contents(), self._first_contents))
+        except (KeyError, AttributeError):  # an attribute has been deleted
+            return False
+        return is_identical and not any(map(Watched.change, self._read_slowly))
+
+    def change(self) -> str:
+        """Return the name of the first thing that has changed, or "". Python's own bookkeeping does not count."""
+        return next(filter(None, map(Watched.change, self._watched)), "")
 
 
 class SharedChanges:
-    """Notices when a rule changes a global variable of the user's files, which all nodes would share.
+    """Notices when a rule changes something that is part of no node's state, such as a variable of the user's files.
 
     `found` is empty until then, and afterwards a sentence about the first such change.
     """
 
     def __init__(self, cast: Cast) -> None:
         self.found = ""
-        self._modules = _users_modules(cast)
+        self._roots = _users_code(cast)
         self._take_snapshot()
 
     def _take_snapshot(self) -> None:
-        """Remember the present contents of all variables, the position of all iterators, and the misses of caches."""
-        self._variables: list[Variable] = []
-        self._iterators: list[tuple[str, Iterator[Any], object]] = []
-        self._caches: list[tuple[Any, int]] = []
-        for module in self._modules:
-            self._variables += variables_of(module)
-            for name, value in reachable(module):
-                if isinstance(value, Iterator):
-                    self._iterators.append((name, value, _position(value)))
-                if isinstance(value, CACHED):
-                    self._caches.append((value, value.cache_info().misses))
-
-    def _changed_names(self) -> list[str]:
-        """Return the names of all variables and iterators that have changed since the snapshot."""
-        names = []
-        for variable in self._variables:
-            if variable.has_changed():
-                names += variable.changed_names()
-        for name, iterator, position in self._iterators:
-            if _position(iterator) != position:
-                names.append(name)
-        return names
+        """Remember the present contents of all shared objects, and the misses of caches."""
+        objects = list(reachable(self._roots, _may_hold_users_data))
+        self._snapshot = Snapshot(objects)
+        self._caches = [(value, value.cache_info().misses) for _, value in objects if type(value) is CACHED]
+        self._may_change_frozen = any(_may_change_frozen(value) for _, value in objects)
 
     def _a_cache_has_grown(self) -> bool:
         """Return whether a `functools.cache` has a new result. That may be a mutable object, which must be watched."""
         return any(function.cache_info().misses != misses for function, misses in self._caches)
 
-    def during(self, node: Address, step: Callable[[], T]) -> T:
-        """Call `step`, which runs a rule of this node, and return its result. Set `found` if it changes a variable."""
-        if self.found or not self._modules:
+    def during(self, node: Address, step: Callable[[], T], *inputs: Any) -> T:
+        """Call `step`, which runs a rule of this node, and return its result. Set `found` if it changes a variable.
+
+        `inputs` are the node's process before the step, and the message or timer that it handles.
+        """
+        if self.found or not self._roots:
             return step()
         # Something else, such as an invariant, may have made a change since the last step. That is not this node's.
-        if self._changed_names() or self._a_cache_has_grown():
+        if not self._snapshot.is_current() or self._a_cache_has_grown():
             self._take_snapshot()
+        frozen_objects = _frozen_objects_in(inputs) if self._may_change_frozen else []
         result = step()
-        changed_names = self._changed_names()
-        if changed_names:
-            self.found = CHANGES.format(node=node, name=changed_names[0])
+        if not self._snapshot.is_current():
+            name = self._snapshot.change()
+            self.found = CHANGES.format(node=node, name=name) if name else ""
+        for watched in frozen_objects:
+            if name := watched.change():
+                self.found = CHANGES_FROZEN.format(node=node, name=name)
         return result
 
 
@@ -334,41 +515,33 @@ watching: ContextVar[SharedChanges | None] = ContextVar("watching", default=None
 """The `SharedChanges` of the search that is running."""
 
 
-def _position(iterator: Any) -> object:
-    """Return a value that changes when the iterator advances."""
-    frame = getattr(iterator, "gi_frame", None)  # only a generator that has not ended has a frame
-    if frame:
-        return frame.f_lasti, repr(frame.f_locals)
-    return repr(iterator), length_hint(iterator)
+def _may_change_frozen(value: Any) -> bool:
+    """Whether this is a function of the user's that could change a frozen object after it has been made."""
+    if not _is_users_function(value) or value.__name__ in ("__init__", "__post_init__"):
+        return False
+    return bool(WAYS_AROUND_FROZEN & names_in(value.__code__))
 
 
-def _users_modules(cast: Cast) -> list[ModuleType]:
-    """Return the user's modules that define the processes or their fields' values, and all that those import."""
-    pending: list[Any] = []
+def _frozen_objects_in(inputs: Iterable[Any]) -> list[Watched]:
+    """Return the user's frozen objects among these values. All states share them, because they should never change."""
+    objects = objects_in(tuple(inputs), skip=lambda part: not is_users_class(type(part)))
+    return [Watched(type(part).__name__, part) for part in objects if is_dataclass(part) and is_immutable(part)]
+
+
+def _users_code(cast: Cast) -> list[NamedObject]:
+    """Return the user's classes and functions that the processes refer to, and the modules that define them."""
+    values: list[Any] = []
     for process in cast.processes.values():
-        pending += [process, *vars(process).values()]
-    modules: dict[str, ModuleType] = {}
-    while pending:
-        for module in _modules_behind(pending.pop()):
-            if module.__name__ in modules:
-                continue
-            file = vars(module).get("__file__") or "<built-in>"
-            if is_users_file(file):
-                modules[module.__name__] = module
-                pending += vars(module).values()
-    return list(modules.values())
+        values += [process, *vars(process).values()]
+        for cls in filterfalse(_is_users_code, type(process).__mro__):
+            values += filter(_is_users_function, vars(cls).values())  # the rules that a reader of the site has edited
 
-
-def _modules_behind(value: Any) -> list[ModuleType]:
-    """Return the module that defines a function, or those that define a value's class and its base classes."""
-    definitions: Iterable[Any]
-    if isinstance(value, ModuleType):
-        return [value]
-    if isinstance(value, FunctionType):
-        definitions = [value]
-    elif isinstance(value, type):
-        definitions = value.__mro__
-    else:
-        definitions = type(value).__mro__
-    modules = [sys.modules.get(definition.__module__) for definition in definitions]
-    return [module for module in modules if module]
+    definitions: list[Any] = []
+    for value in values:
+        if isinstance(value, ModuleType | FunctionType):
+            definitions.append(value)
+        else:
+            definitions += value.__mro__ if isinstance(value, type) else type(value).__mro__
+    own_definitions = list(filter(_is_users_code, dict.fromkeys(definitions)))
+    modules = [("", _module_of(definition)) for definition in own_definitions]
+    return [*modules, *((definition.__name__, definition) for definition in own_definitions)]

@@ -84,6 +84,7 @@ class Verdict:
     unjudged: tuple[Unjudged, ...] = ()  # the invariants that this search could not judge
     doubts: tuple[Doubt, ...] = ()  # warnings about single invariants, which leave the ruling as it is
     untried: tuple[str, ...] = ()  # what a complete search has left out, although its bound does not say so
+    unseen_change: str = ""  # the reason if nothing is judged because a rule has changed what is part of no state
 
     @property
     def proved(self) -> bool:

@@ -479,6 +479,12 @@ def is_code(value: Any) -> bool:
     return not is_local or not is_users_function(value) or iscoroutinefunction(value)
 
 
+def _may_have_data(function: Any) -> bool:
+    if vars(function):  # a cached function always has attributes
+        return True
+    return bool(function.__closure__ or function.__kwdefaults__) or not is_immutable(function.__defaults__)
+
+
 def is_immutable(value: Any) -> bool:
     """Whether no part of a value can change. Only such a value may be shared by two states, or cached by its id."""
     value_type = type(value)
@@ -491,12 +497,8 @@ def is_immutable(value: Any) -> bool:
                 continue
             if not (layout.is_ours and type(part) is FunctionType):  # our classes keep functions only as settings
                 return False
-    elif value_type is FunctionType:
-        has_data = value.__closure__ or value.__kwdefaults__ or vars(value) or not is_immutable(value.__defaults__)
-        if has_data and not is_code(value):
-            return False
-    elif value_type is CACHED:
-        if not is_code(value):
+    elif value_type is FunctionType or value_type is CACHED:
+        if _may_have_data(value) and not is_code(value):
             return False
     else:
         return value_type in ATOMS or (value_type is BuiltinFunctionType and is_code(value))

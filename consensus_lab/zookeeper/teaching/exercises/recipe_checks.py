@@ -5,15 +5,17 @@ A recipe is a class with a coroutine `play(zk)`. Two or more simulated clients r
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable
 from typing import Any
 
 from consensus_lab.check import Falsified, NotProved, explore
+from consensus_lab.check.shared_state import Variable, variables_of
 from consensus_lab.grading.exercise_checks import script
 from consensus_lab.grading.findings import Finding, NotJudged, overridden_by
-from consensus_lab.grading.judged import tally
+from consensus_lab.grading.judged import notes, tally
 from consensus_lab.kernel import Cast, Invariant, View
-from consensus_lab.language.sentences import tr, translated
+from consensus_lab.language.sentences import in_clauses, tr, translated
 from consensus_lab.sim.pickers import Seeded
 from consensus_lab.zookeeper.teaching.simulation import cast
 from consensus_lab.zookeeper.teaching.simulation.invariants import clients_of
@@ -49,6 +51,7 @@ def every_schedule(recipe: Callable[..., Any], number: int = 2, *, expiries: int
 
     # A `bare` cast has no clocks and no disk, which keeps the number of states small enough to search.
     searched_cast = cast(number, recipe=recipe, expiries=expiries, bare=True, **parameters)
+    variables = _variables_beside(recipe, *parameters.values())
     try:
         explore(searched_cast).always(*searched_cast.invariants, _waits_for_its_watches())
     except Falsified as falsified:
@@ -65,8 +68,21 @@ def every_schedule(recipe: Callable[..., Any], number: int = 2, *, expiries: int
         reason = translated(str(counterexample.ending))
         finding.because(reason, *violated_names[:1]).refute()
     except NotProved as undecided:
-        raise NotJudged(str(undecided)) from None
+        reason = undecided.verdict.unseen_change
+        if not reason or any(variable.has_changed() for variable in variables):
+            raise NotJudged(str(undecided)) from None
+        # No schedule has failed, and the change is not a plain one to a global variable. As in a project, it is free.
+        remark = "The model checker could not judge your protocol, which costs no points: {reason}"
+        notes.remarks.append(tr(remark, reason=in_clauses(reason)))
+        return
     tally.update(searches=1)  # The grader's summary counts what the answer has survived.
+
+
+def _variables_beside(*code: object) -> list[Variable]:
+    """Return the global variables of the student's files that define these classes or functions."""
+    names = {getattr(definition, "__module__", LIBRARY) for definition in code if callable(definition)}
+    modules = [sys.modules[name] for name in names if name in sys.modules and not name.startswith(LIBRARY)]
+    return [variable for module in modules for variable in variables_of(module)]
 
 
 def _rule_to_blame(recipe: Callable[..., Any], parameters: dict[str, Any]) -> str:
