@@ -15,6 +15,8 @@ from collections.abc import Hashable, Iterator
 from typing import Any, NamedTuple
 
 from consensus_lab.kernel import Address
+from consensus_lab.kernel.freezing import StateFreezer
+from consensus_lab.kernel.state import Unfreezable, attributes_of, slots_of
 from consensus_lab.zookeeper.core.changes import OutstandingChanges
 from consensus_lab.zookeeper.core.connection import Connection
 from consensus_lab.zookeeper.core.data_node import DataNode
@@ -25,7 +27,7 @@ from consensus_lab.zookeeper.core.settings import Now, Settings
 from consensus_lab.zookeeper.core.snapshot import chunks, load
 from consensus_lab.zookeeper.core.txns import decode_txn
 from consensus_lab.zookeeper.core.watches import Mode, WatchManager
-from consensus_lab.zookeeper.own_parts import OwnParts
+from consensus_lab.zookeeper.own_parts import OwnParts, server_parts
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.events import (
     CloseRequested,
@@ -37,8 +39,8 @@ from consensus_lab.zookeeper.teaching.simulation.events import (
     WatchesRestored,
     WatchFired,
 )
-from consensus_lab.zookeeper.teaching.simulation.object_state import HistoryEntry
-from consensus_lab.zookeeper.teaching.simulation.replaced_parts import classes_in
+from consensus_lab.zookeeper.teaching.simulation.object_state import HistoryEntry, Incomparable
+from consensus_lab.zookeeper.teaching.simulation.replaced_parts import added_fields, classes_in
 from consensus_lab.zookeeper.teaching.simulation.wire import ConnectionCodec, frames_in
 from consensus_lab.zookeeper.wire.jute import decode
 from consensus_lab.zookeeper.wire.opcodes import OpCode
@@ -57,6 +59,9 @@ its last tick, but it rounds to the same bucket as with the exact time, because 
 
 INTERNAL_MESSAGES = (m.Expire, m.ServerTick, m.OnDisk)
 """The messages that come from the server's own timers and disk, and not from a client."""
+
+CONNECTION_FIELDS = frozenset(slots_of(Connection))
+"""The attributes that a connection has without a student's class."""
 
 
 class Detail(NamedTuple):
@@ -195,10 +200,18 @@ class LiveServer:
     def _boot(self) -> None:
         """Start a real server on the present database, without any connections."""
         self.server = Server(self.database, Settings(digest_enabled=False, tick_time=TICK), self.now)
+        # The parts whose class a student's has replaced, each with the names of the attributes that it had before.
+        self._replaced_parts: list[tuple[object, frozenset[str]]] = []
         if self.part is not None:
+            before = [(part, type(part), frozenset(attributes_of(part))) for part in self._parts()]
             OwnParts(classes_in(self.part)).put_into_server(self.server)
+            self._replaced_parts = [(part, names) for part, cls, names in before if type(part) is not cls]
         self.connections: dict[Address, Connection] = {}
         self.codecs: dict[Address, ConnectionCodec] = {}
+
+    def _parts(self) -> list[object]:
+        """The objects whose classes a student may replace, apart from the connections."""
+        return [*server_parts(self.server), self.server.containers]
 
     def _create_initial_data(self, clients: tuple[Address, ...], paths: tuple[str | Received, ...]) -> None:
         """Open a session for each client, and create the nodes at `paths` in an extra session that no client owns."""
@@ -448,7 +461,7 @@ class LiveServer:
     def state(self) -> tuple[ServerView, Hashable]:
         """Return the view, and the hidden values on which the server's next steps also depend.
 
-        The model checker takes two servers for the same if this result is equal.
+        The model checker takes two servers for the same if this result is equal. May raise Incomparable.
         """
         tree = self.database.tree
         logins = tuple((client, self.connections[client].ids) for client in sorted(self.connections))
@@ -461,7 +474,26 @@ class LiveServer:
         watch_modes: list[tuple[str, Address, Mode]] = []
         if self._has_persistent_watches():
             watch_modes = sorted(self._watches(tree.data_watches) + self._watches(tree.child_watches))
-        return self.view(), (counters, logins, tuple(watch_modes), self._unapplied_changes())
+        return self.view(), (counters, logins, tuple(watch_modes), self._unapplied_changes(), self._added_state())
+
+    def _added_state(self) -> Hashable:
+        """The fields that a student's class has added to the parts and the connections. May raise Incomparable."""
+        if self.part is None:
+            return ()
+        connections = [self.connections[client] for client in sorted(self.connections)]
+        fields = [added_fields(part, usual_fields) for part, usual_fields in self._replaced_parts]
+        if any(issubclass(kind, Connection) for kind in classes_in(self.part)):
+            fields += [added_fields(connection, CONNECTION_FIELDS) for connection in connections]
+        if not any(fields):
+            return ()
+        # A field may refer to one of these objects. The rest of the state describes them, so a number stands for each.
+        freezer = StateFreezer()
+        for known in (self.server, self.database, *self._parts(), *connections):
+            freezer.seen[id(known)] = (len(freezer.seen), known)
+        try:
+            return freezer.finish(freezer.form(fields))
+        except (Unfreezable, RecursionError) as error:
+            raise Incomparable(str(error)) from None
 
     def _unapplied_changes(self) -> Hashable:
         """The nodes against which writes are checked, wherever they differ from those of the tree.

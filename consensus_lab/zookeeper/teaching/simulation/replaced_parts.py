@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from typing import Any
 
+from consensus_lab.kernel.state import slots_of
 from consensus_lab.zookeeper.own_parts import OwnParts, server_parts
 
-__all__ = ["classes_in", "replace_parts", "server_parts"]
+__all__ = ["added_fields", "classes_in", "replace_parts", "server_parts"]
 
 
 def classes_in(given: type) -> tuple[type, ...]:
@@ -22,3 +23,16 @@ def replace_parts(parts: Iterable[Any], given: type | None) -> None:
     """
     if given is not None:
         OwnParts(classes_in(given)).put_into(parts)
+
+
+def added_fields(part: object, usual_fields: Collection[str]) -> dict[str, Any]:
+    """The attributes that a student's methods have given a part, in the order of their names. They are state, too."""
+    cls = type(part)
+    fields = dict(getattr(part, "__dict__", {}))
+    for name in slots_of(cls):
+        if name not in usual_fields and hasattr(part, name):
+            fields[name] = getattr(part, name)
+    if cls.__module__ == OwnParts.__module__:
+        # This class combines several others, and is in no file that a search watches. A rule reaches it as type(self).
+        fields |= {f"class {name}": value for name, value in vars(cls).items() if not name.startswith("__")}
+    return {name: fields[name] for name in sorted(fields) if name not in usual_fields}
