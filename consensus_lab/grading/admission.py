@@ -169,9 +169,13 @@ def remedy_for_pair(first: type, second: type) -> str:
     clashing = (_names_besides(shared, ours) & _names_besides(shared, theirs)) - shared
     if not clashing:
         return ""
+    return both_define(min(clashing), first.__name__, second.__name__)
+
+
+def both_define(name: str, *class_names: str) -> str:
+    first, second = sorted(class_names)
     sentence = "{first} and {second} both define {name}. Rename one, so that they can run together."
-    first_name, second_name = sorted([first.__name__, second.__name__])
-    return tr(sentence, first=first_name, second=second_name, name=min(clashing))
+    return tr(sentence, first=first, second=second, name=name)
 
 
 def _names_besides(shared: set[str], additions: Additions) -> set[str]:

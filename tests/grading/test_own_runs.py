@@ -262,7 +262,7 @@ def test_the_students_zookeeper_starts_on_the_students_log(tmp_path):
 def test_two_helpers_of_one_name_are_not_mixed_up(tmp_path):
     book = solved("17", tmp_path)
     book.exercise.write_text(book.text + "\nVoter.helper = lambda self: 1\nFollower.helper = lambda self: 2\n")
-    with pytest.raises(BadInput, match="Voter and Follower both define helper"):
+    with pytest.raises(BadInput, match="Follower and Voter both define helper"):
         own_board(book)
 
 

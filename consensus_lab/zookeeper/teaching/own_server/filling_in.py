@@ -7,9 +7,10 @@ rules are copied, and the other classes are loaded with `from_lesson` only where
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 
-from consensus_lab.grading.exercise_text import first_line_of, parse
+from consensus_lab.grading.admission import both_define
+from consensus_lab.grading.exercise_text import Function, first_line_of, parse
 from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.steps.earlier_work import EarlierFile, Filled, report_on
 from consensus_lab.steps.exercise_code import ExerciseCode, class_in, methods_of
@@ -33,6 +34,7 @@ def fill_in(lesson: Lesson, text: str, earlier: Mapping[str, EarlierFile]) -> Fi
     own_code = ExerciseCode(lesson, text)
     filled = []
     begun = []
+    remedies = []
     listed: dict[str, Entry] = {}  # by the name of the lesson
     for rule in RULES:
         code = codes.get(rule.lesson)
@@ -42,8 +44,11 @@ def fill_in(lesson: Lesson, text: str, earlier: Mapping[str, EarlierFile]) -> Fi
             entry = listed.setdefault(rule.lesson, Entry(earlier[rule.lesson].folder, set()))
             entry.classes.add(rule.exercise)
         elif own_code.is_as_given(PEER, rule.name):
-            changed = _with_copy_of(rule, code.needed_by(rule.exercise), lesson, text)
-            if changed:
+            source = code.needed_by(rule.exercise)
+            clashing = _clashing_helpers(rule, source, text, lesson)
+            if clashing:
+                remedies.append(both_define(min(clashing), rule.exercise, PEER))
+            elif changed := _with_copy_of(rule, source, lesson, text):
                 text = changed
                 filled.append(f"{PEER}.{rule.name}")
         elif rule.name in methods_of(own_code.module, PEER) and rule.name not in own_code.written_rules(PEER):
@@ -54,7 +59,9 @@ def fill_in(lesson: Lesson, text: str, earlier: Mapping[str, EarlierFile]) -> Fi
     if method:
         text = with_method(text, lesson, ENSEMBLE, method)
         filled.append(f"{ENSEMBLE}.rules")
-    return Filled(text, tuple(filled), report_on(filled, begun, uses_earlier_work=uses_earlier_work))
+    has_report = bool(filled or begun) or not remedies
+    report = [report_on(filled, begun, uses_earlier_work=uses_earlier_work)] if has_report else []
+    return Filled(text, tuple(filled), " ".join([*report, *remedies]))
 
 
 def _new_list(lesson: Lesson, text: str, listed: Mapping[str, Entry]) -> str | None:
@@ -74,14 +81,35 @@ def _has_blank_list(lesson: Lesson, text: str) -> bool:
     return is_unwritten(text, lesson, ENSEMBLE) and ExerciseCode(lesson, text).is_as_given(ENSEMBLE, "rules")
 
 
+def _members_of(module: ast.Module, class_name: str) -> dict[str, str]:
+    """The code of each method and constant of a class, without its comments and layout."""
+    node = class_in(module, class_name)
+    return {name: ast.dump(member) for member in (node.body if node else ()) for name in _names_bound_by(member)}
+
+
+def _clashing_helpers(rule: ServerRule, source: str, text: str, lesson: Lesson) -> set[str]:
+    """The names that mean different things in the rule's class and in `MyPeer`. Filling in runs no code to tell."""
+    copied = _members_of(parse(source), rule.exercise)
+    present = _members_of(ExerciseCode(lesson, text).module, PEER)
+    return {name for name in copied.keys() & present.keys() if copied[name] != present[name]} - {rule.name}
+
+
+def _without_members(body: str, names: Collection[str]) -> str:
+    lines = body.split("\n")
+    for node in reversed(parse(body).body):
+        if _names_bound_by(node) & set(names):
+            del lines[first_line_of(node) - 1 : node.end_lineno]
+    return "\n".join(lines)
+
+
 def _with_copy_of(rule: ServerRule, source: str, lesson: Lesson, text: str) -> str | None:
     """Copy a rule with its helpers, fields and imports from `source` into `MyPeer`, in place of its blank.
 
     Returns None if the copy would need a name that already has another meaning, or a base class of the learner's.
     """
     code = ExerciseCode(lesson, text)
-    present = methods_of(code.module, PEER)
-    body = method_in(source, rule.exercise) or ""
+    shared_helpers = _members_of(code.module, PEER).keys() - {rule.name}
+    body = _without_members(method_in(source, rule.exercise) or "", shared_helpers)
     original = class_in(parse(source), rule.exercise)
     peer = class_in(code.module, PEER)
     if original is None or peer is None or list(map(ast.unparse, original.bases)) != ["Peer"]:
@@ -90,7 +118,7 @@ def _with_copy_of(rule: ServerRule, source: str, lesson: Lesson, text: str) -> s
     present_decorators = list(map(ast.unparse, peer.decorator_list))
     decorators = [each for each in map(ast.unparse, original.decorator_list) if each not in present_decorators]
     definitions = _missing_definitions("\n".join([*decorators, body]), source, code.module)
-    if definitions is None or present.keys() & methods_of(parse(source), rule.exercise).keys() != {rule.name}:
+    if definitions is None or rule.name not in _members_of(parse(source), rule.exercise):
         return None
 
     body = reindented(body, indent_in(source, rule.exercise), indent_in(text, PEER))
@@ -144,7 +172,7 @@ def _statements_of(module: ast.Module) -> Iterator[ast.stmt]:
 def _names_bound_by(node: ast.stmt) -> set[str]:
     if isinstance(node, ast.Import | ast.ImportFrom):
         return {(alias.asname or alias.name).partition(".")[0] for alias in node.names}
-    if isinstance(node, ast.ClassDef | ast.FunctionDef):
+    if isinstance(node, ast.ClassDef | Function):
         return {node.name}
     return {part.id for part in ast.walk(node) if isinstance(part, ast.Name) and isinstance(part.ctx, ast.Store)}
 

@@ -1,7 +1,6 @@
 """The grader, the boards, the site, the servers, the lock and `learn fill` agree on which of a learner's code runs."""
 
 import json
-import re
 import subprocess
 from collections.abc import Callable
 from inspect import getfile, unwrap
@@ -12,7 +11,6 @@ import pytest
 from consensus_lab.grading.admission import fields_of, remedies_for
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import SOLUTIONS, find_lesson, lessons
-from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.user_modules import load_class, load_module
 from consensus_lab.site.browser.grading.step_replay import simulated
@@ -33,31 +31,13 @@ from consensus_lab.zookeeper.teaching.own_server.written import rules_in, step_w
 from consensus_lab.zookeeper.teaching.recordings.forgetting import ForgetfulStandIn
 from consensus_lab.zookeeper.teaching.requests.rule_taps import LessonPoints, OuterPoints
 from tests.conftest import REPO, needs
-from tests.zookeeper.teaching.own_server.learner import write
+from tests.zookeeper.teaching.own_server.learner import solution_of, solved, write
 
 ZAB = find_lesson("06_zab")
 
 
-def solution_of(rule: ServerRule) -> str:
-    return method_in(find_lesson(rule.lesson).read(SOLUTIONS), rule.exercise)
-
-
 def named(name: str) -> ServerRule:
     return next(rule for rule in (*RULES, *LOCK_RULES) if rule.name == name)
-
-
-def solved(folder: Path, rule: ServerRule, additions: str = "", first_line: str = "", decorator: str = "") -> Workbook:
-    """A right answer with these further members, whose rule begins with `first_line`."""
-    book = write(folder, "forward" if rule in REPEATED else rule.name)
-    method = solution_of(rule)
-    if first_line:
-        method = re.sub(rf"(def {rule.name}\((?s:.*?):\n)", rf"\1    {first_line}\n", method, count=1)
-    text = with_method(book.text, book.lesson, rule.exercise, f"{method}\n{additions}")
-    if decorator:
-        header = f"class {rule.exercise}("
-        text = text.replace(header, f"from dataclasses import dataclass, field\n{decorator}\n{header}")
-    book.write(text)
-    return book
 
 
 def answer_of(ask: Callable[[], object]) -> object:
@@ -271,6 +251,28 @@ def test_fill_copies_the_fields_of_a_class_with_its_rule(tmp_path: Path):
     peer = load_module(book.exercise).MyPeer
     assert not remedies_for(peer, ["succeeds", "may_commit"]).alone
     assert server_of([peer]).__dataclass_fields__["seen"].default_factory is list
+
+
+@pytest.mark.parametrize("other", [DEBUG, "debug = True\n"])
+def test_fill_takes_an_identical_helper_once_and_names_a_different_one(tmp_path: Path, other: str):
+    earlier = [solved(tmp_path, named("succeeds"), DEBUG), solved(tmp_path, named("may_commit"), other)]
+    book = write(tmp_path, "forward")
+    report = fill_in(book, earlier)
+    assert book.text.count("debug") == 1
+    is_filled = "may_commit" in ExerciseCode(book.lesson, book.text).written_rules("MyPeer")
+    assert is_filled == (other == DEBUG) == ("both define debug" not in report)
+    assert is_filled == (not refusal_of_servers(tmp_path))
+
+
+@pytest.mark.long
+def test_a_helper_that_fill_has_copied_gets_its_remedy_in_lesson_16(tmp_path: Path):
+    rule = "def succeeds(self, new, old):\n    return self.history(new) > self.history(old)\n"
+    election = write(tmp_path, "succeeds", rule + "def history(self, vote):\n    return vote.zxid, vote.sid\n")
+    book = write(tmp_path, "forward")
+    fill_in(book, [election, write(tmp_path, "may_commit")])
+    report = grade(book, only="MyPeer", briefly=True, strict=True)
+    failures = {result.message for result in report.results if result.status == "fail"}
+    assert failures == {TAKEN.format("history").replace("NumberingLeader", "MyPeer")}
 
 
 def test_a_class_from_outside_the_lessons_may_replace_any_method_but_no_constructor(tmp_path: Path):

@@ -22,7 +22,7 @@ from consensus_lab.zookeeper.wire.jute import encode
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from tests.patience import until
 from tests.zookeeper.serve.wire import NEW_SESSION, Wire
-from tests.zookeeper.teaching.own_server.learner import SOLUTION_FILES, line_with, write
+from tests.zookeeper.teaching.own_server.learner import SOLUTION_FILES, line_with, solved, write
 
 pytestmark = pytest.mark.long
 
@@ -57,8 +57,23 @@ def running(folder: Path, places: list[Path], size: int) -> Iterator[Servers]:
         ensemble.kill()
 
 
-def test_one_run_of_an_ensemble_calls_all_32_rules(tmp_path: Path):
-    with running(tmp_path, SOLUTION_FILES, size=3) as ensemble:
+def with_own_attributes(folder: Path) -> list[Path]:
+    """The solutions, each with a list of its own: in a field if it is a node's, and otherwise as the grader advises."""
+    for rule in RULES:
+        name = f"seen_by_{rule.name}"
+        if rule.lesson in ("05_election", "06_zab"):
+            solved(folder, rule, f"{name}: list = field(default_factory=list)\n", f"self.{name}.clear()", "@dataclass")
+        else:
+            solved(folder, rule, first_line=f'if not hasattr(self, "{name}"): self.{name} = []')
+    assert rules_in([folder]).classes()
+    return [folder]
+
+
+@pytest.mark.soak(in_ci=["plain"], covering="the solutions as they are")
+@pytest.mark.parametrize("answers", ["plain", "with-attributes"])
+def test_one_run_of_an_ensemble_calls_all_32_rules(tmp_path: Path, answers: str):
+    places = SOLUTION_FILES if answers == "plain" else with_own_attributes(tmp_path / "work")
+    with running(tmp_path, places, size=3) as ensemble:
         faults = ensemble.faults
         leader = faults.await_leader("at the beginning")
         follower = next(server for server in ensemble.servers.values() if server is not leader)
