@@ -213,19 +213,20 @@ class LockVisit:
 
     async def _show_program(self) -> None:
         self._begin(tr("Connect your own program"), "")
-        program = ["from consensus_lab.zookeeper.connect import connect"]
-        if {"before", "stand_in_line"} <= self._contest.own.written.keys():
-            program += ["from exercise import ExclusiveLock, SturdyLock", "class Lock(ExclusiveLock, SturdyLock): pass"]
-        else:
-            program.append("from consensus_lab.zookeeper.recipes.locks import Lock")
         address = self._servers.client_address(min(self._contest.modes))
-        program += [
-            f'async with connect("{address}") as zk:',
-            '    await zk.ensure_path("/jobs")',
-            '    async with Lock(zk, "/jobs") as token:',
-            "        print(token)",
+        program = [
+            "from kazoo.client import KazooClient",
+            f'zk = KazooClient("{address}")',
+            "zk.start()",
+            'lock = zk.Lock("/jobs")',
+            "with lock:",
+            "    print(int(lock.node[-10:]))",
+            "zk.stop()",
         ]
-        sentence = tr("In an `async def` of your own, the inner block runs with the lock held.")
+        sentence = tr(
+            "At work, take the lock from kazoo. This program gets it and prints its fencing token. The section "
+            '"Your lock at work" in the chapter on locks also handles a lost connection.'
+        )
         blamed = [mishap.suspects[0] for mishap in self._mishaps if len(mishap.suspects) == 1]
         doubts = disclaimer(rule for rule in self._written.values() if rule not in blamed)
         notes = [note for note in (summary_of(self._mishaps), doubts) if note]

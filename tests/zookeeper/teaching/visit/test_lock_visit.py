@@ -6,7 +6,6 @@ import asyncio
 import re
 import subprocess
 import sys
-import textwrap
 from pathlib import Path
 
 import pytest
@@ -50,10 +49,9 @@ async def test_the_learners_lock_survives_four_faults_on_the_learners_servers(tm
         await visitor.enter("your rule takes() rejected", "✓ c3 #2 ✗ c2 #1 rejected", "session expired")
         await visitor.enter("c4 has it", "have not passed their tests")
         assert all(ensemble.rule_calls()[rule] for rule in ("numbered", "close_session", "concerned", "missed"))
-        await visitor.enter("class Lock(ExclusiveLock, SturdyLock)", "does not vouch", "Enter: stop the servers")
-        body = textwrap.indent(visitor.app.screen.page.code, "    ")
-        command = [sys.executable, "-c", f"import asyncio\nasync def main():\n{body}\nasyncio.run(main())"]
-        token = await asyncio.to_thread(subprocess.check_output, command, cwd=tmp_path / "12_locks", timeout=PATIENCE)
+        await visitor.enter("KazooClient", "Your lock at work", "does not vouch", "Enter: stop the servers")
+        command = [sys.executable, "-c", visitor.app.screen.page.code]
+        token = await asyncio.to_thread(subprocess.check_output, command, timeout=PATIENCE)
         assert token.strip() == b"0"
         await visitor.pilot.press("r")
         await visitor.until(lambda: visitor.app.screen.page)
