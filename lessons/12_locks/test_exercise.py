@@ -58,7 +58,7 @@ class TestExclusiveLock:
         withstands(exercise.ExclusiveLock, OneAtATime)
         note = tr(
             "If somebody deletes your node while you wait, you still take the lock, "
-            "so it can have two holders. Read the names with `await self.line()`, "
+            "so it can have two holders. Read the names with await self.line(), "
             "which notices that."
         )
         with for_a_note(note):
@@ -126,7 +126,7 @@ class TestSturdyLock:
         note = tr(
             "If you reconnect to a server that lags behind, you miss your node, create "
             "a second one and wait for yourself. Call "
-            "`await again(self.zk.sync, self.path)` before each search for your node."
+            "await again(self.zk.sync, self.path) before each search for your node."
         )
         with for_a_note(note):
             keeps_in_each(
@@ -138,7 +138,7 @@ class TestSturdyLock:
         note = tr(
             "If two tasks share a client, one can take the other's node for its own, "
             "and then both hold the lock. Begin the node's name with "
-            "`self.zk.new_name()`, which differs in each call."
+            "self.zk.new_name(), which differs in each call."
         )
         with for_a_note(note):
             keeps_in_each(
