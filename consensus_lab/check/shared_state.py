@@ -262,10 +262,11 @@ def _name_of_attribute(owner_name: str, owner: Any, attribute: str) -> str:
 def _items(value: Any) -> Iterable[Any]:
     """Return the items of a value as the kernel reads them. If it cannot, return as much as Python reveals."""
     cls = type(value)
+    layout = layout_of(cls)  # this may add the class to ATOMS
     if cls in ATOMS or cls in (FunctionType, CACHED):
         return ()
     try:
-        return layout_of(cls).storage.items(value)
+        return layout.storage.items(value)
     except UnsupportedState:
         frame = value.gi_frame if cls is GeneratorType else None  # a generator that has ended has none
         position = frame.f_lasti if frame else None

@@ -7,6 +7,8 @@ import pytest
 
 from consensus_lab.check import NotProved, Ruling, explore
 from consensus_lab.kernel import Cast, Process, Start, message, upon
+from consensus_lab.protocols import two_phase_commit
+from consensus_lab.protocols.two_phase_commit.participant import Participant
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.zookeeper.teaching.simulation.cast import cast
 
@@ -173,3 +175,13 @@ def test_a_search_that_a_limit_has_ended_names_the_change_too(tmp_path: Path):
     with pytest.raises(NotProved, match=r"left out: c\d changes IDS") as refused:
         explore(endless, states=10).always()
     assert refused.value.verdict.stopped
+
+
+def test_a_rule_that_a_reader_has_put_into_a_class_of_the_library_is_watched(monkeypatch):
+    def receive(self, message, ctx, seen=[]):  # noqa: B006
+        seen.append(message)
+        return Process.receive(self, message, ctx)
+
+    monkeypatch.setattr(Participant, "receive", receive, raising=False)
+    with pytest.raises(NotProved, match="p1 changes seen,"):
+        explore(two_phase_commit.cast(1), timeouts=0).always()

@@ -16,7 +16,6 @@ from typing import Any, NamedTuple
 
 from consensus_lab.kernel import Disconnected, Start
 from consensus_lab.kernel.cast import PACKAGE_PREFIX
-from consensus_lab.kernel.state import attributes_of
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client.api import ZooKeeper
 from consensus_lab.zookeeper.client.cnxn import ENDED, SERVING, ClientCnxn
@@ -41,7 +40,7 @@ from consensus_lab.zookeeper.teaching.simulation.recipe_errors import (
     place_of,
 )
 from consensus_lab.zookeeper.teaching.simulation.recipe_isolation import Isolation, needs_isolation
-from consensus_lab.zookeeper.teaching.simulation.replaced_parts import added_fields, replace_parts
+from consensus_lab.zookeeper.teaching.simulation.replaced_parts import added_fields, replace_parts, usual_fields
 from consensus_lab.zookeeper.wire.framing import HEAD, framed
 from consensus_lab.zookeeper.wire.jute import encode
 from consensus_lab.zookeeper.wire.opcodes import AUTH_XID, OpCode
@@ -164,7 +163,7 @@ class LiveClient:
         self.send_thread = SendThread(cnxn)
         self.parts = (cnxn, self.send_thread, cnxn.hosts, cnxn.watch_manager, cnxn.event_thread)
         # The names of each part's attributes, so that those which a student's class adds can be told apart.
-        self._usual_fields = [(each, frozenset(attributes_of(each))) for each in self.parts] if part else []
+        self._usual_fields = [(each, usual_fields(each)) for each in self.parts] if part else []
         replace_parts(self.parts, part)  # the student's class becomes the class of the object that it extends
         self.zk = ZooKeeper(cnxn, self.send_thread, self)
 
@@ -554,7 +553,7 @@ class LiveClient:
             self._frozen_watches(freezer),
             freezer.freeze((self._sleeps, self._turn, self._store_answer, self._new_session)),  # its other waits
             freezer.freeze(self._stored_by_recipe()),
-            tuple(freezer.freeze(added_fields(part, usual_fields)) for part, usual_fields in self._usual_fields),
+            tuple(freezer.freeze(added_fields(part, usual)) for part, usual in self._usual_fields),
             tuple((login.scheme, login.credential) for login in cnxn.auth_infos),
             self._isolation.state() if self._isolation else None,
         )

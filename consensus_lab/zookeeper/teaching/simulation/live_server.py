@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 
 from consensus_lab.kernel import Address
 from consensus_lab.kernel.freezing import StateFreezer
-from consensus_lab.kernel.state import Unfreezable, attributes_of, slots_of
+from consensus_lab.kernel.state import Unfreezable, slots_of
 from consensus_lab.zookeeper.core.changes import OutstandingChanges
 from consensus_lab.zookeeper.core.connection import Connection
 from consensus_lab.zookeeper.core.data_node import DataNode
@@ -40,7 +40,7 @@ from consensus_lab.zookeeper.teaching.simulation.events import (
     WatchFired,
 )
 from consensus_lab.zookeeper.teaching.simulation.object_state import HistoryEntry, Incomparable
-from consensus_lab.zookeeper.teaching.simulation.replaced_parts import added_fields, classes_in
+from consensus_lab.zookeeper.teaching.simulation.replaced_parts import added_fields, classes_in, usual_fields
 from consensus_lab.zookeeper.teaching.simulation.wire import ConnectionCodec, frames_in
 from consensus_lab.zookeeper.wire.jute import decode
 from consensus_lab.zookeeper.wire.opcodes import OpCode
@@ -203,7 +203,7 @@ class LiveServer:
         # The parts whose class a student's has replaced, each with the names of the attributes that it had before.
         self._replaced_parts: list[tuple[object, frozenset[str]]] = []
         if self.part is not None:
-            before = [(part, type(part), frozenset(attributes_of(part))) for part in self._parts()]
+            before = [(part, type(part), usual_fields(part)) for part in self._parts()]
             OwnParts(classes_in(self.part)).put_into_server(self.server)
             self._replaced_parts = [(part, names) for part, cls, names in before if type(part) is not cls]
         self.connections: dict[Address, Connection] = {}
@@ -481,7 +481,7 @@ class LiveServer:
         if self.part is None:
             return ()
         connections = [self.connections[client] for client in sorted(self.connections)]
-        fields = [added_fields(part, usual_fields) for part, usual_fields in self._replaced_parts]
+        fields = [added_fields(part, usual) for part, usual in self._replaced_parts]
         if any(issubclass(kind, Connection) for kind in classes_in(self.part)):
             fields += [added_fields(connection, CONNECTION_FIELDS) for connection in connections]
         if not any(fields):

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from typing import Any
 
-from consensus_lab.kernel.state import slots_of
+from consensus_lab.kernel.state import attributes_of, slots_of
 from consensus_lab.zookeeper.own_parts import OwnParts, server_parts
 
-__all__ = ["added_fields", "classes_in", "replace_parts", "server_parts"]
+__all__ = ["added_fields", "classes_in", "replace_parts", "server_parts", "usual_fields"]
 
 
 def classes_in(given: type) -> tuple[type, ...]:
@@ -25,14 +25,19 @@ def replace_parts(parts: Iterable[Any], given: type | None) -> None:
         OwnParts(classes_in(given)).put_into(parts)
 
 
-def added_fields(part: object, usual_fields: Collection[str]) -> dict[str, Any]:
+def usual_fields(part: object) -> frozenset[str]:
+    """The names of a part's attributes before its class is replaced, including those that only have a default yet."""
+    return frozenset({*attributes_of(part), *vars(type(part))})
+
+
+def added_fields(part: object, usual: Collection[str]) -> dict[str, Any]:
     """The attributes that a student's methods have given a part, in the order of their names. They are state, too."""
     cls = type(part)
     fields = dict(getattr(part, "__dict__", {}))
     for name in slots_of(cls):
-        if name not in usual_fields and hasattr(part, name):
+        if name not in usual and hasattr(part, name):
             fields[name] = getattr(part, name)
     if cls.__module__ == OwnParts.__module__:
         # This class combines several others, and is in no file that a search watches. A rule reaches it as type(self).
         fields |= {f"class {name}": value for name, value in vars(cls).items() if not name.startswith("__")}
-    return {name: fields[name] for name in sorted(fields) if name not in usual_fields}
+    return {name: fields[name] for name in sorted(fields) if name not in usual}
