@@ -84,7 +84,7 @@ class Case:
         self._candidates = 0
         self._stale_reads = 0
         self._is_released = False
-        self._seen_zxid = 0  # the highest in any reply that a client has received
+        self._seen_zxid = 0  # the highest in any reply to a client that may have to move
         self._proposed: dict[tuple[int, ...], int] = {}  # the zxid for each session and xid
         self._changed = asyncio.Event()
 
@@ -169,8 +169,9 @@ class Case:
         self._candidates += 1
         return self._candidates == self.target
 
-    def note_reply(self, zxid: int, request: Exchange | None) -> None:
-        self._seen_zxid = max(self._seen_zxid, zxid)
+    def note_reply(self, session: int, zxid: int, request: Exchange | None) -> None:
+        if self.struck is None or self._is_victim(session):
+            self._seen_zxid = max(self._seen_zxid, zxid)
         # Curator also watches the ensemble's configuration, outside the root, but no program waits for that.
         if request and request.paths[0].startswith(self.root):
             self._note_read(request)
@@ -299,7 +300,7 @@ class Connection:
                 self.case.notify()
             else:
                 write_frame(self.client, frame)
-                self.case.note_reply(zxid, request)
+                self.case.note_reply(self.session, zxid, request)
 
 
 async def read_frame(reader: asyncio.StreamReader) -> bytes:

@@ -89,8 +89,8 @@ def in_thread(work: Callable[[], Any]) -> asyncio.Future[Any]:
     return asyncio.wrap_future(result)
 
 
-async def run_python(program: Program, case: Case) -> tuple[str, bool]:
-    """Return what the program prints, and whether it has stopped with ConnectionLoss."""
+async def run_python(program: Program, case: Case) -> tuple[str, str | None]:
+    """Return what the program prints, and the error with which it has stopped, if any."""
     if "asyncio.run(" not in program.code:  # It continues the earlier examples of its page.
         programs = programs_on(program.page)
         for earlier in programs[: programs.index(program)]:
@@ -99,8 +99,8 @@ async def run_python(program: Program, case: Case) -> tuple[str, bool]:
     try:
         await in_thread(partial(run_example, program.code, case.hosts, printed))
     except ConnectionLoss:
-        return printed.getvalue(), True
-    return printed.getvalue(), False
+        return printed.getvalue(), "ConnectionLoss"
+    return printed.getvalue(), None
 
 
 def compile_java(program: Program, folder: Path) -> list[str]:
@@ -108,14 +108,16 @@ def compile_java(program: Program, folder: Path) -> list[str]:
     need_curator()
     (name,) = re.findall(r"public class (\w+)", program.code)
     source = folder / f"{name}.java"
-    source.write_text(program.code.replace(f'"{ADDRESS}"', "args[0]"), "utf-8")
+    code = program.code.replace(f'"{ADDRESS}"', "args[0]")
+    code = code.replace("acquire(60,", "acquire(0,")  # The limit applies only once it has found a node to wait for.
+    source.write_text(code, "utf-8")
     jars = class_path(program.code)
     subprocess.run([needs("javac"), "-cp", jars, str(source)], check=True)
     return [needs("java"), "-Xmx64m", *QUICK, "-cp", f"{jars}:{folder}", name]
 
 
-async def run_java(command: list[str], case: Case) -> tuple[str, bool]:
-    """Return what the program prints, and whether it has stopped with ConnectionLoss."""
+async def run_java(command: list[str], case: Case) -> tuple[str, str | None]:
+    """Return what the program prints, and the error with which it has stopped, if any."""
     process = await asyncio.create_subprocess_exec(*command, case.hosts, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
     try:
         printed, errors = await process.communicate()
@@ -123,9 +125,11 @@ async def run_java(command: list[str], case: Case) -> tuple[str, bool]:
         if process.returncode is None:
             process.kill()
             await process.wait()
-    has_stopped = process.returncode != 0
-    assert not has_stopped or re.search(rb'thread "main" \S+ConnectionLossException', errors), errors.decode()
-    return printed.decode(), has_stopped
+    if process.returncode == 0:
+        return printed.decode(), None
+    error = re.search(r'thread "main" \S*?(\w+)Exception\b(?!\$)', errors.decode())
+    assert error, errors.decode()
+    return printed.decode(), error[1]
 
 
 class KazooLock:

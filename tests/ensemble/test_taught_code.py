@@ -18,6 +18,7 @@ import pytest
 from kazoo.exceptions import LockTimeout
 
 from consensus_lab.zookeeper.connect import connect
+from consensus_lab.zookeeper.recipes.basics import children_of
 from consensus_lab.zookeeper.recipes.locks import Lock
 from tests.course.recipe_pages import LANGUAGES, assert_says
 from tests.ensemble import taught_recipes as uses
@@ -111,7 +112,9 @@ def test_every_recipe_of_the_lessons_is_listed() -> None:
                 if is_derived or "zk" in inspect.signature(kind.__init__).parameters:
                     recipes.add((file.parent.name, name))
     listed = {(lesson, name) for name, (lesson, _) in USES.items()}
-    assert recipes - listed == {("24_workers", "Program"), ("07_znodes", "StatReader")}  # The last sends no request.
+    listed.add(("24_workers", "Program"))  # as "master" and "worker"
+    listed.add(("07_znodes", "StatReader"))  # It sends no request.
+    assert recipes == listed, "write a scenario for each recipe in taught_recipes.py, and list it in USES"
 
 
 @pytest.mark.soak(in_ci=["apache-Increment", "apache-whole lock"], covering="both ways to recognize one's own write")
@@ -119,7 +122,6 @@ def test_every_recipe_of_the_lessons_is_listed() -> None:
 def test_a_recipe_survives_each_fault_at_each_request(servers: RelayedEnsemble, name: str) -> None:
     load, use = RECIPES[name]
     counts = {fault: len(strike_each_request(servers, fault, scenario_of(load(), use))) for fault in Fault}
-    print(name, "cases:", *counts.values())
     only_reads = name in ("NewestFollower", "AttentiveParty", "StartLine")
     assert {fault for fault in Fault if not counts[fault]} == {f for f in Fault if only_reads and f.needs_a_write}
 
@@ -179,16 +181,21 @@ def test_a_program_prints_its_result_or_stops_as_its_page_says(
     )
 
     async def scenario(case: Case) -> None:
-        printed, has_stopped = await run(case)
-        if has_stopped:
-            assert case.struck
-            assert expected.startswith(printed)
-            assert_says(program.page, "t handle `ConnectionLoss`", "不处理 `ConnectionLoss`")
-        else:
+        printed, error = await run(case)
+        if error is None:
             assert printed == expected
+            return
+        assert case.struck
+        assert expected.startswith(printed)
+        if error == "Timeout":  # Curator has waited for itself.
+            assert servers.kind == APACHE
+            assert_says(program.page, "waits behind its own", "排在自己后面等待")
+            assert await children_of(case.bystander, "/locks/stock") == []
+        else:
+            assert error == "ConnectionLoss"
+            assert_says(program.page, "t handle `ConnectionLoss`", "不处理 `ConnectionLoss`")
 
     counts = [len(strike_each_request(servers, fault, scenario)) for fault in Fault]
-    print(name, "cases:", *counts)
     assert all(counts)
 
 
@@ -280,7 +287,6 @@ def test_the_kazoo_lock_survives_a_fault_or_waits_for_itself(servers: RelayedEns
         assert await case.bystander.get_children("/stock-lock") == []
 
     cases = strike_each_request(servers, Fault[fault], scenario)
-    print("kazoo cases:", len(cases))
     assert cases
     is_misled = servers.kind == APACHE and fault in ("LAGGING_FOLLOWER", "MOVE_BEFORE_COMMIT")
     assert len(waited) == int(is_misled)
