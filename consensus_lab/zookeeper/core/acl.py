@@ -280,18 +280,15 @@ def _validate_id(id: Id, providers: Providers) -> None:
         raise KeeperError(Code.INVALIDACL)
 
 
-def allows(acl: AccessList, perms: int, ids: Ids, providers: Providers) -> bool:
-    """Return whether a client with these ids has one of these permissions."""
-    return needs_no_entry(acl, ids) or has_entry(acl, perms, ids, providers)
-
-
 def needs_no_entry(acl: AccessList, ids: Ids) -> bool:
     """Return whether all is allowed, as it is for a superuser or with an empty ACL."""
     return not acl or any(id.scheme == SUPER.scheme for id in ids)
 
 
-def has_entry(acl: AccessList, perms: int, ids: Ids, providers: Providers) -> bool:
-    """Return whether an entry gives this client one of these permissions."""
+def allows(acl: AccessList, perms: int, ids: Ids, providers: Providers) -> bool:
+    """Return whether a client with these ids has one of these permissions."""
+    if needs_no_entry(acl, ids):
+        return True
     for entry in acl:
         if entry.perms & perms and covers(entry.id, ids, providers):
             return True

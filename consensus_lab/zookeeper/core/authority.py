@@ -7,9 +7,9 @@ from collections.abc import Callable
 from consensus_lab.zookeeper.core import recording
 from consensus_lab.zookeeper.core.acl import (
     Ids,
+    allows,
     covers,
     fix_up,
-    has_entry,
     needs_no_entry,
 )
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE, AccessList
@@ -47,14 +47,14 @@ class Authority:
         """
         if acl is None or acl is self.unchecked_acl or self._settings.skip_acl:
             return True
-        if needs_no_entry(acl, ids):
+        if needs_no_entry(acl, ids):  # A student's `grants` need not know these cases.
             return True
         # `perms` may be an IntFlag, on which `&` is slow.
         return bool(self.grants(acl, int(perms), ids))
 
     def grants(self, acl: AccessList, perms: int, ids: Ids) -> bool:
-        """Return whether an entry gives a client one of these permissions."""
-        return has_entry(acl, perms, ids, self._settings.providers)
+        """Return whether this ACL gives a client one of these permissions."""
+        return allows(acl, perms, ids, self._settings.providers)
 
     def means(self, id: Id, ids: Ids) -> bool:
         """Return whether the `id` in an ACL applies to a client with these `ids`."""
