@@ -274,6 +274,9 @@ class EditCheck:
         if never_run := self.edits.lines - self.lines_run:
             lines = _lines_in_words(never_run)
             return tr("Part of your change never ran, so nothing is known about it: {lines}.", lines=lines)
+        for verdict in verdicts:
+            if verdict and verdict.unseen_change:
+                return translated(verdict.unseen_change)
         if not verdicts or not all(verdict and verdict.proved for verdict in verdicts):
             return tr("With the faults that matter, there are too many schedules to search them all in a browser.")
         if never_searched := self.edits.lines - self.lines_searched:
