@@ -30,4 +30,5 @@ def test_the_counter_takes_as_many_tries_as_the_page_says():
 @pytest.mark.parametrize("language", LANGUAGES)
 def test_the_example_prints_what_it_says(language, tmp_path, capsys):
     listed, gone = printed_by_example("services", language, tmp_path, capsys)
-    assert_says("services", f'"web")]) # {listed} print(await instances(caller, "/services", "web")) # {gone}')
+    assert_says("services", f'"web")]) # {listed} ')
+    assert_says("services", f'print(await instances(caller, "/services", "web")) # {gone}')
