@@ -283,6 +283,7 @@ TAUGHT = {
         lacks={
             **NEEDS_ITS_PATH,
             REPLACED_CLIENT: (),
+            "All its clients run the same recipe, and none is kazoo's.": ("two_clients_meet_round_after_round",),
             "Nobody deletes its nodes.": ("a_double_barrier_is_left_when_its_path_is_deleted",),
             CANCELED: (
                 CANCELED_REQUEST,
