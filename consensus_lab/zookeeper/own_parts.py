@@ -98,8 +98,19 @@ class OwnParts:
         """Change the class of each of these objects that a student's class extends."""
         for part in parts:
             own_class = self.class_for(type(part))
-            if own_class is not type(part):
+            if own_class is type(part):
+                continue
+            try:
                 part.__class__ = own_class
+            except TypeError:
+                # An object cannot gain slots. Real servers refuse such a class, but its rule is still graded.
+                part.__class__ = self._with_only_methods(type(part))
+
+    def _with_only_methods(self, original: type) -> type:
+        members: dict[str, object] = {}
+        for kind in reversed(self._extensions_of(original)):
+            members |= {name: member for name, member in vars(kind).items() if callable(member)}
+        return type(original.__name__, (original,), members)
 
     def _extensions_of(self, original: type) -> list[type]:
         """The classes that `original` lacks and that fit it, the latest one first."""

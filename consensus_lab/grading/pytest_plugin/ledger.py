@@ -12,7 +12,7 @@ import pytest
 
 from consensus_lab.grading.admission import Remedies
 from consensus_lab.grading.credit.signed_log import Orders
-from consensus_lab.grading.findings import NotJudged, NotWritten, Refuted
+from consensus_lab.grading.findings import NotJudged, NotWritten, Refuted, is_unsafe
 from consensus_lab.grading.judged import notes
 from consensus_lab.grading.predictions import Prediction
 from consensus_lab.grading.projects.guards import guarding
@@ -78,7 +78,7 @@ class Ledger:
         endless_classes = set() if is_stage(item) else self.endless_classes
         timed_classes = (Process, Prediction, Adversary)  # Each call of a method of these has a time limit of its own.
         time_limits = rule_limit(endless_classes, in_all=seconds, roles=timed_classes, ticked=self.on_progress)
-        with _giving(remedies), guarding(guarded_module, seconds), time_limits:
+        with _giving(remedies, item), guarding(guarded_module, seconds), time_limits:
             try:
                 return (yield)
             except Refuted as error:
@@ -115,7 +115,7 @@ class Ledger:
 
 
 @contextmanager
-def _giving(remedies: Remedies) -> Iterator[None]:
+def _giving(remedies: Remedies, item: pytest.Item) -> Iterator[None]:
     """A test that passes keeps its points, and gets the remedies as notes.
 
     If it fails, the cause may be a skipped constructor or a hidden helper, whose symptoms would only mislead.
@@ -125,10 +125,12 @@ def _giving(remedies: Remedies) -> Iterator[None]:
         yield
     except (NotWritten, NotJudged):
         raise
-    except Exception:
+    except Exception as error:
         if not remedies.alone:
             raise
-        raise NotAdmitted(remedies.alone) from None
+        refusal = NotAdmitted(remedies.alone)
+        refusal.unsafe = is_unsafe(error, describe_test(item)["rubric"])  # Only the words change, and not the points.
+        raise refusal from None
     notes.shortcomings.extend(filter(None, remedies))
 
 

@@ -47,6 +47,8 @@ class NoRule(AssertionError):
 class NotAdmitted(AssertionError):
     """A test has failed on a class that must be changed before it can run anywhere: see `grading.admission`."""
 
+    unsafe = False  # whether the failure that this replaces has shown a safety violation
+
 
 class Unloadable(pytest.fail.Exception):  # type: ignore[name-defined,misc]
     """The file raises an error when it is run."""

@@ -213,7 +213,8 @@ def test_a_class_works_everywhere_or_gets_one_remedy_in_its_step(tmp_path: Path,
     remedy = refusal_of_servers(tmp_path)
     assert sentences == ({remedy} if remedy else set())
     assert not (way == "advice" and remedy)
-    assert not (way == "idle-constructor" and failures)
+    had_points_before = way == "idle-constructor" or case == "OrderlyConnection-slots"
+    assert not (had_points_before and failures)
 
     run = replay(book.lesson, step_with(rule.lesson, exercise), book.exercise)
     assert run is None or run.error in ("", remedy)
@@ -233,6 +234,17 @@ def test_every_class_that_is_admitted_has_its_attribute_in_a_server(tmp_path: Pa
         }
         rules = find_lesson(rule.lesson).exercise_named(exercise).rules
         assert (not remedies_for(kind, rules).alone) == works.get(way, False), exercise
+
+
+@pytest.mark.long
+def test_a_remedy_does_not_excuse_an_unsafe_rule(tmp_path: Path):
+    unsafe_rule = step_with("06_zab", "CommittingLeader").start
+    plain = grade(write(tmp_path, "may_commit", unsafe_rule), only="CommittingLeader")
+    book = write(tmp_path, "may_commit", unsafe_rule + "def handshake(self):\n    return 1\n")
+    with_helper = grade(book, only="CommittingLeader")
+    assert any("Rename" in result.message for result in with_helper.results)
+    assert plain.halved
+    assert with_helper.score == plain.score
 
 
 @pytest.mark.long
