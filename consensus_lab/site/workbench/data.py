@@ -18,6 +18,7 @@ from consensus_lab.grading.lessons import SOLUTIONS, Exercise, Lesson
 from consensus_lab.grading.tasks import available_calls, task_of
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.old_versions.blanks import CHECKSUMS
+from consensus_lab.old_versions.starts import STARTS
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_module
@@ -71,6 +72,9 @@ def described(lesson: Lesson) -> dict[str, Any]:
         "uses": lesson.uses,
         "shipped": shipped_code,
         "released_blanks": {name: sums for name, sums in CHECKSUMS.items() if name in namespace and not lesson.own},
+        "released_starts": {
+            name: old for (owner, name), old in STARTS.items() if owner == lesson.name and not lesson.own
+        },
         "handout": as_html(handout, "handout"),
         "exercises": [_described_exercise(lesson, exercise, handout) for exercise in lesson.exercises],
         "members": {name: members_of(value) for name, value in namespace.items() if isinstance(value, type)},
@@ -119,6 +123,7 @@ def _described_exercise(lesson: Lesson, exercise: Exercise, handout: str) -> dic
         hints.append({"title": title, "html": as_html(body, "hint")})
     return {
         "name": exercise.name,
+        "rules": exercise.rules,
         "question": exercise.question,
         "extra": exercise.extra,
         "warmUp": exercise.warm_up,

@@ -12,6 +12,7 @@ from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.time_limit import time_limit
 from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.steps.exercise_code import ExerciseCode
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.methods import blocking_flaw, hand_in_notice, is_as_given, is_unwritten
 from consensus_lab.steps.own_rules import board_for, offer_of_name
@@ -93,6 +94,8 @@ class Ending:
             return "unchanged"
         if blocking_flaw(book.text, lesson, step.exercise):
             return "broken"
+        if not ExerciseCode(lesson, book.text).written_rules(step.exercise):
+            return "unwritten"  # It has only comments, helpers or half a rule, so the library's version runs.
         return "failed" if book.verdicts.get(step.exercise) == "failed" else "untested"
 
     def _hand_in_notice(self, book: Workbook) -> str:

@@ -89,6 +89,9 @@ def make_mistakes(newcomer, card: StepOnPage) -> None:
     ActionChains(newcomer).key_down(Keys.CONTROL).send_keys(Keys.ENTER).key_up(Keys.CONTROL).perform()
     assert "a loop that never ends" in card.verdict
 
+    card.write(f"{INQUIRE}    # later\n    raise NotImplementedError")
+    until(lambda: Place(newcomer, ".step-rules").read("li:nth-child(2)").endswith("The library's"))
+
     card.write("self.ask(DecisionRequest(self.tx), ctx)")
     assert "The first line of the rule is missing" in card.run()
 

@@ -99,6 +99,15 @@ def test_every_ending_fits_a_small_window_and_has_a_digit_for_each_choice(langua
         assert "foretell" not in page.plain()
 
 
+def test_a_blank_with_a_comment_is_not_called_the_learners_rule() -> None:
+    book = begun("01")
+    step = steps_of(book.lesson).named("count-the-votes")
+    book.write(with_method(book.text, book.lesson, step.exercise, "# later\n" + method_in(book.text, step.exercise)))
+    ending = Ending(Walk(Place(book.lesson, ENDING), Progress(Preferences())))
+    assert not ending.steps_with("untested")
+    assert step in [each.step for each in ending.steps_with("unwritten")]
+
+
 @pytest.mark.long
 @on_screen
 async def test_an_ending_tests_the_rules_that_were_written_elsewhere() -> None:

@@ -131,6 +131,15 @@
       return marks.verdictOf(this.lesson, this.work.record, exercise);
     }
 
+    /** Whether a board runs any rule of this exercise. A comment is work too, but it doesn't run. @param {string} exercise */
+    hasWrittenRule(exercise) {
+      const { exercises, shipped, starts, released_starts: releasedStarts } = this.lesson;
+      const given = [methods.methodIn(shipped, exercise) ?? "", starts[exercise] ?? "", ...(releasedStarts[exercise] ?? [])];
+      /** @type {string[]} */
+      const rules = exercises.find((/** @type {any} */ { name }) => name === exercise).rules;
+      return rules.some((rule) => methods.isWritten(this.methodOf(exercise) ?? "", rule, given));
+    }
+
     /** @param {string} file @param {string} exercise */
     #isUnwritten(file, exercise) {
       return methods.isUnwritten(file, this.lesson.shipped, exercise, this.lesson.released_blanks[exercise]);

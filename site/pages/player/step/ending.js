@@ -22,7 +22,9 @@
   function stateOf({ lesson, name }) {
     const desk = desks.get(lesson);
     const state = desk.stateOf(name);
-    return isDoubtful(state) && desk.brokenClasses()?.includes(name) ? "broken" : state;
+    if (!isDoubtful(state)) return state;
+    if (desk.brokenClasses()?.includes(name)) return "broken";
+    return desk.hasWrittenRule(name) ? state : "unwritten";
   }
 
   /** Returns a function that calls `act` once the reader has stopped typing, and the element is near. @param {Element} element @param {() => void} act */

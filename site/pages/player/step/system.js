@@ -21,7 +21,7 @@
       const { lesson, record, broken } = works.get(source.lesson) ?? {};
       if (!record) continue;
       const methodIn = (/** @type {string} */ file) => methods.methodIn(file, source.exercise) ?? "";
-      const given = [methodIn(lesson.shipped), source.start, ...(lesson.released_starts?.[source.exercise] ?? [])];
+      const given = [methodIn(lesson.shipped), source.start, ...(lesson.released_starts[source.exercise] ?? [])];
       if (!methods.isWritten(methodIn(record.files[MAIN]), name, given)) continue;
       if (!broken?.includes(source.exercise)) return marks.verdictOf(lesson, record, source.exercise);
       state = "broken";
