@@ -270,7 +270,7 @@ class TestIncrement:
         withstands(exercise.Increment, CountsOnce)
         lacks_sync = tr(
             "Your client can miscount if its next server has not applied its write "
-            "yet. After `ConnectionLoss`, call `sync` before you conclude from a read "
+            "yet. After ConnectionLoss, call sync before you conclude from a read "
             "that the write was lost."
         )
         with for_a_note(lacks_sync):

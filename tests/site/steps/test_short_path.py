@@ -3,7 +3,9 @@
 import pytest
 from selenium.webdriver.common.keys import Keys
 
+from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.steps.files import Step
+from consensus_lab.steps.methods import method_in
 from consensus_lab.steps.units import unit_named
 from tests.site.conftest import drain, look
 from tests.site.steps.learner import LAPTOP, Place, StepOnPage
@@ -76,6 +78,15 @@ def run_my_lock(card: Place) -> None:
     assert "zk show --lock --peer progress-" in card.read(".system-real pre code")
 
 
+def a_lock_without_sync_passes_with_a_note(browser) -> None:
+    card = StepOnPage(browser, "lost-reply")
+    assert not card.all(".step-shortcoming")
+    solution = method_in(find_lesson("locks").read("solution.py"), "SturdyLock")
+    card.write(solution.replace("await again(self.zk.sync, self.path)", ""))
+    assert "earns its points" in card.run()
+    assert "a server that lags behind" in card.read(".step-shortcoming")
+
+
 def a_syntax_error_is_not_my_rule(browser, card: Place) -> None:
     StepOnPage(browser, "paused-holder").write("def takes(self, write):\n    return write.token >=")
     card.click(".trial .step-words")
@@ -100,6 +111,7 @@ def test_a_newcomer_gets_from_the_first_znode_to_their_own_lock(newcomer, addres
     take_the_unit(newcomer, "locks")
     card = Place(newcomer, "#run-my-lock")
     run_my_lock(card)
+    a_lock_without_sync_passes_with_a_note(newcomer)
     a_syntax_error_is_not_my_rule(newcomer, card)
 
     card.click("a[href='locks.html#your-lock-at-work']")

@@ -149,6 +149,17 @@ async def test_only_the_tests_give_a_verdict_and_it_holds_only_for_the_text_that
         assert "step 3 of" in await learner.press("escape", "n")
 
 
+@on_screen
+async def test_a_pass_with_a_note_shows_the_note_instead_of_the_run() -> None:
+    locks = find_lesson("locks")
+    solution = method_in(locks.read("solution.py"), "SturdyLock")
+    async with in_editor(lesson=locks, step="lost-reply") as learner:
+        shown = await learner.run(solution.replace("await again(self.zk.sync, self.path)", ""))
+        assert "Your rule earns its points, but there is a note on it" in shown
+        assert "a server that lags behind" in shown
+        assert "Enter: go on" in shown
+
+
 SWALLOWING_LOOP = "    while True:\n        try:\n            while True: pass\n        except BaseException: pass"
 MISHAPS = {
     "input": (HEADER + "    input()", "input() cannot be used here"),

@@ -224,8 +224,8 @@ class LockVisit:
             "zk.stop()",
         ]
         sentence = tr(
-            "At work, take the lock from kazoo. This program gets it and prints its fencing token. The section "
-            '"Your lock at work" in the chapter on locks also handles a lost connection.'
+            "At work, take the lock from kazoo. This program prints its fencing token. On the site, "
+            '"Your lock at work" adds what to do without a connection, and "In practice" goes on from there.'
         )
         blamed = [mishap.suspects[0] for mishap in self._mishaps if len(mishap.suspects) == 1]
         doubts = disclaimer(rule for rule in self._written.values() if rule not in blamed)
