@@ -57,7 +57,7 @@ class Verdict:
     @property
     def headline(self) -> Span:
         if self.shortcomings:
-            return Span(tr("✓ Your rule earns its points, but there is a note on it."), "amber", bold=True)
+            return Span(tr("✓ Your rule earns its points, but it is not ready for real use."), "amber", bold=True)
         if self.has_passed:
             return Span(tr("✓ Your rule passes all of its tests."), "green", bold=True)
         if self.failure is not None:

@@ -155,7 +155,7 @@ async def test_a_pass_with_a_note_shows_the_note_instead_of_the_run() -> None:
     solution = method_in(locks.read("solution.py"), "SturdyLock")
     async with in_editor(lesson=locks, step="lost-reply") as learner:
         shown = await learner.run(solution.replace("await again(self.zk.sync, self.path)", ""))
-        assert "Your rule earns its points, but there is a note on it" in shown
+        assert "Your rule earns its points, but it is not ready for real use" in shown
         assert "a server that lags behind" in shown
         assert "Enter: go on" in shown
 

@@ -106,7 +106,7 @@
     if (hasUnjudgedTests) heading = lab.tr("Your rule passes the tests that a browser can run.");
     /** @type {string[]} */
     const shortcomings = report?.shortcomings[facts.name] ?? [];
-    if (shortcomings.length > 0) heading = lab.tr("Your rule earns its points, but there is a note on it.");
+    if (shortcomings.length > 0) heading = lab.tr("Your rule earns its points, but it is not ready for real use.");
     const notes = shortcomings.map((sentence) => make("p.step-shortcoming", sentence));
     const unjudged = hasUnjudgedTests && make("p.step-aside", lab.tr("Its tests on real servers were not run, because they need the installed program."));
     const rules = mainRulesOf(card.facts.unit);
