@@ -141,6 +141,12 @@ class Process:
         return duplicate
 
 
+def name_step_after(method: str, ctx: Context) -> None:
+    """Let traces and pictures name another method for this step, if the running rule only prepares a call of it."""
+    if ctx._rule is not None:
+        ctx._rule = ctx._rule._replace(method=method)
+
+
 def rules_upon(process: type[Process], kind: type) -> tuple[Rule, ...]:
     """The rules of a class for one kind of message; those that name states come first."""
     rules = [rule for rule in process.RULES if rule.kind is kind]

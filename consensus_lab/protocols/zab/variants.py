@@ -24,6 +24,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from consensus_lab.kernel import Address, Context, upon
+from consensus_lab.kernel.process import name_step_after
 from consensus_lab.kernel.quorum import Joint, Quorum
 from consensus_lab.protocols.election.elector import SETTLED
 from consensus_lab.protocols.zab.application import (
@@ -469,6 +470,7 @@ class ReconfigPeer(Peer):
         """Tell a server that looks for a leader who leads, and the active
         configuration.
         """
+        name_step_after("answer", ctx)
         if self.configuration is not None and heard.state is State.LOOKING:
             ctx.reply(Activated(self.configuration))
         if self.has_vote(ctx):

@@ -14,6 +14,7 @@ from itertools import groupby
 from typing import Any, ClassVar
 
 from consensus_lab.kernel import Address, Context, upon
+from consensus_lab.kernel.process import name_step_after
 from consensus_lab.old_versions.quorum_peer import OldNames
 from consensus_lab.protocols.election.messages import UNTRUSTED
 from consensus_lab.protocols.zab import messages as m
@@ -151,6 +152,7 @@ class QuorumPeer(ReconfigPeer, OldNames):
     @upon(Requests, when=LEARNING)
     def take_own_requests(self, requests: Requests, ctx: Context) -> None:
         """Pass on what this server's own clients need from the leader."""
+        name_step_after("forward", ctx)
         self.pass_on_requests(requests.requests, ctx.me, ctx)
 
     def pass_on_requests(
