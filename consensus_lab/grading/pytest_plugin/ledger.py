@@ -131,7 +131,9 @@ def _giving(remedies: Remedies, item: pytest.Item) -> Iterator[None]:
         refusal = NotAdmitted(remedies.alone)
         refusal.unsafe = is_unsafe(error, describe_test(item)["rubric"])  # Only the words change, and not the points.
         raise refusal from None
-    notes.shortcomings.extend(filter(None, remedies))
+    note = "As it is, this class won't run on real servers or a free board. {remedy}"
+    for remedy in filter(None, remedies):
+        notes.shortcomings.append(tr(note, remedy=remedy))
 
 
 def _submission_of(item: pytest.Item) -> Submission | None:

@@ -358,12 +358,16 @@ class StandsInLineOnce(InLine):
         me = run.clients[call.client].me
         name_pattern = rf"({re.escape(me)}|.*{UUID}).*{WRITER}\d{{10}}"  # as in c1__lock__0000000007
         if not re.fullmatch(name_pattern, call.result):
+            if re.fullmatch(rf".*{WRITER}\d{{10}}", call.result):
+                mistake = tr("Your client gave its node a name that may not be unique.")
+            else:
+                mistake = tr("Your client gave its node a name that others do not recognize.")
             call.fail(
                 "{client} named its node {result}. The name must begin with self.zk.new_name() or a UUID, and have "
                 "__lock__ directly before the number that the server appends.",
                 must="{client} gives its node a unique name that has __lock__ before the number",
                 result=brief(call.result),
-                plainly=tr("Your client gave its node a name that others do not recognize."),
+                plainly=mistake,
             )
 
 
