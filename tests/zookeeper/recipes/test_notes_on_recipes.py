@@ -45,7 +45,7 @@ def test_an_answer_is_judged_by_what_it_counts() -> None:
 @pytest.mark.parametrize(
     ("lesson_name", "exercise", "lines", "remedy"),
     [
-        ("07_znodes", "Increment", SYNC, "call `sync`"),
+        ("07_znodes", "Increment", SYNC, "call sync"),
         ("11_services", "LastingInstance", RETURN_IF_CLOSED, "Return if"),
     ],
     ids=["Increment", "LastingInstance"],
