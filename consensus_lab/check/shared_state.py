@@ -202,6 +202,8 @@ def _may_hold_users_data(name: str, value: Any) -> bool:
         return _is_users_code(value)
     if cls in ATOMS or issubclass(cls, UNWATCHED_TYPES) or cls.__module__ in UNWATCHED_PACKAGES:
         return False
+    if layout.has_dict and not hasattr(value, "__dict__"):
+        return False  # It hides its attributes, as a JavaScript object in a browser does.
     return not layout.is_ours and not is_code(value)
 
 
