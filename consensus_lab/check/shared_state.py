@@ -175,6 +175,11 @@ def put_back(variables: Iterable[Variable]) -> None:
 # `kernel.state` says what any value consists of, but it stops at code: modules, classes, functions, and the members of
 # an Enum. The user's code can hold data, too. So this walk enters that code, and leaves all else to the kernel.
 
+RAN: set[Any] = set()
+"""The parts of a user's code that have run. `unused_rules` adds methods, and the site's editor adds changed lines.
+
+The probes that do so can be reached from that code. But no rule reads this set, so it is not watched.
+"""
 UNWATCHED_TYPES = (IOBase, FrameType, GetSetDescriptorType, MemberDescriptorType, UnionType)
 """Files, and objects of Python's own that hold no data of the user's."""
 UNWATCHED_PACKAGES = ("_abc", "weakref")
@@ -201,6 +206,8 @@ def _may_hold_users_data(name: str, value: Any) -> bool:
     if issubclass(cls, ModuleType | type | Enum) or cls in (FunctionType, CACHED):
         return _is_users_code(value)
     if cls in ATOMS or issubclass(cls, UNWATCHED_TYPES) or cls.__module__ in UNWATCHED_PACKAGES:
+        return False
+    if value is RAN:
         return False
     if layout.has_dict and not hasattr(value, "__dict__"):
         return False  # It hides its attributes, as a JavaScript object in a browser does.

@@ -13,6 +13,7 @@ from types import FunctionType
 from typing import Any, NamedTuple
 
 from consensus_lab.check.engine.local_states import LocalState
+from consensus_lab.check.shared_state import RAN
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import PACKAGE_PREFIX
 from consensus_lab.kernel.failure import is_users_file
@@ -20,8 +21,6 @@ from consensus_lab.language.sentences import in_clauses, tr
 
 FOR_SCREENS = {"displays", "facts", "waits_for", "arrival", "deed"}
 """Methods that only describe a process to a reader. A search is not expected to run them."""
-RAN: set[Any] = set()
-"""The parts of a user's code that have run. This module adds methods, and the site's editor adds changed lines."""
 
 
 class UsersRule(NamedTuple):

@@ -26,6 +26,7 @@ from typing import NamedTuple
 from consensus_lab.board.style import role_of
 from consensus_lab.check import Ruling, Verdict
 from consensus_lab.check.fuzz.shortening import Player
+from consensus_lab.check.shared_state import RAN
 from consensus_lab.check.trials import (
     RAISES,
     EditTrial,
@@ -38,7 +39,6 @@ from consensus_lab.check.trials import (
     judging,
 )
 from consensus_lab.check.trials.plans import trials_for
-from consensus_lab.check.unused_rules import RAN
 from consensus_lab.kernel import CLIENT, Cast, Effect, Force, Node, Note, Process, Send, Start
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.display import message_text

@@ -18,7 +18,7 @@ from dataclasses import replace
 from difflib import SequenceMatcher
 from typing import Any, NamedTuple
 
-from consensus_lab.check.unused_rules import RAN
+from consensus_lab.check.shared_state import RAN
 from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.context import Rule, TimeLimit
 from consensus_lab.kernel.python_errors import explained
@@ -220,7 +220,7 @@ def line_in_rule(error: BaseException | None) -> int | None:
 # version of Python.
 
 PROBE = "_note_line"
-"""The name by which the reader's code finds `unused_rules.RAN.add`."""
+"""The name by which the reader's code finds `shared_state.RAN.add`."""
 Line = tuple[str, int]
 """The name of a rule, and the number of a line in the reader's text."""
 
