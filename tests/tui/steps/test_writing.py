@@ -214,8 +214,8 @@ async def test_a_teachers_lesson_with_its_own_protocol_runs_on_the_learners_rule
         while not isinstance(app.screen, WritingScreen):
             await typed(app, pilot, "n")
         learner = Learner(pilot)
-        await learner.press("ctrl+r")
-        assert "Your rule fails a test" in await learner.wait()
+        still_faulty = learner.screen.draft.text + "    pass"  # Untouched, it would not count as the learner's.
+        assert "Your rule fails a test" in await learner.run(still_faulty)
         assert learner.screen.projector.film.slides[-1].scene.alarm, "the faulty rule does its harm again"
         assert "mine with your rules" in await learner.press("escape", "n", "enter")
 
