@@ -207,9 +207,7 @@ def _advice_on_runtime_errors() -> dict[str, str]:
         r"^FrozenInstanceError": tr(
             "A message or a record cannot be changed. Create a new one with the values you need."
         ),
-        r"^AttributeError.* attribute '(?P<name>\w+)'$": tr(
-            "Check the spelling of .{name}, and what kind of value stands before the dot."
-        ),
+        r"^AttributeError.* attribute '(?P<name>\w+)'$": tr("The value before .{name} has no such attribute."),
         r"missing 1 required .*: 'ctx'": tr("This method needs ctx as its last argument."),
         r"(?P<name>\w+)(\.__\w+__)?\(\) missing .*: (?P<lacking>'.*)": tr("{name}(...) also needs {lacking}."),
         r"takes .* positional .* given": tr("The call has too many arguments. Python counts self as one."),

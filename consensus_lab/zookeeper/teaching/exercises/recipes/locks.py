@@ -355,7 +355,10 @@ class StandsInLineOnce(InLine):
                 result=brief(call.result),
                 plainly=tr("Your lock can have two holders."),
             )
-        me = run.clients[call.client].me
+        self._check_name(call, me=run.clients[call.client].me)
+
+    def _check_name(self, call: RecipeCall, me: str) -> None:
+        """The node's name must be unique, and other clients must recognize it as a lock's."""
         name_pattern = rf"({re.escape(me)}|.*{UUID}).*{WRITER}\d{{10}}"  # as in c1__lock__0000000007
         if not re.fullmatch(name_pattern, call.result):
             if re.fullmatch(rf".*{WRITER}\d{{10}}", call.result):
