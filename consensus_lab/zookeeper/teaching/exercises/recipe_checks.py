@@ -71,9 +71,9 @@ def every_schedule(recipe: Callable[..., Any], number: int = 2, *, expiries: int
         reason = undecided.verdict.unseen_change
         if not reason or any(variable.has_changed() for variable in variables):
             raise NotJudged(str(undecided)) from None
-        # No schedule has failed, and the change is not a plain one to a global variable. As in a project, it is free.
-        remark = "The model checker could not judge your protocol, which costs no points: {reason}"
-        notes.remarks.append(tr(remark, reason=in_clauses(reason)))
+        # No schedule has failed, and earlier releases did not notice this change. So the answer keeps its points.
+        note = "The model checker could not judge your protocol, which costs no points: {reason}"
+        notes.shortcomings.append(tr(note, reason=in_clauses(reason)))
         return
     tally.update(searches=1)  # The grader's summary counts what the answer has survived.
 
