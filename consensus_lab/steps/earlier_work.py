@@ -34,8 +34,10 @@ Filler = Callable[[Lesson, str, Mapping[str, EarlierFile]], Filled]
 """Gets a lesson, the text of the learner's file, and the files of other lessons by the names of those."""
 
 
-def report_on(filled: Sequence[str], begun: Sequence[str], *, uses_earlier_work: bool = True) -> str:
-    """Say which rules were filled in, and which were not, because the learner has begun to write in them."""
+def report_on(
+    filled: Sequence[str], begun: Sequence[str], remedies: Sequence[str] = (), *, uses_earlier_work: bool = True
+) -> str:
+    """Say which rules were filled in, which ones the learner has begun, and what blocks the others."""
     sentences = []
     if filled and uses_earlier_work:
         sentences.append(tr("Filled in from your earlier work: {rules}.", rules=", ".join(filled)))
@@ -45,6 +47,7 @@ def report_on(filled: Sequence[str], begun: Sequence[str], *, uses_earlier_work:
     if begun:
         sentence = "These rules were left as they are, because you have begun to write in them: {rules}."
         sentences.append(tr(sentence, rules=", ".join(begun)))
+    sentences += remedies
     return " ".join(sentences) or tr("Nothing in this lesson can be filled in from your earlier work.")
 
 

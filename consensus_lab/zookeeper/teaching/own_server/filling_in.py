@@ -59,9 +59,7 @@ def fill_in(lesson: Lesson, text: str, earlier: Mapping[str, EarlierFile]) -> Fi
     if method:
         text = with_method(text, lesson, ENSEMBLE, method)
         filled.append(f"{ENSEMBLE}.rules")
-    has_report = bool(filled or begun) or not remedies
-    report = [report_on(filled, begun, uses_earlier_work=uses_earlier_work)] if has_report else []
-    return Filled(text, tuple(filled), " ".join([*report, *remedies]))
+    return Filled(text, tuple(filled), report_on(filled, begun, remedies, uses_earlier_work=uses_earlier_work))
 
 
 def _new_list(lesson: Lesson, text: str, listed: Mapping[str, Entry]) -> str | None:
