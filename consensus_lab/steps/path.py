@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from typing import TypeVar
 
 from consensus_lab.grading.lessons import PATH, Lesson, course, lessons
+from consensus_lab.language.sentences import translated
 from consensus_lab.scenarios.descriptor import OwnSystem, descriptor, from_toml
 from consensus_lab.steps.units import Unit, has_steps, listed_units, units
 
@@ -33,6 +34,14 @@ class SideTrip(Destination):
 
 
 @dataclass(frozen=True)
+class Project:
+    """A project that hangs off a stop. It is no part of the order in which `learn` follows the path."""
+
+    lesson: str  # the name of its folder
+    offer: str = ""  # if the stop's ending invites the learner to its first stage; show it through `translated`
+
+
+@dataclass(frozen=True)
 class Stop(Destination):
     """A unit, or a real system on the learner's rules. The tour is the stop that is neither."""
 
@@ -41,6 +50,7 @@ class Stop(Destination):
     optional: bool = False  # whether it may be skipped
     entrance: str = ""  # the title of the subject that begins here, if one may begin here without the earlier stops
     side_trips: tuple[SideTrip, ...] = ()
+    projects: tuple[Project, ...] = ()
 
     @property
     def own_system(self) -> OwnSystem | None:
@@ -74,6 +84,9 @@ class _Installation:
         self._units = _built_in_units()
         self._pages_with_units: set[str] = set()
 
+    def has(self, project: Project) -> bool:
+        return project.lesson in self._lessons
+
     def fit(self, destination: Located) -> Located | None:
         """None if there is nothing left to do there."""
         if not destination.lesson and not destination.unit:
@@ -105,7 +118,8 @@ def stops() -> tuple[Stop, ...]:
         is_previous_kept = stop is not None
         if stop is not None:
             trips = [installation.fit(trip) for trip in stop.side_trips]
-            kept.append(replace(stop, side_trips=tuple(filter(None, trips))))
+            projects = tuple(filter(installation.has, stop.projects))
+            kept.append(replace(stop, side_trips=tuple(filter(None, trips)), projects=projects))
     return tuple(kept)
 
 
@@ -248,6 +262,13 @@ def system_for(lesson: Lesson) -> OwnSystem | None:
     if _is_at(lesson, path[index]) and index + 1 < len(path) and path[index + 1].system:
         return path[index + 1].own_system
     return next((stop.own_system for stop in path[: index + 1] if stop.system and not stop.program), None)
+
+
+def offered_projects(work: Unit | Lesson) -> list[tuple[str, Lesson]]:
+    """The projects whose first stage is offered at the end of this unit or lesson, each after the offer's words."""
+    stop = stop_of(work)
+    offers = {project.lesson: project.offer for project in stop.projects if project.offer} if stop else {}
+    return [(translated(offers[lesson.name]), lesson) for lesson in _lessons_named(list(offers))]
 
 
 def _lessons_at(path: tuple[Stop, ...]) -> list[Lesson]:

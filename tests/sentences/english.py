@@ -317,6 +317,9 @@ def of_steps(subject: str) -> Iterator[Sentence]:
             yield from _paragraphs([unit.file.title, unit.ending], f"the unit {unit.name}")
     for trip in (trip for stop in stops() if subject and stop.system == subject for trip in stop.side_trips):
         yield from _paragraphs([trip.title], "a side trip")
+    for project in (project for stop in stops() for project in stop.projects):
+        if LESSONS / project.lesson in lesson_folders(subject):
+            yield from _paragraphs([project.offer], f"the offer of {project.lesson}")
     described = built_in().get(subject)
     if described and described.own_system:
         yield Sentence(described.own_system.offer, "the learner's system")
