@@ -31,6 +31,7 @@ from consensus_lab.site.lectures import (
     stories_of_lecture,
     with_lectures,
 )
+from consensus_lab.site.menu import with_menu
 from consensus_lab.site.page_frame import forwarding_links, framed
 from consensus_lab.site.pages import expand, lesson_data, may_have_file, parts_of, story_files, title_of
 from consensus_lab.site.publishing.contents import Contents
@@ -255,7 +256,7 @@ class Edition:
         The Chinese search needs a dictionary, which is written into `workspace`. Without one, it is not configured.
         """
         text = self.contents.addresses.configure(read_page(self.contents.sources / "mkdocs.yml"))
-        text = handouts.with_menu(with_lectures(text, self.contents.lectures), self.own_lessons)
+        text = with_menu(with_lectures(text, self.contents.lectures), self.own_lessons)
         settings: dict[str, Any] = read_yaml(text)
         settings.pop("hooks", None)
         settings["markdown_extensions"].append(TERMS)

@@ -2,19 +2,16 @@
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache
 from pathlib import Path
 from typing import Any
 
-from consensus_lab.grading.lessons import Lesson, find_lesson, lesson_in, lessons
+from consensus_lab.grading.lessons import Lesson, lesson_in, lessons
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.site.chapters import with_numbers
 from consensus_lab.site.figures import anchor
-from consensus_lab.site.lectures import published_lectures, with_lectures
 from consensus_lab.site.page_frame import OPENING, minutes_of_exercises
 from consensus_lab.site.sources import SOURCES, BuildFailed, body_of, metadata_of, read_page, with_entry
 from consensus_lab.site.workbench.step_markers import STEP_MARKER, sections_with_steps, story_in_marker, units_on
@@ -22,8 +19,6 @@ from consensus_lab.steps.units import Unit
 
 RUNS = SOURCES / "lessons"
 """The folder with what the site adds to each lesson's handout."""
-LESSON_PLACEHOLDER = re.compile(r"^(?P<indent> +)- LESSON(?:S| (?P<name>[\w-]+))\n", re.MULTILINE)
-"""Matches a placeholder in the menu: `- LESSON name` for one lesson, or `- LESSONS` for all that have no such line."""
 CHAPTERS = re.compile(r"\]\(\.\./\.\./(?:site|course)/\w+/")
 """Matches the folders in a handout's link to a chapter, such as `](../../site/pages/`. Version 0.3.0 had `course/`."""
 FIGURE = re.compile(r"^<!-- trace: (\S+)", re.MULTILINE)
@@ -61,36 +56,6 @@ def lessons_by_page(own: Sequence[Lesson] = ()) -> dict[str, Lesson]:
 def handout_titles() -> dict[str, str]:
     """Return the words by which other pages refer to each lesson's page, such as "lesson 3"."""
     return {f"lesson-{lesson.short}": tr("lesson {number}", number=number_of(lesson)) for lesson in lessons()}
-
-
-def with_menu(config: str, own: Sequence[Lesson] = ()) -> str:
-    """Return the text of mkdocs.yml with a complete menu: numbered chapters, the lessons, and the lectures."""
-    # In the menu, a line `- LESSON name` stands for that lesson, and `- LESSONS` for all others. `own` are the
-    # teacher's lessons.
-    placed_by_name = {placeholder["name"] for placeholder in LESSON_PLACEHOLDER.finditer(config)}
-    other_lessons = [lesson for lesson in (*lessons(), *own) if lesson.short not in placed_by_name]
-
-    def menu_lines(placeholder: re.Match[str]) -> str:
-        name = placeholder["name"]
-        lessons_here = [find_lesson(name)] if name else other_lessons
-        lines = []
-        for lesson in lessons_here:
-            lines.append(f"{placeholder['indent']}- {json.dumps(_menu_title(lesson))}: lesson-{lesson.short}.md\n")
-        return "".join(lines)
-
-    with_lessons = LESSON_PLACEHOLDER.sub(menu_lines, with_numbers(config))
-    return with_lectures(with_lessons, published_lectures())
-
-
-def _menu_title(lesson: Lesson) -> str:
-    """Return a lesson's title for the menu.
-
-    If a title ends with a pencil, `player/course.js` replaces its row by a pencil on its chapter's row. A project and
-    a teacher's lesson keep their own rows, so their titles begin with the pencil.
-    """
-    if lesson.is_project or lesson.own:
-        return f"✎ {lesson.title}"
-    return tr("Lesson: {title}", title=lesson.title) + " ✎"
 
 
 def number_of(lesson: Lesson) -> int:

@@ -12,7 +12,8 @@ from consensus_lab.language.catalogue import speaking
 from consensus_lab.site import handouts
 from consensus_lab.site.build import SOURCES
 from consensus_lab.site.chapters import PATHS, chapters, map_entries, title_of_stop
-from consensus_lab.site.handouts import number_of, with_menu
+from consensus_lab.site.handouts import number_of
+from consensus_lab.site.menu import with_menu
 from consensus_lab.site.page_frame import lessons_of, opening, pages_before
 from consensus_lab.site.sources import metadata_of
 from consensus_lab.steps.files import steps_of

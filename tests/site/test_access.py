@@ -11,7 +11,7 @@ from selenium.webdriver.common.by import By
 
 from consensus_lab.site.build import SOURCES
 from consensus_lab.site.fetching.npm import npm_package
-from consensus_lab.site.handouts import with_menu
+from consensus_lab.site.menu import with_menu
 from tests.conftest import missing
 from tests.site.conftest import look
 from tests.site.menu import pages_in

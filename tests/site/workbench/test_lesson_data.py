@@ -16,7 +16,8 @@ from consensus_lab.presentation.picture import Chip
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.site.browser.completions import members_of
 from consensus_lab.site.browser.lesson_boards import game, play, prediction
-from consensus_lab.site.handouts import lessons_by_page, needs_servers, own_lessons, page, with_menu
+from consensus_lab.site.handouts import lessons_by_page, needs_servers, own_lessons, page
+from consensus_lab.site.menu import with_menu
 from consensus_lab.site.sources import BuildFailed
 from consensus_lab.site.workbench.data import described, lesson_files
 from tests.site.workbench.test_doing_a_lesson import command
