@@ -9,6 +9,7 @@ from selenium.webdriver.common.keys import Keys
 
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import start
+from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.methods import is_unwritten, method_in, with_method
 from consensus_lab.work.reader import opened
 from tests.site.conftest import drain, look
@@ -323,3 +324,33 @@ def test_a_game_is_played_by_clicks_and_next_stays_under_the_pointer_while_the_o
     assert player.size["height"] > first_height
     assert player.get_attribute("data-branches") == "1"
     look_at_other_pictures(newcomer, player)
+
+
+COUNT_STARTS = """
+  window.starts = 0;
+  ConsensusLab.Grader.prototype.warmUp = () => new Promise(() => { window.starts += 1; });
+"""
+
+
+def test_python_starts_at_the_first_click_or_key_in_a_step_and_not_for_someone_who_reads(newcomer, address):
+    newcomer.get(f"{address}two-phase-commit.html")
+    for step in steps_of(LESSON).all:
+        StepOnPage(newcomer, step.name).find(".step-part svg")
+    card = StepOnPage(newcomer, "in-doubt")
+    newcomer.execute_script(f"{COUNT_STARTS} arguments[0].focus();", card.find(".step-tab"))
+    card.press(Keys.TAB, Keys.ARROW_DOWN, Keys.PAGE_DOWN)
+    Place(newcomer, "article").click("h1")
+    assert newcomer.execute_script("return starts") == 0
+    assert not [url for url in drain(newcomer)[1] if "/laboratory/" in url]
+
+    StepOnPage(newcomer, "just-tell-them").click(".tp-board")
+    assert newcomer.execute_script("return starts") == 1
+
+    card = StepOnPage(newcomer, "count-the-votes")
+    card.find("trace-player[data-page-keys]")
+    card.press(Keys.ARROW_RIGHT)  # The figure in view gets this key, although it doesn't have the focus.
+    assert newcomer.execute_script("return starts") == 2
+
+    card = StepOnPage(newcomer, "in-doubt")
+    card.find(".step-tab").send_keys(Keys.ENTER)
+    assert newcomer.execute_script("return starts") == 3

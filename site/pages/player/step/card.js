@@ -7,12 +7,32 @@
 
   const { make, button } = lab.lesson;
   const { ShellPart, StoryPart, TurnPart, WritingPart, ClickingPart, bringIntoView } = lab.step;
+  const WORKING_KEY = /^(\S|Enter|Backspace|ArrowLeft|ArrowRight)$/;
 
   /** Whether a link or a search has led the reader to the section that has this element. @param {Element} element */
   function isInLinkedSection(element) {
     let above = element;
     while (above.previousElementSibling && !above.matches("h2, h3, h4")) above = above.previousElementSibling;
     return above.matches(":target");
+  }
+
+  /**
+   * Calls `act` once, when the reader first clicks in an element or presses a key for it. The keys with which one
+   * scrolls or moves the focus don't count.
+   * @param {HTMLElement} element @param {() => void} act
+   */
+  function atFirstUse(element, act) {
+    const listening = new AbortController();
+    const options = { capture: true, signal: listening.signal };
+    const use = () => {
+      listening.abort();
+      act();
+    };
+    element.addEventListener("click", use, options);
+    element.addEventListener("page-key", use, options);
+    element.addEventListener("keydown", ({ key, altKey, ctrlKey, metaKey }) => {
+      if (WORKING_KEY.test(key) && !(altKey || ctrlKey || metaKey)) use();
+    }, options);
   }
 
   class Card {
@@ -42,6 +62,7 @@
       this.current = this.parts.find((part) => part.name === this.progress.part) ?? this.parts[0];
       this.#show(this.#isLinkedToStory ? this.parts[0] : this.current, false);
       desk.onChange(() => this.#update());
+      atFirstUse(element, () => desk.prefetchPython());
       addEventListener("hashchange", () => {
         if (this.#isLinkedToStory) this.#show(this.parts[0], false);
         else this.#update();

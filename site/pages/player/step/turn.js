@@ -127,7 +127,6 @@
       this.#chosen = move;
       this.#player?.stop();
       this.update();
-      this.card.desk.prefetchPython();
       if (!this.stage.hasChildNodes()) fill(this.stage, make("p.step-note", lab.tr("Drawing the run …")));
       this.bar.show("busy", [make("p", lab.tr("Here is what can follow from this move."))]);
       try {
