@@ -57,12 +57,38 @@ class Step:
 
 
 @dataclass(frozen=True)
+class Arrow:
+    """A message in a diagram, and what its receiver does with it. The texts are plain English."""
+
+    message: str  # the name of its class, or several alternatives with " / " between them
+    to: str = "right"  # the side of its receiver: "left" or "right"
+    does: str = ""
+    rules: tuple[str, ...] = ()  # the steps whose rules run when it arrives, such as "05_election/rounds"
+    phase: str = ""  # the name of the phase that begins with this message, if one does
+
+    @property
+    def points_left(self) -> bool:
+        return self.to == "left"
+
+
+@dataclass(frozen=True)
+class Diagram:
+    """A sequence diagram of two nodes, which puts the rules of the steps together. The texts are plain English."""
+
+    title: str
+    left: str = ""  # the role of one node
+    right: str = ""
+    arrow: tuple[Arrow, ...] = ()
+
+
+@dataclass(frozen=True)
 class Steps:
     """The contents of steps.toml."""
 
     step: tuple[Step, ...] = ()
     core: bool = False  # has no effect, but files of 0.7.0 may have it
     ending: str = ""  # is shown after the last main step, with the offer to run the learner's protocol
+    diagram: Diagram | None = None  # is shown before that text
     format: int = 1
     release: str = RELEASE_OF_FORMAT_1  # whose version of the course's stories the steps play
 

@@ -13,7 +13,7 @@ from consensus_lab.grading.lessons import STEPS, UNITS, Exercise, Lesson, course
 from consensus_lab.language.sentences import translated
 from consensus_lab.scenarios.descriptor import from_toml
 from consensus_lab.scenarios.user_files import BadInput, suggest
-from consensus_lab.steps.files import Step, steps_of
+from consensus_lab.steps.files import Arrow, Diagram, Step, steps_of
 
 
 class LessonStep(NamedTuple):
@@ -61,6 +61,11 @@ class Unit:
         return self.file.ending if self.file else steps_of(self.lessons[0]).ending
 
     @property
+    def diagram(self) -> Diagram | None:
+        """The diagram with which the ending begins."""
+        return None if self.file else steps_of(self.lessons[0]).diagram
+
+    @property
     def whole_lesson(self) -> Lesson | None:
         """The lesson that this unit is. None for a unit that a file lists."""
         return None if self.file else self.lessons[0]
@@ -82,6 +87,21 @@ class Unit:
 
 def has_steps(lesson: Lesson) -> bool:
     return (lesson.folder / STEPS).is_file()
+
+
+def rules_on(arrow: Arrow) -> list[tuple[LessonStep, Exercise]]:
+    """The steps and exercises that an arrow names. A kit may lack the lessons of some, which are left out."""
+    by_name = {lesson.name: lesson for lesson in course()}
+    found = []
+    for key in arrow.rules:
+        lesson_name, _, step_name = key.partition("/")
+        if lesson_name not in by_name:
+            continue
+        lesson = by_name[lesson_name]
+        placed = LessonStep(lesson, steps_of(lesson).named(step_name))
+        if placed.exercise is not None:
+            found.append((placed, placed.exercise))
+    return found
 
 
 def listed_units() -> list[Unit]:

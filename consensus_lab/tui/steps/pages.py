@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import cache
 
 from consensus_lab.board.terminal import Span, Spot, draw_picture
 from consensus_lab.grading.tasks import task_of
 from consensus_lab.language.sentences import in_paragraphs, tr, translated
 from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.sheet import Sheet
+from consensus_lab.tui.steps.diagram import diagram_sheet
 from consensus_lab.tui.steps.ending import Ending
 from consensus_lab.tui.steps.layout import (
     LOWEST_PICTURE,
@@ -195,7 +197,7 @@ def _run_keys(walk: Walk, page: Page, width: int) -> Sheet:
     return _keys((tr("Enter: try another move"), "forward"), width, skip)
 
 
-# -- the two pages that belong to no step ------------------------------------------------------------------------------
+# -- the pages that belong to no step ----------------------------------------------------------------------------------
 
 
 def contents_page(walk: Walk, statuses: Sequence[Status], width: int, height: int) -> Sheet:
@@ -218,6 +220,18 @@ def contents_page(walk: Walk, statuses: Sequence[Status], width: int, height: in
         (tr("q leave"), "app.quit"),
     ]
     return sheet.above(key_row((tr("Enter: open this step"), "forward"), others, width), height)
+
+
+def diagram_page(walk: Walk, width: int, height: int) -> Sheet:
+    """The first page of an ending that has a diagram. Raises BadInput."""
+    diagram = walk.unit.diagram
+    assert diagram is not None
+    head = heading(translated(diagram.title), walk.unit.title, width)
+    picture = diagram_sheet(diagram, cache(walk.progress.passed), width)
+    keys = _keys((tr("Enter: go on"), "forward"), width)
+    if len(head.lines) + len(picture.lines) + len(keys.lines) < height:
+        head = _spaced(head)
+    return head.add(picture).above(keys, height)
 
 
 def ending_page(walk: Walk, ending: Ending, notice: str, width: int, height: int) -> Sheet:
