@@ -59,6 +59,8 @@ NAMED = re.compile(r"\bLesson (\d\d_\w+)")  # the line that names a file's lesso
 DEFINED = re.compile(r"^(?:class|def) (\w+)", re.MULTILINE)  # the name of a top-level class or function
 IMPORTED = re.compile(r"^(?:from|import) consensus_lab\.(\w+(?:\.| import )\w+)", re.MULTILINE)
 """Matches the first two parts of an import from this package, such as "protocols.paxos" or "protocols import paxos"."""
+EARLIER_TITLES = {"23_own_zookeeper": "# your own zookeeper"}
+"""The titles that students' copies of a renamed handout still have, in the form that `_normalized_title` returns."""
 
 
 def is_secret(file: str) -> bool:
@@ -511,16 +513,14 @@ def _named_by_handout(exercise: Path) -> str:
         return ""
     title = _normalized_title(read_text(handout, "replace"))
     for lesson in lessons():
-        shipped_title = _normalized_title(lesson.read("README.md"))
-        older_title = shipped_title.replace("project: ", "")  # Handouts of earlier versions lack this word.
-        if title in (shipped_title, older_title):
+        if title in (_normalized_title(lesson.read("README.md")), EARLIER_TITLES.get(lesson.name)):
             return lesson.name
     return ""
 
 
 def _normalized_title(readme: str) -> str:
-    """The first line of a README's text, in lowercase."""
-    return readme.partition("\n")[0].strip().casefold()
+    """The first line of a README's text, in lowercase. Earlier handouts lack the word "Project", so it is left out."""
+    return readme.partition("\n")[0].strip().casefold().replace("project: ", "")
 
 
 class _Similarity(NamedTuple):
