@@ -4,6 +4,59 @@ A step saves its starting code in exercise.py. So a learner's file may still hav
 """
 
 STARTS: dict[tuple[str, str], tuple[str, ...]] = {
+    ("02_three_phase_commit", "ReturningParticipant"): (
+        """\
+def doubt(self, recovered: Recovered, ctx: Context) -> None:
+    if self.state is State.PRECOMMIT:
+        self.conclude(Commit(self.tx), ctx)
+    else:
+        self.conclude(Abort(self.tx), ctx)
+""",
+    ),
+    ("04_multi_paxos", "ReadingLeader"): (
+        """\
+def read(self, request: Request, ctx: Context) -> None:
+    self.answer_read(request, ctx.sender, ctx)
+""",
+    ),
+    ("05_election", "CheckingPeer"): (
+        """\
+def check_leader(
+    self, heard: Notification, votes: Mapping[Address, Notification], ctx: Context
+) -> bool:
+    return True
+""",
+    ),
+    ("05_election", "JoiningPeer"): (
+        """\
+def join(self, heard: Notification, ctx: Context) -> None:
+    if heard.election_epoch == self.logical_clock:
+        self.recvset[ctx.sender] = heard
+        if self.is_established(heard, self.recvset, ctx):
+            self.settle(heard.vote, ctx)
+""",
+    ),
+    ("05_election", "JudgingPeer"): (
+        """\
+def succeeds(self, new: Vote, old: Vote) -> bool:
+    return (new.zxid, new.sid) > (old.zxid, old.sid)
+""",
+    ),
+    ("06_zab", "SynchronisingLeader"): (
+        """\
+def synchronise(self, learner: Address, ctx: Context) -> None:
+    handler = self.handlers[learner]
+    packets = [*self.choose_sync(handler.summary.zxid).queue]
+    self.queue(learner, [*packets, NEWLEADER(Zxid(self.epoch, 0))], ctx)
+    handler.stage = Stage.SYNCING
+""",
+    ),
+    ("06_zab", "TruncatingFollower"): (
+        """\
+def truncate(self, trunc: TRUNC, ctx: Context) -> None:
+    self.sync_mode = SyncMode.TRUNC
+""",
+    ),
     ("11_services", "WholeConfiguration"): (
         """\
 async def publish(self, parts: Mapping[str, bytes]) -> None:
