@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import locale
 import os
-import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import cache, lru_cache
 from pathlib import Path
 
 from consensus_lab.installation import PROTOCOLS, file_of, offered, subject_folders
+from consensus_lab.language.catalog_files import Entries, entries_of
 from consensus_lab.language.command_lines import is_windows
 from consensus_lab.language.sentences import same_language_afterwards, speak
 
@@ -125,23 +125,11 @@ def _merged(versions: tuple[tuple[Path, int], ...], without: str) -> dict[str, s
     """Merge files, each of which comes with the time of its last edit. The site's build asks for every figure."""
     catalog: dict[str, str] = {}
     for file, modified in versions:
-        for english, translation, flags in _read_file(file, modified):
-            if without not in flags:
-                catalog[english] = translation
+        catalog |= _read_file(file, modified).as_catalog(without)
     return catalog
 
 
 @cache
-def _read_file(file: Path, _modified: int) -> list[tuple[str, str, list[str]]]:
-    """Each English sentence of a .po file with its translation and its flags.
-
-    `_modified` makes the cache miss after an edit.
-    """
-    import polib  # imported here: nobody who reads English needs it
-
-    try:
-        entries = polib.pofile(str(file), encoding="utf-8").translated_entries()
-    except (OSError, ValueError) as error:  # a teacher's file; its sentences stay in English
-        print(f"{file} cannot be read: {error}", file=sys.stderr)
-        return []
-    return [(entry.msgid, entry.msgstr, entry.flags) for entry in entries]
+def _read_file(file: Path, _modified: int) -> Entries:
+    """`_modified` makes the cache miss after an edit."""
+    return entries_of(file)

@@ -44,7 +44,7 @@ def speak(translations: Mapping[str, str], code: str = "en", option: str = "") -
     entries = (list(_translations), list(_translations.values()))
     if _translations and entries != _language.cached_for:
         _language.cached_for = entries
-        _templates.cache_clear()
+        _longest_fixed_texts.cache_clear()
         _translated.cache_clear()
 
 
@@ -154,9 +154,7 @@ def _translated(sentence: str) -> str:
 
 def _translated_by_template(sentence: str) -> str:
     """Find the sentence with placeholders from which this one was made, and translate its values, too."""
-    for fixed_words, pattern, translation, _ in _templates():
-        if fixed_words not in sentence:
-            continue
+    for pattern, translation, _ in _templates_for(sentence):
         match = re.fullmatch(pattern, sentence, re.DOTALL)
         if match:
             values = {name: translated(value) for name, value in match.groupdict().items()}
@@ -171,7 +169,7 @@ def _translated_headline(headline: str) -> str:
         return translated(headline)
     # The sentence of a check may itself begin with the name of the failure. Then it has a translation as a whole.
     prefix = re.escape(f"{failure}: ")
-    for template in _templates():
+    for template in _templates_for(headline):
         if template.pattern.startswith(prefix) and re.fullmatch(template.pattern, headline):
             return translated(headline)
     return tr("{failure}: {witness}", failure=_translations[failure], witness=translated(witness))
@@ -229,21 +227,25 @@ NO_NUMBER_AHEAD = r"(?!\d+ )"
 class _Template(NamedTuple):
     """How to recognize and translate the sentences that are made from one text, such as "{node} waits for {what}"."""
 
-    fixed_words: str  # the longest part without a placeholder. It rules out most sentences, and saves a slow compile
     pattern: str  # a regular expression with a named group for each placeholder
     translation: str
     fixed_letters: int  # the more there are, the more specific the template is
 
 
 @lru_cache(maxsize=1)
-def _templates() -> tuple[_Template, ...]:
-    """The templates of all translated sentences with placeholders, the most specific first."""
-    ranked = []
-    for sentence, translation in _translations.items():
-        if "{" in sentence and (template := _template_of(sentence, translation)):
-            ranked.append(template)
-    ranked.sort(key=lambda template: -template.fixed_letters)
-    return tuple(ranked)
+def _longest_fixed_texts() -> dict[str, str]:
+    """For each translated sentence with placeholders, its longest part that has none."""
+    return {english: max(PLACEHOLDER.split(english)[::2], key=len) for english in _translations if "{" in english}
+
+
+def _templates_for(sentence: str) -> list[_Template]:
+    """The templates from which this sentence may have been made, the most specific first.
+
+    A template's longest fixed text rules out almost every sentence, so most templates are never built or compiled.
+    """
+    candidates = [english for english, fixed_text in _longest_fixed_texts().items() if fixed_text in sentence]
+    templates = [_template_of(english, _translations[english]) for english in candidates]
+    return sorted(filter(None, templates), key=lambda template: -template.fixed_letters)
 
 
 @cache
@@ -258,7 +260,7 @@ def _template_of(sentence: str, translation: str) -> _Template | None:
         return None
     # The values are text already, so formats such as `:g` and `!r` must not be applied again.
     without_formats = PLACEHOLDER.sub(r"{\1}", translation)
-    return _Template(max(fixed_texts, key=len), _pattern(fixed_texts, names), without_formats, fixed_letters)
+    return _Template(_pattern(fixed_texts, names), without_formats, fixed_letters)
 
 
 def _pattern(fixed_texts: list[str], names: list[str]) -> str:

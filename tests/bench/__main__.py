@@ -27,6 +27,7 @@ PARTS = (
     "net",
     "replicated_log",
     "screen",
+    "languages",
     "show",
     "recipes",
     "zookeeper_core",
