@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from consensus_lab.board.deck import Deck
 from consensus_lab.board.legend import box_in_words
@@ -11,6 +11,7 @@ from consensus_lab.board.scenes import timer_in_words
 from consensus_lab.board.terminal import draw_picture
 from consensus_lab.board.text import width_of, wrapped
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Chip
 from consensus_lab.scenarios.narration import Poll
 
 HEIGHT = 20
@@ -61,6 +62,12 @@ def printed(deck: Deck, width: int = 78) -> Iterator[str]:
         yield "\n".join(lines) + "\n"
 
 
+def _needs_color(entry: Chip, legend: Sequence[Chip]) -> bool:
+    """Whether only its color, which a printout lacks, tells this box from another one of the legend."""
+    is_box = entry.look != "plain"
+    return is_box and any(other.look == entry.look and other.tone != entry.tone for other in legend)
+
+
 def _legend_of(deck: Deck) -> str:
     """The entries that the protocol's legend has in any round, in one sentence. It is empty if there are none.
 
@@ -68,7 +75,8 @@ def _legend_of(deck: Deck) -> str:
     """
     entries: list[str] = []
     for round_number in range(deck.last + 1):
-        entries += [box_in_words(entry) for entry in deck.scene(round_number).board.legend]
+        legend = deck.scene(round_number).board.legend
+        entries += [box_in_words(entry) for entry in legend if not _needs_color(entry, legend)]
     if not entries:
         return ""
     return tr("Legend: {entries}", entries="; ".join(dict.fromkeys(entries)))

@@ -9,7 +9,9 @@ from __future__ import annotations
 import click
 
 from consensus_lab.cli import exit_on, fail
+from consensus_lab.cli.report import decisions_in_words
 from consensus_lab.kernel import Address
+from consensus_lab.language.sentences import in_english
 from consensus_lab.narrator.values import written
 from consensus_lab.net.errors import NetError
 from consensus_lab.on_tcp.cluster import Aftermath, run_on_tcp
@@ -98,14 +100,15 @@ def print_result(aftermath: Aftermath) -> None:
 
 def known_decisions(aftermath: Aftermath, address: Address) -> str:
     """Say which values a node has decided, and which others it has received in a snapshot."""
-    values = [written(decision.value) for decision in aftermath.decisions if decision.node == address]
-    decided = dict.fromkeys(values)  # This drops duplicates and keeps the order.
+    values = [decision.value for decision in aftermath.decisions if decision.node == address]
+    decided = {written(value) for value in values}
     in_snapshot = [written(value) for value in aftermath.given.get(address, ())]
     only_in_snapshot = [text for text in in_snapshot if text not in decided]
 
     clauses = []
     if decided:
-        clauses.append("decided " + ", then ".join(decided))
+        with in_english():  # like the rest of this report
+            clauses.append(decisions_in_words(values))
     if only_in_snapshot:
         clauses.append("was given a snapshot of " + ", then ".join(only_in_snapshot))
     return ", and ".join(clauses) or "undecided"

@@ -17,6 +17,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.line_breaks import is_wide, lines, padded
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.narrator.steps import choice_text, in_short
+from consensus_lab.narrator.steps import decision as decision_phrase
 from consensus_lab.narrator.values import Detail, written
 from consensus_lab.presentation.server_logs import all_fields
 from consensus_lab.scenarios.costs import measure, with_the_start
@@ -159,15 +160,20 @@ def print_result(start: World, steps: Sequence[WorldStep], violations: Iterable[
     click.echo(f"\n  {cost}")
 
 
+def decisions_in_words(values: Sequence[object]) -> str:
+    """Say what a node has decided, in order and each value once. Without any values, the text is empty."""
+    if any(hasattr(value, "announcement") for value in values):  # Such a value has its own verb, as in "finishes".
+        phrases = [decision_phrase(value, written(value)) for value in values]
+        return tr(", then ").join(dict.fromkeys(phrases))  # Unlike a set, a dict keeps their order.
+    texts = dict.fromkeys(written(value) for value in values)
+    return tr("decided {values}", values=tr(", then ").join(texts)) if texts else ""
+
+
 def _print_decisions(world: World) -> None:
     """Print the values that each node has decided, and whether it is down."""
     for address in world.cast.addresses:
-        values = [written(decision.value) for decision in world.decisions if decision.node == address]
-        if values:
-            distinct_values = dict.fromkeys(values)  # Unlike a set, this keeps their order.
-            outcome = tr("decided {values}", values=tr(", then ").join(distinct_values))
-        else:
-            outcome = tr("undecided")
+        values = [decision.value for decision in world.decisions if decision.node == address]
+        outcome = decisions_in_words(values) or tr("undecided")
         if not world.machines[address].up:
             outcome += f"  ({tr('down')})"
         click.echo(f"  {padded(address, 12)} {outcome}")

@@ -13,7 +13,7 @@
 
 Each builds on those above it, and `suspects` also on the heuristics in `clues`. All speak the reader's language, and
 none knows a protocol. A protocol can bring words of its own in three ways: a message may have the methods `arrival` and
-`deed`, a decision may have the method `announcement`, and a board may have a `Wording`.
+`deed`, a decision may have the methods `announcement` and `for_reader`, and a board may have a `Wording`.
 
 Only captions use a `Wording`. It says what a step means if the rules are right: "n3 has a quorum of ACKs, and commits".
 A report is about rules that are wrong, so it says no more than what they did.

@@ -200,7 +200,7 @@ def in_short(text: str, *things: Choice | Effect) -> str:
         values = [getattr(thing, name) for name in PAYLOADS if hasattr(thing, name)]
         for value in values:
             is_nested = render(value).count("(") > 1
-            if is_nested:
+            if is_nested or hasattr(value, "for_reader"):
                 short_forms[render(value)] = written(value)
     for full_text in sorted(short_forms, key=len, reverse=True):  # the longest first, because it may contain another
         text = text.replace(full_text, short_forms[full_text])

@@ -103,6 +103,8 @@ def _write_record(value: Any, names: Sequence[str], service: Service | None, det
         return brief(value) if is_lowest_ballot else f"{major}.{minor}"
     if not names or detail is Detail.KIND:
         return class_name
+    if is_ours and hasattr(value, "for_reader"):  # Its fields are only the makings of a sentence.
+        return f"{class_name}({value.for_reader()})"
     # ZooKeeper's requests have a method `written`, with which `render` leaves out the fields that have their defaults.
     if is_ours and hasattr(value, "written"):
         text = render(value)

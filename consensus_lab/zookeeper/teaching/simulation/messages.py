@@ -656,6 +656,10 @@ class Reported(Described):
         """The sentence without its subject."""
         return self.about("").strip()
 
+    def for_reader(self) -> str:
+        """What a list of steps shows in place of the template and its value."""
+        return f'"{self.announcement()}"'
+
     def action(self, to: str) -> str:
         return self.announcement()
 
