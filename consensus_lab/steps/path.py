@@ -31,6 +31,7 @@ class SideTrip(Destination):
     """It is off the path. The terminal offers it only if it has a unit or a lesson."""
 
     title: str = ""  # if it is only a section of its page; show it through `translated`
+    featured: bool = False  # whether so many people come for it that the start page always shows it
 
 
 @dataclass(frozen=True)

@@ -501,9 +501,9 @@ class SteppingApp(KeysInOrder):
         self._show_start_page(highlighted, returns)
 
     def _show_start_page(self, highlighted: str, returns: bool, notice: str = "") -> None:
-        from consensus_lab.tui.steps.entries import entries
+        from consensus_lab.tui.steps.entries import path_map
 
-        self.ask(StartPage(highlighted, returns=returns, steps=entries(self.progress), notice=notice), self.open)
+        self.ask(StartPage(highlighted, returns=returns, path=path_map(self.progress), notice=notice), self.open)
 
     def action_catalogue(self) -> None:
         self.ask(Catalogue(self.session.name), self.open)

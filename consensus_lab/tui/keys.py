@@ -211,7 +211,7 @@ BOARD_GROUPS: Groups = {
     ),
     "Branches": of_app("b", ">", "<", "^s", "W", "E"),  # `of_app` borrows the step view's keys with these labels.
     "Program": (
-        Key("o", "app.start_page", "o", "go to the start page, which lists all stories"),
+        Key("o", "app.start_page", "o", "go to the start page"),
         *of_app("g", "R", "A", "G"),
         HELP,
         *of_app("^z", "q"),
@@ -220,16 +220,19 @@ BOARD_GROUPS: Groups = {
 
 START_GROUPS: Groups = {
     "The start page": (
-        Key("enter,space", "open", "⏎ ␣", "open the chosen story, where ? lists the board's keys"),
-        Key("down,pagedown", "move(1)", "↓", "the next story"),
-        Key("up,pageup", "move(-1)", "↑", "the previous story"),
-        Key("right,tab", "turn(1)", "→ tab", "the next chapter"),
-        Key("left,shift+tab", "turn(-1)", "←", "the previous chapter"),
+        Key("enter,space", "open", "⏎ ␣", "open what is chosen"),
+        Key("down,pagedown", "move(1)", "↓", "the next stop or story"),
+        Key("up,pageup", "move(-1)", "↑", "the previous stop or story"),
+        Key("right,tab", "turn(1)", "→ tab", "the stories, and then the next chapter of them"),
+        Key("left,shift+tab", "turn(-1)", "←", "the previous page: from the path, the free boards and the lectures"),
         # A move stops at the end of the list, so this huge number means "all the way".
         Key("home", "move(-1000000000)", "home", "the beginning of the course"),
         Key("end", "move(1000000000)", "end", "the last free board"),
-        Key("", "", "1 2 3", "the story with this number"),  # only a line of help, without a binding
-        Key("slash", "search", "/", "search all stories, even by terms such as 2PC, livelock or split brain"),
+        Key("", "", "1 2 3", "the stop or story with this number"),  # only a line of help, without a binding
+        Key("", "", "a b c", "a side trip or a project of the chosen stop"),
+        Key(
+            "slash", "search", "/", "search all stories, lessons and projects, even by terms such as 2PC or split brain"
+        ),
         Key("f", "free_board", "f", "open a free board for the chosen story's protocol"),
         Key("escape,o", "back", "esc", "return to the open story, if there is one"),
         *of_app("T"),

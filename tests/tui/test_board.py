@@ -273,7 +273,7 @@ def test_two_boards_open_at_the_round_in_which_the_runs_part() -> None:
 def test_the_start_page_shows_every_story_whole_in_a_small_window() -> None:
     contents = StartPage()
     stories = [name for names in chapters().values() for name in names]
-    assert contents.stories == ["tour", *stories, *lecture_files(), *free_boards()]
+    assert contents.stories == [*stories, *lecture_files(), *free_boards()]
     assert sorted(stories) == sorted(scenario_files())
     assert chapters()["ZooKeeper"][0] == "zookeeper/a-small-tree"
     for name in contents.stories:

@@ -6,18 +6,11 @@ import pytest
 
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.line_breaks import columns
-from consensus_lab.tui.board.start import StartPage
 from consensus_lab.tui.board.tour import KEY_OF_VERB, TourScreen
 from consensus_lab.tui.opening import open_session
 from tests.tui.screens import on_screen, running, screen_text, typed
 
 pytestmark = pytest.mark.long
-
-
-def test_the_start_page_tells_a_beginner_where_to_start():
-    text = StartPage().sheet(80, 24).plain()
-    assert "Press Enter to take the tour" in text
-    assert "consensus-lab learn" not in text, "nobody has to leave the screen"
 
 
 def test_the_tour_says_that_its_protocol_is_simplified():

@@ -1,67 +1,86 @@
-"""The start page: where to continue the steps, the chapters of the course, and the stories of one of them."""
+"""The start page. It opens on the course's path, and its other pages list the stories, lectures and free boards."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import TYPE_CHECKING
-
+from rich.text import Text
 from textual.binding import Binding
 
 from consensus_lab.board.lectures import is_lecture, lecture_files
 from consensus_lab.board.terminal import Span, Spot
-from consensus_lab.board.tour import TOUR, tour_file
+from consensus_lab.board.tour import TOUR
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.chapters import chapters, key_stories
 from consensus_lab.scenarios.free.boards import free_boards
-from consensus_lab.tui.board.sheet import MARGIN, Canvas, Sheet, SheetScreen
+from consensus_lab.tui.board.menus import Pressed
+from consensus_lab.tui.board.path_picture import LETTERS, PathMap, PathPicture, mark_meanings
+from consensus_lab.tui.board.sheet import MARGIN, STAGE, Canvas, Sheet, SheetScreen, tone_style
+from consensus_lab.tui.colours import colours_of
 from consensus_lab.tui.keys import START_GROUPS, every_key
 from consensus_lab.tui.screens.catalogue import Catalogue, about
 from consensus_lab.tui.screens.reports import help_dialog
 from consensus_lab.tui.steps import CONTINUE
+from consensus_lab.tui.steps.layout import Offer, key_row
 
-if TYPE_CHECKING:
-    from consensus_lab.tui.steps.entries import StartRow
-
-WIDEST = 110
-"""Longer lines are hard to read."""
+WIDEST_PATH = 100
 
 
 class StartPage(SheetScreen):
-    """Answers with the name of a story, or with None to return to the run below it."""
+    """Answers with the name of what to open, or with None to return to the run below it."""
 
     BINDINGS = [Binding(key.keys, key.action) for key in every_key(START_GROUPS) if key.action]
     BINDINGS += [Binding(digit, f"digit({digit!r})") for digit in "0123456789"]
+    BINDINGS += [Binding(letter, f"branch({index})") for index, letter in enumerate(LETTERS)]
 
     def __init__(
-        self, current: str = "", *, returns: bool = False, steps: Mapping[str, StartRow] | None = None, notice: str = ""
+        self, current: str = "", *, returns: bool = False, path: PathMap | None = None, notice: str = ""
     ) -> None:
-        """`returns`: there is a run to return to. `steps` has the rows that lead into the lessons, by their names."""
+        """`returns`: there is a run to return to."""
         super().__init__()
-        self.steps = steps or {}
+        self.path = path or PathMap()
         self.notice = notice  # why the row that was chosen last could not be opened
-        first_rows = [TOUR, *self.steps] if tour_file() else list(self.steps)
-        self.chapters = {tr("Start here"): first_rows} if first_rows else {}
-        self.chapters |= {**chapters(), tr("Lectures"): list(lecture_files()), tr("Free boards"): list(free_boards())}
+        self._story_chapters = {title: names for title, names in chapters().items() if names}
+        pages = [(tr("The path"), self.path.numbered), *self._story_chapters.items()]
+        pages += [(tr("Lectures"), list(lecture_files())), (tr("Free boards"), list(free_boards()))]
+        self.chapters = {title: names for title, names in pages if names}
         self.stories = [name for names in self.chapters.values() for name in names]
-        self.chosen = current if current in self.stories else self.stories[0]
+        self.chosen = self._first_choice(current)
         self.returns, self.key_stories = returns, key_stories()
         self._first = 0  # the first story of the chapter that is in sight
         self._digits = ""  # those that have chosen the story
 
+    def _first_choice(self, current: str) -> str:
+        if current in self.stories or current in self.path.rows:
+            return current
+        if self.path.current and (self.path.is_begun or current == CONTINUE):
+            return self.path.current
+        return self.stories[0]
+
+    @property
+    def is_on_path(self) -> bool:
+        return self.chosen in self.path.rows
+
+    @property
+    def _listed_choice(self) -> str:
+        """What is chosen, or the stop of a chosen side trip or project."""
+        return self.path.stop_of(self.chosen) if self.is_on_path else self.chosen
+
     @property
     def chapter(self) -> int:
-        return next(place for place, names in enumerate(self.chapters.values()) if self.chosen in names)
+        return next(place for place, names in enumerate(self.chapters.values()) if self._listed_choice in names)
 
     def action_move(self, by: int) -> None:
         """Choose another story. After the last of a chapter comes the first of the next."""
         self._digits = ""
-        self.chosen = self.stories[max(0, min(self.stories.index(self.chosen) + by, len(self.stories) - 1))]
+        index = self.stories.index(self._listed_choice) + by
+        self.chosen = self.stories[max(0, min(index, len(self.stories) - 1))]
 
     def action_turn(self, by: int) -> None:
-        """Choose the first story of another chapter."""
+        """Choose the first story of another chapter. On the path, choose where the learner continues."""
         self._digits = ""
         self.chosen = list(self.chapters.values())[(self.chapter + by) % len(self.chapters)][0]
+        if self.is_on_path:
+            self.chosen = self._first_choice("")
 
     def action_digit(self, digit: str) -> None:
         """Choose a story by its number. A digit continues the number before it, if the chapter is that long."""
@@ -70,24 +89,41 @@ class StartPage(SheetScreen):
         if self._digits:
             self.chosen = names[int(self._digits) - 1]
 
+    def action_branch(self, index: int) -> None:
+        """Choose a side trip or a project of the chosen stop."""
+        branches = self.path.rows[self._listed_choice].branches if self.is_on_path else ()
+        if index < len(branches):
+            self._digits = ""
+            self.chosen = branches[index]
+
     def action_open(self) -> None:
-        self.dismiss(self.chosen)
+        row = self.path.rows.get(self.chosen)
+        self.dismiss(row.opens if row and row.opens else self.chosen)
 
     def action_free_board(self) -> None:
-        if self.chosen != TOUR and self.chosen not in self.steps and not is_lecture(self.chosen):
+        if self._has_free_board:
             self.dismiss(self.chosen.partition("/")[0])
+
+    @property
+    def _has_free_board(self) -> bool:
+        return not self.is_on_path and not is_lecture(self.chosen)
 
     def action_back(self) -> None:
         if self.returns:
             self.dismiss(None)
 
     def action_help(self) -> None:
-        self.app.push_screen(help_dialog(START_GROUPS))
+        colours = colours_of(self.app.theme)
+        signs = []
+        for mark, meaning in mark_meanings().items() if self.is_on_path else ():
+            signs.append((Text(mark.text, tone_style(colours, mark.tone, bold=True, filled=False)), meaning))
+        self.app.push_screen(help_dialog(START_GROUPS, signs))
 
     def action_search(self) -> None:
-        lessons = {name: row.title for name, row in self.steps.items() if name != CONTINUE}
-        if self.chosen in self.steps:
-            steps = {name: title for row in self.steps.values() for name, title in row.steps}
+        rows = self.path.rows
+        lessons = {name: row.label for name, row in rows.items() if name != TOUR}
+        if self.is_on_path and self.chosen != TOUR:
+            steps = {name: title for row in rows.values() for name, title in row.steps}
             self.app.push_screen(Catalogue("", lessons, steps), self._found)
         else:
             self.app.push_screen(Catalogue(self.chosen, lessons), self._found)
@@ -105,6 +141,8 @@ class StartPage(SheetScreen):
     def on_canvas_picked(self, event: Canvas.Picked) -> None:
         """A click chooses a chapter, by its place, or a story, by its name. A second one opens the story."""
         match event.what:
+            case Pressed(action):
+                self.app.call_next(self.app.run_action, action, self)
             case int(place):
                 self.action_turn(place - self.chapter)
             case str(name) if name == self.chosen:
@@ -112,42 +150,59 @@ class StartPage(SheetScreen):
             case str(name):
                 self.chosen = name
 
-    def sheet(self, width: int, height: int) -> Sheet:
-        inner = min(width, WIDEST)
-        return self._sheet(inner, height).indented((width - inner) // 2)
+    def largest_stage(self) -> tuple[int, int] | None:
+        return WIDEST_PATH, STAGE[1]
 
-    def _sheet(self, width: int, height: int) -> Sheet:
-        names = list(self.chapters.values())[self.chapter]
+    def sheet(self, width: int, height: int) -> Sheet:
+        head = self._head(width)
+        head = head.to(len(head.lines) + 1)
+        keys = self._keys(width)
+        room = height - len(head.lines) - len(keys.lines)
+        if self.is_on_path:
+            return head.add(PathPicture(self.path, self.chosen, width).sheet(room, self.notice)).above(keys, height)
+        return head.add(self._stories(width, room)).above(keys, height)
+
+    def _head(self, width: int) -> Sheet:
+        """The name, and a tab for each kind of page. All chapters of stories share one."""
+        first_places: dict[str, int] = {}
+        kinds = [tr("Stories") if title in self._story_chapters else title for title in self.chapters]
+        for place, kind in enumerate(kinds):
+            first_places.setdefault(kind, place)
+        tabs = [(_tab(kind, kind == kinds[self.chapter]), place) for kind, place in first_places.items()]
+        arrows = [(Span("←", "grey"), Pressed("turn(-1)")), *tabs, (Span("→", "grey"), Pressed("turn(1)"))]
+        name = "consensus lab"
+        room = width - 2 * MARGIN - sum(columns(span.text) + 1 for span, _ in arrows)
+        if room < len(name):
+            return Sheet().flow(arrows, width, 1)
+        return Sheet().flow([(Span(name.ljust(room), bold=True), None), *arrows], width, 1)
+
+    def _keys(self, width: int) -> Sheet:
+        button = self.path.rows[self.chosen].button if self.is_on_path else tr("Enter: open")
+        others: list[Offer] = [(tr("↑ ↓ choose"), ""), (tr("/ search"), "search")]
+        if self._has_free_board:
+            others.append((tr("f free board"), "free_board"))
+        others += [(tr("? help"), "help"), (tr("esc back"), "back") if self.returns else (tr("q leave"), "app.quit")]
+        return key_row((button, "open"), others, width)
+
+    def _stories(self, width: int, height: int) -> Sheet:
+        title, names = list(self.chapters.items())[self.chapter]
         rule = Sheet().say("─" * (width - 2 * MARGIN), width, "faint")
-        if self.chosen == TOUR:
-            advice = tr("New to consensus? Press Enter to take the tour.")
-        elif self.chosen in self.steps:
-            advice = tr("Learn by doing. Press Enter to open the chosen row.")
-        else:
-            advice = tr("Choose a story. ★ marks the few that a lecture needs.")
-        name = [(Span("consensus lab", bold=True), None), (Span(advice, "grey"), None)]
-        tabs = [
-            (Span(f" {translated(title)} ", bold=place == self.chapter, filled=place == self.chapter), place)
-            for place, title in enumerate(self.chapters)
-        ]
-        head = Sheet().flow(name, width).to(2).flow(tabs, width, 1).add(rule)
+        head = Sheet()
+        if title in self._story_chapters:
+            places = {each: place for place, each in enumerate(self.chapters) if each in self._story_chapters}
+            head.flow(((_tab(translated(each), each == title), place) for each, place in places.items()), width, 1)
+        head.add(rule)
         summaries = {each: self._summary(each, width) for each in names}
         foot = Sheet().add(rule).add(summaries[self.chosen].to(max(len(each.lines) for each in summaries.values())))
         foot.say(self.notice, width, "amber")
-        if names[-1] not in self.steps:
-            foot.say(f"consensus-lab play {self.chosen}", width, "grey")
-        keys = [tr("⏎ open"), tr("↑ ↓ story"), tr("← → chapter"), tr("/ search"), tr("f free board")]
-        keys += [tr("? help"), tr("esc back") if self.returns else tr("q leave")]
-        foot = foot.to(len(foot.lines) + 1).flow(((Span(key, "grey"), None) for key in keys), width, 2)
-        room = max(height - len(head.lines) - len(foot.lines), 3)
+        hints = [f"consensus-lab play {self.chosen}"]
+        if self.chosen in self.key_stories:
+            hints.append(tr("★ a lecture needs it"))
+        foot.flow(((Span(hint, "grey"), None) for hint in hints), width)
+        room = max(height - len(head.lines) - len(foot.lines) - 1, 3)
         return head.add(self._listed(names, width, room).to(room)).add(foot)
 
     def _summary(self, name: str, width: int) -> Sheet:
-        if name in self.steps:
-            spans = self.steps[name].about
-            if len(spans) == 1:
-                return Sheet().say(spans[0].text, width, spans[0].tone)
-            return Sheet().flow(((span, None) for span in spans), width, 2)
         if name in free_boards():
             free = (
                 "A board without a story: you submit the requests, inject the faults, and choose the number of nodes."
@@ -177,14 +232,12 @@ class StartPage(SheetScreen):
     def _row(self, number: int, name: str, width: int) -> Sheet:
         chosen = name == self.chosen
         sign = f"{'▸' if chosen else ' '}{number:>2} {'★' if name in self.key_stories else ' '} "
-        title = self.steps[name].title if name in self.steps else translated(about(name)[0])
-        row = Sheet().say(title, width - len(sign), "blue" if chosen else "ink", bold=chosen)
-        if name in self.steps and len(row.lines) == 1:
-            status = self.steps[name].status
-            gap = width - 2 * MARGIN - len(sign) - columns(title) - columns(status)
-            if gap > 0:
-                row.lines[0].append(Span(" " * gap + status, "grey"))
+        row = Sheet().say(translated(about(name)[0]), width - len(sign), "blue" if chosen else "ink", bold=chosen)
         for y, line in enumerate(row.lines):
             line[0] = Span(f" {' ' * len(sign) if y else sign}", "blue" if chosen else "grey")
         row.places.append(Spot(0, 0, width, len(row.lines), name))
         return row
+
+
+def _tab(title: str, is_open: bool) -> Span:
+    return Span(f" {title} ", "ink" if is_open else "grey", bold=is_open, filled=is_open)

@@ -117,7 +117,7 @@ class TourScreen(SheetScreen):
             key = KEY_OF_VERB[stop.action.choice.verb]
             prompt = tr("Your turn. Press {key}: {action}", key=key, action=stop.action.label)
             button = Span(f" {prompt} ", "amber", bold=True, filled=True)
-        foot.flow([(button, "button"), (Span(tr("← back   esc all stories"), "grey"), None)], width)
+        foot.flow([(button, "button"), (Span(tr("← back   esc start page"), "grey"), None)], width)
 
         picture_rows = height - len(head.lines) - len(foot.lines)
         picture = draw_picture(slide, width, picture_rows, progress=self.motion.progress)
@@ -136,5 +136,5 @@ class TourScreen(SheetScreen):
         sheet.say(tr("To read the chapters that explain these stories, run:"), width, "grey")
         sheet.say("consensus-lab site", width, "grey")
         button = Span(f" {tr('Enter: begin the steps')} ", bold=True, filled=True)
-        others = Span(tr("← back   esc all stories"), "grey")
+        others = Span(tr("← back   esc start page"), "grey")
         return sheet.above(Sheet().flow([(button, "button"), (others, None)], width), height)

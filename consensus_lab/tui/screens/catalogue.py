@@ -10,8 +10,7 @@ from consensus_lab.board.lectures import is_lecture
 from consensus_lab.board.lectures.reading import load_lecture
 from consensus_lab.board.tour import TOUR, tour_scenario
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.scenarios.catalogue import scenario_files
-from consensus_lab.scenarios.chapters import key_stories, search
+from consensus_lab.scenarios.chapters import key_stories, listed_stories, search
 from consensus_lab.scenarios.free.boards import free_boards
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.user_files import BadInput
@@ -24,12 +23,12 @@ class Catalogue(SearchDialog):
     def __init__(
         self, current: str, lessons: Mapping[str, str] | None = None, steps: Mapping[str, str] | None = None
     ) -> None:
-        """`lessons` has the titles of further rows of the start page by their names, and `steps` those of steps."""
+        """`lessons` has the labels of the path's rows by their names, and `steps` the titles of steps."""
         self._lessons = lessons or {}
         self._steps = steps or {}
         entries: list[tuple[str, str | None]] = []  # each has a label, and a story's name or None for a heading
         starred = key_stories()
-        for protocol, names in groupby(scenario_files(), _protocol_of):
+        for protocol, names in groupby(listed_stories(), _protocol_of):
             entries.append((protocol, None))
             for name in names:
                 star = "★" if name in starred else " "
@@ -52,7 +51,7 @@ class Catalogue(SearchDialog):
         if not typed.strip():
             return self.entries
         lessons = {name: tr("Lesson: {title}", title=title) for name, title in self._lessons.items()}
-        found_lessons = [(f"  {lessons[name]}", name) for name in search(typed, lessons)]
+        found_lessons = [(f"  {self._lessons[name]}", name) for name in search(typed, lessons)]
         # An entry without a name is a heading.
         labels = {name: str(label) for label, name in self.entries if name and name not in lessons}
         with_titles = {name: f"{label} {_english_title(name)}" for name, label in labels.items()}

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Literal, NamedTuple
 
 from consensus_lab.board.terminal import Span
-from consensus_lab.grading.lessons import Lesson
+from consensus_lab.grading.lessons import Lesson, course
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr, translated
@@ -19,15 +19,17 @@ from consensus_lab.steps.own_rules import board_for, offer_of_name
 from consensus_lab.steps.path import (
     is_optional,
     lesson_after,
+    offered_projects,
     side_units,
     stop_of,
+    stops,
     stops_after,
     system_stop_for,
     unit_after,
 )
 from consensus_lab.steps.story_board import written_step
 from consensus_lab.steps.units import LessonStep, Unit, has_steps
-from consensus_lab.tui.steps.progress import has_rule
+from consensus_lab.tui.steps.progress import has_rule, last_project
 from consensus_lab.tui.steps.walk import Walk
 
 LOADING_SECONDS = 5
@@ -47,13 +49,16 @@ class Ending:
 
     def __init__(self, walk: Walk) -> None:
         self._unit = walk.unit
+        self._folders = walk.progress.folders
         self.books: dict[Lesson, Workbook] = {}  # of the lessons that the learner has begun
         for lesson in self._unit.lessons:
-            if book := walk.progress.folders.find(lesson):
+            if book := self._folders.find(lesson):
                 self.books[lesson] = book
         self._passed = {lesson: walk.progress.passed(lesson) for lesson in self._unit.lessons}
         self._system_stop = system_stop_for(self._unit)
         self.system = self._system_stop.own_system if self._system_stop else None
+        self._ends_path = stop_of(self._unit) is not None and not stops_after(self._unit)
+        self._goal = _last_project() if self._ends_path else None
         self.trouble = ""  # why the rules cannot be listed, run or handed in
         self._states: dict[LessonStep, RuleState] = {}
         runs: list[Choice] = []
@@ -66,8 +71,9 @@ class Ending:
         except (BadInput, TimeLimit) as error:
             self.trouble = str(error)
         ways_on = list(self._ways_on())
+        projects = [Choice(_with_goal(offer), _lesson_action(lesson)) for offer, lesson in offered_projects(self._unit)]
         first_run = runs[:1] if self._leads_to_a_run else []
-        self.choices = [*first_run, *ways_on, *runs[len(first_run) :], *self._tests(), *self._detours()]
+        self.choices = [*first_run, *ways_on, *projects, *runs[len(first_run) :], *self._tests(), *self._detours()]
         start_page = Choice(tr("Go to the start page"), "start_page")
         self.choices.append(start_page)
         # Enter first runs the learner's rules, and afterwards leads on.
@@ -76,10 +82,7 @@ class Ending:
     @property
     def _leads_to_a_run(self) -> bool:
         """False if the unit only adds to a system that has run before, and the path goes on."""
-        ahead = stops_after(self._unit)
-        if self._unit.whole_lesson or self._system_stop in ahead:
-            return True
-        return not ahead and stop_of(self._unit) is not None
+        return bool(self._unit.whole_lesson) or self._system_stop in stops_after(self._unit) or self._ends_path
 
     # -- the rules -----------------------------------------------------------------------------------------------------
 
@@ -133,6 +136,11 @@ class Ending:
             yield from self._lesson_lines(self._unit.whole_lesson)
         if any(step.exercise for _, step in self._unit.all):
             yield Span(tr('To hand in: consensus-lab learn pack --all "Your Name"'), "grey")
+        if self._goal is not None:
+            sentence = "The path ends here. The projects lead on to real servers on a protocol that is entirely yours."
+            yield Span(tr(sentence), "blue")
+        elif self._ends_path:
+            yield Span(tr("The path ends here."), "blue")
 
     def _lesson_lines(self, lesson: Lesson) -> Iterator[Span]:
         remaining = self._remaining_in(lesson)
@@ -164,6 +172,9 @@ class Ending:
                 yield Choice(offer_of_name(step.exercise), "run_own_protocol(True)")
 
     def _ways_on(self) -> Iterator[Choice]:
+        if self._goal is not None:
+            yield from self._ways_to(self._goal)
+            return
         following = unit_after(self._unit)
         if following is None:
             yield from self._way_beyond_the_path()
@@ -176,13 +187,18 @@ class Ending:
     def _way_beyond_the_path(self) -> Iterator[Choice]:
         """After the last unit come the projects, and a teacher's lessons."""
         following = lesson_after(self._unit.lessons[-1])
-        if following is None:
-            return
-        if has_steps(following):
-            text = tr("Go on to “{title}”", title=following.title)
-        else:
-            text = tr("Go on to “{title}”, in your own editor", title=following.title)
-        yield Choice(text, f"lesson({following.name!r})")
+        if following is not None:
+            yield _going_on_to(following)
+
+    def _ways_to(self, project: Lesson) -> Iterator[Choice]:
+        """A project, after the first unfinished one on which it builds."""
+        for earlier in course():
+            if earlier.name in project.uses and earlier.is_project:
+                book = self._folders.find(earlier)
+                if book is None or not book.is_finished:
+                    yield _going_on_to(earlier)
+                    break
+        yield _going_on_to(project)
 
     def _tests(self) -> Iterator[Choice]:
         faulty = self.steps_with("failed", "broken", "unchanged")
@@ -201,7 +217,7 @@ class Ending:
         if lesson and self._remaining_in(lesson):
             sentence = "Do the graded exercises that remain ({count} of {total}), in your own editor"
             yield Choice(tr(sentence, count=len(self._remaining_in(lesson)), total=len(lesson.required)), "learn")
-        following = unit_after(self._unit)
+        following = None if self._goal else unit_after(self._unit)
         for unit in side_units(self._unit):
             if unit != following:
                 yield _opening(unit, tr("Side trip: {title}", title=unit.title))
@@ -214,3 +230,29 @@ def _names(steps: list[LessonStep]) -> str:
 
 def _opening(unit: Unit, text: str) -> Choice:
     return Choice(text, f"unit({unit.name!r})")
+
+
+def _going_on_to(lesson: Lesson) -> Choice:
+    if has_steps(lesson):
+        text = tr("Go on to “{title}”", title=lesson.title)
+    else:
+        text = tr("Go on to “{title}”, in your own editor", title=lesson.title)
+    return Choice(text, _lesson_action(lesson))
+
+
+def _lesson_action(lesson: Lesson) -> str:
+    return f"lesson({lesson.name!r})"
+
+
+def _last_project() -> Lesson | None:
+    name = last_project(stops())
+    return next((lesson for lesson in course() if lesson.name == name), None)
+
+
+def _with_goal(offer: str) -> str:
+    """The offer of a project's first stage, and where the projects end."""
+    goal = _last_project()
+    if goal is None:
+        return offer
+    sentence = "{offer}. In project {number}, real servers will run on a protocol that is entirely yours."
+    return tr(sentence, offer=offer, number=goal.name.partition("_")[0])

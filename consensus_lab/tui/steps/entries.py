@@ -1,70 +1,124 @@
-"""The rows of the start page that lead into the course: where to continue, the path, and its side trips."""
+"""What the start page shows of the course: the path, what hangs off its stops, and where the learner continues."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
-from typing import NamedTuple
 
-from consensus_lab.board.terminal import Span
+from consensus_lab.board.tour import TOUR, tour_file
 from consensus_lab.grading.lessons import STEPS, Lesson, course
 from consensus_lab.grading.workbook import Workbook
-from consensus_lab.language.sentences import tr, translated
+from consensus_lab.language.sentences import counted, tr, translated
 from consensus_lab.scenarios.descriptor import OwnSystem
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.path import Destination, Stop, stops
 from consensus_lab.steps.units import LessonStep, Unit, has_steps, unit_named
+from consensus_lab.tui.board.path_picture import BEGUN, DONE, NOT_BEGUN, TO_RUN, TO_WATCH, Box, PathMap, StartRow
+from consensus_lab.tui.screens.catalogue import about
 from consensus_lab.tui.steps import CONTINUE, ENTRANCE, PREFIX, SYSTEM
 from consensus_lab.tui.steps.progress import (
-    MARKS,
     Place,
     Progress,
     Status,
     has_rule,
+    last_project,
     learners_units,
-    legend,
     place_in_words,
 )
 from consensus_lab.tui.steps.walk import Walk
 from consensus_lab.work.folders import for_learner
-from consensus_lab.work.progress import Count
+from consensus_lab.work.progress import Count, in_words
 
 
-class StartRow(NamedTuple):
-    """One row, and what the start page says below the list while that row is chosen."""
-
-    title: str
-    status: str
-    about: list[Span]
-    steps: tuple[tuple[str, str], ...] = ()  # for the search: a name for `place_named`, and a title
-
-
-def entries(progress: Progress) -> dict[str, StartRow]:
-    """The rows by their names. A unit whose steps cannot be read says why."""
-    rows: dict[str, StartRow] = {}
-    with suppress(BadInput):
-        rows.update(_ways_in(progress))
+def path_map(progress: Progress) -> PathMap:
+    """A unit whose steps cannot be read says why."""
     path = stops()
-    work = _work_by_row()
+    work = _work_by_row(path)
+    course_map = PathMap(rows={name: _row_of(each, progress) for name, each in work.items()})
+    rows = course_map.rows
+    halves = [Box(tr("Build consensus"), [])]
+    if tour_file():
+        title, summary = map(translated, about(TOUR))
+        rows[TOUR] = StartRow(title, summary, tr("Enter: take the tour"), TO_WATCH, label=title)
+        if not path:
+            halves[0].names.append(TOUR)
     subject = ""
     for stop in path:
-        name = row_name(stop)
-        subject = stop.entrance or subject
-        if stop.own_system is not None:
-            rows[name] = _row_of_system(stop.own_system)
-        elif name in work:
-            row = _row_of(work[name], progress)
-            title = tr("{lesson}: {step}", lesson=subject, step=row.title) if subject else row.title
-            rows[name] = row._replace(title=tr("{title} (optional)", title=title) if stop.optional else title)
-    side_trips = [row_name(trip) for stop in path for trip in stop.side_trips if row_name(trip) in work]
-    for name in work:  # A teacher's lessons come before our side trips.
-        if name not in rows and name not in side_trips:
-            rows[name] = _row_of(work[name], progress)
-    for name in side_trips:
-        row = _row_of(work[name], progress)
-        rows[name] = row._replace(title=tr("Side trip: {title}", title=row.title))
-    return rows
+        if stop.entrance and not subject:
+            subject = stop.entrance
+            halves.append(Box(tr("Use and build {subject}", subject=subject), []))
+        halves[-1].names.extend(_add_stop(rows, stop, subject))
+    halves = [half for half in halves if half.names]
+    if len(halves) == 1:
+        halves = [halves[0]._replace(title=tr("Start here"))]
+    if any(stop.unit for stop in path):
+        halves[-1] = halves[-1]._replace(foot=tr("The path ends here"))
+        goal = last_project(path)
+        course_map.goal = PREFIX + goal if goal else ""
+    course_map.halves = halves
+    on_path = {*course_map.numbered, *(name for row in rows.values() for name in row.branches)}
+    course_map.others = [name for name in rows if name not in on_path]
+    with suppress(BadInput):
+        _add_way_in(course_map, work, progress)
+    return course_map
+
+
+def _add_stop(rows: dict[str, StartRow], stop: Stop, subject: str) -> list[str]:
+    """Hang a stop's side trips and projects off its row. Return the names that it adds to its box."""
+    name = row_name(stop) if stop.system or stop.lesson or stop.unit else TOUR
+    if stop.own_system is not None:
+        rows[name] = _row_of_system(stop.own_system)
+    if name not in rows:
+        return []
+    trips = {row_name(trip): trip for trip in stop.side_trips if row_name(trip) in rows}
+    for trip in trips:
+        label = tr("Side trip: {title}", title=rows[trip].title)
+        rows[trip] = rows[trip]._replace(label=label, note=tr("(side trip)"))
+    projects = [PREFIX + project.lesson for project in stop.projects if PREFIX + project.lesson in rows]
+    for project in projects:
+        rows[project] = rows[project]._replace(label=rows[project].title, about=_how_a_project_works())
+    row = rows[name]._replace(branches=(*trips, *projects))
+    if subject and stop.unit:
+        title = tr("{lesson}: {step}", lesson=subject, step=row.title)
+        row = row._replace(label=tr("Lesson: {title}", title=title))
+    if stop.optional:
+        row = row._replace(note=tr("(optional)"))
+    if stop.entrance and stop.unit and row.mark == NOT_BEGUN:
+        sentence = (
+            "You can begin here, without any of the protocols. You try {subject} in a shell, write programs that use "
+            "it, and then write the server's own rules."
+        )
+        invitation = tr(sentence, subject=subject)
+        row = row._replace(about=invitation, note=tr("(or begin here)"), button=tr("Enter: begin"), opens=ENTRANCE)
+    rows[name] = row
+    return [name, *(trip for trip in trips if trips[trip].featured)]
+
+
+def _add_way_in(course_map: PathMap, work: dict[str, Unit | Lesson], progress: Progress) -> None:
+    """Let the row in which the learner continues lead straight to the right step. Raises BadInput."""
+    place = progress.next_place()
+    if place is None:
+        return
+    in_progress = place.unit.name if has_steps(place.lesson) else place.lesson.name
+    name = next((name for name, each in work.items() if each.name == in_progress), None)
+    if name is None:  # It is a lesson of the user's in some other folder.
+        name = CONTINUE
+        course_map.rows[name] = _row_of(place.unit if has_steps(place.lesson) else place.lesson, progress)
+        course_map.others.insert(0, name)
+    row = course_map.rows[name]
+    if row.opens == ENTRANCE:
+        row = row._replace(note="")
+    course_map.current = name
+    course_map.is_begun = progress.last_place is not None or row.mark != NOT_BEGUN
+    course_map.is_begun |= any(each.mark == DONE for each in course_map.rows.values())
+    if not course_map.is_begun:
+        row = row._replace(about=_how_it_works(place.lesson), button=tr("Enter: begin"))
+    elif has_steps(place.lesson):
+        row = row._replace(about=tr("Continue with {place}", place=place_in_words(place)), button=tr("Enter: continue"))
+    else:
+        row = row._replace(button=tr("Enter: continue"))
+    course_map.rows[name] = row._replace(opens=CONTINUE)
 
 
 def row_name(destination: Destination) -> str:
@@ -74,77 +128,72 @@ def row_name(destination: Destination) -> str:
     return PREFIX + (destination.lesson or destination.unit)
 
 
-def _work_by_row() -> dict[str, Unit | Lesson]:
-    """Every unit, and the path's lessons that have no steps."""
+def _work_by_row(path: Sequence[Stop]) -> dict[str, Unit | Lesson]:
+    """Every unit, and the lessons that have no steps."""
     remaining = {unit.name: unit for unit in learners_units()}
-    known = {lesson.name: lesson for lesson in course()}
+    known = {lesson.name: for_learner(lesson) for lesson in course()}
     work: dict[str, Unit | Lesson] = {}
-    for stop in stops():
+    for stop in path:
         for destination in (stop, *stop.side_trips):
             found = remaining.pop(destination.unit, None) or known.get(destination.lesson)
             if found is not None:
                 work[row_name(destination)] = found
-    return work | {PREFIX + name: unit for name, unit in remaining.items()}
-
-
-def _entrance() -> Stop | None:
-    return next((stop for stop in stops() if stop.entrance and stop.unit), None)
-
-
-def _ways_in(progress: Progress) -> Iterator[tuple[str, StartRow]]:
-    """Where to continue, and the second entrance until the learner has taken it. Raises BadInput."""
-    place = progress.next_place()
-    if place is None:
-        return
-    where = place_in_words(place)
-    title = tr("Continue with {place}", place=where) if progress.last_place else tr("Begin with {place}", place=where)
-    yield CONTINUE, StartRow(title, "", [_how_it_works(place.lesson)])
-    entrance = _entrance()
-    if entrance is None:
-        return
-    unit = unit_named(entrance.unit)
-    if place.lesson not in unit.lessons and set(progress.statuses(unit.all)) == {"new"}:
-        title = tr("Or begin with {subject}, which needs none of the protocols", subject=entrance.entrance)
-        about = tr("You try it in a shell, write programs that use it, and then write the server's own rules.")
-        yield ENTRANCE, StartRow(title, "", [Span(about)])
+    work |= {PREFIX + name: unit for name, unit in remaining.items()}
+    return work | {PREFIX + name: lesson for name, lesson in known.items() if not has_steps(lesson)}
 
 
 def _row_of_system(system: OwnSystem) -> StartRow:
     usual = tr("Real servers run the rules that you have written so far, and the library supplies the rest.")
-    return StartRow(translated(system.offer), "", [Span(translated(system.about) or usual)])
+    title = translated(system.offer)
+    return StartRow(title, translated(system.about) or usual, tr("Enter: start the servers"), TO_RUN, label=title)
 
 
-def _how_it_works(lesson: Lesson) -> Span:
+def _how_it_works(lesson: Lesson) -> str:
     if has_steps(lesson):
-        sentence = "In a typical step, you see a run fail, take the place of one node, and write the missing rule."
-        return Span(tr(sentence))
-    return Span(tr("You write this lesson in your own editor, and this window grades it whenever you save."))
+        return tr("In a typical step, you see a run fail, take the place of one node, and write the missing rule.")
+    return tr("You write this lesson in your own editor, and this window grades it whenever you save.")
+
+
+def _how_a_project_works() -> str:
+    return tr("You write a whole program in your own editor, one stage at a time. This window grades it as you save.")
 
 
 def _row_of(work: Unit | Lesson, progress: Progress) -> StartRow:
     try:
         return _row_with_steps(work, progress) if isinstance(work, Unit) else _row_without_steps(work, progress)
     except BadInput as error:
-        return StartRow(work.name, "", [Span(str(error), "amber")])
+        return StartRow(work.name, str(error), tr("Enter: open"), label=work.name)
 
 
 def _row_without_steps(lesson: Lesson, progress: Progress) -> StartRow:
+    title = lesson.title
+    row = StartRow(title, _how_it_works(lesson), tr("Enter: open"), label=tr("Lesson: {title}", title=title))
     book = progress.folders.find(lesson)
-    status = Count.of(book).short if book and book.passed else ""
-    return StartRow(lesson.title, status, [_how_it_works(lesson)])
+    if book is None or not book.passed:
+        return row
+    count = Count.of(book)
+    return row._replace(mark=DONE if count.passed == count.required else BEGUN, status=in_words(book))
 
 
 def _row_with_steps(unit: Unit, progress: Progress) -> StartRow:
-    statuses = progress.statuses(unit.all)
-    about = []
-    for (_, step), status in zip(unit.all, statuses, strict=True):
-        mark = MARKS[status]
-        about.append(mark._replace(text=f"{mark.text} {translated(step.title)}"))
-    # Like the heading of a step, the summary leaves out "Going further", so that the main way can be completed.
-    counted = unit.main or unit.all
-    summary = _summary(counted, statuses[: len(counted)])
+    # Like the heading of a step, the row leaves out "Going further", so that the main way can be completed.
+    main = unit.main or unit.all
+    statuses = progress.statuses(main)
+    open_steps = [
+        step
+        for (_, step), status in zip(main, statuses, strict=True)
+        if status == "new" or (step.exercise and status != "written")
+    ]
+    if set(statuses) <= {"new"}:
+        mark, status = NOT_BEGUN, counted(len(main), "step")
+    else:
+        mark, status = BEGUN if open_steps else DONE, _summary(main, statuses)
+    sentence = "First step: {title}" if mark == NOT_BEGUN else "Next step: {title}"
+    next_step = tr(sentence, title=translated(open_steps[0].title)) if open_steps else ""
     steps = tuple((PREFIX + each.key, translated(each.step.title)) for each in unit.all)
-    return StartRow(unit.title, summary, [*about, Span(f"({legend()})", "grey")], steps)
+    title = unit.title
+    label = tr("Lesson: {title}", title=title)
+    return StartRow(title, next_step, tr("Enter: list the steps"), mark, status, label=label, steps=steps)
 
 
 def _summary(steps: Sequence[LessonStep], statuses: list[Status]) -> str:
@@ -163,14 +212,15 @@ def system_named(name: str) -> OwnSystem | None:
 
 def place_named(name: str, progress: Progress) -> Place:
     """The place to which a row, or a step in the search, leads. Raises BadInput."""
-    entrance = _entrance()
+    path = stops()
+    entrance = next((stop for stop in path if stop.entrance and stop.unit), None)
     if name == ENTRANCE and entrance:
         return progress.place_in(unit_named(entrance.unit))
     lesson_name, _, step = name.removeprefix(PREFIX).partition("/")
     for lesson in course():
         if step and lesson.name == lesson_name:
             return Place(for_learner(lesson), step)
-    work = _work_by_row().get(name)
+    work = _work_by_row(path).get(name)
     if work is not None:
         return Place.of_unit(work) if isinstance(work, Unit) else Place(work)
     place = progress.next_place() if name == CONTINUE else None

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import dropwhile
 from pathlib import Path
 from typing import Literal, NamedTuple
 
@@ -13,7 +14,7 @@ from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.methods import is_as_given
-from consensus_lab.steps.path import lesson_after, path_units, stops, units_with
+from consensus_lab.steps.path import Stop, lesson_after, path_units, stops, units_with
 from consensus_lab.steps.preferences import Preferences
 from consensus_lab.steps.units import LessonStep, Unit, has_steps, unit_of, units
 from consensus_lab.work.exports import Export
@@ -162,14 +163,26 @@ class Progress:
     def next_place(self) -> Place | None:
         """Where to continue: at the last place, or on the path. None if there is no lesson. Raises BadInput."""
         last = self.last_place
+        if last is not None and last.step != CONTENTS:
+            return last
         if last is not None:
-            return last if last.step != CONTENTS else self.place_in_lesson(self._first_unfinished(last.lesson))
+            return self._after_project(last.lesson) or self.place_in_lesson(self._first_unfinished(last.lesson))
         place = None
         for unit in self._own_path() or learners_units()[:1]:
             place = self.place_in(unit)
             if place.step != ENDING:
                 break
         return place
+
+    def _after_project(self, lesson: Lesson) -> Place | None:
+        """If this is a finished project, the first open step after the stop off which it hangs."""
+        book = self.folders.find(lesson)
+        if lesson.own or book is None or not book.is_finished:
+            return None
+        later = dropwhile(lambda stop: all(each.lesson != lesson.name for each in stop.projects), stops())
+        names = [stop.unit for stop in later][1:]
+        open_steps = (self._first_open(unit.main) for unit in path_units() if unit.name in names)
+        return next(filter(None, open_steps), None)
 
     def _own_path(self) -> list[Unit]:
         """The path from its second entrance on, if all of the learner's work is there. Otherwise the whole path."""
@@ -195,6 +208,11 @@ class Progress:
 def learners_units() -> list[Unit]:
     """All units, with their lessons as `for_learner` gives them."""
     return [Unit(unit.name, tuple(map(for_learner, unit.lessons)), unit.file) for unit in units()]
+
+
+def last_project(path: Sequence[Stop]) -> str:
+    """The name of the project in which the others end. Empty in a kit that stops before it."""
+    return next((project.lesson for stop in path[-1:] for project in stop.projects if not project.offer), "")
 
 
 def has_rule(step: Step, lesson: Lesson) -> bool:

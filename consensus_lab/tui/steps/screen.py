@@ -29,7 +29,7 @@ from consensus_lab.tui.opening import free_session
 from consensus_lab.tui.screens.reports import help_dialog
 from consensus_lab.tui.steps.ending import LOADING_SECONDS, Ending
 from consensus_lab.tui.steps.keys import bindings_of, step_keys
-from consensus_lab.tui.steps.pages import broken_page, contents_page, ending_page, step_page
+from consensus_lab.tui.steps.pages import broken_page, contents_page, diagram_page, ending_page, step_page
 from consensus_lab.tui.steps.progress import Place, Status
 from consensus_lab.tui.steps.walk import Part, Walk
 from consensus_lab.work.folders import for_learner
@@ -113,6 +113,8 @@ class StepsScreen(SheetScreen):
         if walk.part in (Part.CONTENTS, Part.WRITING, Part.ENDING):
             return Sheet()  # The page is not prepared yet, or the editor covers it.
         try:
+            if walk.part is Part.DIAGRAM:
+                return diagram_page(walk, width, height)
             return step_page(walk, width, height, self.motion.progress)
         except FAILURES as error:
             return broken_page(walk, str(error), width, height)
@@ -149,7 +151,7 @@ class StepsScreen(SheetScreen):
         self._go(self.walk.back)
 
     def action_skip(self) -> None:
-        self._go(self.walk.open_ending if self.walk.part is Part.CONTENTS else self.walk.skip)
+        self._go(self.walk.begin_ending if self.walk.part is Part.CONTENTS else self.walk.skip)
 
     async def action_choose(self, number: int) -> None:
         if self.walk.part is Part.CONTENTS:

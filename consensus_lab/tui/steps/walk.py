@@ -18,7 +18,7 @@ from consensus_lab.turns.files import load_turn
 
 
 class Part(Enum):
-    """What the screen shows. All but the first and the last are parts of a step, in their usual order."""
+    """What the screen shows. All but the first and the last two are parts of a step, in their usual order."""
 
     CONTENTS = auto()
     SITUATION = auto()
@@ -28,6 +28,7 @@ class Part(Enum):
     MOVE = auto()  # the run of the move that the learner has chosen
     RULE = auto()
     WRITING = auto()
+    DIAGRAM = auto()  # the first page of the ending, if the unit has a diagram
     ENDING = auto()
 
 
@@ -197,7 +198,9 @@ class Walk:
     def back(self) -> None:
         if self.at > 0:
             self._turn_to(self.at - 1)
-        elif self.part is Part.ENDING:
+        elif self.part is Part.ENDING and self.unit.diagram:
+            self._show(Part.DIAGRAM)
+        elif self.part in (Part.DIAGRAM, Part.ENDING):
             self._back_to_step(len(self.unit.main) - 1)
         elif self.part is Part.MOVE:
             self._enter(Part.TURN)
@@ -226,6 +229,12 @@ class Walk:
     def open_contents(self) -> None:
         self._show(Part.CONTENTS)
 
+    def begin_ending(self) -> None:
+        """Open the ending at its first page."""
+        self.open_ending()
+        if self.unit.diagram:
+            self._show(Part.DIAGRAM)
+
     def open_ending(self) -> None:
         self._show(Part.ENDING)
         self.progress.visit(Place.of_unit(self.unit, ENDING))
@@ -240,12 +249,15 @@ class Walk:
         self._enter(pages[-1] if pages else Part.WRITING, at_end=True)
 
     def _leave_part(self) -> None:
+        if self.part is Part.DIAGRAM:
+            self.open_ending()
+            return
         if self.next_part is not None:
             self._enter(self.next_part)
             return
         self.progress.mark_read(self.lesson, self.step)
         if self.ends_unit:
-            self.open_ending()
+            self.begin_ending()
         else:
             self.open_step(self.index + 1)
 

@@ -52,6 +52,9 @@ def take_the_lesson(learner: Learner, lesson: Lesson, *, is_thorough: bool, is_w
         learner.sees(f"step {len(taken) + 1} of {len(steps)}")
         learner.press("Escape", "n to the end")
         learner.terminal.keys("n")
+    if unit_named(lesson.name).diagram:
+        learner.sees(unit_named(lesson.name).diagram.title)
+        learner.terminal.keys("Enter")
     learner.sees("What next?")
     assert workbook_of(lesson).passed == {step.exercise for step in taken if step.exercise}, "`learn` sees the work"
     return taken
@@ -88,8 +91,8 @@ def test_a_beginner_gets_from_an_empty_profile_to_the_own_zookeeper(learner: Lea
 
 
 def test_a_programmer_gets_from_the_start_page_to_the_own_lock(learner: Learner):
-    learner.sees("3 Or begin with ZooKeeper")
-    learner.terminal.keys("3")
+    learner.sees("9 · The tree (or begin here)")
+    learner.terminal.keys("9")
     for unit in map(unit_named, ("tree", "sessions", "watches", "locks")):
         learner.terminal.keys("Enter")
         for lesson, step in unit.main:

@@ -16,13 +16,14 @@ from consensus_lab.language.catalogue import speaking
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.methods import method_in, starting_method, with_method
 from consensus_lab.steps.preferences import Preferences
+from consensus_lab.steps.units import unit_named
 from consensus_lab.tui.app import SteppingApp
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.screens import again
 from consensus_lab.tui.screens.catalogue import Catalogue
-from consensus_lab.tui.steps import CONTINUE, PREFIX, SYSTEM
+from consensus_lab.tui.steps import PREFIX, SYSTEM
 from consensus_lab.tui.steps.ending import Ending
-from consensus_lab.tui.steps.entries import entries
+from consensus_lab.tui.steps.entries import path_map
 from consensus_lab.tui.steps.pages import ending_page
 from consensus_lab.tui.steps.panels import Handout
 from consensus_lab.tui.steps.progress import ENDING, Place, Progress, learners_units
@@ -124,9 +125,9 @@ async def test_an_ending_tests_the_rules_that_were_written_elsewhere() -> None:
     async with running(open_session(), (80, 24), view="board") as (app, pilot):
         app.show_steps(Walk(Place(lesson, ENDING), app.progress))
         await typed(app, pilot)
-        for line in ("untested: count_vote, inquire", "from its step: prepare", "4  Test my rules"):
+        for line in ("untested: count_vote, inquire", "from its step: prepare", "5  Test my rules"):
             assert line in screen_text(app)
-        await typed(app, pilot, "4")
+        await typed(app, pilot, "5")
         async with asyncio.timeout(PATIENCE):
             while "untested" in screen_text(app):
                 await pilot.pause(0.1)
@@ -153,7 +154,7 @@ async def test_my_zookeeper_gets_all_the_work_and_returns_or_opens_the_picked_le
         await typed(app, pilot, "1")
         assert (app.screen.walk.unit.name, app.screen.walk.step.exercise) == ("watches-server", "WatchTable")
         children.picked = "05_election"
-        await typed(app, pilot, "o", "9", "enter")
+        await typed(app, pilot, "o", "8", "enter")
         assert app.screen.walk.lesson.short == "election"
 
 
@@ -172,15 +173,39 @@ def test_the_start_page_follows_the_path_and_continues_after_a_finished_lesson()
     book = begun("znodes")
     progress.visit(Place(book.lesson))
     book.remember(passed=[exercise.name for exercise in book.lesson.exercises])
-    rows = entries(progress)
-    assert rows[CONTINUE].title.startswith("Continue with Sessions: ")
-    assert list(rows)[5:8] == [PREFIX + "06_zab", SYSTEM + "zookeeper", PREFIX + "07_znodes"]
-    assert rows[PREFIX + "02_three_phase_commit"].title == "Three-phase commit (optional)"
+    path = path_map(progress)
+    assert path.rows[path.current].about.startswith("Continue with Sessions: ")
+    assert path.halves[0].names[-2:] == [PREFIX + "06_zab", SYSTEM + "zookeeper"]
+    assert path.halves[1].names[0] == PREFIX + "07_znodes"
+
+
+@pytest.mark.parametrize(("name", "project"), [("01", "20_commit"), ("06", "21_log")])
+@on_screen
+async def test_an_ending_opens_its_project_and_says_where_that_ends(children: Children, name: str, project: str):
+    async with running(open_session(), (80, 24), view="board") as (app, pilot):
+        app.show_steps(at_the_end_of(find_lesson(name)))
+        await typed(app, pilot)
+        words = " ".join(screen_text(app).split())
+        assert "In project 23, real servers will run on a protocol that is entirely yours." in words
+        offer = next(line for line in screen_text(app).splitlines() if "  Write the " in line)
+        await typed(app, pilot, offer.split()[0])
+        assert children.folders_in(0) == [project]
+
+
+def test_the_last_ending_says_so_and_leads_on_to_the_projects():
+    walk = Walk(Place.of_unit(unit_named("watches-server"), ENDING), Progress(Preferences()))
+    walk.has_run_own_protocol = True
+    assert "The path ends here." in ending_page(walk, Ending(walk), "", 80, 24).plain()
+    assert Ending(walk).default.action == "lesson('21_log')"
+    assert "unit('server')" in [choice.action for choice in Ending(walk).choices]
+    book = begun("21")
+    book.remember(passed=[stage.name for stage in book.lesson.exercises], versions=book.versions)
+    assert Ending(walk).default.action == "lesson('23_own_zookeeper')"
 
 
 @pytest.mark.long
 def test_the_search_finds_lessons():
-    catalogue = Catalogue("", {name: row.title for name, row in entries(Progress(Preferences())).items()})
+    catalogue = Catalogue("", {name: row.label for name, row in path_map(Progress(Preferences())).rows.items()})
     for words, lesson in (("ensemble", "16_ensemble"), ("lesson 08", "08_watches"), ("watches", "08_watches")):
         assert PREFIX + lesson in [name for _, name in catalogue.matches(words)[:2]]
 

@@ -21,7 +21,7 @@ from consensus_lab.steps.units import LessonStep, Unit
 from consensus_lab.tui.board.sheet import Sheet
 from consensus_lab.tui.board.start import StartPage
 from consensus_lab.tui.steps import PREFIX
-from consensus_lab.tui.steps.entries import entries
+from consensus_lab.tui.steps.entries import path_map
 from consensus_lab.tui.steps.pages import step_page
 from consensus_lab.tui.steps.panels import Handout
 from consensus_lab.tui.steps.progress import Place, Progress, learners_units
@@ -146,8 +146,8 @@ def test_a_rule_counts_as_written_only_while_it_is_the_one_that_has_passed():
     book = start(LESSON, Path(LESSON.name))
     book.write(LESSON.read("solution.py"))
     book.remember(passed=[step.exercise], versions=book.versions)
-    page = StartPage(PREFIX + LESSON.name, steps=entries(progress)).sheet(80, 24).plain()
-    assert "✓ Ask first" in page
+    page = StartPage(PREFIX + LESSON.name, path=path_map(progress)).sheet(80, 24).plain()
+    assert "○ Two-phase commit" in page
     assert "rules written: 1 of" in page
     book.write(book.text.replace("Commit(yes.tx)", "Abort(yes.tx)"))
     assert progress.statuses([LessonStep(LESSON, step)]) == ["read"]
@@ -166,9 +166,9 @@ def test_the_start_page_lists_a_teachers_lesson_and_survives_a_broken_one():
         exercise = Path(shutil.copytree(LESSON.folder, name), "exercise.py")
         exercise.write_text(LESSON.read("exercise.py").replace(LESSON.name, name), "utf-8")
     Path("91_broken/steps.toml").write_text("[[step]]\nname = 'a'\n", "utf-8")
-    rows = entries(Progress(Preferences()))
-    assert "Ask first" in StartPage(PREFIX + "90_good", steps=rows).sheet(80, 24).plain()
-    assert "title is missing" in " ".join(StartPage(PREFIX + "91_broken", steps=rows).sheet(80, 24).plain().split())
+    path = path_map(Progress(Preferences()))
+    assert "First step: " in StartPage(PREFIX + "90_good", path=path).sheet(80, 24).plain()
+    assert "title is missing" in " ".join(StartPage(PREFIX + "91_broken", path=path).sheet(80, 24).plain().split())
 
 
 def test_a_withheld_solution_is_not_replaced_by_the_method_of_the_library():

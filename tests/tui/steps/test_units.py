@@ -18,10 +18,10 @@ from consensus_lab.steps.preferences import Preferences
 from consensus_lab.steps.units import listed_units, unit_named
 from consensus_lab.tui.board.start import StartPage
 from consensus_lab.tui.opening import open_session
-from consensus_lab.tui.steps import CONTINUE, ENTRANCE
+from consensus_lab.tui.steps import ENTRANCE, PREFIX
 from consensus_lab.tui.steps.draft import Draft
 from consensus_lab.tui.steps.ending import Ending
-from consensus_lab.tui.steps.entries import entries, place_named
+from consensus_lab.tui.steps.entries import path_map, place_named
 from consensus_lab.tui.steps.progress import ENDING, Place, Progress
 from consensus_lab.tui.steps.shell import Shell
 from consensus_lab.tui.steps.walk import Part, Walk
@@ -65,17 +65,17 @@ def test_a_kit_with_one_lesson_has_only_its_steps(progress: Progress, monkeypatc
     for name in ("path.lessons", "path.course", "units.lessons", "units.course"):
         monkeypatch.setattr(f"consensus_lab.steps.{name}", lambda: kit)
     assert {step for unit in listed_units() for _, step in unit.all} == set(steps_of(kit[0]).all)
-    assert entries(progress)[CONTINUE].title.startswith("Begin with Sessions")
+    assert path_map(progress).current == PREFIX + "09_sessions"
     for unit in listed_units():
         assert not Ending(Walk(Place.of_unit(unit, ENDING), progress)).trouble
 
 
 def test_the_second_entrance_is_in_sight_until_it_is_taken(progress: Progress):
-    assert "Or begin with ZooKeeper" in StartPage(steps=entries(progress)).sheet(80, 24).plain()
+    assert "The tree (or begin here)" in StartPage(path=path_map(progress)).sheet(80, 24).plain()
     Walk(place_named(ENTRANCE, progress), progress)
-    rows = entries(progress)
-    assert rows[CONTINUE].title.startswith("Continue with The tree")
-    assert ENTRANCE not in rows
+    text = StartPage(path=path_map(progress)).sheet(80, 24).plain()
+    assert "Continue with The tree" in text
+    assert "begin here" not in text
 
 
 def test_continue_knows_work_from_learn_and_which_ending_of_a_lesson_was_open(progress: Progress):
