@@ -18,11 +18,13 @@ from consensus_lab.presentation.facts import called
 from consensus_lab.scenarios.descriptor import Protocol, descriptor, descriptors
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.user_files import BadInput
-from consensus_lab.site.chapters import address_of, title_of_stop, title_of_trip
+from consensus_lab.site.chapters import title_of_stop
 from consensus_lab.site.figures import figure, performed, poster_picture
 from consensus_lab.site.workbench.data import addresses_of_steps, as_html, asks_for_a_rule, withholds_solution
+from consensus_lab.site.workbench.diagram_html import diagram_html, lessons_in
 from consensus_lab.site.workbench.escaping import json_attribute, without_html
 from consensus_lab.site.workbench.step_markers import (
+    counted_steps,
     has_figure,
     lesson_in_marker,
     step_in_marker,
@@ -30,9 +32,10 @@ from consensus_lab.site.workbench.step_markers import (
     units_on,
 )
 from consensus_lab.site.workbench.step_runs import has_run_of_solution, round_of_harm, stem_of
+from consensus_lab.site.workbench.way_onward import way_onward
 from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.own_rules import PART, OwnBoard, own_boards
-from consensus_lab.steps.path import Stop, stops_after, system_stop_for
+from consensus_lab.steps.path import Stop, destination_of, stops_after, system_stop_for
 from consensus_lab.steps.replay import story_of
 from consensus_lab.steps.units import LessonStep, Unit, unit_of
 from consensus_lab.turns.files import load_turn
@@ -104,10 +107,13 @@ def _place_of(lesson: Lesson, step: Step) -> Json:
     facts = {"unit": unit.name, "side": step.side_in_words}
     if step.further:
         return facts | {"place": tr("Going further"), "further": True}
-    number = unit.main.index(LessonStep(lesson, step)) + 1
-    place = tr("Step {number} of {count}", number=number, count=len(unit.main))
+    counted = counted_steps(unit)
+    number = counted.index(LessonStep(lesson, step)) + 1
+    place = tr("Step {number} of {count}", number=number, count=len(counted))
+    if len(counted) == 1 and destination_of(unit):
+        place = tr("Side trip")
     # The last step of a protocol leads to the board that runs its rules. Elsewhere, the reader just reads on.
-    leads_to_ending = unit.whole_lesson and number == len(unit.main)
+    leads_to_ending = unit.whole_lesson and number == len(counted)
     return facts | {"place": place, "ending": _anchor_of_ending(unit) if leads_to_ending else None}
 
 
@@ -237,7 +243,7 @@ def ending_html(unit_argument: str) -> str:
         rules = [rule for rule in rules if rule["further"]]
     graded = _graded_exercises(unit)
     assigned = [{"lesson": task.lesson, "name": task.exercise} for task in tasks_of(unit)]
-    lesson_names = sorted({each["lesson"] for each in (*rules, *graded, *assigned)})
+    lesson_names = sorted({each["lesson"] for each in (*rules, *graded, *assigned)} | lessons_in(unit.diagram))
     facts: Json = {"lesson": home.name, "lessons": lesson_names, "rules": rules, "graded": graded}
     facts |= {"assigned": assigned, "hasExercises": any(step.exercise for _, step in unit.all)}
 
@@ -247,8 +253,8 @@ def ending_html(unit_argument: str) -> str:
         is_ambiguous = system_stop in ahead
         offer = tr("{offer}, in the simulator", offer=board.offer) if is_ambiguous else board.offer
         facts["board"] = {"offer": offer, "number": board.number}
-    facts["onward"] = [] if system_stop else _links_onward(ahead)  # The system's card follows, and leads on.
-    text = f'<div class="step-ending">{_paragraphs(in_paragraphs(unit.ending))}</div>'
+    facts["onward"] = {} if system_stop else way_onward(unit)  # The system's card follows, and leads on.
+    text = f'{diagram_html(unit.diagram)}<div class="step-ending">{_paragraphs(in_paragraphs(unit.ending))}</div>'
     ending = _element("lesson-ending", _anchor_of_ending(unit), facts, text)
     return f"{ending}\n\n{_system_html(unit, system_stop, ahead)}" if system_stop else ending
 
@@ -275,16 +281,6 @@ def _graded_exercises(unit: Unit) -> list[Json]:
     return [{"lesson": lesson.name, "name": step.exercise, "step": step.name} for lesson, step in steps]
 
 
-def _links_onward(ahead: Sequence[Stop]) -> list[Json]:
-    """Return the link to the next stop of the path, and to the one after it if the next one may be skipped."""
-    if not ahead:
-        return []
-    links = [{"address": address_of(ahead[0]), "label": tr("Next: {title}", title=title_of_stop(ahead[0]))}]
-    if ahead[0].optional and len(ahead) > 1:
-        links.append({"address": address_of(ahead[1]), "label": tr("Skip to {title}", title=title_of_stop(ahead[1]))})
-    return links
-
-
 def _system_html(unit: Unit, stop: Stop, ahead: Sequence[Stop]) -> str:
     """Return the card of a real system. If the path has passed its stop, the card returns without the simulation."""
     system = stop.own_system
@@ -294,9 +290,7 @@ def _system_html(unit: Unit, stop: Stop, ahead: Sequence[Stop]) -> str:
     _add_where_to_write([source for part in parts for rule in part["rules"] for source in rule["sources"]])
     command = " ".join(["consensus-lab", *system.command, system.work_option])
     facts: Json = {"lesson": unit.lessons[0].name, "parts": parts, "command": command, "isServer": not stop.program}
-    facts |= {"heading": title_of_stop(stop), "onward": _links_onward([later for later in ahead if later != stop])}
-    if stop.program:  # Many readers have come only for this, and now need a program for their work.
-        facts["onward"] += [{"address": address_of(trip), "label": title_of_trip(trip)} for trip in stop.side_trips]
+    facts |= {"heading": title_of_stop(stop), "onward": way_onward(unit)}
     anchor = stop.anchor
     if stop not in ahead:
         anchor = f"{stop.anchor}-after-{unit.name}"

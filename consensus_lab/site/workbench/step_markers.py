@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from contextlib import suppress
+from itertools import groupby
 from pathlib import Path
 from urllib.parse import quote, unquote
 
@@ -13,6 +14,7 @@ from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.workbench.escaping import quoted, without_html
 from consensus_lab.steps.files import Step, steps_of
+from consensus_lab.steps.path import stops
 from consensus_lab.steps.units import LessonStep, Unit, listed_units
 
 STEP = "step"
@@ -50,6 +52,21 @@ def unit_in_marker(argument: str) -> Unit:
 def units_on(page: str) -> list[Unit]:
     """Return the units whose files name this page."""
     return [unit for unit in listed_units() if unit.file and unit.file.page == page]
+
+
+def counted_steps(unit: Unit) -> list[LessonStep]:
+    """Return the main steps that are numbered together with those of a unit.
+
+    The path's units that are only parts of chapters are short. They are counted in one run, such as an afternoon with
+    ZooKeeper, which ends at any other kind of stop.
+    """
+    listed = {each.name: each for each in listed_units()}
+    if unit.file:
+        for _, run in groupby(stops(), key=lambda stop: stop.unit in listed):
+            names = [stop.unit for stop in run]
+            if unit.name in names:
+                return [placed for name in names for placed in listed[name].main]
+    return list(unit.main)
 
 
 def has_figure(step: Step) -> bool:

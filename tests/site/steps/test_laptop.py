@@ -1,4 +1,7 @@
-"""Every step fits a small laptop's window. test_core_path.py checks the same for the verdicts, which need Python."""
+"""Every step fits a small laptop's window, and the result of each move fits a phone.
+
+test_core_path.py checks the laptop's window for the verdicts of tests, which need Python.
+"""
 
 import pytest
 
@@ -67,3 +70,44 @@ def test_the_picture_is_in_sight_with_the_moves_and_the_code_with_its_button(new
         misfits += newcomer.execute_script(OUT_OF_SIGHT + VISIT, name)
     assert not misfits, "\n".join(misfits)
     assert newcomer.execute_script("return document.documentElement.scrollWidth") <= LAPTOP["width"]
+
+
+# As a reader does, this scrolls down to a move. The run then plays, and its end is reached only afterwards.
+PLAY_MOVES = """
+  const misfits = [];
+  for (const card of document.querySelectorAll("lesson-step:has(.step-turn)")) {
+    async function appeared(selector) {
+      while (!card.querySelector(selector)) await new Promise((resolve) => setTimeout(resolve, 20));
+    }
+    await card.ready;
+    card.scrollIntoView({ behavior: "instant" });
+    card.querySelector(".step-tab[data-part=turn]").click();
+    await appeared(".step-viewpoint svg");
+    for (const move of card.querySelectorAll(".step-move")) {
+      move.scrollIntoView({ block: "center", behavior: "instant" });
+      move.click();
+      await appeared(".step-playing .step-skip");
+      card.querySelector(".step-skip").click();
+      await appeared(".step-playing .step-heading");
+      const hidden = outOfSight(card, [".step-stage .tp-board svg", ".step-playing .step-heading"]);
+      misfits.push(...hidden.map((misfit) => `${card.parentElement.id}, ${move.dataset.move}: ${misfit}`));
+    }
+  }
+  return misfits;
+"""
+HOLD_RUNS = """
+  const player = customElements.get("trace-player").prototype;
+  const { rest } = player;
+  player.rest = function (round) { if (!this.closest(".step-stage")) rest.call(this, round); };
+"""
+"""Without motion, a run would be at its end at once. This holds it until the test skips to the end."""
+
+
+@pytest.mark.soak(in_ci=["locks"], covering="tall pictures, with runs of one round and of several")
+@pytest.mark.parametrize("page", steps_by_page())
+def test_on_a_phone_a_move_ends_with_its_picture_and_its_verdict_in_sight(newcomer, address, page):
+    look(newcomer, width=390, height=664)
+    newcomer.set_script_timeout(PATIENCE)
+    newcomer.get(f"{address}{page}.html")
+    misfits = newcomer.execute_script(OUT_OF_SIGHT + HOLD_RUNS + PLAY_MOVES)
+    assert not misfits, "\n".join(misfits)

@@ -40,10 +40,10 @@ def try_the_shell(card: StepOnPage, step: Step) -> None:
 
 def take_the_unit(browser, name: str) -> None:
     until(lambda: f"{name}.html" in browser.current_url)
-    steps = unit_named(name).main
-    for number, (lesson, step) in enumerate(steps, 1):
+    afternoon = [step for each in ("tree", "sessions", "watches", "locks") for _, step in unit_named(each).main]
+    for lesson, step in unit_named(name).main:
         card = StepOnPage(browser, step.name)
-        assert card.numbers(".step-place") == [number, len(steps)]
+        assert card.numbers(".step-place") == [afternoon.index(step) + 1, len(afternoon)]
         if step.shell:
             try_the_shell(card, step)
         if step.story:

@@ -338,8 +338,9 @@ def test_python_starts_at_the_first_click_or_key_in_a_step_and_not_for_someone_w
         StepOnPage(newcomer, step.name).find(".step-part svg")
     card = StepOnPage(newcomer, "in-doubt")
     newcomer.execute_script(f"{COUNT_STARTS} arguments[0].focus();", card.find(".step-tab"))
-    card.press(Keys.TAB, Keys.ARROW_DOWN, Keys.PAGE_DOWN)
-    Place(newcomer, "article").click("h1")
+    card.press(Keys.TAB)
+    # The real key would start a smooth scroll, during which the next click could miss.
+    newcomer.execute_script("document.activeElement.dispatchEvent(new KeyboardEvent('keydown', { key: 'PageDown' }))")
     assert newcomer.execute_script("return starts") == 0
     assert not [url for url in drain(newcomer)[1] if "/laboratory/" in url]
 

@@ -12,6 +12,11 @@
 
   /** @typedef {{lesson: string, name: string, step?: string}} Exercise */
   /** @typedef {Exercise & {rule: string, title?: string, further: boolean, isOnBoard: boolean}} Rule */
+  /** @typedef {{address: string, label: string}} Link */
+  /**
+   * consensus_lab/site/workbench/way_onward.py explains these.
+   * @typedef {{next?: Link, skip?: Link, trips?: Link[], projects?: Link[], basis?: Link, lastProject?: Link, chapterGoesOn?: boolean, endsPath?: boolean}} WayOnward
+   */
 
   /** @param {string} state */
   const isOwn = (state) => state !== "unwritten" && state !== "broken";
@@ -68,17 +73,33 @@
     return words[state];
   }
 
+  /** @param {Link} link @param {string} tag */
+  const linkTo = ({ address, label }, tag = "a") => make(tag, { href: address }, label);
+
+  /** @param {string} sentence it has the placeholder {link} @param {Link} link */
+  function withLink(sentence, link) {
+    const [before, after] = sentence.split("{link}");
+    return [before, linkTo(link), after];
+  }
+
   /**
-   * The bar that leads on along the path. Its first link is the usual way.
-   * @param {{address: string, label: string}[]} links @param {Element} [words]
+   * The bar that leads on. Its only button is "Next", and all other ways are links.
+   * @param {WayOnward} way @param {Element} [achievement] what the learner has done, which the end of the path shows
    */
-  function wayOnward([usual, ...others], words) {
-    const bar = new Bar();
-    if (!usual && !words) return bar.box;
-    const skips = others.map(({ address, label }) => make("a.step-link", { href: address }, label));
-    const next = usual && make("a.step-next.step-plain", { href: usual.address }, usual.label, make("span", { "aria-hidden": "true" }, " →"));
-    bar.show("plain", [words], [...skips, next]);
-    return bar.box;
+  function wayOnward({ next, skip, trips = [], projects = [], basis, lastProject, chapterGoesOn, endsPath }, achievement) {
+    if (!next && !endsPath) return null;
+    const invitation = basis
+      ? withLink(lab.tr("In a project, you write a whole protocol instead of single rules. The next one builds on the chapter {link}."), basis)
+      : projects.flatMap((project) => [linkTo(project, "a.step-project"), lab.tr(".")]);
+    const outlook = lastProject && withLink(lab.tr("The projects end with {link}, in which real servers run on a protocol that is entirely yours."), lastProject);
+    const tripLinks = trips.flatMap((trip, index) => [index ? "\u00a0· " : " ", linkTo(trip)]);
+    const words = make("div.step-words",
+      endsPath && [make("p.system-title", lab.tr("The path ends here")), achievement],
+      invitation.length > 0 && make("p", invitation, " ", outlook),
+      chapterGoesOn && make("p.step-rest", lab.tr("This chapter goes on below, with more that you will need in practice.")),
+      trips.length > 0 && make("p.step-trips.step-aside", lab.tr("Side trips:"), tripLinks));
+    const onward = next && make("a.step-next.step-primary", { href: next.address }, next.label, make("span", { "aria-hidden": "true" }, " →"));
+    return make("div.step-bar.step-way", words, make("div.step-actions", skip && linkTo(skip, "a.step-link"), onward));
   }
 
   /** A link to a step, which also opens its editor. @param {string} tag @param {string} step @param {Node | string} label */
@@ -98,7 +119,7 @@
     board = make("div.step-own");
     #shownState = "";
 
-    /** @param {HTMLElement} element @param {{rules: Rule[], graded: Exercise[], assigned: Exercise[], lessons: string[], hasExercises: boolean, board?: any, onward: any[]}} facts @param {any} desk */
+    /** @param {HTMLElement} element @param {{rules: Rule[], graded: Exercise[], assigned: Exercise[], lessons: string[], hasExercises: boolean, board?: any, onward: WayOnward}} facts @param {any} desk */
     constructor(element, facts, desk) {
       this.desk = desk;
       this.rules = facts.rules;
@@ -107,10 +128,14 @@
       this.checkSyntaxSoon = whenCalmAndNear(element, () => this.#checkSyntax());
       this.graded = facts.graded;
       this.assigned = facts.assigned;
+      /** @type {NodeListOf<HTMLElement>} */
+      this.rulesInDiagram = element.querySelectorAll(".flow-rule");
       const ownRules = this.rules.length > 0 && [this.list, this.bar.box, this.board];
       const handIn = facts.hasExercises && make("p.step-aside", this.points, " ",
         button("step-hand-in.step-link", lab.tr("Hand in"), () => lab.lesson.handingIn.offerAll(desk)));
-      element.append(make("div.step-tally", ownRules, wayOnward(facts.onward, make("div", this.remaining, this.elsewhere, handIn))));
+      const status = new Bar();
+      status.show("plain", [this.remaining, this.elsewhere, handIn]);
+      element.append(make("div.step-tally", ownRules, status.box, wayOnward(facts.onward)));
       keepPressedButtonInPlace(this.board);
       for (const lesson of facts.lessons) desks.get(lesson).onChange(() => this.#update());
       this.#update();
@@ -151,6 +176,7 @@
     }
 
     #show() {
+      for (const { dataset } of this.rulesInDiagram) dataset.state = stateOf({ lesson: dataset.lesson ?? "", name: dataset.name ?? "" });
       this.points.textContent = this.#pointsInWords();
       const states = this.#listed.map(stateOf);
       const open = this.graded.filter((exercise) => stateOf(exercise) !== "passed");

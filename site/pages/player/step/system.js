@@ -45,15 +45,24 @@
     return make("a.system-part", attributes, make("strong", title), make("span.step-aside", job), make("span.system-rules", ticks, onlyRule), make("span", whose));
   }
 
+  /** A learner may have entered late or skipped rules, so only the rules that pass now count. @param {string[]} states */
+  function achievementInWords(states) {
+    const numbers = { count: states.filter((state) => state === "passed").length, total: states.length };
+    if (numbers.count === 0) return "";
+    if (numbers.count === numbers.total) return lab.tr("All {total} rules above are yours, and they pass their tests.", numbers);
+    return lab.tr("Your code passes the tests for {count} of the {total} rules above.", numbers);
+  }
+
   class System {
     picture = make("div.step-panel.system-picture");
     simulation = new Bar();
     board = make("div.step-result");
+    achievement = make("p.system-achievement");
     fileName = "";
     /** @type {string[]} The lessons with a rule that may have a syntax error. */
     #unchecked = [];
 
-    /** @param {HTMLElement} element @param {{heading: string, parts: Part[], isServer: boolean, simulation?: string, story?: string, title?: string, command: string, onward: any[]}} facts @param {any} desk */
+    /** @param {HTMLElement} element @param {{heading: string, parts: Part[], isServer: boolean, simulation?: string, story?: string, title?: string, command: string, onward: any}} facts @param {any} desk */
     constructor(element, facts, desk) {
       this.facts = facts;
       this.desk = desk;
@@ -63,7 +72,7 @@
       instructions.querySelector("li")?.replaceChildren(button("system-download.step-primary", lab.tr("Export all progress"), () => this.#download()));
       const trial = facts.simulation && new Trial(desk, facts.simulation, () => this.#reach());
       this.checkSyntaxSoon = whenCalmAndNear(element, () => this.#checkSyntax());
-      element.append(make("div.step-tally", this.picture, trial?.box, this.simulation.box, this.board, instructions, lab.step.wayOnward(facts.onward)));
+      element.append(make("div.step-tally", this.picture, trial?.box, this.simulation.box, this.board, instructions, lab.step.wayOnward(facts.onward, this.achievement)));
       for (const type of ["storage", "pageshow", "lesson-changed"]) addEventListener(type, () => this.#update());
       this.#update();
     }
@@ -116,6 +125,7 @@
       this.#unchecked = all.some(isDoubtful) ? begun.filter((name) => !works.get(name)?.broken) : [];
       const mayBeBroken = this.#unchecked.length > 0;
       if (mayBeBroken) this.checkSyntaxSoon();
+      this.achievement.textContent = achievementInWords(all);
       const numbers = { count, total: all.length };
       const tally = isServer ? lab.tr("You have written {count} of the {total} rules in this server.", numbers) : lab.tr("You have written {count} of its {total} rules.", numbers);
       const caveat = lab.tr("The servers leave out a rule that has a syntax error, and run the library's instead.");

@@ -158,7 +158,7 @@
 
     /** @param {Move} move */
     #judge(move) {
-      const wasWatching = isInView(this.panel);
+      const wasWatching = isInView(this.stage);
       const hadFocus = this.bar.box.contains(document.activeElement);
       this.card.note({ moves: [...new Set([...this.#tried, move.name])], uncovered: true });
       const sign = move.isProtocols ? "✓ " : move.isHarmful ? "✗ " : "";
@@ -167,7 +167,14 @@
       const tone = move.isProtocols ? "good" : move.isHarmful ? "bad" : "plain";
       this.bar.show(tone, [heading, make("p", copyOf(move.why), advice)], [this.card.onwardButton(this, this.isDone)]);
       if (hadFocus) (this.isDone ? this.bar.actions.lastElementChild : move.button).focus({ preventScroll: true });
-      if (wasWatching) bringIntoView(this.bar.box);
+      if (wasWatching) this.#bringVerdictIntoView();
+    }
+
+    /** If the verdict stands below the picture, the window may be too low for both. The picture then has to stay. */
+    #bringVerdictIntoView() {
+      const isBesidePicture = this.bar.box.offsetLeft > this.stage.offsetLeft;
+      if (isBesidePicture) bringIntoView(this.bar.box);
+      else this.card.keepInView();
     }
   }
 

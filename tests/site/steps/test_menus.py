@@ -1,0 +1,67 @@
+"""A wide card never covers a part of a menu, and the menus that make room for it can still be opened."""
+
+import pytest
+from selenium.webdriver.common.keys import Keys
+
+from tests.site.conftest import look
+from tests.site.steps.learner import LAPTOP, WITHOUT_PYTHON, Place, StepOnPage
+from tests.site.waiting import until
+
+pytestmark = pytest.mark.long
+
+WIDTHS = (390, 768, 959, 960, 1219, 1220, 1366, 1599, 1600, 1920)
+"""The theme's layout changes at 960, 1220 and 1600 pixels."""
+SHOWN_MENUS = """
+  const isShown = (menu) => menu.checkVisibility({ opacityProperty: true }) && menu.getBoundingClientRect().right > 0;
+  const menus = [...document.querySelectorAll(".md-sidebar__scrollwrap")].filter(isShown);
+"""
+MENUS_UNDER_CARDS = f"""{SHOWN_MENUS}
+  const cards = [...document.querySelectorAll(".step")].map((card) => card.getBoundingClientRect());
+  const overlap = (one, other) => one.left < other.right && other.left < one.right;
+  return menus.filter((menu) => cards.some((card) => overlap(card, menu.getBoundingClientRect()))).length;
+"""
+MENUS_ON_TOP = f"""{SHOWN_MENUS}
+  return menus.filter((menu) => {{
+    const {{ left, width }} = menu.getBoundingClientRect();
+    return menu.contains(document.elementFromPoint(left + width / 2, innerHeight / 2));
+  }}).length;
+"""
+
+
+@pytest.fixture
+def wide_card(newcomer, address) -> StepOnPage:
+    look(newcomer, **LAPTOP)
+    newcomer.get(f"{address}two-phase-commit.html")
+    card = StepOnPage(newcomer, "in-doubt")
+    newcomer.execute_script(WITHOUT_PYTHON)
+    card.open("turn")
+    card.find(".step-viewpoint svg")
+    return card
+
+
+def test_no_card_reaches_into_a_menu_at_any_width(newcomer, wide_card):
+    for width in WIDTHS:
+        look(newcomer, width=width, height=650)
+        assert newcomer.execute_script(MENUS_UNDER_CARDS) == 0, width
+        assert newcomer.execute_script("return document.documentElement.scrollWidth") <= width
+
+
+def test_a_click_or_the_keyboard_opens_a_folded_menu_above_the_card(newcomer, wide_card):
+    def expect_open_menus(count: int) -> None:
+        until(lambda: newcomer.execute_script(MENUS_ON_TOP) == count)
+
+    page = Place(newcomer, "body")
+    expect_open_menus(0)
+    page.find(".md-header__button[for=__drawer]").click()
+    expect_open_menus(2)
+    page.find(".md-overlay").click()
+    expect_open_menus(0)
+
+    newcomer.execute_script("arguments[0].focus()", page.all(".md-tabs__link")[-1])
+    page.press(Keys.TAB)
+    page.find(".md-sidebar--primary :focus")
+    expect_open_menus(1)
+    newcomer.execute_script("arguments[0].focus()", page.find(".md-sidebar--secondary a"))
+    expect_open_menus(1)
+    page.press(Keys.ENTER)
+    expect_open_menus(0)
