@@ -16,6 +16,7 @@ from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.sentences import translated
 from consensus_lab.scenarios import catalogue
+from consensus_lab.scenarios.chapters import listed_stories
 from consensus_lab.scenarios.descriptor import FILE, Protocol, descriptor, descriptor_of, is_ours
 from consensus_lab.scenarios.scenario import Scenario, load_scenario
 from consensus_lab.scenarios.targets import cast_of
@@ -37,10 +38,10 @@ def command(protocol: str | None, as_json: bool) -> None:
     protocol.toml refers to something that does not exist, the command reports that instead.
     """
     if protocol is None:
-        scenarios = list(_loadable(list(catalogue.scenario_files())))
+        scenarios = list(_loadable(listed_stories()))
     else:
         check_protocol(protocol)
-        names = [name for name in catalogue.scenario_files() if name.startswith(f"{protocol}/")]
+        names = [name for name in listed_stories() if name.startswith(f"{protocol}/")]
         scenarios = [load_scenario(name) for name in names]
     if not scenarios:
         scenarios = list(scenarios_beside(str(protocol)))

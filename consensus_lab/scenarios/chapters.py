@@ -36,16 +36,24 @@ def topics() -> list[tuple[str, list[str]]]:
 
 
 def chapters() -> dict[str, list[str]]:
-    """The names of the stories, by the title of their chapter, in the order of the course."""
+    """The names of the listed stories, by the title of their chapter, in the order of the course."""
+    unlisted = {subject.story(name) for subject in descriptors() for name in subject.unlisted_stories}
     stories_by_chapter: dict[str, list[str]] = {}
     for name in scenario_files():
+        if name in unlisted:
+            continue
         subject = descriptor(name.partition("/")[0])
         title = subject.chapter or subject.title or subject.name
         stories_by_chapter.setdefault(title, []).append(name)
-    basic = [subject.story(name) for subject in descriptors() for name in subject.first_stories]
+    first = [subject.story(name) for subject in descriptors() for name in subject.first_stories]
     for names in stories_by_chapter.values():
-        names.sort(key=lambda name: basic.index(name) if name in basic else len(basic))
+        names.sort(key=lambda name: first.index(name) if name in first else len(first))
     return stories_by_chapter
+
+
+def listed_stories() -> list[str]:
+    """The stories of all `chapters` in one list. To look up a name, use `scenario_files`, which has every story."""
+    return [name for names in chapters().values() for name in names]
 
 
 class _Rank(NamedTuple):

@@ -224,7 +224,8 @@ class Protocol:
     module: str = ""  # a reference to the module with `cast` and `messages`, if that is not the package itself
 
     # Stories are named without the protocol, unless they belong to another one.
-    first_stories: Texts = ()  # the basic ones, which the start page lists before all others
+    first_stories: Texts = ()  # listed in this order before the others, which keep the order of their files
+    unlisted_stories: Texts = ()  # left out of lists, although their names still work
     key_stories: Texts = ()  # the few stories that a lecture needs
     pairs: tuple[tuple[str, str], ...] = ()  # stories that are best seen side by side
     keywords: str = ""  # the words by which a teacher may search for the protocol
@@ -368,6 +369,7 @@ class Protocol:
         ``("rivals", "protocol", ["zab"])``.
         """
         yield "first_stories", "story", map(self.story, self.first_stories)
+        yield "unlisted_stories", "story", map(self.story, self.unlisted_stories)
         yield "key_stories", "story", map(self.story, self.key_stories)
         yield "pairs", "story", map(self.story, chain.from_iterable(self.pairs))
         yield "topics", "story", map(self.story, chain.from_iterable(self.topics.values()))

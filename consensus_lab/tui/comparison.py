@@ -26,7 +26,7 @@ from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import counted, tr, translated
 from consensus_lab.narrator.steps import sentence
 from consensus_lab.scenarios.catalogue import scenario_files
-from consensus_lab.scenarios.chapters import are_a_pair
+from consensus_lab.scenarios.chapters import are_a_pair, listed_stories
 from consensus_lab.scenarios.contrast import Player, load_contrast, shipped
 from consensus_lab.scenarios.contrast.players import players
 from consensus_lab.scenarios.contrast.script import ContrastRun
@@ -119,7 +119,7 @@ def partners(session: Session) -> Iterator[tuple[str, Partner]]:
     # Some stories of a protocol are written as a pair, such as a bug and its fix.
     siblings = [name for name in other_stories if name.startswith(f"{protocol}/")]
     paired = [name for name in siblings if are_a_pair(name, session.name)]
-    unpaired = [name for name in siblings if name not in paired]
+    unpaired = [name for name in listed_stories() if name in siblings and name not in paired]
     yield from _story_partners(session, paired)
     yield from _protocol_partners(session)
     yield from _story_partners(session, unpaired)

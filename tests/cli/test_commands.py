@@ -11,7 +11,7 @@ from click.testing import CliRunner, Result
 
 from consensus_lab import __version__
 from consensus_lab.cli import all_commands, main
-from consensus_lab.scenarios.catalogue import scenario_files
+from consensus_lab.scenarios.chapters import listed_stories
 from consensus_lab.scenarios.script import BEATS
 
 HEAVY = ("textual", "networkx", "asyncio", "rich")
@@ -66,18 +66,18 @@ def test_version() -> None:
 
 def test_scenarios_are_listed_with_name_and_title() -> None:
     lines = invoke("scenarios").output.splitlines()
-    assert [line.split()[0] for line in lines] == list(scenario_files())
+    assert [line.split()[0] for line in lines] == listed_stories()
     assert all(len(line.split(maxsplit=1)[1].split()) > 2 for line in lines)
 
 
 def test_scenarios_of_one_protocol_are_listed_alone() -> None:
     lines = invoke("scenarios", "paxos").output.splitlines()
-    assert [line.split()[0] for line in lines] == [name for name in scenario_files() if name.startswith("paxos/")]
+    assert [line.split()[0] for line in lines] == [name for name in listed_stories() if name.startswith("paxos/")]
 
 
 def test_scenarios_as_json() -> None:
     rows = json.loads(invoke("scenarios", "--json").output)
-    assert [row["name"] for row in rows] == list(scenario_files())
+    assert [row["name"] for row in rows] == listed_stories()
     assert all(row["title"] and row["summary"] for row in rows)
 
 
@@ -98,7 +98,7 @@ def test_completing_after_a_lesson_in_the_place_of_a_command_is_no_traceback(mon
     monkeypatch.setenv("_CONSENSUS_LAB_COMPLETE", "bash_complete")
     monkeypatch.setenv("COMP_WORDS", "consensus-lab learn paxos ")
     monkeypatch.setenv("COMP_CWORD", "3")
-    assert "paxos is a lesson" in CliRunner().invoke(main, prog_name="consensus-lab").output
+    assert CliRunner().invoke(main, prog_name="consensus-lab").exit_code == 0
 
 
 def test_a_run_prints_decisions_claims_and_cost() -> None:

@@ -12,7 +12,7 @@ from textual.fuzzy import FuzzySearch
 
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.steps import choice_text
-from consensus_lab.scenarios.catalogue import scenario_files
+from consensus_lab.scenarios.chapters import listed_stories
 from consensus_lab.tui.keys import BOARD_GROUPS, BUILT_IN, GROUPS, every_key
 from consensus_lab.tui.screens.dialog import Entries, SearchDialog
 
@@ -85,7 +85,7 @@ def _other_commands(app: SteppingApp) -> Iterator[Command]:
 
     for choice in app.in_sight.world.choices():  # `in_sight` is the model of the view that is in front.
         yield Command(choice_text(choice), tr("make this happen now"), partial(app.take, choice))
-    for story in scenario_files():
+    for story in listed_stories():
         yield Command(tr("open {name}", name=story), tr("open this story"), partial(app.open, story))
     for theme in app.available_themes:
         name = tr("theme {name}", name=theme)
