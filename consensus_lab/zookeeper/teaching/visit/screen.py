@@ -17,6 +17,7 @@ from consensus_lab.board.terminal import Span, motion_seconds
 from consensus_lab.language.escaping import one_line
 from consensus_lab.language.sentences import tr
 from consensus_lab.steps.preferences import Preferences
+from consensus_lab.tui.board.lecture import BlankScreen
 from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.page import Listed
 from consensus_lab.tui.board.screen import MOVING_SHARE
@@ -83,7 +84,7 @@ class VisitApp(LiveApp):
         self.call_next(self.push_screen, VisitScreen() if self.contest else PartsScreen(calls=None))
 
     def look(self) -> None:
-        if not isinstance(self.screen, GuideScreen):
+        if not any(isinstance(screen, GuideScreen) for screen in self.screen_stack):
             super().look()
 
     def show_parts(self) -> None:
@@ -138,10 +139,12 @@ class OwnBoard(LiveBoard):
 
 
 class GuideScreen(SheetScreen):
-    """A page whose button is at the bottom left, as in the steps of a lesson."""
+    """A page whose button is at the bottom left, as in the steps of a lesson. It also takes the keys of a lecture."""
 
     BINDINGS: ClassVar[list[BindingType]] = [
         Binding("enter,space", "forward"),
+        Binding("full_stop", "blank"),
+        Binding("T", "app.next_theme"),
         Binding("q,ctrl+c", "app.quit"),
         Binding("ctrl+z", "app.suspend_process"),
         Binding("up", "scroll(-1)"),
@@ -157,6 +160,9 @@ class GuideScreen(SheetScreen):
         if isinstance(event.what, Pressed):
             self.app.call_next(self.app.run_action, event.what.action, self)
 
+    def action_blank(self) -> None:
+        self.app.push_screen(BlankScreen())
+
 
 class PartsScreen(GuideScreen):
     """The picture of the server's parts."""
@@ -167,6 +173,7 @@ class PartsScreen(GuideScreen):
         Binding("left,shift+tab", "move(-1)"),
         Binding("escape", "back"),
         Binding("v", "visit"),
+        Binding("pagedown,right_square_bracket", "click"),
     ]
 
     def __init__(self, calls: Calls) -> None:
@@ -213,6 +220,11 @@ class PartsScreen(GuideScreen):
     async def action_forward(self) -> None:
         _, action = self._button()
         await self.app.run_action(action, self)
+
+    def action_click(self) -> None:
+        """A clicker starts the visit even if the teacher has rehearsed it, and it never stops the servers."""
+        if not self.app.has_visited:
+            self.action_visit()
 
     def action_choose(self, number: int) -> None:
         self.chosen = SEATED_PARTS[number - 1]
@@ -262,7 +274,8 @@ class VisitScreen(GuideScreen):
     """The `Audience` of the visit: a picture of the servers, one sentence, and the button."""
 
     BINDINGS: ClassVar[list[BindingType]] = [
-        Binding("right", "forward"),
+        Binding("right,pagedown,right_square_bracket", "forward"),
+        Binding("left,pageup,left_square_bracket", "back"),
         Binding("escape", "app.prompt"),
         Binding("r", "again"),
     ]
@@ -283,6 +296,10 @@ class VisitScreen(GuideScreen):
         self._is_read = asyncio.Event()
         self._skips_rounds = False  # whether the learner has pressed Enter while the rounds were playing
         self._seconds_left = 0.0  # for the round in sight
+        # Real servers cannot go back, so we keep each page as it was drawn.
+        self._earlier_pages: list[Sheet] = []
+        self._pages_back = 0  # how far the learner has turned back
+        self._size_of_pages = (0, 0)
 
     def on_mount(self) -> None:
         if self.app.contest is not None:
@@ -300,6 +317,8 @@ class VisitScreen(GuideScreen):
         if not (visit.setback or self.app.servers.mishaps):
             self.app.preferences.remember(VISITED, True)
             self.app.preferences.remember(VISITED_RULES, len(self.app.servers.own.written))
+        if isinstance(self.app.screen, BlankScreen):
+            self.app.pop_screen()
         if self.app.screen is self:  # The learner may just have left for the prompt.
             self.app.show_parts()
 
@@ -346,18 +365,35 @@ class VisitScreen(GuideScreen):
 
     def action_forward(self) -> None:
         """Go on after a sentence. Before it, only skip the rounds that lead up to it."""
+        if self._pages_back:
+            self._pages_back -= 1
+            return
         self._skips_rounds = self.page is None
         if self.page is not None:
+            self._keep_page()
             self.page = None
             self.announce("")
             self._is_read.set()
+
+    def _keep_page(self) -> None:
+        width, height = self._size_of_pages
+        keys = key_row((tr("Enter: go on"), "forward"), [(tr("You are looking at an earlier page."), "")], width)
+        self._earlier_pages.append(self._present_page(keys, width, height))
+
+    def action_back(self) -> None:
+        self._pages_back = min(self._pages_back + 1, len(self._earlier_pages))
 
     def action_again(self) -> None:
         """Repeat the experiments on the lock. Each builds on the one before, so they start from the first."""
         if self.app.contest is not None and self.page is not None:
             self.page = None
+            self._forget_pages()
             self.app.contest.reset()
             self.run_worker(self._visit_lock(self.app.contest), exclusive=True)
+
+    def _forget_pages(self) -> None:
+        self._earlier_pages = []
+        self._pages_back = 0
 
     def _follow_contest(self) -> None:
         if self.page is None:
@@ -393,17 +429,30 @@ class VisitScreen(GuideScreen):
         return min(motion_seconds(self.playback.model.slide), ROUND_SECONDS * MOVING_SHARE)
 
     def sheet(self, width: int, height: int) -> Sheet:
+        if (width, height) != self._size_of_pages:
+            self._size_of_pages = (width, height)
+            self._forget_pages()
+        if self._pages_back:
+            return self._earlier_pages[-self._pages_back]
+        return self._present_page(self._keys(width), width, height)
+
+    def _keys(self, width: int) -> Sheet:
+        if self.app.contest is None:
+            others = [(tr("esc type your own commands"), "app.prompt")]
+        else:
+            others = [(tr("r start again"), "again")] if self.page else []
+        others.append((tr("q leave"), "app.quit"))
+        return key_row((self.page.button if self.page else "…", "forward"), others, width)
+
+    def _present_page(self, keys: Sheet, width: int, height: int) -> Sheet:
         if self.app.contest is not None:
-            return self._sheet_of_lock(self.app.contest, width, height)
+            return self._sheet_of_lock(self.app.contest, keys, width, height)
         if self.playback.servers is self.app.servers:
             head = heading(self._experiment, tr("Your ZooKeeper, on real servers"), width)
         else:
             head = heading(self._experiment, tr("Spare servers, broken on purpose"), width, "amber")
         if height >= ROOMY_HEIGHT:
             head.lines.append([])
-        others = [(tr("esc type your own commands"), "app.prompt"), (tr("q leave"), "app.quit")]
-        keys = key_row((self.page.button if self.page else "…", "forward"), others, width)
-        if height >= ROOMY_HEIGHT:
             keys = Sheet().to(1).add(keys)
         words = self._words(width)
         self._drawn_remark = self._remark()
@@ -412,12 +461,9 @@ class VisitScreen(GuideScreen):
         slide = self.playback.slide
         return picture_page(head, slide, words, keys, width, height, progress=self.motion.progress, room=WORD_ROOM)
 
-    def _sheet_of_lock(self, contest: Contest, width: int, height: int) -> Sheet:
+    def _sheet_of_lock(self, contest: Contest, keys: Sheet, width: int, height: int) -> Sheet:
         subject = tr("Your lock, on real servers") if contest.own.written else tr("The library's lock, on real servers")
         sheet = heading(self._experiment, subject, width).to(3 if height >= ROOMY_HEIGHT else 1)
-        others = [(tr("r start again"), "again")] if self.page else []
-        others.append((tr("q leave"), "app.quit"))
-        keys = key_row((self.page.button if self.page else "…", "forward"), others, width)
         picture = lock_picture(contest, width)
         words = self._words(width)
         fits = sum(len(piece.lines) for piece in (sheet, picture, words, keys)) <= height

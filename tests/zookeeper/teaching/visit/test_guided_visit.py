@@ -46,7 +46,7 @@ SOUND_TREE = (*(f"your rule {rule}()" for rule in TREE_RULES), "/pizza/cook", "y
 
 async def until_leader_is_dead(visitor: Visitor, tree_pages: tuple[str, ...] = (), *, is_new: bool = False) -> str:
     """Return the name of the killed server."""
-    leader = re.search(r"have elected n(\d)", await visitor.enter())[1]
+    leader = re.search(r"have elected n(\d)", await visitor.enter(key="pagedown"))[1]
     if is_new:
         await visitor.enter("while it has no leader", "BROADCAST")
     text = await visitor.enter("Created /pizza", "pizza 'hot'", f"★ n{leader}")
@@ -84,6 +84,8 @@ async def prompt_leads_back(visitor: Visitor) -> None:
         await visitor.sees(words)
     await visitor.pilot.press("escape", "y")
     await visitor.sees("Enter: stop the servers, and go on")
+    await visitor.pilot.press("pagedown")  # One click too many must not end a demonstration.
+    assert visitor.app.return_code is None
 
 
 @pytest.mark.soak(in_ci=["right"], covering="the whole visit, on all 32 rules")

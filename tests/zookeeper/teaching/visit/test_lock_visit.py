@@ -58,6 +58,21 @@ async def test_the_learners_lock_survives_four_faults_on_the_learners_servers(tm
         assert "is down" not in await visitor.enter("c1 holds the lock", "/lock2: #0 c1 #1 c2 #2 c3")
 
 
+@on_screen
+async def test_a_clicker_leads_on_and_back_and_blanks_the_screen() -> None:
+    async with visiting(OwnRules(), lock=lock_in([])) as visitor:
+        present = await visitor.enter("c1 holds the lock", key="pagedown")
+        await visitor.pilot.press("pageup", "pageup")
+        assert "Tickets in /lock: none" in visitor.text
+        assert "an earlier page" in visitor.text
+        theme = visitor.app.theme
+        await visitor.pilot.press("T", "full_stop")
+        assert visitor.app.theme != theme
+        assert visitor.text == ""
+        await visitor.pilot.press("pagedown", "pagedown")  # The first key only ends the blank screen.
+        assert visitor.text == present
+
+
 async def leave(visitor: Visitor) -> None:
     await visitor.pilot.press("enter")
     await visitor.until(lambda: visitor.app.return_code == 0)

@@ -79,9 +79,9 @@ class Visitor:
             if session.id not in spared:
                 await asyncio.to_thread(control.expire_session, session.id)
 
-    async def enter(self, *expected: str, tone: str = "") -> str:
-        """Press Enter, wait for the next page, and return its text, which must have these words and this tone."""
-        await self.pilot.press("enter")
+    async def enter(self, *expected: str, tone: str = "", key: str = "enter") -> str:
+        """Press the key, wait for the next page, and return its text, which must have these words and this tone."""
+        await self.pilot.press(key)
         await self.until(lambda: isinstance(self.app.screen, PartsScreen) or self.app.screen.page)
         text = self.text
         assert all(words in text for words in expected), screen_text(self.app)
