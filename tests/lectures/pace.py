@@ -18,6 +18,7 @@ WORDS_PER_MINUTE = 130
 SECONDS_PER_SCREEN = 10
 SECONDS_PER_POLL = 60
 SECONDS_PER_QUESTION = 30
+REAL_SERVERS = "consensus-lab zk show"
 TASK_FOR_THE_CLASS = re.compile(r"\bask\b|\b(?:let|have|give) (?:the class|students|pairs)\b", re.IGNORECASE)
 """The words with which a note tells the speaker to put a question to the class, or to give it a task."""
 
@@ -30,13 +31,14 @@ class Pace:
     words: int  # on those screens and in the notes
     polls: int
     questions: int  # in the notes
+    minutes_on_servers: int = 0  # of a demonstration that the slide announces, as planned
 
     @property
     def minutes(self) -> float:
         seconds = self.screens * SECONDS_PER_SCREEN
         seconds += self.polls * SECONDS_PER_POLL
         seconds += self.questions * SECONDS_PER_QUESTION
-        return self.words / WORDS_PER_MINUTE + seconds / 60
+        return self.words / WORDS_PER_MINUTE + seconds / 60 + self.minutes_on_servers
 
 
 def screens_of(slide: Segment, runs: Sequence[SlideRun]) -> list[str]:
@@ -72,6 +74,8 @@ def pace_of(slide: Segment, runs: Sequence[SlideRun], turn: TurnSlide | None = N
     screens += [" ".join([poll.question, *poll.answers]) for poll in polls]
     words = [word for word in " ".join([*screens, *slide.notes]).split() if re.search(r"\w", word)]
     tasks = TASK_FOR_THE_CLASS.findall(" ".join(slide.notes))
+    if any(line.startswith(REAL_SERVERS) for line in slide.lines):  # Its notes are instructions, and aren't spoken.
+        return Pace(screens=0, words=0, polls=0, questions=0, minutes_on_servers=slide.minutes)
     return Pace(screens=len(screens), words=len(words), polls=len(polls), questions=len(tasks))
 
 
