@@ -1,20 +1,51 @@
-"""The course plans in teaching.md are complete, have weeks of similar length, and respect the prerequisites."""
+"""The course plans in teaching.md are complete, have weeks of similar length, and respect the prerequisites.
+
+That goes for their lectures, too.
+"""
 
 import re
+from collections import defaultdict
+from collections.abc import Iterator
 from dataclasses import dataclass
 
 import pytest
 
 from consensus_lab.board.lectures import lecture_files
+from consensus_lab.board.lectures.reading import Lecture, load_lecture
 from consensus_lab.grading.lessons import lessons
+from consensus_lab.site.chapters import chapters
 from consensus_lab.site.handouts import number_of
 from consensus_lab.site.lectures import page_of
+from consensus_lab.site.page_frame import opening
 from consensus_lab.site.sources import SOURCES
 from consensus_lab.steps.path import stops
 from tests.cli.test_commands import invoke
-from tests.course.test_paths import course, fronts, minutes_in_course
+from tests.course.chapter_stories import lessons_in, stories_in, turns_in
+from tests.course.test_paths import course, fronts
 
 LINKED_PAGE = re.compile(r"\]\(([\w-]+)\.md\)")
+TERMS = {
+    "three-phase-commit": ["three-phase commit", "precommit"],
+    "paxos": ["Paxos", "ballot", "acceptor"],
+    "multi-paxos": ["Multi-Paxos", "slot", "no-op"],
+    "election": ["epoch", "zxid"],
+    "zab": ["ZAB", "primary order"],
+    "raft": ["Raft", "AppendEntries"],
+}
+"""The chapter that teaches each term."""
+INTRODUCED = {
+    "lecture/clocks": {"Paxos", "ballot", "ZAB", "epoch", "Raft"},
+    "lecture/two-phase-commit": {"Paxos", "three-phase commit"},
+    "lecture/three-phase-commit": {"Paxos"},
+    "lecture/multi-paxos": {"ZAB", "Raft"},
+    "lecture/election": {"Raft"},
+    "lecture/zab": {"Raft"},
+    "lecture/raft": {"Paxos", "ZAB", "no-op"},
+    "lecture/raft-2": {"no-op"},
+    "lecture/linearizability": {"epoch"},
+    "lecture/guarantees": {"epoch", "zxid"},
+}
+"""The terms that a lecture explains itself, or names only as an outlook."""
 both_languages = pytest.mark.parametrize("folder", ["pages", "zh"])
 
 
@@ -46,13 +77,47 @@ def plans(folder: str) -> list[list[Week]]:
     return [[read_week(row) for row in table.splitlines()] for table in tables]
 
 
+def minutes_at_top(page: str) -> int:
+    """The time that the site prints at the top of a page. Of several numbers, the largest is for the whole page."""
+    box = opening(fronts()[page], defaultdict(str), page)
+    time = re.search(r"\*\*Time\*\*[^*\n]*", box)[0]
+    number = max(map(int, re.findall(r"\d+", time)))
+    return 60 * number if "hours" in time else number
+
+
 def minutes_of(week: Week, plan: list[Week]) -> float:
-    """A project that spans several weeks is divided equally among them."""
+    """The chapters include the lessons' exercises. A project that spans several weeks is divided equally among them."""
+    in_chapters = {f"lesson-{lesson.short}" for lesson in lessons() if not lesson.is_project}
     minutes = 0.0
-    for page in week.pages:
+    for page in set(week.pages) - in_chapters:
         weeks_with_page = [other for other in plan if page in other.pages]
-        minutes += minutes_in_course(page) / len(weeks_with_page)
+        minutes += minutes_at_top(page) / len(weeks_with_page)
     return minutes
+
+
+def weeks_with_all_read(folder: str) -> Iterator[tuple[Week, set[str]]]:
+    """Each week of each plan, with the pages of that week and of the earlier ones."""
+    for plan in plans(folder):
+        read: set[str] = set()
+        for week in plan:
+            read = read | set(week.pages)
+            yield week, read
+
+
+def known_in(name: str) -> set[str]:
+    """The chapters that a lecture covers, and those that every plan has assigned by the week of that lecture."""
+    read_by_plan = [read for week, read in weeks_with_all_read("pages") if page_of(name) in week.lectures]
+    read = set.intersection(*read_by_plan) | set(load_lecture(name).chapters)
+    return {page for page in read if not page.startswith("lesson-")}
+
+
+def words_of(lecture: Lecture) -> str:
+    texts = [lecture.point]
+    for slide in lecture.parts:
+        texts += [slide.heading, *slide.lines, *slide.notes]
+        if slide.kind == "table":
+            texts += [" ".join(row) for table in slide.tables for row in (table.head, *table.rows)]
+    return " ".join(texts)
 
 
 @both_languages
@@ -73,7 +138,40 @@ def test_each_week_takes_three_to_eight_hours_as_its_row_says(folder):
         for week in plan:
             hours = minutes_of(week, plan) / 60
             assert 3 <= week.hours <= 8, week
-            assert abs(hours - week.hours) <= 0.25, week
+            assert abs(hours - week.hours) <= 0.25, f"{hours:.2f} hours in {week}"
+
+
+@both_languages
+def test_a_lesson_is_assigned_with_the_last_chapter_that_has_its_exercises(folder):
+    lessons_by_chapter = {chapter.page: lessons_in(chapter.page) for chapter in chapters()}
+    for lesson in lessons():
+        needed = {page for page, names in lessons_by_chapter.items() if lesson.name in names}
+        for week, read in weeks_with_all_read(folder) if needed else ():
+            is_completed = needed <= read and not needed.isdisjoint(week.pages)
+            assert (f"lesson-{lesson.short}" in week.pages) == is_completed, (lesson.name, week)
+
+
+def test_both_languages_have_the_same_plans():
+    assert plans("pages") == plans("zh")
+
+
+@pytest.mark.parametrize("name", lecture_files())
+def test_a_lecture_plays_the_stories_and_turns_of_its_chapters_or_of_earlier_ones(name):
+    slides = load_lecture(name).parts
+    stories = {stretch.name for slide in slides if slide.kind != "free" for stretch in slide.stretches}
+    stories |= {slide.subject[0] for slide in slides if slide.kind == "flow"}
+    turns = {slide.subject[0].rpartition("/")[2] for slide in slides if slide.kind == "turn"}
+    known = known_in(name)
+    assert stories.difference(*map(stories_in, known)) == set()
+    assert turns.difference(*map(turns_in, known)) == set()
+
+
+@pytest.mark.parametrize("name", lecture_files())
+def test_a_lecture_assumes_only_what_its_plans_have_taught(name):
+    words = words_of(load_lecture(name))
+    untaught = [term for page in TERMS.keys() - known_in(name) for term in TERMS[page]]
+    used = {term for term in untaught if re.search(rf"\b{term}s?\b", words, re.IGNORECASE)}
+    assert used == INTRODUCED.get(name, set())
 
 
 @both_languages
