@@ -120,6 +120,9 @@ def steps_of(lesson: Lesson) -> Steps:
         mistake = _mistake_in(step, steps, lesson)
         if mistake:
             raise BadInput(f"{file}, step {step.name!r}: {mistake}")
+    for arrow in steps.diagram.arrow if steps.diagram else ():
+        if arrow.to not in ("left", "right"):
+            raise BadInput(f'{file}: the arrow {arrow.message!r} must go to "left" or "right"')
     release = read_release(steps.release)
     # An author may have copied `start` from a class, with its indentation.
     dedented = (replace(step, start=dedent(step.start)) for step in steps.all)

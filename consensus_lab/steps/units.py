@@ -91,7 +91,7 @@ def has_steps(lesson: Lesson) -> bool:
 
 def rules_on(arrow: Arrow) -> list[tuple[LessonStep, Exercise]]:
     """The steps and exercises that an arrow names. A kit may lack the lessons of some, which are left out."""
-    by_name = {lesson.name: lesson for lesson in course()}
+    by_name = {lesson.name: lesson for lesson in course() if has_steps(lesson)}
     found = []
     for key in arrow.rules:
         lesson_name, _, step_name = key.partition("/")

@@ -312,6 +312,9 @@ def of_steps(subject: str) -> Iterator[Sentence]:
         for step in steps.all:
             yield from _paragraphs((step.title, step.situation, step.harm, step.rule), f"the step {step.name}")
         yield from _paragraphs([steps.ending], f"{folder.name}, after the last step")
+        if diagram := steps.diagram:
+            labels = [text for arrow in diagram.arrow for text in (arrow.phase, arrow.does)]
+            yield from _paragraphs([diagram.title, diagram.left, diagram.right, *labels], f"{folder.name}, the diagram")
     for unit in listed_units():
         if unit.lessons[0].folder in lesson_folders(subject):
             yield from _paragraphs([unit.file.title, unit.ending], f"the unit {unit.name}")

@@ -26,6 +26,9 @@ def unfold_steps(text: Tag) -> None:
     wrappers = ".step, lesson-step, .step-story, .step-commands, lesson-ending, .step-ending, own-system, .system-real"
     for wrapper in text.select(wrappers):
         wrapper.unwrap()
+    for rule in text.select("a.flow-rule"):  # It leads to an editor, which the book lacks.
+        rule.name = "span"
+        del rule["href"]
     if not any(listings):
         return
     introduction = tr("Here are the rules of this chapter in Python, as the exercises of its lesson ask for them.")

@@ -47,6 +47,6 @@ def _row(arrow: Arrow, diagram: Diagram) -> str:
     phase = f'<div class="flow-phase"><b>{escape(translated(arrow.phase))}</b></div>' if arrow.phase else ""
     return (
         f'{phase}<div class="flow-arrow" data-to="{side}"><div class="flow-message">{escape(arrow.message)}</div>'
-        f'<div class="flow-handling" role="group" aria-label="{receiver}">{" ".join(rules)} '
+        f'<div class="flow-handling" role="group" aria-label="{receiver}">{tr(", ").join(rules)} '
         f"<span>{escape(translated(arrow.does))}</span></div></div>"
     )
