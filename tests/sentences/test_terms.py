@@ -69,6 +69,9 @@ def test_the_chinese_uses_the_terms_of_the_list(kind):
         "运行你的做法",
         "新Leader",
         "新 Leader（leader）",
+        "c1 在 watch 它",
+        "有权限",
+        "排在第二",
     ],
 )
 def test_a_word_to_avoid_is_found(line):
@@ -84,6 +87,8 @@ def test_a_word_to_avoid_is_found(line):
         "{quorum} 相交",
         "常见的做法",
         "新 Leader 上任",
+        "注册一个 Watcher（watch）",
+        "没有权限",
     ],
 )
 def test_another_sense_of_it_is_allowed(line):
