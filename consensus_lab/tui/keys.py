@@ -230,9 +230,7 @@ START_GROUPS: Groups = {
         Key("end", "move(1000000000)", "end", "the last free board"),
         Key("", "", "1 2 3", "the stop or story with this number"),  # only a line of help, without a binding
         Key("", "", "a b c", "a side trip or a project of the chosen stop"),
-        Key(
-            "slash", "search", "/", "search all stories, lessons and projects, even by terms such as 2PC or split brain"
-        ),
+        Key("slash", "search", "/", "search stories, lessons and projects, even by terms such as 2PC or livelock"),
         Key("f", "free_board", "f", "open a free board for the chosen story's protocol"),
         Key("escape,o", "back", "esc", "return to the open story, if there is one"),
         *of_app("T"),

@@ -88,7 +88,10 @@ def repair_one_rule(student: Learner, unit_name: str, exercise: str) -> None:
     take_the_step(student, *steps[index], is_thorough=True)
     student.sees(f"step {index + 2} of {len(steps)}")
     student.press("Escape", "n to the end")
-    student.press("n", "What next?", "Enter: Run my", "q leave")
+    diagram = unit_named(unit_name).diagram
+    if diagram:
+        student.press("n", diagram.title)
+    student.press("Enter" if diagram else "n", "What next?", "Enter: Run my", "q leave")
 
 
 def button_of(glass: str) -> str:

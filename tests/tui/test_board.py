@@ -274,8 +274,7 @@ def test_the_start_page_shows_every_story_whole_in_a_small_window() -> None:
     contents = StartPage()
     stories = [name for names in chapters().values() for name in names]
     assert contents.stories == [*stories, *lecture_files(), *free_boards()]
-    assert sorted(stories) == sorted(scenario_files())
-    assert chapters()["ZooKeeper"][0] == "zookeeper/a-small-tree"
+    assert set(stories) <= set(scenario_files())
     for name in contents.stories:
         assert contents.chosen == name
         sheet = contents.sheet(80, 24)

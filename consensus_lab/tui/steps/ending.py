@@ -136,6 +136,9 @@ class Ending:
             yield from self._lesson_lines(self._unit.whole_lesson)
         if any(step.exercise for _, step in self._unit.all):
             yield Span(tr('To hand in: consensus-lab learn pack --all "Your Name"'), "grey")
+        yield from self._end_of_path()
+
+    def _end_of_path(self) -> Iterator[Span]:
         if self._goal is not None:
             sentence = "The path ends here. The projects lead on to real servers on a protocol that is entirely yours."
             yield Span(tr(sentence), "blue")

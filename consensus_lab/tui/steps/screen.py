@@ -225,10 +225,10 @@ class StepsScreen(SheetScreen):
 
     def _enter(self, place: Place) -> None:
         walk = self.app.enter_lesson(place)
-        if walk is None:  # The learner has been in `learn`, and may be several lessons further by now.
-            self.action_start_page()
-        else:
+        if walk is not None:
             self.walk = walk
+        elif not place.lesson.is_project:  # After a project, the ending that has offered it is still of use.
+            self.action_start_page()  # The learner has been in `learn`, and may be several lessons further by now.
 
     def action_learn(self) -> None:
         self._go(partial(self.app.run_learn, self.walk.lesson))

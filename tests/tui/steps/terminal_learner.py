@@ -112,7 +112,7 @@ def write_the_rule(learner: Learner, lesson: Lesson, step: Step, is_thorough: bo
         learner.sees(HALF_A_LINE)
         learner.kill()
         learner.start()
-        learner.sees("▸ 2", f"{unit_of(lesson, step.name).title}: {step.title}")
+        learner.sees("Enter: continue", f"{unit_of(lesson, step.name).title}: {step.title}")
         learner.press("Enter", HALF_A_LINE, "Ctrl-R:")
     learner.terminal.keys("F7")
     learner.paste(method_in(lesson.read("solution.py"), step.exercise))

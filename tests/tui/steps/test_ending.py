@@ -190,6 +190,7 @@ async def test_an_ending_opens_its_project_and_says_where_that_ends(children: Ch
         offer = next(line for line in screen_text(app).splitlines() if "  Write the " in line)
         await typed(app, pilot, offer.split()[0])
         assert children.folders_in(0) == [project]
+        assert "What next?" in screen_text(app)
 
 
 def test_the_last_ending_says_so_and_leads_on_to_the_projects():
