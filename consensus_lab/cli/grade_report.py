@@ -689,6 +689,15 @@ def short_failure(result: Result, width: int, height: int) -> list[str]:
     return [*cause_rows, *detail_rows, *key_rows]
 
 
+def shortened_pass(lines: list[str], width: int, height: int) -> list[str]:
+    """Cut the result of a passed exercise down to `height` rows. Its first row, with the verdict, always stays."""
+    rows = rows_of([line for line in lines if line], width)
+    if len(rows) <= height:
+        return [*rows, ""][:height]
+    omission = click.style(INDENT + tr("... 'consensus-lab grade' shows the rest."), dim=True)
+    return [*rows[: max(height - 1, 1)], omission]
+
+
 def _shortened(details: list[str], width: int, height: int) -> list[str]:
     """Cut the details of a failure down to `height` rows, one of which says that something is missing.
 

@@ -34,6 +34,7 @@ from consensus_lab.scenarios.user_files import BadInput, nearest
 from consensus_lab.sim.trace_files import command as play_command
 from consensus_lab.steps.earlier_work import fill_in
 from consensus_lab.steps.first_attempts import give_attempt
+from consensus_lab.steps.first_stages import opens_with_first_stage
 from consensus_lab.steps.own_rules import own_board, own_command
 from consensus_lab.steps.path import lesson_after, path_lessons, stops
 from consensus_lab.steps.preferences import Preferences
@@ -52,16 +53,14 @@ OTHER_STUDENT = "{path} is the work of {student}, but your lessons' folders have
 
 
 class LearnGroup(Group):
-    """The group of `learn` commands. If a user types a lesson in the place of a command, it says what to type."""
+    """The group of `learn` commands. If a user types a lesson in the place of a command, it continues that lesson."""
 
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
         name = args[0]
         if name not in self.commands and any(name in names_of(lesson) for lesson in course()):
-            # We exit instead of raising BadInput, because nothing catches that while a shell completes a command.
-            sentence = "{name} is a lesson, not a command: to work on it, run 'consensus-lab learn continue {name}'"
-            fail(tr(sentence, name=name), ExitCode.BAD_INPUT)
+            args = ["continue", *args]
         return super().resolve_command(ctx, args)
 
 
@@ -78,8 +77,9 @@ class LearnGroup(Group):
 def command(ctx: click.Context) -> None:
     """Work through a lesson one exercise at a time. Your answer is graded whenever you save the file.
 
-    The command continues where you left off in this folder, or starts the first lesson. If you are new here, try
-    'consensus-lab learn steps', which shows why each rule is needed, and has an editor of its own.
+    The command continues where you left off in this folder, or starts the first lesson. Name a lesson to work on that
+    one. If you are new here, try 'consensus-lab learn steps', which shows why each rule is needed, and has an editor of
+    its own.
     """
     if ctx.invoked_subcommand is None:
         work_on(workbook_of(present_workbook().lesson, tell))
@@ -224,8 +224,9 @@ def ask_to_start(book: Workbook) -> Workbook:
     question = tr("Begin '{title}' in the folder {folder}?", title=book.lesson.title, folder=folder)
     click.confirm(question, default=True, abort=True)
     started_book = start(book.lesson, folder)
-    click.echo(how_to_begin(started_book))
-    click.pause()
+    if not opens_with_first_stage(book.lesson):
+        click.echo(how_to_begin(started_book))
+        click.pause()
     return started_book
 
 

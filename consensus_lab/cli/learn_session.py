@@ -21,6 +21,7 @@ from consensus_lab.board.deck import Deck
 from consensus_lab.board.terminal import draw_picture
 from consensus_lab.cli import grade_report, in_rows, paragraphs, terminal_width, wrap_line
 from consensus_lab.cli.grade_report import INDENT, rows_of, short_failure, with_blank_line
+from consensus_lab.cli.learn_reading import BACK, FORWARD, Reading, reading_keys, where_to_write
 from consensus_lab.grading.grade import GraderFailed, grade
 from consensus_lab.grading.lessons import Exercise, Lesson, lessons
 from consensus_lab.grading.projects.used_files import companions
@@ -37,8 +38,9 @@ from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.steps.earlier_work import fill_in, filled_in, filler_of
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.first_attempts import can_take_attempt, give_attempt
+from consensus_lab.steps.first_stages import opens_with_first_stage, outlook
 from consensus_lab.steps.own_rules import board_for, own_boards
-from consensus_lab.steps.path import is_optional, lesson_after, side_lessons, system_for
+from consensus_lab.steps.path import is_optional, lesson_after, offered_projects, side_lessons, system_for
 from consensus_lab.steps.searchable import can_search
 from consensus_lab.tui.screens.again import in_terminal
 from consensus_lab.tui.screens.single_keys import ReadKey, single_keys
@@ -71,6 +73,7 @@ class LearnSession:
     presses_of_v: int = 0  # in a row; each gives the whole screen to the next page of the failure's picture
     grades_all_next: bool = False  # whether the next grading covers all stages of a project
     returns: bool = False  # whether the steps or the start page have opened it, so that q leads back to them
+    reading: Reading | None = None  # the part of a project's handout that has the screen until the next grading
 
     @classmethod
     def of(cls, book: Workbook) -> LearnSession:
@@ -88,6 +91,7 @@ class LearnSession:
         self.graded_text = self._read_files()
         self.below = []  # the lines below the result, such as a hint
         self.report = None
+        self.reading = None
         self.presses_of_v = 0
         if asking and not self.book.lesson.is_project:
             self.questions = PredictionQuiz.of(self.book, self.exercise, self.questions)
@@ -169,22 +173,29 @@ class LearnSession:
         self.below = []
         self.news = []
         self.presses_of_v = self.presses_of_v + 1 if key == "v" else 0
+        if self.reading is not None and self.reading.press(key):
+            return False
+        self.reading = None
+        if key in ("t", "w"):
+            lesson = self.book.lesson
+            self.reading = Reading.of_stage(lesson, self.exercise) if key == "t" else Reading.of_handout(lesson)
+            return False
         if self.questions is not None and self.questions.press(key):
             # The quiz writes each choice into the student's file. If the file has changed, it must be graded again.
             return self.is_saved
         if key.isdecimal() and 1 <= int(key) <= len(self.book.lesson.exercises):
             self._go_to(self.book.lesson.exercise(int(key)))
             return True
-        if key == "n":
-            return self._go_to_next_exercise()
-        if key == "r":
-            return self._reset(ask)
-        if key == "a":
-            return self._add_absent_exercises()
-        if key == "f":
-            return self._fill_in()
-        if key == "z":
-            return self._run_own_system()
+        changes = {
+            "n": self._go_to_next_exercise,
+            "r": lambda: self._reset(ask),
+            "a": self._add_absent_exercises,
+            "f": self._fill_in,
+            "z": self._run_own_system,
+            "y": self._go_to_offered_project,
+        }
+        if key in changes:
+            return changes[key]()
         if key in ("\n", "\r"):
             return True  # Enter only grades again.
 
@@ -206,6 +217,21 @@ class LearnSession:
         self.exercise = exercise
         self.report = None
         self.questions = None
+
+    def open_reading(self, reading: Reading | None) -> bool:
+        """Show a text, if there is one, until the file is saved. Return whether the stage must be graded instead."""
+        self.reading = reading
+        self.graded_text = self._read_files()
+        return reading is None
+
+    def _go_to_lesson(self, lesson: Lesson) -> bool:
+        self.book = self._workbook_beside(lesson)
+        self._go_to(self.book.next)
+        return self.open_reading(Reading.to_begin(self.book))
+
+    def _go_to_offered_project(self) -> bool:
+        offers = offered_projects(self.book.lesson)
+        return self._go_to_lesson(offers[0][1]) if offers and self._next_open_exercise() is None else False
 
     def _next_open_exercise(self) -> Exercise | None:
         """Return the next required exercise that has not passed. The search wraps around at the end."""
@@ -232,7 +258,7 @@ class LearnSession:
         next_exercise = self._next_open_exercise()
         if next_exercise is not None:
             self._go_to(next_exercise)
-            return True
+            return self.open_reading(Reading.of_stage(self.book.lesson, next_exercise))
         if self._has_stale_stages():
             self.grades_all_next = True
             self.report = None
@@ -243,9 +269,7 @@ class LearnSession:
             note = "That was the last lesson. 'consensus-lab scenarios' lists all stories that you can step through."
             self.below = [tr(note)]
             return False
-        self.book = self._workbook_beside(next_lesson)
-        self._go_to(self.book.next)
-        return True
+        return self._go_to_lesson(next_lesson)
 
     def _folders(self) -> Folders:
         """Return where the student's lessons are: beside this one, or else where the steps have saved them."""
@@ -334,19 +358,24 @@ class LearnSession:
         A failure is shortened to fit the terminal, because a key can show the rest. If there is no terminal to press
         keys in, pass `has_keys=False`, and the failure is shown in full.
         """
+        width, height = shutil.get_terminal_size()
+        if self.reading is not None:
+            yield from self.reading.lines(self.book, self.exercise, self._quit_label, width, height)
+            return
         title = self._title()
         yield title
         footer = self._footer()
-        width, height = shutil.get_terminal_size()
         free_rows = height - len(rows_of([title, *footer], width)) - 1  # The last row is for the cursor.
         failure_with_picture = self._failure_with_picture(width, free_rows) if has_keys else []
         if failure_with_picture:
             yield from failure_with_picture
         elif self.questions is None:
             task = list(self._task())
-            yield from task
             rows_for_result = free_rows - len(rows_of(task, width)) if has_keys else None
-            yield from self._result(width, rows_for_result)
+            body = [*task, *self._result(width, rows_for_result)]
+            if has_keys and self.has_passed and not self.below and len(rows_of(body, width)) > free_rows:
+                body = grade_report.shortened_pass([*body[len(task) :], *self.news], width, free_rows)
+            yield from body
         elif not self.below:  # No key has asked for a hint or a solution.
             yield from self._quiz(self.questions, width, free_rows)
         else:  # A hint or a solution is shown in the footer, which leaves no room for the quiz.
@@ -496,11 +525,14 @@ class LearnSession:
             yield tr(sentence)
         else:
             yield from self._after_the_last_pass()
+        yield from filter(None, [outlook(self.book.lesson)])
 
     def _after_the_last_pass(self) -> Iterator[str]:
         """Say that the lesson is finished, and offer the next one and any extra stages."""
         yield from grade_report.survived_lines(self.book, self.report)
         yield from self._own_board_lines()
+        for offer, _ in offered_projects(self.book.lesson)[:1]:
+            yield click.style(tr("{offer}: press y.", offer=offer), bold=True)
         next_lesson = lesson_after(self.book.lesson)
         is_project = self.book.lesson.is_project
         if not next_lesson:
@@ -548,6 +580,7 @@ class LearnSession:
             yield tr("save the file: grade")
         yield tr("n next")
         yield tr("h hint")
+        yield from reading_keys(self.book.lesson, self.exercise)
         if can_take_attempt(self.book, self.exercise) and not self._can_be_filled_in():
             yield tr("f first attempt")
         yield from self._keys_for_a_failure()
@@ -557,7 +590,11 @@ class LearnSession:
         if system is not None:
             offer = translated(system.offer)
             yield f"z {offer[0].lower()}{offer[1:]}"
-        yield from (tr("l list"), tr("r reset"), tr("q go back") if self.returns else tr("q quit"))
+        yield from (tr("l list"), tr("r reset"), self._quit_label)
+
+    @property
+    def _quit_label(self) -> str:
+        return tr("q go back") if self.returns else tr("q quit")
 
     @property
     def _may_find_harm(self) -> bool:
@@ -668,6 +705,8 @@ class LearnSession:
 
 def how_to_begin(book: Workbook) -> str:
     """Return a sentence that names the handout to read and the file to edit."""
+    if opens_with_first_stage(book.lesson):
+        return where_to_write(book)
     readme = book.exercise.with_name(book.lesson.in_my_language("README.md"))
     advice = tr("Read {folder}, and write your answers in {exercise}.", folder=readme, exercise=book.exercise)
     if not book.lesson_has_steps:
@@ -692,7 +731,7 @@ def run_dialogue(session: LearnSession) -> None:
     # Keep a "warm" process that has already imported pytest and our library, so that each grading starts at once.
     with ExitStack() as warm_process:
         warm_lesson: Lesson | None = None
-        needs_grading = True
+        needs_grading = session.open_reading(Reading.to_begin(session.book))
         while True:
             if session.book.lesson != warm_lesson:
                 warm_process.close()
@@ -751,9 +790,6 @@ def draw(session: LearnSession, *, grading: bool = False) -> None:
 
 LETTERS = "abcdefg"
 """The keys for the choices of a question. There are no more, because h asks for a hint."""
-# These keys step through the rounds. A terminal sends one of two escape sequences for an arrow key.
-BACK = ("\x1b[D", "\x1bOD", ",")
-FORWARD = ("\x1b[C", "\x1bOC", ".")
 MOST_ROUNDS_IN_FULL = 10
 """If there are more rounds to play, we skip those in which the picture stays the same. They are mostly heartbeats."""
 MIN_PICTURE_HEIGHT = 8

@@ -24,13 +24,15 @@ RECIPE_LIMITS = (
 """What the code of a ZooKeeper client can't use. It is shown with the calls of every such exercise."""
 
 
+def heading_pattern(exercise: Exercise) -> str:
+    """Return a pattern for the heading of an exercise's section. It has its number, perhaps after other numbers."""
+    return rf"^### (?:\d+\. .*\D)?{exercise.number}\. .*\n"
+
+
 def task_of(exercise: Exercise, readme: str) -> str:
     """Return the part of a handout about one exercise: the section with its number, or the list item with its name."""
     text = readme + "\n"
-    section_pattern = (
-        rf"^### (?:\d+\. .*\D)?{exercise.number}\. .*\n"  # a heading with its number, perhaps after other numbers
-        r"((?:(?!###? ).*\n)*)"  # the lines up to the next heading
-    )
+    section_pattern = heading_pattern(exercise) + r"((?:(?!###? ).*\n)*)"  # the lines up to the next heading
     if section := re.search(section_pattern, text, re.MULTILINE):
         return section[1]
     item_pattern = (

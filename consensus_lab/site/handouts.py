@@ -9,13 +9,15 @@ from pathlib import Path
 from typing import Any
 
 from consensus_lab.grading.lessons import Lesson, lesson_in, lessons
+from consensus_lab.grading.tasks import heading_pattern
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.figures import anchor
 from consensus_lab.site.page_frame import OPENING, minutes_of_exercises
 from consensus_lab.site.sources import SOURCES, BuildFailed, body_of, metadata_of, read_page, with_entry
 from consensus_lab.site.workbench.step_markers import STEP_MARKER, sections_with_steps, story_in_marker, units_on
-from consensus_lab.steps.units import Unit
+from consensus_lab.steps.path import destination_of
+from consensus_lab.steps.units import Unit, has_steps
 
 RUNS = SOURCES / "lessons"
 """The folder with what the site adds to each lesson's handout."""
@@ -69,7 +71,7 @@ def page(lesson: Lesson) -> str:
     additions = beside_handout(lesson)  # what the site adds to the README, such as figures
     # On the site, a lesson's page lies beside the chapters, so its links to them lose their folders.
     with_local_links = CHAPTERS.sub("](", whole_handout(lesson))
-    handout = with_story_links(with_local_links, additions)
+    handout = with_story_links(_with_stage_anchors(lesson, with_local_links), additions)
     sections = re.split(r"^(?=## )", handout, flags=re.MULTILINE)
     # The button goes right below the title, which is the first line. OPENING marks the place for the lesson's goals.
     sections[0] = sections[0].replace("\n", f"\n\n{invitation(lesson)}\n\n{OPENING}\n", 1)
@@ -93,6 +95,21 @@ def page(lesson: Lesson) -> str:
     return with_entry(text, "source", source)
 
 
+def _with_stage_anchors(lesson: Lesson, handout: str) -> str:
+    """Put an anchor such as #stage-1 above each stage's section. With scripts, it opens that stage in the editor."""
+    if not lesson.is_project:
+        return handout
+    for stage in lesson.exercises:
+        marked = rf'<div id="stage-{stage.number}"></div>\n\n\g<0>'
+        handout = re.sub(heading_pattern(stage), marked, handout, count=1, flags=re.MULTILINE)
+    return handout
+
+
+def opens_on_editor(lesson: Lesson) -> bool:
+    """Return whether the lesson is learned in a chapter's steps, so that its own page is mainly for the whole file."""
+    return has_steps(lesson) and destination_of(lesson) is not None
+
+
 def _steps(lesson: Lesson) -> str:
     """Return the steps of a teacher's lesson. Ours stand in the chapters, unless their unit names this page."""
     try:
@@ -114,6 +131,8 @@ def _how_to_begin(lesson: Lesson) -> str:
     )
     if needs_servers(lesson):
         return commands
+    if opens_on_editor(lesson):
+        return tr("With the installed program:") + f"\n\n{commands}"
     return tr("Press **Do it here** at the top of this page. Or, with the installed program:") + f"\n\n{commands}"
 
 
@@ -186,10 +205,22 @@ def invitation(lesson: Lesson) -> str:
             "a socket."
         )
         return f'<div class="work-invitation" markdown>\n\n{why}\n\n</div>'
-    button = f'<button type="button" class="work-primary" data-lesson="{lesson.name}">{tr("Do it here")}</button>'
+    attributes = f'data-lesson="{lesson.name}"' + (" data-opens-at-once" if opens_on_editor(lesson) else "")
+    button = f'<button type="button" class="work-primary" {attributes}>{tr("Do it here")}</button>'
     words = tr("Write your code and have it graded in this tab. There is nothing to install.")
     offline = "<span hidden><span data-keep-offline></span></span>"  # The editor moves this into its menu.
-    return f'<div class="work-invitation" data-search-exclude>{button} <span>{words}</span>{offline}</div>'
+    box = f'<div class="work-invitation" data-search-exclude>{button} <span>{words}</span>{offline}</div>'
+    return f"{_way_to_steps(lesson)}\n\n{box}".lstrip()
+
+
+def _way_to_steps(lesson: Lesson) -> str:
+    """Return a line that says where the lesson's steps are, if they are in a chapter. The editor shows it, too."""
+    destination = destination_of(lesson)
+    if destination is None or not opens_on_editor(lesson):
+        return ""
+    link = f'<a href="{destination.address()}">{tr("Learn this lesson step by step in its chapter.")}</a>'
+    purpose = tr("This page is for the whole file, and for handing it in.")
+    return f'<p class="work-way screen" data-search-exclude>{link} {purpose}</p>'
 
 
 def frame(lesson: Lesson, metadata: Mapping[str, Any]) -> dict[str, Any]:

@@ -1,7 +1,180 @@
 """A project opens with what its first stage needs, and each passed stage leads to the next one's section."""
 
-from consensus_lab.grading.lessons import find_lesson, recognized
+import shutil
+from pathlib import Path
+
+import pytest
+from click import unstyle
+from click.testing import CliRunner
+
+from consensus_lab.cli import main
+from consensus_lab.cli.grade_report import rows_of, shortened_pass
+from consensus_lab.cli.learn_reading import FORWARD, Reading
+from consensus_lab.cli.learn_session import LearnSession
+from consensus_lab.grading.lessons import Lesson, find_lesson, lessons, recognized
 from consensus_lab.grading.workbook import start
+from consensus_lab.language.catalogue import speaking
+from consensus_lab.site.handouts import page
+
+PROJECTS = [lesson for lesson in lessons() if lesson.is_project]
+FIRST_COMMIT = """\
+from dataclasses import dataclass
+
+from consensus_lab.kernel import Address, Process, message, upon
+from consensus_lab.protocols.atomic_commit import Abort, Begin, Commit
+
+
+@message
+class Ask:
+    pass
+
+
+@message
+class Yes:
+    pass
+
+
+@dataclass
+class Server(Process):
+    me: Address
+    servers: tuple[Address, ...]
+    willing: bool
+    votes: frozenset = frozenset()
+
+    @upon(Begin)
+    def begin(self, begin, ctx):
+        ctx.broadcast(self.servers[1:], Ask())
+
+    @upon(Ask)
+    def vote(self, ask, ctx):
+        ctx.reply(Yes() if self.willing else Abort())
+
+    @upon(Yes)
+    def count(self, yes, ctx):
+        self.votes |= {ctx.sender}
+        if len(self.votes) == len(self.servers) - 1:
+            outcome = Commit() if self.willing else Abort()
+            ctx.decide(outcome)
+            ctx.broadcast(self.servers[1:], outcome)
+
+    @upon(Commit)
+    def commit(self, commit, ctx):
+        ctx.decide(Commit())
+
+    @upon(Abort)
+    def abort(self, abort, ctx):
+        ctx.decide(Abort())
+        if self.me == self.servers[0]:
+            ctx.broadcast(self.servers[1:], Abort())
+"""
+"""An answer to stage 1 of project 20 that uses nothing but what its first screen shows."""
+
+
+@pytest.fixture(autouse=True)
+def small_terminal(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv("COLUMNS", "80")
+    monkeypatch.setenv("LINES", "24")
+
+
+def opened(lesson: Lesson) -> LearnSession:
+    session = LearnSession.of(start(lesson, Path(lesson.name)))
+    session.open_reading(Reading.to_begin(session.book))
+    return session
+
+
+def shown(session: LearnSession) -> str:
+    """The words on the screen, which must fit the terminal."""
+    rows = rows_of(list(session.lines()), 80)
+    assert len(rows) < 24
+    return " ".join(unstyle(" ".join(rows)).split())
+
+
+def press(session: LearnSession, key: str) -> bool:
+    return session.press(key, lambda question: True)
+
+
+@pytest.mark.parametrize("language", ["en", "zh"])
+@pytest.mark.parametrize("name", ["commit", "log"])
+def test_the_first_stage_is_one_screen_with_all_that_a_protocol_is_made_of(name: str, language: str):
+    with speaking(language):
+        screen = shown(opened(find_lesson(name)))
+    needed = ("@message", "@upon", "ctx.reply", "ctx.broadcast", "ctx.decide", "ctx.sender", "exercise.py")
+    assert [word for word in needed if word not in screen] == []
+    assert "←→" not in screen
+
+
+def test_the_whole_handout_is_one_key_away_and_can_be_read_to_its_end():
+    session = opened(find_lesson("commit"))
+    assert not press(session, "w")
+    assert "page 1 of" in shown(session)
+    for _ in range(40):
+        press(session, FORWARD[0])
+    assert "How much extra time does that take?" in shown(session)
+    press(session, "t")
+    assert "@message" in shown(session)
+    assert press(session, "\r")
+
+
+@pytest.mark.long
+def test_a_passed_stage_says_where_this_ends_and_leads_to_the_next_section():
+    session = opened(find_lesson("commit"))
+    assert not session.is_saved
+    session.book.write(FIRST_COMMIT)
+    assert session.is_saved
+    session.grade()
+    assert "in project 23, real servers run" in shown(session)
+    assert not press(session, "n")
+    assert "Give each of these waits a timer" in shown(session)
+    assert not session.is_saved
+    assert Reading.to_begin(session.book) is None
+
+
+@pytest.mark.parametrize("language", ["en", "zh"])
+@pytest.mark.parametrize("project", PROJECTS, ids=lambda lesson: lesson.name)
+def test_each_stage_has_a_section_and_an_anchor(project: Lesson, language: str):
+    with speaking(language):
+        text = page(project)
+        for stage in project.exercises:
+            assert Reading.of_stage(project, stage) is not None
+            assert text.count(f'id="stage-{stage.number}"') == 1
+
+
+def test_a_teachers_project_without_sections_grades_its_next_stage_at_once(tmp_path: Path):
+    folder = shutil.copytree(find_lesson("commit").folder, tmp_path / "teacher" / "40_mine")
+    (folder / "README.md").write_text("# Project: mine\n\nWrite it.\n", "utf-8")
+    session = opened(Lesson(folder, own=True))
+    assert session.reading is None
+    assert press(session, "n")
+    press(session, "t")
+    assert "t task" not in shown(session)
+    press(session, "w")
+    assert "Write it." in shown(session)
+
+
+@pytest.mark.parametrize(("name", "project"), [("two-phase-commit", "20_commit"), ("zab", "21_log")])
+def test_a_finished_lesson_leads_to_the_first_stage(name: str, project: str, monkeypatch: pytest.MonkeyPatch):
+    session = opened(find_lesson(name))
+    press(session, "y")
+    assert not Path(project).exists()
+    session.book.write(session.book.lesson.read("solution.py"))
+    session.book.remember(passed=[exercise.name for exercise in session.book.lesson.exercises])
+    with monkeypatch.context() as patch:
+        patch.setattr(LearnSession, "has_passed", True)
+        assert ": press y." in shown(session)
+    assert not press(session, "y")
+    assert session.book.lesson.name == project
+    assert "@message" in shown(session)
+
+
+def test_a_lessons_name_continues_that_lesson():
+    assert "learn start 20_commit" in CliRunner().invoke(main, ["learn", "commit"]).output
+
+
+def test_a_long_result_of_a_pass_keeps_its_verdict():
+    rows = shortened_pass(["passed", "", *["a note"] * 9], 80, 5)
+    assert (rows[0], len(rows)) == ("passed", 5)
+    assert "shows the rest" in rows[-1]
 
 
 def test_a_copy_with_the_earlier_title_of_project_23_is_recognized(tmp_path):

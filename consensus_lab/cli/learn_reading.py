@@ -1,0 +1,118 @@
+"""Shows a project's handout in ``consensus-lab learn``, page by page: one stage's section, or the whole text."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+
+import click
+
+from consensus_lab.cli import in_rows
+from consensus_lab.cli.grade_report import rows_of, styled_line
+from consensus_lab.grading.lessons import Exercise, Lesson
+from consensus_lab.grading.tasks import task_of
+from consensus_lab.grading.workbook import Workbook
+from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.steps.first_stages import opens_with_first_stage
+from consensus_lab.work.merging import is_untouched
+
+# These keys turn pages, and step through the rounds of a story. A terminal has two escape sequences for an arrow key.
+BACK = ("\x1b[D", "\x1bOD", ",")
+FORWARD = ("\x1b[C", "\x1bOC", ".")
+ANCHOR = re.compile(r" \{#[\w-]+\}$", re.MULTILINE)
+"""Matches the anchor at the end of a heading."""
+MIN_PAGE_HEIGHT = 3
+
+
+@dataclass
+class Reading:
+    """A text in Markdown that has the whole screen, and the page that is open."""
+
+    text: str
+    is_whole_handout: bool = False
+    page: int = 0
+
+    @classmethod
+    def of_handout(cls, lesson: Lesson) -> Reading | None:
+        """Return a project's whole README, or None if there is none."""
+        name = lesson.in_my_language("README.md")
+        if not lesson.is_project or not (lesson.folder / name).is_file():
+            return None
+        return cls(lesson.read(name), is_whole_handout=True)
+
+    @classmethod
+    def of_stage(cls, lesson: Lesson, stage: Exercise) -> Reading | None:
+        """Return the handout's section about a project's stage, or None if there is none."""
+        handout = cls.of_handout(lesson)
+        section = task_of(stage, handout.text).strip() if handout else ""
+        return cls(section) if section else None
+
+    @classmethod
+    def to_begin(cls, book: Workbook) -> Reading | None:
+        """Return the section of the first stage, if the project opens with it and nothing is written yet."""
+        try:
+            is_new = opens_with_first_stage(book.lesson) and is_untouched(book)
+        except BadInput:
+            return None  # The grading will report what is wrong with the file.
+        return cls.of_stage(book.lesson, book.next) if is_new else None
+
+    def press(self, key: str) -> bool:
+        """Turn the page, and return whether the key was meant for that."""
+        if key in (*FORWARD, " "):
+            self.page += 1  # Only `lines` knows the last page, because that depends on the terminal's size.
+        elif key in BACK:
+            self.page = max(self.page - 1, 0)
+        else:
+            return False
+        return True
+
+    def lines(self, book: Workbook, stage: Exercise, quit_label: str, width: int, height: int) -> list[str]:
+        """Return the whole screen. The text loses its empty lines if it then fits on one page."""
+        heading = []
+        keys = [tr("Enter: grade"), tr("h hint"), quit_label]
+        if not self.is_whole_handout:
+            place = tr("Stage {number} of {count}", number=stage.number, count=len(book.lesson.exercises))
+            title = click.style(f"{book.lesson.title}   ", bold=True) + click.style(place, dim=True)
+            heading = [title, where_to_write(book)]
+            keys.insert(1, tr("w whole handout"))
+        elif Reading.of_stage(book.lesson, stage):
+            keys.insert(1, tr("t task"))
+
+        free_rows = height - len(rows_of(heading, width)) - 1  # The last row is for the cursor.
+        footer = _footer(keys, width)
+        spacious = ["", *self._rows(width), ""]
+        tight = [row for row in spacious if row]
+        for rows in (spacious, ["", *tight, ""], tight):
+            if len(rows) + len(footer) <= free_rows:
+                return [*heading, *rows, *footer]
+
+        longest_footer = _footer([_page_label(99, 99), *keys], width)
+        page_height = max(free_rows - len(longest_footer), MIN_PAGE_HEIGHT)
+        pages = [spacious[top : top + page_height] for top in range(0, len(spacious) - 1, page_height)]
+        self.page = min(self.page, len(pages) - 1)
+        return [*heading, *pages[self.page], *_footer([_page_label(self.page + 1, len(pages)), *keys], width)]
+
+    def _rows(self, width: int) -> list[str]:
+        from consensus_lab.tui.steps.prose import prose  # It loads Textual.
+
+        return [styled_line(spans) for spans in prose(ANCHOR.sub("", self.text), width).lines]
+
+
+def where_to_write(book: Workbook) -> str:
+    return tr("Edit {exercise} in your editor. Each save is graded.", exercise=book.exercise)
+
+
+def reading_keys(lesson: Lesson, stage: Exercise) -> list[str]:
+    """Return the labels of the keys that open the stage's section and the whole handout, as far as those exist."""
+    if Reading.of_stage(lesson, stage):
+        return [tr("t task"), tr("w whole handout")]
+    return [tr("w whole handout")] if Reading.of_handout(lesson) else []
+
+
+def _page_label(number: int, count: int) -> str:
+    return tr("←→ page {number} of {count}", number=number, count=count)
+
+
+def _footer(keys: list[str], width: int) -> list[str]:
+    return [click.style(row, dim=True) for row in in_rows(keys, width)]
