@@ -36,7 +36,7 @@ from consensus_lab.scenarios.script import PROSE, header_of, read_beats
 from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.site.downloads import Role, role_of
 from consensus_lab.site.widgets import Widget
-from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.files import Diagram, steps_of
 from consensus_lab.steps.path import stops
 from consensus_lab.steps.units import listed_units
 from consensus_lab.tui.describe import role
@@ -305,6 +305,13 @@ def of_solutions(subject: str = "") -> Iterator[Sentence]:
                 yield Sentence(" ".join(text.split()), f"{path.parent.name}, {exercise.name}")
 
 
+def _texts_in(diagram: Diagram | None) -> list[str]:
+    if diagram is None:
+        return []
+    labels = [text for arrow in diagram.arrow for text in (arrow.phase, arrow.does)]
+    return [diagram.title, diagram.left, diagram.right, *labels]
+
+
 def of_steps(subject: str) -> Iterator[Sentence]:
     """The texts of the steps of a subject's lessons, in paragraphs."""
     for folder in lesson_folders(subject):
@@ -312,9 +319,7 @@ def of_steps(subject: str) -> Iterator[Sentence]:
         for step in steps.all:
             yield from _paragraphs((step.title, step.situation, step.harm, step.rule), f"the step {step.name}")
         yield from _paragraphs([steps.ending], f"{folder.name}, after the last step")
-        if diagram := steps.diagram:
-            labels = [text for arrow in diagram.arrow for text in (arrow.phase, arrow.does)]
-            yield from _paragraphs([diagram.title, diagram.left, diagram.right, *labels], f"{folder.name}, the diagram")
+        yield from _paragraphs(_texts_in(steps.diagram), f"{folder.name}, the diagram")
     for unit in listed_units():
         if unit.lessons[0].folder in lesson_folders(subject):
             yield from _paragraphs([unit.file.title, unit.ending], f"the unit {unit.name}")

@@ -43,7 +43,8 @@ def diagram_sheet(diagram: Diagram, passed: Passed, width: int) -> Sheet:
         [[_blanks(indentation + side + 1 - columns(left_role.text)), left_role, _blanks(between), right_role]]
     )
     lifeline = Span("│", "grey")
-    for on_left, shaft, on_right in zip_longest(left, middle, right, fillvalue=[]):
+    nothing: Line = []
+    for on_left, shaft, on_right in zip_longest(left, middle, right, fillvalue=nothing):
         padding = _blanks(indentation + side - length_of(on_left))
         sheet.lines.append([padding, *on_left, lifeline, *(shaft or [_blanks(between)]), lifeline, *on_right])
     legend = [
