@@ -57,6 +57,16 @@ def truncate(self, trunc: TRUNC, ctx: Context) -> None:
     self.sync_mode = SyncMode.TRUNC
 """,
     ),
+    ("08_watches", "SubtreeTable"): (
+        """\
+def concerned_from_above(self, path: str) -> Collection[Any]:
+    watchers = []
+    for above in self.by_path:
+        if path.startswith(above):
+            watchers.extend(self.by_path[above])
+    return watchers
+""",
+    ),
     ("11_services", "WholeConfiguration"): (
         """\
 async def publish(self, parts: Mapping[str, bytes]) -> None:
@@ -97,6 +107,15 @@ async def stand_in_line(self) -> str:
             continue
 """,
     ),
+    ("13_cluster", "CautiousMaster"): (
+        """\
+async def lead(self, lost: Watcher) -> None:
+    await enter(self.path)
+    while self.zk.state != "LOST":  # LOST: the session has expired
+        await self.zk.state_change()
+    await leave(self.path)
+""",
+    ),
     ("14_queues_and_barriers", "FairQueue"): (
         """\
 async def get(self) -> bytes:
@@ -121,6 +140,12 @@ async def work(self, do: Do) -> None:
     element = await self.get()
     await self.consume()
     await do(element)
+""",
+    ),
+    ("15_server", "Foresight"): (
+        """\
+def find(self, path: str) -> DataNode | None:
+    return self.tree.nodes.get(path)
 """,
     ),
     ("17_raft", "Candidate"): (
