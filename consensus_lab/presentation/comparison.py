@@ -131,7 +131,8 @@ class Comparison(NamedTuple):
         """Whether this is mostly a list of events, as for a recipe. Three columns would squeeze that list."""
         is_plain_list = all(action.kind in ("does", "note") for action in self.yours.actions)
         other_count = len(self.before.actions) + len(self.required.actions)
-        return self.is_whole_run and is_plain_list and len(self.yours.actions) > other_count + 2
+        fills_only_the_middle = not self.before.actions or len(self.yours.actions) > other_count + 2
+        return self.is_whole_run and is_plain_list and fills_only_the_middle
 
     def without_path(self) -> Comparison:
         return self._replace(path=CodePath())

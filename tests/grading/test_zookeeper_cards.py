@@ -8,7 +8,9 @@ from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.grading.tasks import RECIPE_LIMITS, available_calls, task_of
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.harm import _tests_with_whole_runs
 from consensus_lab.steps.methods import with_method
+from consensus_lab.steps.searchable import can_search
 from tests.grading.failures import first_failure_of
 
 LESSONS = [lesson for lesson in lessons() if "07" <= lesson.name[:2] <= "16"]
@@ -97,6 +99,9 @@ REPAIRS = {
     "lose-no-job": lambda start: swapped(start, "await self.consume()", "await do(element)"),
     "skip-no-command": lambda start: swapped(start, "await self.note(number(name))", "await do(number(name), text)"),
     "one-taker": lambda start: start.replace("pass  #", "continue  #"),
+    "step-down": lambda start: re.sub(r" +while .*\n.*state_change\(\)\n", "", start),
+    "check-a-write": lambda start: start.replace("return self.tree", "return self.newest.get(path) or self.tree"),
+    "a-whole-subtree": lambda start: start.replace("(above)", "(above.rstrip('/') + '/') and path != above"),
 }
 
 
@@ -105,6 +110,22 @@ REPAIRS = {
 def test_a_start_passes_once_the_fault_of_its_story_is_repaired(step_name, tmp_path):
     _, step = STEPS[step_name]
     assert verdict_on(step_name, REPAIRS[step_name](step.start), tmp_path) == "passed"
+
+
+@pytest.mark.parametrize("step_name", ["whole-configuration", "compare-and-set"])
+def test_the_history_of_a_failed_recipe_is_one_list_whether_it_is_short_or_long(step_name, tmp_path):
+    lesson, step = STEPS[step_name]
+    text = with_method(lesson.read("exercise.py"), lesson, step.exercise, step.start)
+    assert first_failure_of(lesson, step.exercise, text, tmp_path).picture.is_history
+
+
+def test_the_search_for_harm_is_offered_only_where_it_has_runs_to_play():
+    offered = [name for name, (lesson, step) in STEPS.items() if can_search(lesson, step.exercise_in(lesson))]
+    assert "compare-and-set" in offered
+    assert "careful-read" not in offered
+    for name in offered:
+        lesson, step = STEPS[name]
+        assert list(_tests_with_whole_runs(lesson, step.exercise_in(lesson))), name
 
 
 def test_a_node_is_still_offered_the_messages_of_its_lesson():
