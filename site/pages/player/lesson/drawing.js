@@ -1,5 +1,6 @@
 // Asks a lesson's Python for a run, with only the pictures that fit the place where it will be shown.
 // That Python forgets everything at each grading. So to get other pictures, the run repeats its whole request.
+// The sentences from that Python mark their code with backticks, which `withCode` turns into elements.
 (function (lab) {
   "use strict";
 
@@ -74,5 +75,13 @@
     return width - Number.parseFloat(paddingLeft) - Number.parseFloat(paddingRight);
   }
 
-  Object.assign(lab.lesson, { drawCall, drawTrace });
+  /**
+   * The pieces of a sentence, in which the text between two backticks is code. A single backtick stays as it is.
+   * @param {string} sentence
+   */
+  function withCode(sentence) {
+    return sentence.split(/`([^`\n]+)`/).map((piece, index) => (index % 2 ? make("code", piece) : piece));
+  }
+
+  Object.assign(lab.lesson, { drawCall, drawTrace, withCode });
 })(window.ConsensusLab);

@@ -2,7 +2,7 @@
 (function (lab) {
   "use strict";
 
-  const { make, button, fill, listing } = lab.lesson;
+  const { make, button, fill, listing, withCode } = lab.lesson;
 
   class Verdict {
     constructor(bench) {
@@ -61,7 +61,7 @@
             : lab.tr("You have finished this lesson. Download your work to keep it or to hand it in.")];
       const remarks = [...new Set([this.report.survived, ...tests.map((test) => test.sentence), words])].filter(Boolean);
       this.put(make("h2.work-good", `✓ ${lab.tr("Passed")} · ${this.points}`), [bench.task.isSolved && bench.task.solutionButton(), button("work-next.work-primary", label, act)],
-        remarks.map((remark) => make("p", remark)), !next && !changed && ownBoard(bench), !next && !changed && nextPage(), this.installed, warnings(this.report), prints(this.report));
+        remarks.map((remark) => make("p", withCode(remark))), !next && !changed && ownBoard(bench), !next && !changed && nextPage(), this.installed, warnings(this.report), prints(this.report));
     }
 
     failure(failures, at) {
@@ -75,7 +75,7 @@
       const hasPassed = bench.work.record.earlier.some(({ exercise }) => exercise === test.exercise);
       this.put(heading, [line && button("work-line.work-quiet", lab.tr("Go to line {line}", { line }), () => { bench.openFile(test.file); bench.editor.goToLine(line); }),
         others && button("work-other.work-plain", `${lab.tr("Failure {number} of {count}", place)} ›`, () => this.failure(failures, (at + 1) % failures.length))],
-      make("p", sentence), warnings(this.report), prints(test), test.written && test.details && make("details.work-details", { open }, make("summary", lab.tr("Details")), listing(test.details)), this.installed,
+      make("p", withCode(sentence)), warnings(this.report), prints(test), test.written && test.details && make("details.work-details", { open }, make("summary", lab.tr("Details")), listing(test.details)), this.installed,
       hasPassed && button("work-passed.work-plain", lab.tr("See the last version that passed"), () => lab.lesson.versions(bench, test.exercise)));
       bench.editor.markLine(bench.file === test.file && line);
       const hasBoard = bench.task.clicks?.board.firstChild; // a prediction or a game has its own
@@ -100,7 +100,7 @@
   function distinct(tests) { return tests.filter((test, at) => tests.findIndex(({ message }) => message === test.message) === at); }
 
   function warnings(report) {
-    return [...report.shortcoming_notes.map((note) => make("p.work-shortcoming", note)), ...report.warnings.map((warning) => make("p.work-aside", warning))];
+    return [...report.shortcoming_notes.map((note) => make("p.work-shortcoming", withCode(note))), ...report.warnings.map((warning) => make("p.work-aside", withCode(warning)))];
   }
 
   function prints(test) { return test.printed && make("details.work-prints", { open: "" }, make("summary", lab.tr("Your code printed")), listing(test.printed)); }

@@ -2,7 +2,7 @@
 (function (lab) {
   "use strict";
 
-  const { make, button, listing } = lab.lesson;
+  const { make, button, listing, withCode } = lab.lesson;
   const { methods } = lab.step;
 
   /** Converts between the lines of a graded file and those of the editor. */
@@ -38,7 +38,7 @@
   function warnings(report) {
     /** @type {string[]} */
     const all = report.warnings;
-    return all.filter((warning) => !report.halved.includes(warning)).map((warning) => make("p.step-aside", warning));
+    return all.filter((warning) => !report.halved.includes(warning)).map((warning) => make("p.step-aside", withCode(warning)));
   }
 
   /**
@@ -62,7 +62,7 @@
    * @param {any} writing @param {string} file @param {{notice: string, line: number}} flaw
    */
   function unfinished(writing, file, { notice, line }) {
-    return make("p.step-unfinished", notice, " ", wayToLine(writing, file, line));
+    return make("p.step-unfinished", withCode(notice), " ", wayToLine(writing, file, line));
   }
 
   /**
@@ -77,7 +77,7 @@
       && make("details.step-fold", { open: test.status === "error" && "" }, make("summary", lab.tr("Details")), listing(test.details));
     const words = [
       make("p.step-heading", headingOf(test, writing.facts.isRule)),
-      make("p", report.advice || test.question || test.sentence),
+      make("p", withCode(report.advice || test.question || test.sentence)),
       isElsewhere && make("p", lab.tr("The error is outside this method."), " ", wayToLine(writing, file, test.line)),
       ...warnings(report),
       prints(test.printed || report.printed),
@@ -92,6 +92,13 @@
     return steps.filter((step) => step.unit === unit && !step.further && step.exercise?.isRule);
   }
 
+  /** The notes on a passed answer. An imported record may have anything in their place. @param {any} mark */
+  function shortcomingsIn(mark) {
+    /** @type {unknown[]} */
+    const notes = Array.isArray(mark?.shortcomings) ? mark.shortcomings : [];
+    return notes.map(String);
+  }
+
   /**
    * What the bar says when an exercise has passed. After a reload, there is no report any more.
    * @param {any} writing @param {any} [report]
@@ -104,10 +111,9 @@
     const hasRunAll = tests.length > 1 && tests.every(({ status }) => status === "pass");
     let heading = hasRunAll ? lab.tr("Your rule passes all {count} tests.", { count: tests.length }) : lab.tr("Your rule passes its tests.");
     if (hasUnjudgedTests) heading = lab.tr("Your rule passes the tests that a browser can run.");
-    /** @type {string[]} */
-    const shortcomings = report?.shortcomings[facts.name] ?? [];
+    const shortcomings = shortcomingsIn(desk.work.record.marks[facts.name]);
     if (shortcomings.length > 0) heading = lab.tr("Your rule earns its points, but it is not ready for real use.");
-    const notes = shortcomings.map((sentence) => make("p.step-shortcoming", sentence));
+    const notes = shortcomings.map((sentence) => make("p.step-shortcoming", withCode(sentence)));
     const unjudged = hasUnjudgedTests && make("p.step-aside", lab.tr("Its tests on real servers were not run, because they need the installed program."));
     const rules = mainRulesOf(card.facts.unit);
     const count = rules.filter(({ lesson, exercise }) => lab.step.desks.get(lesson)?.stateOf(exercise.name) === "passed").length;

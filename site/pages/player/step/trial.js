@@ -3,7 +3,7 @@
 (function (lab) {
   "use strict";
 
-  const { make, button, fill } = lab.lesson;
+  const { make, button, fill, withCode } = lab.lesson;
   const { Bar, wantsMotion, bringIntoView, reasonOf } = lab.step;
   const PAUSE = 1400; // milliseconds between two moments
 
@@ -41,7 +41,7 @@
       this.#request = null;
       fill(this.picture);
       fill(this.log);
-      this.bar.show("plain", [make("p", sentence)], [button("trial-next.step-primary", lab.tr("Play the simulation"), () => this.#play([]))]);
+      this.bar.show("plain", [make("p", withCode(sentence))], [button("trial-next.step-primary", lab.tr("Play the simulation"), () => this.#play([]))]);
     }
 
     /** @param {string[]} actions */
@@ -87,10 +87,9 @@
       const onward = next
         ? button("trial-next.step-primary", next.label, () => this.#play([...actions, next.action]))
         : button("trial-next.step-plain", lab.tr("Start again"), () => this.#play([]));
-      const words = result.split("`").map((piece, index) => (index % 2 ? make("code", piece) : piece));
-      const remarks = credits.length > 0 && make("p.step-aside", credits.join(" "));
+      const remarks = credits.length > 0 && make("p.step-aside", withCode(credits.join(" ")));
       const toRule = repair && lab.step.linkToRule("a.step-link.trial-repair", repair.step, repair.label);
-      this.bar.show(isHarmful ? "bad" : "plain", [make("p.step-heading", words), remarks], [toRule, onward]);
+      this.bar.show(isHarmful ? "bad" : "plain", [make("p.step-heading", withCode(result)), remarks], [toRule, onward]);
       if (actions.length > 0) this.onAction();
     }
   }

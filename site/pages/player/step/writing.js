@@ -118,7 +118,6 @@
     /** @param {boolean} byReader false if the page has only returned to this part after a reload */
     open(byReader) {
       this.update();
-      if (byReader) this.desk.prefetchPython();
       if (!this.opensByItself) return;
       if (byReader) this.openEditor();
       else lab.whenNear(this.desktop, () => this.openEditor());
@@ -145,7 +144,6 @@
       editor.open(this.#textForEditor());
       editor.addEventListener("edited", () => this.#save());
       editor.addEventListener("run", () => this.run());
-      editor.addEventListener("focusin", () => this.desk.prefetchPython(), { once: true });
       this.#seen = this.desk.methodOf(name);
       this.caption = make("p.step-caption", start && lab.tr("The editor starts with a faulty rule. Repair it."));
       fill(this.desktop, this.caption, editor);

@@ -1,0 +1,29 @@
+"""What the bar below a step's editor says about a graded rule."""
+
+import pytest
+
+from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.steps.methods import method_in
+from tests.site.steps.learner import StepOnPage
+
+pytestmark = pytest.mark.long
+
+
+def test_advice_shows_its_code_and_a_note_on_a_pass_survives_a_reload(newcomer, address):
+    newcomer.get(f"{address}locks.html#step-lost-reply")
+    card = StepOnPage(newcomer, "lost-reply")
+    card.open("exercise")
+    card.write("async def stand_in_line(self):\n    return math.pi")
+    assert "`" not in card.run()
+    assert card.read(".step-code .step-words > p > code") == "import math"
+
+    solution = method_in(find_lesson("locks").read("solution.py"), "SturdyLock")
+    card.write(solution.replace("await again(self.zk.sync, self.path)", ""))
+    assert "earns its points" in card.run()
+    note = card.read(".step-shortcoming")
+
+    newcomer.refresh()
+    card = StepOnPage(newcomer, "lost-reply")
+    card.open("exercise")
+    assert "earns its points" in card.verdict
+    assert card.read(".step-shortcoming") == note
