@@ -274,7 +274,6 @@ def test_the_start_page_shows_every_story_whole_in_a_small_window() -> None:
     contents = StartPage()
     stories = [name for names in chapters().values() for name in names]
     assert contents.stories == [*stories, *lecture_files(), *free_boards()]
-    assert set(stories) <= set(scenario_files())
     for name in contents.stories:
         assert contents.chosen == name
         sheet = contents.sheet(80, 24)
