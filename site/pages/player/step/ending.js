@@ -76,10 +76,10 @@
   /** @param {Link} link @param {string} tag */
   const linkTo = ({ address, label }, tag = "a") => make(tag, { href: address }, label);
 
-  /** @param {string} sentence it has the placeholder {link} @param {Link} link */
-  function withLink(sentence, link) {
+  /** @param {string} sentence it has the placeholder {link} @param {Link} link @param {string} [tag] */
+  function withLink(sentence, link, tag) {
     const [before, after] = sentence.split("{link}");
-    return [before, linkTo(link), after];
+    return [before, linkTo(link, tag), after];
   }
 
   /**
@@ -90,7 +90,7 @@
     if (!next && !endsPath) return null;
     const invitation = basis
       ? withLink(lab.tr("In a project, you write a whole protocol instead of single rules. The next one builds on the chapter {link}."), basis)
-      : projects.flatMap((project) => [linkTo(project, "a.step-project"), lab.tr(".")]);
+      : projects.flatMap((project) => withLink(lab.tr("Project: {link}."), project, "a.step-project"));
     const outlook = lastProject && withLink(lab.tr("The projects end with {link}, in which real servers run on a protocol that is entirely yours."), lastProject);
     const tripLinks = trips.flatMap((trip, index) => [index ? "\u00a0· " : " ", linkTo(trip)]);
     const words = make("div.step-words",
