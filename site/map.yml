@@ -1,4 +1,5 @@
 # What the map of the course shows of each chapter: its question, and an emblem, which also opens the chapter.
+# A stop that is only a part of a page is listed under its unit, or else under its anchor.
 # An emblem is SVG in a box of 88 by 56. Its classes are in pages/player/look.css.
 distribution:
   en: A call got no reply. Did it happen?
@@ -226,3 +227,46 @@ disk:
     <path d="M48 28L62 28M57.7 25.4L62 28L57.7 30.6"/> <rect class="full" x="68" y="4" width="16" height="12" rx="3"/>
     <rect class="full" x="68" y="22" width="16" height="12" rx="3"/>
     <rect class="open" x="68" y="40" width="16" height="12" rx="3"/>
+tour:
+  en: What is consensus?
+  zh: 什么是共识？
+  emblem: >-
+    <path class="faint" d="M44 8L67 24L58 48H30L21 24z"/> <circle class="marked" cx="44" cy="8" r="7"/>
+    <circle class="full" cx="67" cy="24" r="7"/> <circle class="full" cx="21" cy="24" r="7"/>
+    <circle cx="58" cy="48" r="7"/> <circle cx="30" cy="48" r="7"/>
+run-my-zookeeper:
+  en: Three real servers run on your rules.
+  zh: 三台真实的服务器运行你写的规则。
+  emblem: >-
+    <path class="faint" d="M14 28H74"/> <rect class="wash" x="2" y="8" width="24" height="40" rx="3"/>
+    <rect class="wash" x="32" y="8" width="24" height="40" rx="3"/>
+    <rect class="wash" x="62" y="8" width="24" height="40" rx="3"/> <path d="M8 17h12M8 24h12M38 17h12M38 24h12M68 17h12M68 24h12"/>
+    <circle class="full" cx="14" cy="38" r="4"/> <circle class="marked" cx="44" cy="38" r="4"/>
+    <circle class="full" cx="74" cy="38" r="4"/>
+run-my-lock:
+  en: Its holder dies. Who takes over?
+  zh: 持有者宕机了，谁来接替？
+  emblem: >-
+    <circle class="open" cx="10" cy="36" r="8"/> <path class="lost" d="M6 32l8 8m0-8l-8 8"/>
+    <path d="M34 26V18a8 8 0 0 1 16 0V26"/> <rect class="full" x="28" y="26" width="28" height="21" rx="3"/>
+    <path d="M60 36L69 36M64.7 33.4L69 36L64.7 38.6"/> <circle class="marked" cx="80" cy="36" r="7"/>
+tree-server:
+  en: Which writes reach the tree?
+  zh: 哪些写入能进入数据树？
+  emblem: >-
+    <rect class="wash" x="2" y="3" width="84" height="50" rx="3"/> <path d="M26 39L44 16L62 39"/>
+    <rect class="full" x="36" y="10" width="16" height="12" rx="3"/>
+    <rect class="full" x="18" y="34" width="16" height="12" rx="3"/> <rect x="54" y="34" width="16" height="12" rx="3"/>
+sessions-server:
+  en: When does a session expire?
+  zh: 会话什么时候过期？
+  emblem: >-
+    <rect class="wash" x="2" y="3" width="84" height="50" rx="3"/> <circle class="full" cx="16" cy="28" r="6"/>
+    <path d="M22 28h7l4-14 6 28 4-14h6"/> <path class="open" d="M52 28H64"/> <path class="lost" d="M68 24l8 8m0-8l-8 8"/>
+watches-server:
+  en: Who is told of a change?
+  zh: 数据变了，该通知谁？
+  emblem: >-
+    <rect class="wash" x="2" y="3" width="84" height="50" rx="3"/> <path d="M10 28Q26 9 42 28Q26 47 10 28z"/>
+    <circle class="full" cx="26" cy="28" r="4"/> <path d="M59 28L47 28M51.3 30.6L47 28L51.3 25.4"/>
+    <rect class="marked" x="63" y="20" width="16" height="16" rx="3"/>

@@ -147,7 +147,7 @@ nav: # "Next" follows lessons/path.toml, and elsewhere this order. The build put
           - Inside the server: zookeeper-inside.md
           - LESSON server
           - Disk and startup: disk.md
-      - After both paths:
+      - After both halves:
           - LESSON own-zookeeper
   - Playground: playground.md
   - Tools:

@@ -14,7 +14,7 @@ from consensus_lab.steps.path import Destination, SideTrip, Stop
 from consensus_lab.steps.units import unit_named
 
 PATHS = ("Build consensus", "Use ZooKeeper")
-"""The two paths through the course. Each is a tab of the menu, which is divided into parts that list the chapters."""
+"""The two halves of the course. Each is a tab of the menu, which is divided into parts that list the chapters."""
 
 
 class Chapter(NamedTuple):
@@ -29,7 +29,7 @@ class Chapter(NamedTuple):
 
 @cache
 def chapters() -> tuple[Chapter, ...]:
-    """Return the chapters of both paths, numbered from 1 in the order of the menu."""
+    """Return the chapters of both halves, numbered from 1 in the order of the menu."""
     numbered_chapters: list[Chapter] = []
     for tab in read_yaml(SOURCES / "mkdocs.yml")["nav"]:
         for path in PATHS:
@@ -53,7 +53,7 @@ def title_of_stop(stop: Stop) -> str:
         name = translated(stop.own_system.name)
         title = tr("Your {system}", system=name)
         return title if name.isascii() else title.replace(f" {name}", name)  # Chinese spaces only a Latin name.
-    if is_later_unit(stop):
+    if stop.unit and stop.unit != stop.lesson:  # Such a unit may be only a part of its chapter.
         return unit_named(stop.unit).title
     titles = {chapter.page: tr(chapter.title) for chapter in chapters()}
     return titles[stop.page] if stop.lesson else tr("The tour")
@@ -99,7 +99,7 @@ def with_numbers(config: str) -> str:
 
 @cache
 def map_entries() -> dict[str, dict[str, str]]:
-    """Return what the map of the course has for each chapter: its emblem, and its question in each language."""
+    """Return what the map of the course has for each chapter and stop: an emblem, and a question in each language."""
     return dict(read_yaml(SOURCES / "map.yml"))
 
 

@@ -1,4 +1,4 @@
-"""The parts of the home page: the opening tour, the path, the map of the course, and the short paths through it."""
+"""The parts of the home page: the opening tour, the ways through the course, and what its progress is measured by."""
 
 from __future__ import annotations
 
@@ -20,27 +20,24 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.chapters import (
     PATHS,
-    Chapter,
     address_of,
     chapters,
-    emblem,
     is_later_unit,
-    question_of,
     title_of_stop,
     title_of_trip,
 )
 from consensus_lab.site.figures import FOLDER, poster_picture, rounds_script
-from consensus_lab.site.page_frame import lessons_in_steps, lessons_of
-from consensus_lab.site.sources import SOURCES, BuildFailed, cache_by_language, metadata_of, read_page, read_yaml
+from consensus_lab.site.page_frame import lessons_in_steps
+from consensus_lab.site.sources import SOURCES, cache_by_language, read_page, read_yaml
 from consensus_lab.site.workbench.escaping import json_attribute
 from consensus_lab.steps.path import SideTrip, Stop, stops
 from consensus_lab.steps.units import unit_named
 
 TOUR_FILE = f"{FOLDER}/{TOUR}"
 SHORT_PATH = re.compile(
-    r'<div class="course-path[^>]* data-path="(?P<name>[\w-]+)"[^>]*>(?P<links>.*?)</div>', re.DOTALL
+    r'<div class="(?:map-note|course-path)[^>]* data-path="(?P<name>[\w-]+)"[^>]*>(?P<links>.*?)</div>', re.DOTALL
 )
-"""A row of links on the home page. All rows with the same name together are one short path."""
+"""A note on the home page, whose links are the pages of a short path."""
 CORE = "core"
 """The name of the course's path, as readers' browsers have stored it."""
 USERS = "use"
@@ -203,7 +200,7 @@ def _side_trips_after(page: str) -> str:
         return ""
     links = "\n".join(f"[{title_of_trip(trip)}]({trip.page}.md)" for trip in trips if trip.page != page)
     words = tr("**Side trips.** These pages fit here, but nothing on the path depends on them.")
-    row = f'<div class="course-path map-projects" markdown>\n\n{links}\n\n</div>'
+    row = f'<div class="course-path side-trips" markdown>\n\n{links}\n\n</div>'
     return f'\n\n<div class="path-invitation screen" data-search-exclude markdown>\n\n{words}\n\n{row}\n\n</div>\n'
 
 
@@ -231,24 +228,11 @@ def _page_of_lesson(name: str) -> str:
     return f"lesson-{Lesson(Path(name)).short}"
 
 
-# -- the path ----------------------------------------------------------------------------------------------------------
-
-
-def path_row() -> str:
-    """Return the HTML of a row with a link to each stop of the course's path."""
-    links = ""
-    style = "path-build"
-    for stop in stops():
-        title = tr("{title} (optional)", title=title_of_stop(stop)) if stop.optional else title_of_stop(stop)
-        classes = "path-both path-summit" if stop.system else style
-        links += f'<a class="{classes}" href="{address_of(stop)}">{escape(title)}</a>'
-        if stop.system:
-            style = "path-use"
-    return f'<div class="course-path map-projects" data-path="{CORE}" data-search-exclude><p>{links}</p></div>'
+# -- progress ----------------------------------------------------------------------------------------------------------
 
 
 def course_outline() -> str:
-    """Return a hidden element that tells `player/progress.js` what there is to do at each stop and side trip."""
+    """Return a hidden element that tells `player/progress.js` what there is to do at each place on the map."""
     units = []
     for stop in stops():
         kind = "optional" if stop.optional else "stop"
@@ -256,6 +240,7 @@ def course_outline() -> str:
         for trip in stop.side_trips:
             if trip.lesson or trip.unit:
                 units.append(_outline_of(trip, title_of_trip(trip), "side trip"))
+        units += [_outline_of_project(find_lesson(project.lesson)) for project in stop.projects]
     return f"\n\n<div hidden data-outline={json_attribute(units)}></div>\n"
 
 
@@ -264,49 +249,34 @@ def _outline_of(place: Stop | SideTrip, title: str, kind: str) -> dict[str, obje
     outline: dict[str, object] = {"address": address_of(place), "title": title, "kind": kind, "tasks": []}
     with suppress(BadInput):  # The lesson's own pages report the mistake.
         if place.lesson:
-            graded = [exercise.name for exercise in find_lesson(place.lesson).required]
-            outline |= {"lesson": place.lesson, "graded": graded}
-            outline["tasks"] = [(place.lesson, "", name) for name in graded]
+            outline |= {"lesson": place.lesson, "tasks": _exercises_as_tasks(find_lesson(place.lesson))}
         if place.unit:
             outline["name"] = place.unit
             outline["tasks"] = [(lesson.name, step.name, step.exercise) for lesson, step in unit_named(place.unit).main]
     return outline
 
 
-# -- the map -----------------------------------------------------------------------------------------------------------
+def _outline_of_project(project: Lesson) -> dict[str, object]:
+    return {
+        "address": f"lesson-{project.short}.html",
+        "title": re.sub(r"^\w+(?:: |：)", "", project.title),  # The button says "project" itself.
+        "kind": "project",
+        "lesson": project.name,
+        "tasks": _exercises_as_tasks(project),
+    }
 
 
-def path_map(*path: str) -> str:
-    """Return the HTML that draws a path of the course, such as "Build consensus", as a log with one entry per chapter.
-
-    `player/progress.js` fills in the entries that are done. The page's marker passes its arguments word by
-    word, so `path` is like ("Build", "consensus").
-    """
-    path_name = " ".join(path)
-    entries = [_map_entry(chapter) for chapter in chapters() if chapter.path == path_name]
-    return f'<ol class="course-path map-log" data-search-exclude>{"".join(entries)}</ol>'
+def _exercises_as_tasks(lesson: Lesson) -> list[tuple[str, str, str]]:
+    with suppress(BadInput):  # The lesson's own page reports the mistake.
+        return [(lesson.name, "", exercise.name) for exercise in lesson.required]
+    return []
 
 
-def _map_entry(chapter: Chapter) -> str:
-    """Return a chapter's entry on the map, with a pencil that links to each of its lessons."""
-    try:
-        metadata = metadata_of(read_page(SOURCES / "pages" / f"{chapter.page}.md"))
-    except BuildFailed as error:
-        raise BuildFailed(f"the map needs the chapter {chapter.page}.md: {error}") from None
-    pencils = ""
-    for name in lessons_of(metadata):
-        lesson = find_lesson(name)
-        label = escape(tr("Lesson: {title}", title=lesson.title))
-        pencils += f'<a href="lesson-{lesson.short}.html" title="{label}" aria-label="{label}">✎</a>'
-    return (
-        f'<li><a href="{chapter.page}.html">{emblem(chapter.page)}<b class="entry">{chapter.number}</b> '
-        f"<strong>{tr(chapter.title)}</strong> <small>{question_of(chapter.page)}</small>"
-        f'</a><span class="map-lessons">{pencils}</span></li>'
-    )
+# -- a teacher's lessons -----------------------------------------------------------------------------------------------
 
 
 def with_own_lessons(home: str, own: Sequence[Lesson]) -> str:
-    """Return the home page with a teacher's lessons after the projects, so that their points are shown there."""
+    """Return the home page with a teacher's lessons below the map, so that their points are shown there."""
     if not own:
         return home
     links = "".join(f'<li><a href="lesson-{lesson.short}.html">{escape(lesson.title)}</a></li>' for lesson in own)

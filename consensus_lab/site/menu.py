@@ -10,6 +10,7 @@ from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
 from consensus_lab.language.sentences import tr
 from consensus_lab.site.chapters import with_numbers
 from consensus_lab.site.lectures import published_lectures, with_lectures
+from consensus_lab.steps.units import has_steps
 
 LESSON_PLACEHOLDER = re.compile(r"^(?P<indent> +)- LESSON(?:S| (?P<name>[\w-]+))\n", re.MULTILINE)
 """Matches a placeholder in the menu: `- LESSON name` for one lesson, or `- LESSONS` for all that have no such line."""
@@ -37,9 +38,9 @@ def with_menu(config: str, own: Sequence[Lesson] = ()) -> str:
 def _menu_title(lesson: Lesson) -> str:
     """Return a lesson's title for the menu.
 
-    If a title ends with a pencil, `player/course.js` replaces its row by a pencil on its chapter's row. A project and
-    a teacher's lesson keep their own rows, so their titles begin with the pencil.
+    A lesson with steps is learned in its chapter. Its title ends with a pencil, and `player/course.js` shows such a row
+    only on the lesson's own page, which thus keeps its tab and its menu. All other titles begin with the pencil.
     """
-    if lesson.is_project or lesson.own:
+    if lesson.own or not has_steps(lesson):
         return f"✎ {lesson.title}"
     return tr("Lesson: {title}", title=lesson.title) + " ✎"

@@ -15,9 +15,10 @@ from consensus_lab.language.sentences import language, translated
 from consensus_lab.scenarios.descriptor import Marker, Protocol, course_then_others
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.cache.store import Made, Part, Product
+from consensus_lab.site.course_map import half_of_map
 from consensus_lab.site.excerpts import excerpt
 from consensus_lab.site.figures import FOLDER, figure, figure_files, file_stem, playground, scenario_list, story
-from consensus_lab.site.home import TOUR_FILE, path_map, path_row, tour_figure, tour_files
+from consensus_lab.site.home import TOUR_FILE, tour_figure, tour_files
 from consensus_lab.site.reference import cast_list, command_list, kernel_reference, public_names
 from consensus_lab.site.sources import BuildFailed, body_of
 from consensus_lab.site.statechart import statechart, transition_table
@@ -49,8 +50,8 @@ KINDS: Mapping[str, Callable[..., str]] = {
     "transitions": transition_table,  # PROTOCOL CLASS
     "source": excerpt,  # PROTOCOL MODULE.NAME
     "playground": playground,  # the free BOARD with which it opens
-    "map": path_map,  # a PATH of the course, as the menu names it
-    "path": path_row,
+    "map": half_of_map,  # a HALF of the path, as the menu names it
+    "path": lambda: "",  # In version 0.8.0 this drew the stops, which are now on the map.
     "tour": tour_figure,
     "casts": cast_list,
     "commands": command_list,

@@ -12,6 +12,7 @@ from consensus_lab.language.catalogue import speaking
 from consensus_lab.site import handouts
 from consensus_lab.site.build import SOURCES
 from consensus_lab.site.chapters import PATHS, chapters, map_entries, title_of_stop
+from consensus_lab.site.course_map import name_on_map
 from consensus_lab.site.handouts import number_of
 from consensus_lab.site.menu import with_menu
 from consensus_lab.site.page_frame import lessons_of, opening, pages_before
@@ -86,9 +87,10 @@ def test_the_numbers_in_the_menu_are_those_of_the_chapters_and_never_jump(langua
     assert shown == list(enumerate(wanted, 1)) == [(each.number, each.page) for each in chapters()]
 
 
-def test_every_chapter_has_its_question_and_its_emblem_on_the_map():
+def test_every_chapter_and_stop_has_its_question_and_its_emblem():
     given = {page: set(entry) for page, entry in map_entries().items()}
-    assert given == {each.page: {"en", "zh", "emblem"} for each in chapters()}
+    names = [chapter.page for chapter in chapters()] + [name_on_map(stop) for stop in stops()]
+    assert given == {name: {"en", "zh", "emblem"} for name in names}
 
 
 @pytest.mark.parametrize("folder", ["pages", "zh"])

@@ -1,6 +1,7 @@
 """The home page: the tour, the paths, and the map with the reader's progress. Also the cluster of the second path."""
 
 import re
+from collections import defaultdict
 
 import pytest
 from selenium.webdriver import ActionChains
@@ -10,11 +11,12 @@ from selenium.webdriver.support.ui import WebDriverWait
 
 from consensus_lab.board import tour
 from consensus_lab.board.svg import svg
-from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.protocols.zab.teaching.cluster_figure import DEPTH, cluster_figure
 from consensus_lab.site.page_frame import closing
 from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.units import has_steps, unit_named
 from tests.board.svg.reading import Reading
 from tests.patience import PATIENCE
 from tests.site.conftest import look
@@ -22,6 +24,7 @@ from tests.site.waiting import until
 
 pytestmark = pytest.mark.long
 
+PROTOCOLS_ON_PATH = ["two-phase-commit", "three-phase-commit", "paxos", "election", "zab"]
 LOADED = "return [...performance.getEntriesByType('navigation'), ...performance.getEntriesByType('resource')]"
 
 
@@ -41,16 +44,16 @@ def click(browser, selector: str) -> str:
     return box.find_element(By.CSS_SELECTOR, ".home-result").text
 
 
-@pytest.mark.parametrize(("page", "width", "height"), [("", 1440, 900), ("", 390, 844), ("zh/", 390, 844)])
+@pytest.mark.parametrize(("page", "width", "height"), [("", 1440, 900), ("", 390, 664), ("zh/", 390, 664)])
 def test_the_first_screen_of_a_short_page_has_the_tour_and_the_button_to_begin(newcomer, address, page, width, height):
     browser = newcomer
     opened(browser, f"{address}{page}index.html", width=width, height=height)
-    for selector in (".tour", ".home .md-button"):
+    for selector in (".tour-next", ".home .md-button"):
         box = browser.find_element(By.CSS_SELECTOR, selector).rect
         assert box["x"] + box["width"] <= width
         assert box["y"] + box["height"] <= height
     whole = browser.find_element(By.TAG_NAME, "html")
-    assert whole.get_property("scrollHeight") <= 5 * height
+    assert whole.get_property("scrollHeight") <= 3500
     assert whole.get_property("scrollWidth") <= width
 
 
@@ -123,8 +126,8 @@ def test_next_stays_on_the_chosen_path(newcomer, address):
         newcomer.get(address + "time-and-order.html")
         return next_page(newcomer)
 
-    assert next_after_replicas(".course-path[data-path=raft] a") == "raft.html"
-    assert next_after_replicas(".map-log a") == "election.html"
+    assert next_after_replicas("[data-path=raft] p a") == "raft.html"
+    assert next_after_replicas(".map-branches a") == "election.html"
 
 
 @pytest.mark.parametrize("folder", ["", "zh/"], ids=["en", "zh"])
@@ -149,24 +152,67 @@ def test_next_follows_the_path_unless_the_reader_has_come_to_use_zookeeper(newco
     assert next_page(newcomer) == "guarantees.html"
 
 
+def store_passes(browser, lesson: str, exercises: list[str]) -> None:
+    # The stamp identifies the code that has passed, which here is the empty file.
+    marks = {exercise: {"passed": True, "earned": 1, "stamp": 0} for exercise in exercises if exercise}
+    record = {"version": 1, "files": {"exercise.py": ""}, "edition": "", "known": [], "marks": marks}
+    record |= {"hints": {}, "writes": {}, "points": 9, "earlier": []}
+    script = "ConsensusLab.storage.write(...arguments); dispatchEvent(new Event('storage'))"
+    browser.execute_script(script, lesson, record)
+
+
+def test_a_stop_is_done_with_its_unit_and_a_chapter_only_with_all_of_its_units(newcomer, address):
+    def finish(*names: str) -> None:
+        passed = defaultdict(list)
+        for name in names:
+            for lesson, step in unit_named(name).main:
+                passed[lesson.name].append(step.exercise)
+        for lesson_name, exercises in passed.items():
+            store_passes(newcomer, lesson_name, exercises)
+
+    first_parts = ["tree", "sessions", "watches", "locks"]
+    opened(newcomer, address + "index.html")
+    finish(*first_parts)
+    on_map = newcomer.find_elements(By.CSS_SELECTOR, ".map .course-ticked")
+    assert [link.get_dom_attribute("href") for link in on_map] == [f"{page}.html" for page in first_parts]
+    assert (in_menu(newcomer, ".course-begun"), in_menu(newcomer, ".course-ticked")) == (first_parts, [])
+    finish(*first_parts, "tree-server", "masters")
+    assert in_menu(newcomer, ".course-ticked") == ["tree", "locks"]
+
+
+def test_the_home_page_says_what_is_finished_and_then_leads_through_the_projects(newcomer, address):
+    def after_reaching(*names: str) -> list[str]:
+        newcomer.execute_script("for (const name of arguments) ConsensusLab.course.reach(name)", *names)
+        return [newcomer.find_element(By.CSS_SELECTOR, part).text for part in (".home-finished", ".home-continue")]
+
+    opened(newcomer, address + "index.html")
+    server = [f"unit-{page}-server" for page in ("tree", "sessions", "watches")]
+    assert after_reaching("tree", "watches", "locks", "run-my-lock", *server) == ["", "Continue: Sessions"]
+    note, button = after_reaching("sessions")
+    assert note.startswith("You have finished the half on ZooKeeper")
+    assert button == "Begin: Two-phase commit"
+    assert after_reaching("two-phase-commit", "paxos", "election", "zab") == ["", "Continue: Your ZooKeeper"]
+    assert after_reaching("run-my-zookeeper") == ["You have finished the path.", "Begin a project: atomic commit"]
+    assert after_reaching("lesson-commit")[1] == "Begin a project: a replicated log"
+    store_passes(newcomer, "22_store", [find_lesson("store").exercises[0].name])
+    assert after_reaching()[1] == "Continue your project: a key-value store"
+    assert newcomer.find_element(By.CSS_SELECTOR, ".home-continue").get_attribute("href").endswith("#do&exercise=2")
+    projects = [f"lesson-{lesson.short}" for lesson in lessons() if lesson.is_project]
+    assert after_reaching(*projects) == ["You have finished the path.", ""]
+
+
 def test_the_main_button_continues_after_the_rules_that_have_passed(newcomer, address):
     def after_passing(name: str, count: int | None = None) -> tuple[str, str]:
         lesson = find_lesson(name)
-        exercises = [step.exercise for step in steps_of(lesson).main]
-        # The stamp identifies the code that has passed, which here is the empty file.
-        marks = {exercise: {"passed": True, "earned": 1, "stamp": 0} for exercise in exercises[:count] if exercise}
-        record = {"version": 1, "files": {"exercise.py": ""}, "edition": "", "known": [], "marks": marks}
-        record |= {"hints": {}, "writes": {}, "points": 9, "earlier": []}
-        script = "ConsensusLab.storage.write(...arguments); dispatchEvent(new Event('storage'))"
-        newcomer.execute_script(script, lesson.name, record)
+        store_passes(newcomer, lesson.name, [step.exercise for step in steps_of(lesson).main][:count])
         return button.text, button.get_dom_attribute("href")
 
     opened(newcomer, address + "index.html")
     button = newcomer.find_element(By.CSS_SELECTOR, ".home-continue")
     assert not button.is_displayed()
     third = steps_of(find_lesson("01")).main[2].name
-    assert after_passing("01", 2) == ("Continue: Two-phase commit, step 3", f"two-phase-commit.html#step-{third}")
-    assert after_passing("01") == ("Continue: Three-phase commit, step 1", "three-phase-commit.html")
+    assert after_passing("01", 2) == ("Continue: Two-phase commit", f"two-phase-commit.html#step-{third}")
+    assert after_passing("01") == ("Continue: Three-phase commit", "three-phase-commit.html")
     assert newcomer.find_element(By.CSS_SELECTOR, ".path-progress").text == "2 of 15 done"
     assert newcomer.find_elements(By.CSS_SELECTOR, ".map .course-ticked[href='two-phase-commit.html']")
     assert after_passing("zab") == ("Continue: Your ZooKeeper", "zab.html#run-my-zookeeper")
@@ -197,6 +243,12 @@ def test_the_page_is_light(browser, address):
     assert not browser.execute_script("return ConsensusLab.python.life")
 
 
+def in_menu(browser, selector: str) -> list[str]:
+    """The pages of the menu's links that match a selector."""
+    links = browser.find_elements(By.CSS_SELECTOR, f".md-nav--primary a.md-nav__link{selector}")
+    return [link.get_dom_attribute("href").removesuffix(".html") for link in links]
+
+
 def test_a_ticked_page_stays_ticked_and_the_map_shows_what_is_done_and_where_to_go_on(browser, address):
     browser.get(address + "time-and-order.html")
     browser.execute_script("localStorage.clear()")
@@ -204,15 +256,16 @@ def test_a_ticked_page_stays_ticked_and_the_map_shows_what_is_done_and_where_to_
     browser.refresh()
     assert browser.find_element(By.CSS_SELECTOR, "input[data-page]").is_selected()
     browser.execute_script("ConsensusLab.course.tick(['distribution', 'lesson-ping', 'paxos'])")
-    pencil = browser.find_element(By.CSS_SELECTOR, "[href='distribution.html'] ~ .menu-lessons .course-ticked")
-    assert pencil.get_attribute("aria-label") == "Lesson: A call to another machine"
-    assert not browser.find_elements(By.CSS_SELECTOR, ".md-nav--primary li > [href='lesson-ping.html']")
-    assert browser.find_elements(By.CSS_SELECTOR, ".md-nav--primary li > [href='lesson-commit.html']"), "a project"
+    assert in_menu(browser, ".course-ticked") == ["distribution", "lesson-ping", "paxos"]
+    assert in_menu(browser, ".course-stop") == [*PROTOCOLS_ON_PATH, "tree", "sessions", "watches", "locks"]
+    assert {"raft", "time-and-order"} < set(in_menu(browser, ".course-side-trip"))
+    without_steps = {f"lesson-{lesson.short}" for lesson in lessons() if not has_steps(lesson)}
+    assert set(in_menu(browser, "[href^='lesson-']")) == without_steps
     opened(browser, address + "index.html")
     done = [link.get_dom_attribute("href") for link in browser.find_elements(By.CSS_SELECTOR, ".map .course-ticked")]
     onward = browser.find_element(By.CSS_SELECTOR, ".home-continue").get_attribute("href")
     browser.execute_script("ConsensusLab.course.tick([])")
-    assert done == ["distribution.html", "lesson-ping.html", "paxos.html"]
+    assert done == ["index.html#tour", "distribution.html", "lesson-ping.html", "paxos.html"]
     assert onward == address + "election.html"
 
 
@@ -220,6 +273,7 @@ def test_a_ticked_page_stays_ticked_and_the_map_shows_what_is_done_and_where_to_
 def test_an_old_link_to_the_home_page_arrives_at_its_section(browser, address, site, folder):
     home = (site / folder / "index.html").read_text("utf-8")
     kept = "learn-consensus-by-running-it start the-pages the-course build-consensus use-zookeeper projects"
+    kept += " core raft"
     moved = "more install extras macos-and-windows browsers how-to-read-a-figure take-a-figure-over in-short"
     assert [anchor for anchor in f"{kept} {moved}".split() if f'id="{anchor}"' not in home] == []
     browser.get(f"{address}{folder}index.html#how-to-read-a-figure")

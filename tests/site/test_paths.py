@@ -4,11 +4,14 @@ import re
 
 import pytest
 
+from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.site import home
-from consensus_lab.site.chapters import address_of, chapters, is_later_unit
+from consensus_lab.site.chapters import PATHS, address_of, chapters, is_later_unit
+from consensus_lab.site.course_map import half_of_map
 from consensus_lab.site.page_frame import framed
 from consensus_lab.site.sources import SOURCES
 from consensus_lab.steps.path import stops
+from consensus_lab.steps.units import has_steps
 
 FOLDERS = ("pages", "zh")
 STEP = "<!-- step: three-phase-commit first -->"
@@ -35,12 +38,47 @@ def neighbors(page: str, path: str) -> dict[str, str]:
 def test_the_home_page_draws_the_path_and_a_chapter_offers_its_side_trips(folder):
     index = text_of("index", folder)
     assert home.short_paths(index) == home.short_paths(text_of("index"))
-    assert "<!-- path: -->" in index
-    assert re.findall(r'href="(.*?)"', home.path_row()) == [address_of(stop) for stop in stops()]
+    assert home.short_paths(index)["raft"][-1] == "raft"
+    assert re.findall(r"<!-- map: (.*) -->", index) == list(PATHS)
     assert "](multi-paxos.md)" in home.path_neighbors(index, "paxos", Titles(), skipped=set())
 
     # An anchor would skip the introduction, which explains the transfer and the words commit and abort.
     assert "](two-phase-commit.md)" in index.partition('"tour-end"')[2].partition("</div>")[0]
+
+
+def stops_on(html: str) -> dict[str, str]:
+    """The title of each stop on a map, by its address."""
+    return dict(re.findall(r'class="map-stop" href="(.*?)".*?<strong>(.*?)</strong>', html))
+
+
+def test_the_maps_line_is_the_path_in_two_halves_and_has_an_end():
+    first, second = map(half_of_map, PATHS)
+    assert list(stops_on(first + second)) == [address_of(stop) for stop in stops()]
+    assert list(stops_on(first).values())[-1] == "Your ZooKeeper"
+    assert stops_on(second)["locks.html"] == "Locks", "the chapter's masters are a side trip"
+    assert (first.count("map-end"), second.count("map-end")) == (0, 1)
+
+
+def test_the_map_leads_to_every_chapter_and_to_every_lesson_that_has_no_steps():
+    linked = set(re.findall(r'href="([\w-]+)\.html', "".join(map(half_of_map, PATHS))))
+    without_steps = {f"lesson-{lesson.short}" for lesson in lessons() if not has_steps(lesson)}
+    assert {"lesson-ping", "lesson-own-zookeeper"} < without_steps
+    assert linked == {"index", *(chapter.page for chapter in chapters()), *without_steps}
+
+
+def test_every_lesson_that_the_map_leaves_out_has_its_steps_in_a_chapter():
+    assert home.pages_of_lessons_in_steps() == {f"lesson-{lesson.short}" for lesson in lessons() if has_steps(lesson)}
+
+
+def test_the_map_of_a_kit_has_only_its_lessons_and_ends_with_the_last(monkeypatch):
+    kit = tuple(map(find_lesson, ["01", "03", "20"]))
+    for name in ("lessons", "course"):
+        monkeypatch.setattr(f"consensus_lab.steps.path.{name}", lambda: kit)
+        monkeypatch.setattr(f"consensus_lab.steps.units.{name}", lambda: kit)
+    first, second = map(half_of_map, PATHS)
+    assert list(stops_on(first + second).values()) == ["The tour", "Two-phase commit", "Paxos"]
+    assert re.findall(r"lesson-[\w-]+", first + second) == ["lesson-commit"]
+    assert "map-end" in first
 
 
 @pytest.mark.parametrize(
@@ -61,7 +99,6 @@ def test_next_follows_the_path_and_leads_back_to_it_from_a_side_trip(page, follo
 def test_next_skips_a_lesson_only_if_a_chapter_has_its_steps(monkeypatch):
     monkeypatch.setattr(home, "read_page", lambda file: "")
     assert neighbors("three-phase-commit", home.MENU) == {}
-    assert neighbors("raft", "raft")["next"] == "lesson-raft"
 
     steps = {"three-phase-commit": STEP, "zab": "<!-- step: zab first -->", "raft": "<!-- step: raft first -->"}
     monkeypatch.setattr(home, "read_page", lambda file: steps.get(file.stem, ""))

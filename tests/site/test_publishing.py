@@ -74,7 +74,7 @@ def test_the_line_that_explains_the_placeholder_is_a_whole_sentence():
 def test_a_teachers_lesson_is_on_the_map_after_the_projects(folder):
     home = (SOURCES / folder / "index.md").read_text(encoding="utf-8")
     text = with_own_lessons(home, [SimpleNamespace(short="my-vote", title="<b>Votes")])
-    assert text.index("lesson-workers") < text.index('"lesson-my-vote.html">&lt;b&gt;') < text.index("home-more")
+    assert text.index("{#projects}") < text.index('"lesson-my-vote.html">&lt;b&gt;') < text.index("home-more")
 
 
 @pytest.fixture

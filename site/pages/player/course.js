@@ -1,5 +1,5 @@
 // Pages that are ticked stay ticked in this browser, and progress.js counts them as done.
-// The course's map shows the points of the lessons that were done here.
+// The course's map shows the points of the projects and lessons that it links to.
 (function (lab) {
   "use strict";
 
@@ -25,17 +25,11 @@
     document.body.classList.toggle("path-use", !!document.querySelector('.md-tabs__item--active [href$="using-zookeeper.html"]'));
   }
 
-  // A lesson is a pencil on the row of its chapter. Only the open one keeps a row, which on a phone leads to its contents.
+  // A lesson with steps is learned in its chapter. Only the open one keeps a row, which on a phone leads to its contents.
   function placeLesson(title) {
-    const name = title.textContent.replace("✎", "").trim(), link = title.parentNode, row = link.closest("li");
-    title.textContent = `✎ ${name}`;
-    if (row.matches(".md-nav__item--active")) return;
-    let chapter = row.previousElementSibling;
-    if (chapter.querySelector(":scope > a[href*='lesson-']")) chapter = chapter.previousElementSibling;
-    const pencils = chapter.querySelector(".menu-lessons") ?? chapter.appendChild(lab.element("span", "menu-lessons"));
-    Object.assign(link, { title: name, ariaLabel: name }).replaceChildren(lab.element("b", "entry lesson", "✎"));
-    pencils.append(link);
-    row.remove();
+    const row = title.closest("li");
+    title.textContent = `✎ ${title.textContent.replace("✎", "").trim()}`;
+    if (!row.matches(".md-nav__item--active")) row.remove();
   }
 
   function showPoints() {
@@ -45,11 +39,6 @@
       const page = CSS.escape(`lesson-${name.slice(3).replaceAll("_", "-")}.html`);
       for (const place of document.querySelectorAll(`.course-path a[href$="${page}"], [data-lesson="${CSS.escape(name)}"] + span`))
         place.after(lab.element("span", "course-points", lab.passes.pointsIn(record)));
-      const ring = document.querySelector(`.map-lessons a[href$="${page}"]`);
-      if (!ring || !record.points) continue;
-      const { earned } = lab.passes.earnedIn(record);
-      ring.style.setProperty("--share", `${earned / record.points}turn`);
-      ring.title = `${ring.getAttribute("aria-label")}\n${lab.passes.pointsIn(record)}`;
     }
   }
 

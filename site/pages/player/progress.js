@@ -1,24 +1,24 @@
 // The one measure of the reader's progress. A page is done if the reader has ticked it, or has done its steps or
-// exercises. The menu, the map, the path and the home page's "Continue" all show that measure.
+// exercises. The menu, the map and the home page's "Continue" all show that measure.
 (function (lab) {
   "use strict";
 
   /**
    * The build writes these into each page (`course_outline` in consensus_lab/site/home.py).
    * @typedef {[lesson: string, step: string, exercise: string]} Task
-   * @typedef {object} Unit a stop of the path, or a side trip with a lesson
+   * @typedef {object} Unit a stop of the path, a project, or a side trip with something to do
    * @property {string} address
    * @property {string} title
-   * @property {"stop" | "entrance" | "optional" | "side trip"} kind
+   * @property {"stop" | "entrance" | "optional" | "side trip" | "project"} kind
    * @property {string} [name] that of its unit of steps
    * @property {string} [lesson]
    * @property {Task[]} tasks its main steps, or else the exercises of its lesson
-   * @property {string[]} [graded] the exercises that the lesson requires
    */
 
   /** @type {Unit[]} */
   const units = JSON.parse(document.querySelector("[data-outline]")?.getAttribute("data-outline") ?? "[]");
-  const path = units.filter((unit) => unit.kind !== "side trip");
+  const path = units.filter((unit) => unit.kind !== "side trip" && unit.kind !== "project");
+  const projects = units.filter((unit) => unit.kind === "project");
 
   /** A tick is stored under the page's name, or under the anchor of a stop within a page. @param {string} address */
   function nameOf(address) {
@@ -79,32 +79,54 @@
       return this.#hasBegun(unit) && this.#openTask(unit) < 0;
     }
 
-    /** The names of all pages and stops that are done. */
-    get doneNames() {
-      const names = new Set(this.#ticks);
-      for (const unit of units) {
-        if (this.isDone(unit)) names.add(nameOf(unit.address));
-        const { lesson, graded } = unit;
-        if (lesson && graded?.every((exercise) => this.#hasPassed(lesson, exercise))) names.add(nameOf(pageOf(lesson)));
-      }
-      return names;
+    /** Whether the unit, page or lesson at an address is done. @param {string} address */
+    isDoneAt(address) {
+      const name = nameOf(address);
+      if (this.#ticks.has(name)) return true;
+      const unit = units.find((each) => nameOf(each.address) === name);
+      if (unit) return this.isDone(unit);
+      const withoutSteps = units.find((each) => !each.name && each.lesson && nameOf(pageOf(each.lesson)) === name);
+      return Boolean(withoutSteps?.tasks.every(([lesson, , exercise]) => this.#hasPassed(lesson, exercise)));
     }
 
-    /** Whether a later unit of this page is still open. @param {string} address */
-    hasOpenPart(address) {
+    /** Whether each unit of a page is done. A tick for the page covers them all. @param {string} address */
+    partsOf(address) {
       const name = nameOf(address);
-      return !this.#ticks.has(name) && units.some((unit) => unit.address.startsWith(`${name}.html#unit-`) && !this.isDone(unit));
+      const later = this.#ticks.has(name) ? [] : units.filter((unit) => unit.address.startsWith(`${name}.html#unit-`));
+      return [this.isDoneAt(address), ...later.map((unit) => this.isDone(unit))];
+    }
+
+    /** The stops that are still to do. Neither the tour nor an optional stop keeps anyone from finishing. */
+    get #missing() {
+      return path.slice(1).filter((stop) => stop.kind !== "optional" && !this.isDone(stop));
+    }
+
+    get #last() {
+      return lastUnit() ?? units.findLast((unit) => this.#hasBegun(unit));
     }
 
     /** The unit to continue with: the one in which the reader has last worked, or else the next. A newcomer has none. */
     get current() {
-      const last = lastUnit() ?? units.findLast((unit) => this.#hasBegun(unit));
+      const last = this.#last;
       if (!last || !this.isDone(last)) return last;
-      const open = path.slice(1).filter((stop) => !this.isDone(stop));
-      const ahead = open.find((stop) => units.indexOf(stop) > units.indexOf(last));
-      // At the end of the path, the stops that were skipped in this subject come before those of another.
-      const skipped = open.filter((stop) => stop.kind !== "optional");
-      return ahead ?? skipped.find((stop) => entranceOf(stop) === entranceOf(last)) ?? skipped.at(0);
+      const missing = this.#missing;
+      if (missing.length === 0) {
+        const open = projects.filter((project) => !this.isDone(project));
+        return open.find((project) => this.#hasBegun(project)) ?? open.at(0);
+      }
+      const ahead = path.find((stop) => units.indexOf(stop) > units.indexOf(last) && !this.isDone(stop));
+      // At the end of the path, the stops that were skipped in this half come before those of the other.
+      return ahead ?? missing.find((stop) => entranceOf(stop) === entranceOf(last)) ?? missing[0];
+    }
+
+    /** What the reader has finished, if that is the whole path or its second half. */
+    get finished() {
+      const last = this.#last;
+      if (!last) return "";
+      const missing = this.#missing;
+      if (missing.length === 0) return lab.tr("You have finished the path.");
+      if (!entranceOf(last) || missing.some(entranceOf)) return "";
+      return lab.tr("You have finished the half on ZooKeeper. The other half builds its protocol.");
     }
 
     /** The words and the address of the link that continues a unit. @param {Unit} unit */
@@ -114,10 +136,15 @@
       const number = index + 1;
       const [lesson, step] = unit.tasks[index] ?? [];
       const hasBegun = this.#hasBegun(unit);
+      if (unit.kind === "project") {
+        if (!hasBegun) return { textContent: lab.tr("Begin a project: {title}", { title }), href: address };
+        return { textContent: lab.tr("Continue your project: {title}", { title }), href: `${address}#do&exercise=${number}` };
+      }
+      if (!hasBegun && unit === path[1] && this.finished) return { textContent: lab.tr("Begin: {title}", { title }), href: address };
       if (step) {
         // Someone who is new to a chapter needs its introduction.
         const href = hasBegun ? `${address.split("#")[0]}#step-${step}` : address;
-        return { textContent: lab.tr("Continue: {title}, step {number}", { title, number }), href };
+        return { textContent: lab.tr("Continue: {title}", { title }), href };
       }
       if (!hasBegun) return { textContent: lab.tr("Continue: {title}", { title }), href: address };
       const href = `${pageOf(lesson)}#do&exercise=${number}`;
@@ -125,17 +152,34 @@
     }
   }
 
+  /** A link in the menu stands for its whole page. @param {Progress} progress */
+  function markMenu(progress) {
+    const pagesOnPath = new Set(path.map(({ address }) => nameOf(address.split("#")[0])));
+    for (const link of document.querySelectorAll(".md-nav__link[href], .md-nav__link[for=__toc]")) {
+      const address = link.getAttribute("href") ?? location.pathname; // On a phone, the open page's row is a label.
+      const parts = progress.partsOf(address);
+      link.classList.toggle("course-ticked", !parts.includes(false));
+      link.classList.toggle("course-begun", parts.includes(false) && parts.includes(true));
+      if (!link.querySelector(".entry")) continue;
+      const isOnPath = pagesOnPath.has(nameOf(address));
+      link.classList.add(isOnPath ? "course-stop" : "course-side-trip");
+      if (!link.querySelector(".lesson")) link.setAttribute("title", isOnPath ? lab.tr("On the path") : lab.tr("A side trip"));
+    }
+  }
+
   function show() {
     const progress = new Progress();
-    const { current, doneNames } = progress;
-    for (const link of document.querySelectorAll(".md-nav__link[href], .md-typeset .course-path a")) {
+    const { current, finished } = progress;
+    markMenu(progress);
+    for (const link of document.querySelectorAll(".md-typeset .course-path a")) {
       const address = link.getAttribute("href") ?? "";
-      // In the row of the path, a link stands for one unit. Elsewhere it stands for its whole page.
-      const isPartlyDone = !link.matches(".course-path[data-path] a") && progress.hasOpenPart(address);
-      link.classList.toggle("course-ticked", doneNames.has(nameOf(address)) && !isPartlyDone);
-      link.classList.toggle("course-begun", doneNames.has(nameOf(address)) && isPartlyDone);
-      link.classList.toggle("course-next", address === current?.address && link.matches(".course-path a"));
+      // A link on the map stands for one unit, which may be only a part of its page.
+      const parts = link.matches(".map a") ? [progress.isDoneAt(address)] : progress.partsOf(address);
+      link.classList.toggle("course-ticked", !parts.includes(false));
+      link.classList.toggle("course-next", address === current?.address);
     }
+    const note = document.querySelector(".home-finished");
+    if (note) Object.assign(note, { hidden: !finished, textContent: finished });
     const button = document.querySelector(".home-continue");
     if (button) Object.assign(button, { hidden: !current }, current && progress.linkTo(current));
     const count = path.filter((stop) => progress.isDone(stop)).length;
