@@ -198,7 +198,8 @@ def _side_trips_after(page: str) -> str:
     trips = [trip for stop in stops() if stop.page == page for trip in stop.side_trips]
     if not trips or page == "index":
         return ""
-    links = "\n".join(f"[{title_of_trip(trip)}]({trip.page}.md)" for trip in trips if trip.page != page)
+    elsewhere = [trip for trip in trips if trip.page != page]
+    links = "\n".join(f'<a href="{address_of(trip)}">{escape(title_of_trip(trip))}</a>' for trip in elsewhere)
     words = tr("**Side trips.** These pages fit here, but nothing on the path depends on them.")
     row = f'<div class="course-path side-trips" markdown>\n\n{links}\n\n</div>'
     return f'\n\n<div class="path-invitation screen" data-search-exclude markdown>\n\n{words}\n\n{row}\n\n</div>\n'

@@ -40,7 +40,7 @@ def test_the_home_page_draws_the_path_and_a_chapter_offers_its_side_trips(folder
     assert home.short_paths(index) == home.short_paths(text_of("index"))
     assert home.short_paths(index)["raft"][-1] == "raft"
     assert re.findall(r"<!-- map: (.*) -->", index) == list(PATHS)
-    assert "](multi-paxos.md)" in home.path_neighbors(index, "paxos", Titles(), skipped=set())
+    assert 'href="multi-paxos.html"' in home.path_neighbors(index, "paxos", Titles(), skipped=set())
 
     # An anchor would skip the introduction, which explains the transfer and the words commit and abort.
     assert "](two-phase-commit.md)" in index.partition('"tour-end"')[2].partition("</div>")[0]
