@@ -23,9 +23,10 @@ from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.site.browser.completions import members_of
-from consensus_lab.site.handouts import CHAPTERS, convert_markdown, whole_handout
+from consensus_lab.site.handouts import CHAPTERS, convert_markdown, opens_on_editor, whole_handout
 from consensus_lab.steps.earlier_work import filler_of
 from consensus_lab.steps.files import Step, steps_of
+from consensus_lab.steps.first_stages import opens_with_first_stage, outlook
 from consensus_lab.steps.own_rules import own_boards
 from consensus_lab.steps.path import destination_of, stops, system_for, units_with
 from consensus_lab.steps.searchable import can_search
@@ -61,6 +62,9 @@ def described(lesson: Lesson) -> dict[str, Any]:
         "title": lesson.title,
         "edition": version,
         "project": lesson.is_project,
+        "opens_on_editor": opens_on_editor(lesson),
+        "opens_with_first_stage": opens_with_first_stage(lesson),
+        "outlook": outlook(lesson),
         "playable": "consensus-lab play exercise.py " in handout,
         # The buttons that end the lesson, such as "Run my Raft". A browser cannot run a project's own command.
         "own_boards": [] if lesson.command else [[board.offer, board.number] for board in own_boards(lesson)],
@@ -75,7 +79,7 @@ def described(lesson: Lesson) -> dict[str, Any]:
         "released_starts": {
             name: old for (owner, name), old in STARTS.items() if owner == lesson.name and not lesson.own
         },
-        "handout": as_html(handout, "handout"),
+        "handout": "" if opens_on_editor(lesson) else as_html(handout, "handout"),  # "" for the page's own text
         "exercises": [_described_exercise(lesson, exercise, handout) for exercise in lesson.exercises],
         "members": {name: members_of(value) for name, value in namespace.items() if isinstance(value, type)},
     }
@@ -114,6 +118,8 @@ def _described_exercise(lesson: Lesson, exercise: Exercise, handout: str) -> dic
         # This exercise is answered by clicks, so the student needs no instructions for writing code.
         task = TYPING_INSTRUCTION.sub("", TABLES_OF_STORIES.sub("", task))
         calls_html = ""
+    elif exercise.number == 1 and opens_with_first_stage(lesson):
+        calls_html = ""  # The stage's section names the few calls that it needs.
     else:
         calls_html = as_html(available_calls(lesson, exercise, handout), "calls")
     hints = []

@@ -13,7 +13,7 @@
         else this.say(lab.tr("Starting Python …"), 1);
       });
       addEventListener("python-arriving", ({ detail: { sentence } }) => { if (!this.started) fill(bench.state, sentence); });
-      if (lab.mayPrefetch()) this.start();
+      if (bench.mayPrefetch) this.start();
       else addEventListener("python-progress", () => this.start(), { once: true }); // when something has asked for it
     }
 

@@ -1,5 +1,6 @@
 // "Do it here": while the address ends in #do, the workbench takes the place of a lesson's page. Its scripts are loaded
-// only then. #do&code=... has code in it (see share.js), and #do&exercise=2 opens that exercise.
+// only then. #do&code=... has code in it (see share.js), and #do&exercise=2 or #stage-2 opens that exercise.
+// The page of a lesson with steps opens the workbench at any address, and its anchors lead into the tab "Handout".
 (function (lab) {
   "use strict";
 
@@ -7,31 +8,35 @@
   let opened = null, openedWith = null;
   lab.lesson = {};
 
-  async function open(name, code) {
+  async function open(name, code, isLooking) {
     const scripts = ["lesson/workbench.css", ...(lab.Grader ? [] : ["grader.js"]), ...PARTS.map((part) => `lesson/${part}.js`)];
     const [lesson] = await Promise.all([lab.fetchStory(name, `work/${name}.js`), lab.loadEditor(), ...scripts.map(lab.loadScript)]);
     const linked = code ? await lab.lesson.agreedCode(code) : null;
     if (code && !linked) { history.replaceState(null, "", "#do"); openedWith = ""; }
-    return new lab.lesson.Workbench(lesson, linked);
+    return new lab.lesson.Workbench(lesson, linked, isLooking);
   }
 
   async function follow(button) {
-    const [wanted, code = "", number] = /^#do(?:&code=(.*)|&exercise=(\d+))?$/.exec(location.hash) ?? [];
-    if (!wanted) {
+    const [wanted, code = "", number] = /^#do(?:&code=(.*)|&exercise=(\d+))?$/.exec(location.hash.replace(/^#stage-/, "#do&exercise=")) ?? [];
+    if (!wanted && !("opensAtOnce" in button.dataset)) {
       if (!document.body.classList.contains("working")) return;
       document.body.classList.remove("working");
       return button.focus();
     }
-    if (opened && code !== openedWith) return location.reload(); // a stranger's code shares nothing with one's own
+    if (wanted && opened && code !== openedWith) return location.reload(); // a stranger's code shares nothing with one's own
     try {
-      openedWith = code;
-      const bench = lab.lesson.bench = await (opened ??= open(button.dataset.lesson, code));
+      if (!opened) openedWith = code;
+      document.body.classList.add("work-opening");
+      const bench = lab.lesson.bench = await (opened ??= open(button.dataset.lesson, code, !wanted));
       document.body.classList.add("working");
       if (number) history.replaceState(null, "", "#do"); // a reload returns to the exercise that the student has reached by then
-      await bench.appear(bench.lesson.exercises[number - 1]);
+      const isSearchResult = new URLSearchParams(location.search).has("h"), anchor = !wanted && (location.hash || isSearchResult) ? location.hash.slice(1) : null;
+      await bench.appear(bench.lesson.exercises[number - 1], anchor);
     } catch (error) {
       opened = null;
       Object.assign(button.nextElementSibling, { role: "alert", textContent: lab.tr("The editor cannot be opened: {reason}", { reason: error.message }) });
+    } finally {
+      document.body.classList.remove("work-opening");
     }
   }
 

@@ -111,7 +111,7 @@
   async function update(bench) {
     const { lesson, work } = bench, known = lesson.exercises.map(({ name }) => name);
     if (work.record.edition === lesson.edition) return;
-    await addAbsent(bench, work.record.known);
+    if (Object.keys(work.record.writes).length) await addAbsent(bench, work.record.known);
     work.change((record) => {
       if (!Object.keys(record.writes).length) record.files["exercise.py"] = lesson.shipped; // it was only looked at
       const marks = Object.entries(record.marks).filter(([name]) => known.includes(name)).map(([name, mark]) => [name, { ...mark, stamp: null }]);

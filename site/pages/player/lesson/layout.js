@@ -25,7 +25,7 @@
 
   function head(bench) {
     const { lesson } = bench, { files } = lab.lesson, back = lab.tr("Back to the course");
-    bench.steps = lesson.exercises.map((exercise) => button("work-step", "", () => bench.choose(exercise)));
+    bench.steps = lesson.exercises.map((exercise) => button("work-step", "", () => { bench.wake(); bench.choose(exercise); }));
     return make("header.work-head",
       make("div.work-row", bench.back = make("a.work-quiet", { href: "#", title: back, "aria-label": back }, "←"), bench.title = make("h1", { tabindex: -1 }, lesson.title)),
       make("nav.work-steps", { "aria-label": bench.lesson.project ? lab.tr("Stages") : lab.tr("Exercises") }, bench.steps), bench.points = make("span.work-points"),
@@ -48,7 +48,9 @@
       next?.click();
     });
     const how = lab.tr("Read this handout first; your file calls it the README. The next tab has your task and its hints. Write your code in the editor and press Run: if a test fails, the board shows how.");
-    panels.handout.append(make("div.work-how", how), built(bench.lesson.handout), button("work-primary", `${labels.task} ›`, () => bench.showTab("task")));
+    // If the page is never shown, its own text becomes the handout, with all its figures and anchors.
+    if (bench.lesson.opens_on_editor) panels.handout.append(document.querySelector(".md-content__inner"));
+    else panels.handout.append(!bench.lesson.opens_with_first_stage ? make("div.work-how", how) : "", built(bench.lesson.handout), button("work-primary", `${labels.task} ›`, () => bench.showTab("task")));
     const half = make("div.work-half", list, Object.values(panels));
     half.addEventListener("click", (event) => follow(bench, event));
     return half;
@@ -58,10 +60,9 @@
   function follow(bench, event) {
     const played = event.target.closest("[data-play]"), link = event.target.closest("a[href^='#']");
     if (played) bench.play(played.dataset.play);
-    if (!link) return;
+    if (!link || link.closest(".md-content__inner")) return;
     event.preventDefault();
-    bench.showTab("handout");
-    (document.getElementById(link.hash.slice(1)) ?? bench.panels.handout.firstChild).scrollIntoView();
+    bench.showHandout(link.hash.slice(1));
   }
 
   function right(bench) {
@@ -81,7 +82,8 @@
   // Gives the workbench its elements as properties, and returns the whole.
   function layOut(bench) {
     [bench.warning, bench.notice] = ["work-warning", "work-news"].map((name) => make(`div.work-notice.${name}`, { role: "alert" }));
-    return make("div.work", head(bench), make("main", bench.warning, bench.notice, make("div.work-halves", left(bench), right(bench))));
+    bench.way = document.querySelector(".work-way");
+    return make(bench.lesson.opens_on_editor ? "div.work.work-whole-file" : "div.work", head(bench), make("main", bench.way, bench.warning, bench.notice, make("div.work-halves", left(bench), right(bench))));
   }
 
   lab.lesson.layOut = layOut;

@@ -9,9 +9,9 @@
       const { lesson, exercise } = bench, values = { number: lesson.exercises.indexOf(exercise) + 1, count: lesson.exercises.length };
       const place = lesson.project ? lab.tr("Stage {number} of {count}", values) : lab.tr("Exercise {number} of {count}", values);
       const name = exercise.warmUp ? lab.tr("{name} (warm-up)", { name: exercise.name }) : exercise.name;
-      const words = exercise.task ? built(exercise.task) : make("p", lab.tr("The handout describes it."));
+      const words = exercise.task ? built(exercise.task) : make("p", make("a", { href: "#handout-the-stages" }, lab.tr("The handout describes it.")));
       Object.assign(this, { bench, exercise, hints: make("div", { "aria-live": "polite" }), offers: make("div.work-row"), solution: make("div.work-solution", { tabindex: -1 }) });
-      const isClicked = exercise.kind !== "code", needsConsent = isClicked && !bench.engine.started && !lab.mayPrefetch();
+      const isClicked = exercise.kind !== "code", needsConsent = isClicked && !bench.engine.started && !bench.mayPrefetch;
       this.clicks = isClicked && !needsConsent ? new lab.lesson.Clicks(bench) : null;
       const open = needsConsent && button("work-answer.work-primary", lab.tr("Answer it here"), () => {
         this.clicks = new lab.lesson.Clicks(bench);
@@ -20,7 +20,7 @@
       const how = exercise.kind === "game" && make("div.work-how", lab.tr("You don't need to type here. Click each step below the board, and it is written into your file."));
       const calls = exercise.calls && make("div.work-calls", make("h3", lab.tr("What you can use")), built(exercise.calls));
       fill(bench.panels.task, make("p.work-aside", `${place} · ${name}`), make("h2", exercise.question),
-        open, this.clicks?.box, how, words, this.hints, this.offers, this.solution, calls);
+        open, this.clicks?.box, how, words, this.hints, this.offers, this.solution, lesson.outlook && make("p.work-outlook.work-aside", lesson.outlook), calls);
       bench.panels.task.scrollTop = 0;
       this.show();
     }

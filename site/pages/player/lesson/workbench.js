@@ -8,9 +8,10 @@
     file = MAIN;
     running = false;
 
-    constructor(lesson, linked) {
+    // A reader who `isLooking` has not asked for the editor, so Python waits until they touch it.
+    constructor(lesson, linked, isLooking) {
       const work = linked ? new lab.lesson.Work(lesson, linked) : lab.lesson.workOn(lesson);
-      Object.assign(this, { lesson, work, verdict: new lab.lesson.Verdict(this) });
+      Object.assign(this, { lesson, work, isLooking, verdict: new lab.lesson.Verdict(this) });
       document.body.append(this.box = lab.lesson.layOut(this));
       work.addEventListener("conflict", () => this.tell(lab.tr("This file was changed in two tabs at once. The other version has been kept."), this.versionsButton()));
       work.addEventListener("damaged", () => this.tell(lab.tr("The stored work on this lesson is damaged. What is left of it is kept."), this.versionsButton()));
@@ -19,6 +20,7 @@
       this.engine = new lab.lesson.Engine(this);
       this.editor.open(work.files[MAIN]);
       this.editor.addEventListener("edited", () => this.edit(this.editor.value));
+      for (const type of ["pointerdown", "keydown"]) this.editor.addEventListener(type, () => this.wake(), { capture: true });
       this.editor.addEventListener("run", () => this.run());
       addEventListener("beforeunload", (event) => work.unsaved && event.preventDefault());
       document.addEventListener("keydown", (event) => {
@@ -31,20 +33,38 @@
     }
 
     // `wanted` is the exercise that a link names. It is shown at once, because the rest may wait for Python to start.
-    async appear(wanted) {
+    // `anchor` is the place in the handout that a link names, or null.
+    async appear(wanted, anchor = null) {
       await this.editor.ready;
-      this.title.focus();
-      if (this.exercise) return wanted && this.choose(wanted);
+      this.title.focus({ preventScroll: anchor !== null });
+      if (this.exercise) return anchor === null ? wanted && this.choose(wanted) : this.showHandout(anchor);
       const { lesson, work } = this;
-      this.choose(wanted ?? lesson.exercises.find(({ name }) => name === work.record.at) ?? lesson.exercises[0]);
-      if (!wanted && work.files[MAIN] === lesson.shipped) this.showTab("handout");
+      const first = wanted ?? lesson.exercises.find(({ name }) => name === work.record.at) ?? lesson.exercises[0];
+      if (anchor === null) this.choose(first); else this.select(first); // on a phone, the editor would scroll the anchor away
+      const beginsWithHandout = !wanted && !lesson.opens_on_editor && !lesson.opens_with_first_stage && work.files[MAIN] === lesson.shipped;
+      if (beginsWithHandout) this.showTab("handout");
+      if (anchor !== null) this.showHandout(anchor);
       if (lesson.can_be_filled_in && !work.linked && work.files[MAIN] === lesson.shipped) {
         const fillIn = button("work-fill.work-plain", lab.tr("Fill in from my earlier lessons"), () => this.trying(() => lab.lesson.files.fillIn(this)));
         this.tell(lab.tr("This lesson uses rules from earlier lessons."), fillIn);
       }
-      const knowsPoints = work.record.worth && work.record.edition === lesson.edition;
+      this.knowsPoints = work.record.worth && work.record.edition === lesson.edition;
       await this.trying(() => lab.lesson.files.update(this));
-      const offered = !knowsPoints && !work.linked && lab.mayPrefetch() && await this.engine.grader.offered().catch(() => null); // Run reports a failure
+      await this.askForPoints();
+    }
+
+    get mayPrefetch() { return !this.isLooking && lab.mayPrefetch(); }
+
+    wake() {
+      if (!this.isLooking) return;
+      this.isLooking = false;
+      if (this.mayPrefetch && !this.engine.started) this.engine.start();
+      this.askForPoints();
+    }
+
+    async askForPoints() {
+      const { lesson, work } = this;
+      const offered = !this.knowsPoints && !work.linked && this.mayPrefetch && await this.engine.grader.offered().catch(() => null); // Run reports a failure
       if (offered) work.change((record) => marks.rememberPoints(lesson, record, offered));
     }
 
@@ -122,6 +142,14 @@
       if (leaves) this.panels[shown].focus();
     }
 
+    showHandout(anchor) {
+      const { handout } = this.panels, places = [...handout.querySelectorAll("[id]")];
+      const place = places.find(({ id }) => [id, encodeURIComponent(id), `handout-${id}`].includes(anchor));
+      this.showTab("handout");
+      handout.scrollTop = 0;
+      (place ?? handout).scrollIntoView();
+    }
+
     showOnBoard(label, ...parts) {
       Object.assign(this.tabs.board, { hidden: false, textContent: label });
       this.showTab("board");
@@ -172,6 +200,7 @@
     select(exercise) {
       this.exercise = exercise;
       this.back.href = this.lesson.steps[exercise.name] || this.lesson.chapter || "#";
+      if (this.way) this.way.querySelector("a").href = this.back.href;
       this.task = new lab.lesson.Task(this);
       this.work.change((record) => { record.at = exercise.name; });
       this.verdict.clear();

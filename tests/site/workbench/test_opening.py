@@ -1,0 +1,57 @@
+"""Where the page of a lesson opens: on the editor, at a place in its handout, or at a project's stage."""
+
+import pytest
+
+from tests.course.test_first_stages import FIRST_COMMIT
+from tests.site.conftest import look
+
+pytestmark = pytest.mark.long
+
+STORED = "return localStorage['consensus-lab:/course/:lesson:06_zab']"
+
+
+def arrive(student, address: str) -> None:
+    student.browser.get("about:blank")
+    student.browser.get(student.address + address)
+    student.find(".work-step[aria-current]")
+
+
+def test_a_lesson_with_steps_opens_on_its_editor_and_keeps_its_anchors(student):
+    browser = student.browser
+    arrive(student, "lesson-zab.html")
+    assert student.sees(".work code-editor")
+    assert "zab.html" in student.find(".work-way a").get_attribute("href")
+    assert student.find(".work-state").text == ""  # Python has not been asked for.
+    assert not browser.execute_script("return Boolean(ConsensusLab.lesson.bench.engine.started)")
+    student.paste("# mine\n" + student.text)
+    stored = browser.execute_script(STORED)
+
+    for width, height in ((1366, 650), (390, 664)):
+        look(browser, width=width, height=height)
+        arrive(student, "lesson-zab.html#hints")
+        assert student.until(lambda: student.sees("#panel-handout #hints"))
+        browser.execute_script("location.hash = 'how-to-begin'")
+        assert student.until(lambda: student.sees("#panel-handout #how-to-begin"))
+    assert student.text.startswith("# mine\n")
+    assert browser.execute_script(STORED) == stored
+
+    look(browser)
+    browser.execute_script("location.hash = 'do&exercise=2'")
+    student.until(lambda: "Exercise 2 of" in student.find("#panel-task").text)
+    browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"media": "print"})
+    on_paper = [student.find(part).is_displayed() for part in ("#how-to-begin", "#panel-task", ".work code-editor")]
+    browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"media": ""})
+    look(browser)
+    assert on_paper == [True, False, False]
+
+
+def test_a_project_opens_at_its_first_stage_which_leads_to_the_second(student):
+    arrive(student, "lesson-commit.html#stage-1")
+    first_stage = student.read("#panel-task")
+    assert ("@message" in first_stage, "project 23" in first_stage, "ctx.force" in first_stage) == (True, True, False)
+    student.paste(FIRST_COMMIT)
+    assert "Passed" in student.run()
+    student.click(".work-next")
+    assert "Give each of these waits a timer" in student.read("#panel-task")
+    student.click("#panel-task a[href$='the-promises']")
+    assert student.sees("#handout-the-promises")
