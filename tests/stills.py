@@ -15,11 +15,11 @@ from consensus_lab.board.legend import COLOURS
 from consensus_lab.board.stills import StillPlan, candidates, read_plan, still_file, still_of
 from consensus_lab.board.svg.shapes import NARROW, SURFACES, WIDE, rules
 from consensus_lab.board.svg.still import laid_out, still_svg
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.narrator.rounds import duration
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import Performance, load_scenario
-from consensus_lab.scenarios.user_files import BadInput
 
 PAGES = Path(__file__).parent.parent / "site" / "pages"
 HIGHEST = 820

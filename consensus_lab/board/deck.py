@@ -49,6 +49,7 @@ from consensus_lab.board.variants import is_called_broken, variant_of
 from consensus_lab.kernel import Address, Disconnected, View
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.display import message_text
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.narrator.events import content_of, is_heartbeat
 from consensus_lab.narrator.rounds import Caption, Round, caption, duration, idle_caption, joined
@@ -59,7 +60,7 @@ from consensus_lab.scenarios.free.typed import picker_after
 from consensus_lab.scenarios.narration import AS_A_BRANCH, NO_MESSAGE, Fold, Poll
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.time_limit import PATIENCE, time_limit
-from consensus_lab.scenarios.user_files import BadInput, suggest
+from consensus_lab.scenarios.user_files import suggest
 from consensus_lab.sim import Deliver, Fire, Impossible, Partition, Pick, Reset, RuleFailed, Sync, World, WorldStep
 from consensus_lab.sim.machine import Armed
 from consensus_lab.sim.moves import Recorded, Skipped

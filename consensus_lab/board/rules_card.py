@@ -15,9 +15,10 @@ from pathlib import Path
 from typing import NamedTuple
 
 from consensus_lab.board.text import printable
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.scenarios.descriptor import descriptor, descriptors
-from consensus_lab.scenarios.user_files import BadInput, read_text, suggest
+from consensus_lab.scenarios.user_files import read_text, suggest
 
 MARKED = re.compile(r"`(?P<code>[^`]+)`|\*(?P<emphasis>[^\s*`](?:[^*`]*[^\s*`])?)\*")
 """The only markup in a cell: `code` and *emphasis*."""

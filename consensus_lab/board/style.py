@@ -28,6 +28,7 @@ from consensus_lab.kernel.cast import protocol_reference
 from consensus_lab.kernel.display import NOTHING, message_text
 from consensus_lab.kernel.failure import leads
 from consensus_lab.kernel.quorum import Majority
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import counted, tr, translated
 from consensus_lab.narrator.rounds import FAILURES, text_of
 from consensus_lab.presentation.facts import Arrival, Event, Wording
@@ -58,7 +59,6 @@ from consensus_lab.scenarios.descriptor import TEACHING, descriptor, has_name_co
 from consensus_lab.scenarios.progress import awaited_by
 from consensus_lab.scenarios.stand_ins import StandIn
 from consensus_lab.scenarios.time_limit import PATIENCE, time_limit
-from consensus_lab.scenarios.user_files import BadInput
 
 
 class Style(NamedTuple):

@@ -13,11 +13,12 @@ from typing import NamedTuple
 from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.board.slide import Frame, Scene, Slide
 from consensus_lab.kernel import CLIENT
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import translated
 from consensus_lab.scenarios.descriptor import built_in
 from consensus_lab.scenarios.releases import current_release
 from consensus_lab.scenarios.scenario import Performance, Scenario, from_text
-from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.sim import Choice
 
 TOUR = "tour"

@@ -25,7 +25,8 @@ from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.reports import Report, gradescope, suspicion
 from consensus_lab.grading.runner.later_release import why_release_cannot_judge
 from consensus_lab.grading.workbook import Workbook
-from consensus_lab.scenarios.user_files import BadInput, python_name
+from consensus_lab.language.bad_input import BadInput
+from consensus_lab.scenarios.user_files import python_name
 from consensus_lab.work.assignments import Assignment
 from consensus_lab.work.reader import Answers, Work, opened
 

@@ -20,8 +20,8 @@ from consensus_lab.classroom.list_file import read_table
 from consensus_lab.classroom.submissions import author, name_and_number
 from consensus_lab.classroom.summary_rows import ListedRow, remark_rows, summary_rows
 from consensus_lab.classroom.worksheet import Identifier, Worksheet
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput
 
 CANVAS_EXTRA_ROWS = ("pointspossible", "studenttest", "teststudent")
 """The names in the rows that Canvas adds to a list of real students."""

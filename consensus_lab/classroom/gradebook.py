@@ -19,9 +19,9 @@ from consensus_lab.classroom.cells import letters, number_in
 from consensus_lab.classroom.class_list import Student, for_each_student, participant_of, student_of
 from consensus_lab.classroom.list_file import read_table
 from consensus_lab.classroom.worksheet import Participant, Worksheet
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.escaping import spreadsheet_cell
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput
 
 CANVAS_ASSIGNMENT = re.compile(r"(?P<title>.*) \((?P<number>\d+)\)")
 """The heading of an assignment's column in Canvas, such as "Paxos (4711)"."""

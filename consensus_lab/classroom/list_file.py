@@ -18,9 +18,10 @@ from consensus_lab.classroom.cells import letters
 from consensus_lab.classroom.headings import fields_in, fields_of, without_synonyms
 from consensus_lab.classroom.summary_rows import is_remark
 from consensus_lab.classroom.worksheet import Worksheet
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.legacy_encodings import guess_text
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput, decoded, read_whole
+from consensus_lab.scenarios.user_files import decoded, read_whole
 
 Rows = list[list[str]]
 

@@ -17,8 +17,9 @@ from pathlib import Path
 
 from consensus_lab.classroom import Row
 from consensus_lab.grading.projects.used_files import companions
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput, python_name, read_text
+from consensus_lab.scenarios.user_files import python_name, read_text
 from consensus_lab.work.archives import ABOUT, ZIP_ERRORS, Allowance, destination_for, path_of_member, unzip
 from consensus_lab.work.reader import Answers, Work, is_named_exercise, may_be_work, read_work
 

@@ -12,10 +12,11 @@ import click
 from click.shell_completion import CompletionItem
 
 from consensus_lab.kernel.trace import VERSION
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.escaping import escaped
 from consensus_lab.language.sentences import tr
 from consensus_lab.language.typed_text import newer, version_in
-from consensus_lab.scenarios.user_files import MOST_DIGITS, BadInput, decoded
+from consensus_lab.scenarios.user_files import MOST_DIGITS, decoded
 
 if TYPE_CHECKING:
     from consensus_lab.work.assignments import Assignment

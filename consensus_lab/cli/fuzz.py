@@ -39,10 +39,10 @@ from consensus_lab.exit_codes import ExitCode
 from consensus_lab.kernel import Cast, Invariant
 from consensus_lab.kernel.python_errors import explained
 from consensus_lab.kernel.trace import read_parameters
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import in_clauses, tr
 from consensus_lab.scenarios.descriptor import built_in
 from consensus_lab.scenarios.targets import cast_of
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import RuleFailed
 from consensus_lab.sim.coverage import Coverage, watching
 from consensus_lab.sim.trace_files import Filing, filing

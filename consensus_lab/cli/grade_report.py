@@ -29,12 +29,12 @@ from consensus_lab.grading.lessons import Exercise
 from consensus_lab.grading.pictures.files import store_picture
 from consensus_lab.grading.reports import Report, Result, lending
 from consensus_lab.grading.workbook import Workbook, lesson_meant_instead
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.line_breaks import columns, padded
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.comparison import Action, Comparison, Panel
 from consensus_lab.presentation.facts import Names
 from consensus_lab.scenarios.debugging import unnoticed
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim.trace_files import command
 from consensus_lab.steps.own_rules import own_boards
 from consensus_lab.steps.path import lesson_after, system_for

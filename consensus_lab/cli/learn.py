@@ -27,10 +27,11 @@ from consensus_lab.grading.grade import GraderFailed
 from consensus_lab.grading.lessons import course, find_lesson, lessons, names_of
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.installation import python_command
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.line_breaks import padded
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.debugging import breakpoints
-from consensus_lab.scenarios.user_files import BadInput, nearest
+from consensus_lab.scenarios.user_files import nearest
 from consensus_lab.sim.trace_files import command as play_command
 from consensus_lab.steps.earlier_work import fill_in
 from consensus_lab.steps.first_attempts import give_attempt

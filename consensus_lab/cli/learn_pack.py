@@ -13,10 +13,11 @@ from consensus_lab.cli.grade_report import offer_absent_exercises, print_lines
 from consensus_lab.grading.lessons import course
 from consensus_lab.grading.projects.used_files import used_files
 from consensus_lab.grading.workbook import Workbook, writing
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.scenarios.time_limit import time_limit
-from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim.trace_files import write_whole
 from consensus_lab.steps.units import units

@@ -12,8 +12,8 @@ from consensus_lab.cli.grade_report import rows_of, styled_line
 from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.grading.tasks import task_of
 from consensus_lab.grading.workbook import Workbook
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.steps.first_stages import opens_with_first_stage
 from consensus_lab.work.merging import is_untouched
 

@@ -31,10 +31,10 @@ from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.stories.questions import Question, choices_in, has_news, stories_of, with_choices
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.installation import python_command
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word, words_of
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.comparison import Comparison
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.steps.earlier_work import fill_in, filled_in, filler_of
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.first_attempts import can_take_attempt, give_attempt

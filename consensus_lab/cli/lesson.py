@@ -17,10 +17,10 @@ from consensus_lab.grading.authoring.lesson_check import LessonReport, check_les
 from consensus_lab.grading.lessons import EQUIVALENT, STEPS, Exercise, Lesson, find_lesson, lesson_in
 from consensus_lab.grading.projects.project_check import check_project
 from consensus_lab.grading.workbook import writing
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.catalogue import all_protocols
 from consensus_lab.scenarios.descriptor import FILE as DESCRIPTOR
 from consensus_lab.scenarios.time_limit import rule_limit
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.steps.checking import problems_of as problems_of_step
 from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.turns.checking import problems_of as problems_of_turn

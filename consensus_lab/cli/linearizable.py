@@ -17,8 +17,8 @@ from consensus_lab.check.linearizability.typed_answers import with_answers_of_mo
 from consensus_lab.cli import as_bad_input, command_with_examples
 from consensus_lab.cli.arguments import POSITIVE, SCENARIO, SECONDS, OutputFile, write
 from consensus_lab.exit_codes import ExitCode
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.replay import beginning
-from consensus_lab.scenarios.user_files import BadInput
 
 ENDINGS = {
     HistoryRuling.LINEARIZABLE: (ExitCode.SUCCESS, "green"),

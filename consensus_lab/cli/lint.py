@@ -20,9 +20,9 @@ from consensus_lab.cli.arguments import target_with_cast
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.trace import read_parameters
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.time_limit import rule_limit
-from consensus_lab.scenarios.user_files import BadInput
 
 
 @command_with_examples("lint exercise.py", "lint exercise.py:CountingCoordinator --cast participants=3", "lint paxos")

@@ -16,10 +16,10 @@ from consensus_lab.board.lectures.runs import runs_of
 from consensus_lab.cli import group_with_examples
 from consensus_lab.grading.lessons import FILES, STEPS, is_secret
 from consensus_lab.grading.workbook import writing
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import protocols
 from consensus_lab.scenarios.releases import current_release
-from consensus_lab.scenarios.user_files import BadInput
 
 TEMPLATES = Path(__file__).parent / "templates"
 PROJECT_FILES = {

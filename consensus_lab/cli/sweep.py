@@ -38,13 +38,14 @@ from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.credit.other_user import warning
 from consensus_lab.grading.grade import MEMORY, PATIENCE
 from consensus_lab.kernel.trace import read_parameters
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.escaping import one_line
 from consensus_lab.language.sentences import in_clauses, tr
 from consensus_lab.scenarios.catalogue import protocol
 from consensus_lab.scenarios.script_runner import CannotStart, switched_on
 from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.scenarios.time_limit import rule_limit
-from consensus_lab.scenarios.user_files import BadInput, read_text, whole_number
+from consensus_lab.scenarios.user_files import read_text, whole_number
 from consensus_lab.sweep import Engine, Pool, Serial, Sweep, Tally, Work
 from consensus_lab.sweep.assigned import by_student
 from consensus_lab.sweep.class_page import class_page

@@ -22,6 +22,7 @@ from consensus_lab.grading.failure import Failure, SavedRun
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import PACKAGE_PREFIX
 from consensus_lab.kernel.trace import NO_RULE, TESTED, Failed
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.narrator.lines import fitting
 from consensus_lab.narrator.steps import sentence
@@ -31,7 +32,6 @@ from consensus_lab.scenarios.catalogue import RECIPE, refuse_unrepeatable
 from consensus_lab.scenarios.descriptor import descriptor
 from consensus_lab.scenarios.script_runner import Unmet
 from consensus_lab.scenarios.time_limit import in_browser
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import RuleFailed, World, WorldStep, WorldTrace
 from consensus_lab.sim.pickers import Picker
 from consensus_lab.sim.trace_files import keep, not_kept

@@ -34,8 +34,9 @@ from consensus_lab.grading.runner.later_release import with_later_release_excuse
 from consensus_lab.grading.runner.stages import StagesInParallel
 from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.workbook import Workbook
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput, python_source, read_text
+from consensus_lab.scenarios.user_files import python_source, read_text
 
 PATIENCE = 300.0  # seconds of CPU time for a whole lesson; each test also has a limit of its own
 MEMORY = 2_000.0  # megabytes that the tests may hold

@@ -27,10 +27,11 @@ import consensus_lab
 from consensus_lab.grading.exercise_text import Function, Solution, definitions_of, parse, solution_in
 from consensus_lab.grading.projects.outline import names_in, stages_in
 from consensus_lab.installation import LESSONS, PROTOCOLS, offered
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.line_breaks import summary_line
 from consensus_lab.language.sentences import in_paragraphs, language, translated
 from consensus_lab.scenarios.descriptor import gives_way
-from consensus_lab.scenarios.user_files import BadInput, nearest, read_text
+from consensus_lab.scenarios.user_files import nearest, read_text
 from consensus_lab.scenarios.user_modules import load_module
 
 PACKAGE = Path(consensus_lab.__file__).parent

@@ -31,10 +31,11 @@ from consensus_lab.grading.judged import summed, survived
 from consensus_lab.grading.lessons import STEPS, Exercise, Lesson, is_secret, lesson_of
 from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.reports import Report
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.legacy_encodings import guess_text
 from consensus_lab.scenarios import remembered
-from consensus_lab.scenarios.user_files import DECLARED_ENCODING, BadInput, python_text, read_text
+from consensus_lab.scenarios.user_files import DECLARED_ENCODING, python_text, read_text
 from consensus_lab.sim.trace_files import write_whole
 
 PRIVATE = ".consensus-lab"

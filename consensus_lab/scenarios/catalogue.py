@@ -25,9 +25,10 @@ from consensus_lab.kernel.cast import PACKAGE_PREFIX, YES_OR_NO, protocol_refere
 from consensus_lab.kernel.client import Call
 from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.kernel.notation import Vocabulary, has_fields, vocabulary
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.descriptor import FILE, built_in, descriptor, descriptors, is_ours
 from consensus_lab.scenarios.stand_ins import ALONE, GIVEN, read_given, with_stand_ins
-from consensus_lab.scenarios.user_files import BadCast, BadInput, last_of, suggest, whole_number
+from consensus_lab.scenarios.user_files import BadCast, last_of, suggest, whole_number
 from consensus_lab.scenarios.user_modules import classes_in, load_class, load_module, load_recipe, split_reference
 
 INTERFACES = {

@@ -21,7 +21,8 @@ from typing import Any, TypeVar, get_args, get_origin
 from consensus_lab.installation import PROTOCOLS, file_of, offered, subject_folders
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import PACKAGE_PREFIX, cast_words
-from consensus_lab.scenarios.user_files import BadInput, read_text, suggest
+from consensus_lab.language.bad_input import BadInput
+from consensus_lab.scenarios.user_files import read_text, suggest
 from consensus_lab.scenarios.user_modules import load_module
 
 FILE = "protocol.toml"

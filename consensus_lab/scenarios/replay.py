@@ -15,6 +15,7 @@ from consensus_lab.kernel import Cast, Process, Violation
 from consensus_lab.kernel.cast import unquoted
 from consensus_lab.kernel.notation import parts_of, same_values
 from consensus_lab.kernel.trace import BadText, Record, StepLine, read
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.typed_text import version_in
 from consensus_lab.old_versions import late_lock
 from consensus_lab.old_versions.earlier_casts import EARLIER_ATTRIBUTES, EARLIER_CLASSES
@@ -22,7 +23,7 @@ from consensus_lab.scenarios.catalogue import make_cast, words_of
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.script_runner import Stage, switched_on
 from consensus_lab.scenarios.spacetime import JSON_FORMAT, read_export
-from consensus_lab.scenarios.user_files import BadCast, BadInput, decoded, read_text
+from consensus_lab.scenarios.user_files import BadCast, decoded, read_text
 from consensus_lab.scenarios.user_modules import located
 from consensus_lab.sim import RuleFailed, World, WorldStep, WorldTrace
 from consensus_lab.sim.pickers import Diverged, Replay, steps_of

@@ -8,13 +8,13 @@ from pathlib import Path
 from consensus_lab.kernel import Address
 from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.trace import header_for, write_parameters
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.escaping import one_line
 from consensus_lab.presentation.picture import Thought
 from consensus_lab.scenarios.catalogue import refuse_unrepeatable
 from consensus_lab.scenarios.narration import Fold
 from consensus_lab.scenarios.releases import current_release
 from consensus_lab.scenarios.scenario import Scenario, from_stored_text
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import World, WorldStep
 from consensus_lab.sim.invariant_checker import InvariantChecker
 from consensus_lab.sim.trace_files import portable

@@ -18,6 +18,7 @@ from consensus_lab.kernel.failure import is_users_file
 from consensus_lab.kernel.notation import Vocabulary
 from consensus_lab.kernel.python_errors import explained
 from consensus_lab.kernel.trace import Header, header_for
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.typed_text import version_in
 from consensus_lab.old_versions import late_lock
 from consensus_lab.presentation.picture import Thought
@@ -34,7 +35,7 @@ from consensus_lab.scenarios.releases import current_release, defaults_in, read_
 from consensus_lab.scenarios.script import ScriptError, read_script
 from consensus_lab.scenarios.script_runner import MOST_STEPS, Stage, Unmet
 from consensus_lab.scenarios.time_limit import rule_limit
-from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.scenarios.user_modules import line_of, load_module, recipes_in, split_reference
 from consensus_lab.sim import Impossible, RuleFailed, Submit, World, WorldTrace
 from consensus_lab.sim.conditions import CALM, Conditions

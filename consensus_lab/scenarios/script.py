@@ -26,7 +26,7 @@ from pathlib import Path
 
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.trace import BadText, read_parameters
-from consensus_lab.language.bad_input import cited
+from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.language.typed_text import key_of, plain, prose
 from consensus_lab.scenarios import narration
 from consensus_lab.scenarios.catalogue import make_cast, protocol_with
@@ -34,7 +34,7 @@ from consensus_lab.scenarios.claims import BadClaim, read_claim, read_cost_limit
 from consensus_lab.scenarios.narration import FORM, BadPoll, read_poll
 from consensus_lab.scenarios.releases import defaults_in, read_release
 from consensus_lab.scenarios.script_runner import Stage, Unmet
-from consensus_lab.scenarios.user_files import BadCast, BadInput, nearest, whole_number
+from consensus_lab.scenarios.user_files import BadCast, nearest, whole_number
 from consensus_lab.scenarios.user_modules import located
 from consensus_lab.sim import Impossible, RuleFailed
 from consensus_lab.sim.conditions import CALM, BadConditions, Conditions, read_conditions

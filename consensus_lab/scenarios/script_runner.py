@@ -8,10 +8,11 @@ from consensus_lab.kernel import Cast, Violation
 from consensus_lab.kernel.notation import Vocabulary
 from consensus_lab.kernel.python_errors import explained
 from consensus_lab.kernel.trace import MICROSECOND
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.presentation.picture import Thought
 from consensus_lab.scenarios.claims import Claim, read_claim, read_cost_limit
 from consensus_lab.scenarios.narration import DETAILS, DRAWN, NO_MESSAGE, Fold, Poll, read_poll, read_topics
-from consensus_lab.scenarios.user_files import BadInput, suggest
+from consensus_lab.scenarios.user_files import suggest
 from consensus_lab.sim import Choice, RuleFailed, World, WorldStep, WorldTrace
 from consensus_lab.sim.coverage import watched
 from consensus_lab.sim.invariant_checker import InvariantChecker

@@ -23,6 +23,7 @@ from consensus_lab.installation import PROTOCOLS, offered
 from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.cast import quoted
 from consensus_lab.kernel.trace import MICROSECOND
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.catalogue import (
     INTERFACES,
     RECIPE,
@@ -40,7 +41,6 @@ from consensus_lab.scenarios.progress import open_goals
 from consensus_lab.scenarios.replay import is_trace, recorded_scenario
 from consensus_lab.scenarios.scenario import Scenario, load_scenario, scenarios_in
 from consensus_lab.scenarios.script_runner import Stage
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import classes_in, is_recipe, load_module, recipes_in, split_reference
 from consensus_lab.sim import Fire, World, WorldTrace
 from consensus_lab.sim.pickers import Picker

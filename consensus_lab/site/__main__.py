@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 
 from consensus_lab.exit_codes import ExitCode
-from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.site.build import build
 from consensus_lab.site.handouts import own_lessons
 from consensus_lab.site.publishing.contents import Addresses

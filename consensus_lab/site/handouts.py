@@ -10,8 +10,8 @@ from typing import Any
 
 from consensus_lab.grading.lessons import Lesson, lesson_in, lessons
 from consensus_lab.grading.tasks import heading_pattern
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import language, tr
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.figures import anchor
 from consensus_lab.site.page_frame import OPENING, minutes_of_exercises
 from consensus_lab.site.sources import SOURCES, BuildFailed, body_of, metadata_of, read_page, with_entry

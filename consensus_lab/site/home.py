@@ -16,8 +16,8 @@ from consensus_lab.board.svg.export import export_round
 from consensus_lab.board.tour import TOUR, tour_stops
 from consensus_lab.board.tour import Stop as TourStop
 from consensus_lab.grading.lessons import Lesson, find_lesson
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.chapters import (
     PATHS,
     address_of,

@@ -18,6 +18,7 @@ from consensus_lab.board.rules_card import plain, table_html
 from consensus_lab.board.slide import Frame, Scene, Slide
 from consensus_lab.board.svg.export import export_deck, export_round, export_rounds
 from consensus_lab.board.svg.still import still_svg
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.old_versions.lecture_anchors import released_anchors
 from consensus_lab.presentation.journey import Journey
@@ -28,7 +29,6 @@ from consensus_lab.scenarios.released_stories import is_archived, name_and_relea
 from consensus_lab.scenarios.releases import archive_of
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.spacetime import export
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.cache.store import Made
 from consensus_lab.site.figures import (
     FOLDER,

@@ -21,10 +21,10 @@ from itertools import pairwise
 from typing import Any
 
 from consensus_lab.grading.lessons import Exercise, Lesson, find_lesson
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.problems.catalogue import kinds_by_chapter
 from consensus_lab.scenarios.free.boards import free_boards
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.chapters import above_title, anchor_of_unit, chapters
 from consensus_lab.site.lectures import slides_links
 from consensus_lab.site.sources import FRONT, BuildFailed, body_of, metadata_of

@@ -14,10 +14,10 @@ from consensus_lab.grading.reports import Report, Result
 from consensus_lab.grading.runner.control import NO_SUCH_NAME, is_crash
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.kernel import Address
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.catalogue import RECIPE
 from consensus_lab.scenarios.descriptor import descriptor_of
 from consensus_lab.scenarios.time_limit import rule_limit
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Submit
 from consensus_lab.steps.files import Step
 from consensus_lab.steps.handed_out import missing_for_students

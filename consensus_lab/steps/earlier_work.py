@@ -10,9 +10,9 @@ from typing import NamedTuple
 
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.workbook import Workbook
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.descriptor import built_in
-from consensus_lab.scenarios.user_files import BadInput
 
 
 class EarlierFile(NamedTuple):

@@ -2,8 +2,8 @@
 
 from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.grading.workbook import Workbook
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.methods import editor_text, is_unwritten, starting_method, with_method
 

@@ -30,6 +30,7 @@ from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.grading.workbook import Workbook, writing
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import cast_words
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.facts import with_articles
 from consensus_lab.scenarios.catalogue import NO_REQUESTS, RECIPE, make_cast, protocol, recast
@@ -37,7 +38,6 @@ from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.scenarios.free.boards import without_script
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.time_limit import rule_limit
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim import World
 from consensus_lab.sim.pickers import Seeded

@@ -20,12 +20,12 @@ from consensus_lab.grading.projects.used_files import used_files
 from consensus_lab.grading.workbook import Workbook, writing
 from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.cast import cast_words, quoted
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import RECIPE, make_cast, part_of, roles
 from consensus_lab.scenarios.descriptor import Protocol, descriptor, descriptors
 from consensus_lab.scenarios.free.boards import anew, free_board, variants
 from consensus_lab.scenarios.scenario import Scenario
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import is_recipe, load_module
 from consensus_lab.sim.trace_files import write_whole
 from consensus_lab.steps.exercise_code import ExerciseCode

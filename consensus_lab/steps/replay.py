@@ -16,6 +16,7 @@ from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import quoted
 from consensus_lab.kernel.python_errors import error_text
 from consensus_lab.kernel.trace import BadText, read_parameters
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.narrator.events import content_of, is_heartbeat
 from consensus_lab.scenarios.catalogue import recast
@@ -25,7 +26,6 @@ from consensus_lab.scenarios.narration import AS_A_BRANCH, Fold
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.script_runner import CannotStart
 from consensus_lab.scenarios.time_limit import rule_limit
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_class
 from consensus_lab.sim import Deliver, Drop, RuleFailed, Sync, World
 from consensus_lab.steps.files import Step

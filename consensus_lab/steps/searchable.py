@@ -11,7 +11,7 @@ from importlib import import_module
 from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.kernel import Process
 from consensus_lab.kernel.cast import PACKAGE_PREFIX
-from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.language.bad_input import BadInput
 
 WHOLE_RUN_JUDGES = frozenset({"script", "storm", "crash_at_every_point", "withstands", "every_schedule"})
 """The names of the functions with which a test plays whole runs."""

@@ -10,9 +10,10 @@ from functools import cached_property
 from typing import NamedTuple
 
 from consensus_lab.grading.lessons import STEPS, UNITS, Exercise, Lesson, course, lessons
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import translated
 from consensus_lab.scenarios.descriptor import from_toml
-from consensus_lab.scenarios.user_files import BadInput, suggest
+from consensus_lab.scenarios.user_files import suggest
 from consensus_lab.steps.files import Arrow, Diagram, Step, steps_of
 
 

@@ -20,7 +20,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from consensus_lab.installation import install_command
-from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.sweep.engines import BATCHES_PER_WORKER, TRIES, safe_import_path
 from consensus_lab.sweep.kinds import perform
 from consensus_lab.sweep.work import Batch, BatchResult, Done, Lost, Tally, Work

@@ -34,12 +34,13 @@ from consensus_lab.grading.workbook import Workbook
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.trace import read_parameters
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.escaping import shortened
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import protocol
 from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.scenarios.time_limit import rule_limit
-from consensus_lab.scenarios.user_files import BadInput, python_text, read_text
+from consensus_lab.scenarios.user_files import python_text, read_text
 from consensus_lab.scenarios.user_modules import files_of
 from consensus_lab.sweep.work import Item, Row, Tally
 

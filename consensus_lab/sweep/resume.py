@@ -26,8 +26,9 @@ from types import UnionType
 from consensus_lab import __version__
 from consensus_lab.classroom.submissions import Submissions
 from consensus_lab.grading.workbook import writing
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.remembered import json_object
-from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.sweep.sweep import Sweep
 from consensus_lab.sweep.work import Row, Tally
 

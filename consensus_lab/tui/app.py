@@ -22,12 +22,12 @@ from textual.widgets import Static
 
 from consensus_lab.board.lectures import is_lecture
 from consensus_lab.board.tour import TOUR
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.claims import BadClaim
 from consensus_lab.scenarios.descriptor import OwnSystem
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Choice
 from consensus_lab.steps.preferences import Preferences
 from consensus_lab.tui.board.lecture import SlideScreen, Talk

@@ -13,6 +13,7 @@ from consensus_lab.kernel.cast import cast_words, protocol_reference
 from consensus_lab.kernel.display import NOTHING
 from consensus_lab.kernel.notation import Vocabulary
 from consensus_lab.kernel.trace import Record
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.narrator.rounds import joined
 from consensus_lab.narrator.steps import effect_texts
@@ -25,7 +26,6 @@ from consensus_lab.scenarios.replay import load_trace
 from consensus_lab.scenarios.scenario import Performance, Scenario, load_scenario
 from consensus_lab.scenarios.script_runner import switched_on
 from consensus_lab.scenarios.time_limit import rule_limit
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim.conditions import CALM
 from consensus_lab.sim.pickers import Picker, Replay, Seeded, steps_of
 from consensus_lab.tui.session import Branch, Session

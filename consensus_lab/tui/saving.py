@@ -9,12 +9,12 @@ from pathlib import Path
 from rich.text import Text
 
 from consensus_lab.kernel.trace import header_for
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.escaping import escaped, shortened
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import refuse_unrepeatable, scenario_files
 from consensus_lab.scenarios.saved_scenario import python_text, scenario_text
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import WorldTrace
 from consensus_lab.sim.trace_files import portable
 from consensus_lab.tui.session import Branch, LiveSession, Session

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from pathlib import Path
 
-from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.sim.trace_files import write_whole
 from consensus_lab.turns.adversary import is_timely
 from consensus_lab.turns.files import Turn, run_header

@@ -12,14 +12,14 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TypeVar
 
-from consensus_lab.language.bad_input import cited
+from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.descriptor import descriptor, descriptors, from_toml, parsed_toml
 from consensus_lab.scenarios.released_stories import STORY_NAME, is_archived, named_scenario
 from consensus_lab.scenarios.releases import current_release, read_release
 from consensus_lab.scenarios.scenario import Scenario, load_scenario
 from consensus_lab.scenarios.script import Beat, read_beats
-from consensus_lab.scenarios.user_files import BadInput, read_text, suggest
+from consensus_lab.scenarios.user_files import read_text, suggest
 
 FORMAT = 2
 """The format of steps.toml, of turns and of their stored runs. Format 1 recorded neither its number nor its release."""

@@ -10,12 +10,12 @@ from pathlib import Path
 from consensus_lab.kernel import Address, Cast
 from consensus_lab.kernel.cast import PACKAGE_PREFIX, quoted
 from consensus_lab.kernel.trace import BadText, read_parameters
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.catalogue import recast
 from consensus_lab.scenarios.descriptor import Protocol, descriptor_of
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.script import claiming
 from consensus_lab.scenarios.script_runner import switched_on
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_class, located
 from consensus_lab.sim import Choice, Deliver, Fire, Impossible, Recover, RuleFailed, Submit, World, WorldStep
 from consensus_lab.turns.files import Move, Turn, load_story

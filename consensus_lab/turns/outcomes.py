@@ -6,13 +6,13 @@ from dataclasses import dataclass, replace
 from typing import Literal
 
 from consensus_lab.board.deck import Deck, story_narration_of
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import in_paragraphs, tr
 from consensus_lab.presentation.facts import called
 from consensus_lab.scenarios.descriptor import descriptor_of
 from consensus_lab.scenarios.narration import Fold
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.script import TextScript
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Sync
 from consensus_lab.turns.files import Move, Turn, read_run
 from consensus_lab.turns.moments import Moment

@@ -11,9 +11,9 @@ from typing import Protocol, runtime_checkable
 
 from consensus_lab.kernel import Address, Cast, Process
 from consensus_lab.kernel.cast import PACKAGE_PREFIX, cast_words, protocol_reference
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.catalogue import PART, RECIPE, roles
 from consensus_lab.scenarios.descriptor import TEACHING, descriptor_of
-from consensus_lab.scenarios.user_files import BadInput
 
 
 @runtime_checkable

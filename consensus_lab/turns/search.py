@@ -13,9 +13,9 @@ from consensus_lab.check.explore import explore
 from consensus_lab.check.fuzz.shortening import Moves, Player, shortened, steps_of
 from consensus_lab.check.verdict import Falsified, NotProved
 from consensus_lab.kernel import Links
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.claims import read_claim
 from consensus_lab.scenarios.descriptor import descriptor_of
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Choice, Crash, Pick, Reset, RuleFailed, World, WorldStep
 from consensus_lab.turns import adversary, stalls
 from consensus_lab.turns.causal_past import causal_past

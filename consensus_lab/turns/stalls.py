@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from consensus_lab.kernel.trace import MICROSECOND
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.claims import BadClaim, Claim, read_claim
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import World, WorldStep
 from consensus_lab.sim.moves import StartHeartbeats
 from consensus_lab.sim.pickers import Seeded, steps_of

@@ -18,8 +18,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from consensus_lab.grading.workbook import PRIVATE
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput, decoded, python_name
+from consensus_lab.scenarios.user_files import decoded, python_name
 
 MOST_OF_A_STUDENT = 5_000_000
 """The bytes of Python files that one student's work may have, in whatever form it comes."""

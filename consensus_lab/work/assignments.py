@@ -14,8 +14,8 @@ from typing import Any, NamedTuple
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.reports import Report, Result, without_repeats
 from consensus_lab.grading.workbook import Workbook
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.steps.path import path_units
 from consensus_lab.steps.units import Unit, unit_named
 

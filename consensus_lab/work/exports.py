@@ -9,8 +9,9 @@ from pathlib import Path
 from typing import Any
 
 from consensus_lab.grading import workbook
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput, decoded
+from consensus_lab.scenarios.user_files import decoded
 from consensus_lab.work.archives import EXPORT_FORMAT
 from consensus_lab.work.packs import ANSWERS, LESSON, MODULE, PROGRESS, Files
 

@@ -14,8 +14,9 @@ from uuid import uuid4
 
 from consensus_lab.grading.lessons import DEFINED, HOMES, SOLUTIONS, Lesson, named_in
 from consensus_lab.grading.workbook import ORIGINAL, PRIVATE, Workbook, local_copy, start, writing
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.sim.trace_files import write_whole
 from consensus_lab.steps.handed_out import refresh_authors_copy
 from consensus_lab.steps.methods import method_in

@@ -9,7 +9,8 @@ from typing import NamedTuple
 from consensus_lab.grading.exercise_text import class_block, definitions_of, parse, set_aside_broken, with_needs_of
 from consensus_lab.grading.lessons import SOLUTIONS, Lesson
 from consensus_lab.grading.workbook import Workbook
-from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.language.bad_input import BadInput
+from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.methods import is_as_given, is_unwritten, method_in
 

@@ -10,9 +10,9 @@ from pathlib import Path
 from consensus_lab.grading.lessons import Lesson, course, find_lesson, lesson_of, recognized
 from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.workbook import PRIVATE, Workbook, local_copy, writing
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.steps.units import listed_units
 from consensus_lab.work.folders import Folders
 from consensus_lab.work.packs import ANSWERS

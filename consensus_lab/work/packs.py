@@ -18,9 +18,10 @@ from pathlib import Path
 from consensus_lab.grading.lessons import named_in
 from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.workbook import PRIVATE, Workbook
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.remembered import json_object
-from consensus_lab.scenarios.user_files import MOST_CHARACTERS, BadInput, decoded, read_text, read_whole
+from consensus_lab.scenarios.user_files import MOST_CHARACTERS, decoded, read_text, read_whole
 from consensus_lab.work.archives import ABOUT, MOST_OF_A_STUDENT
 
 FORMAT = "consensus-lab-pack"

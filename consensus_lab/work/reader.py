@@ -20,8 +20,9 @@ from pathlib import Path
 
 from consensus_lab.grading.lessons import DEFINED, WRONG, Lesson, course, find_lesson, is_secret, lesson_of, recognized
 from consensus_lab.grading.workbook import Workbook
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput, python_name, read_at_most, read_text, read_whole
+from consensus_lab.scenarios.user_files import python_name, read_at_most, read_text, read_whole
 from consensus_lab.work import archives
 from consensus_lab.work.archives import HEAD, LIBRARY_FOLDERS, ZIP_ERRORS, Allowance
 from consensus_lab.work.exports import Export, files_of_record, read_export, write_files

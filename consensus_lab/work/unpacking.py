@@ -12,8 +12,9 @@ from pathlib import Path
 
 from consensus_lab.grading.projects.used_files import companions, handed_in_as
 from consensus_lab.grading.workbook import Workbook, writing
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.sim.trace_files import write_whole
 from consensus_lab.work.exports import Export
 from consensus_lab.work.folders import Folders, for_learner

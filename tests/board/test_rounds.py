@@ -3,9 +3,9 @@
 import pytest
 
 from consensus_lab.board.deck import Deck, deck_of
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.protocols import paxos
 from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import World
 from consensus_lab.sim.conditions import read_conditions
 from consensus_lab.sim.pickers import Seeded, steps_of

@@ -12,12 +12,12 @@ from consensus_lab.board.stills.tables import TablePlan
 from consensus_lab.board.svg.shapes import NARROW, WIDE
 from consensus_lab.board.svg.still import _crosses, laid_out, overlap, still_svg
 from consensus_lab.board.terminal.still import still_lines
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.narrator.stuck import split_of
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.costs import left
 from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Deliver, Fire, Submit
 from tests.board.named_stories import varied_pictures_in_ci
 from tests.stills import HIGHEST, without_still

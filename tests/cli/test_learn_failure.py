@@ -13,8 +13,8 @@ from consensus_lab.grading.failure import Failure, SavedRun
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
 from consensus_lab.grading.reports import FORMATS, STRICT, Report, Result
 from consensus_lab.grading.workbook import start
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.presentation.comparison import Action, CodePath, Comparison, Panel, PathLine
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.work.opening import open_workbook
 from consensus_lab.work.packs import pack
 from consensus_lab.zookeeper.teaching.exercises.stories import ZNODES

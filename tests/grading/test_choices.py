@@ -11,10 +11,10 @@ from consensus_lab.grading.lessons import SOLUTIONS, Lesson, find_lesson, lesson
 from consensus_lab.grading.predictions import Prediction, Story, foretold
 from consensus_lab.grading.stories.questions import choices_in, stories_of, with_choices
 from consensus_lab.grading.workbook import start
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import translated
 from consensus_lab.protocols.two_phase_commit.teaching.exercises.stories import TWO_PHASE_COMMIT
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.site.tables import markdown_table
 from consensus_lab.steps.files import steps_of

@@ -19,9 +19,9 @@ from consensus_lab.grading.projects.bank import hand_in, known_bugs, solutions
 from consensus_lab.grading.reports import FORMATS
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.kernel.cast import cast_words
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.protocols.two_phase_commit.messages import Yes
 from consensus_lab.scenarios.replay import recorded_scenario
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.browser.grading.own_runs import board_answer
 from consensus_lab.steps.harm import search_for_harm
 from consensus_lab.steps.methods import with_method

@@ -6,9 +6,9 @@ import pytest
 
 from consensus_lab.board.lectures import lecture_files
 from consensus_lab.board.lectures.reading import in_present_format, load_lecture, read_lecture
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.scenarios.releases import ARCHIVES, archive_of, current_release
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.tui.board.lecture import Talk
 from consensus_lab.tui.board.lecture_turn import turn_sheet
 from consensus_lab.tui.opening import open_session

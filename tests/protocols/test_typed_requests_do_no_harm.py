@@ -2,9 +2,9 @@
 
 import pytest
 
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.free.boards import free_board
 from consensus_lab.scenarios.free.typed import request_of
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim.pickers import Seeded
 
 

@@ -11,13 +11,13 @@ from consensus_lab.board.deck import deck_of
 from consensus_lab.board.stills import still_of
 from consensus_lab.kernel.cast import cast_words
 from consensus_lab.kernel.introspection import signature_of
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import translated
 from consensus_lab.old_versions.archives import stories_in
 from consensus_lab.scenarios.catalogue import NoScenario, protocol, scenario_path, settings_of
 from consensus_lab.scenarios.released_stories import released_board, released_scenario
 from consensus_lab.scenarios.releases import ARCHIVES, archive_of, defaults_in, release_number
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim.reading import read_choice
 from tests.released.story_archives import surveyed
 

@@ -10,6 +10,7 @@ import pytest
 from consensus_lab.kernel import upon
 from consensus_lab.kernel.failure import leads
 from consensus_lab.kernel.notation import render
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.protocols import two_phase_commit
 from consensus_lab.protocols.two_phase_commit.messages import State, VoteRequest
 from consensus_lab.protocols.two_phase_commit.participant import Participant
@@ -20,7 +21,6 @@ from consensus_lab.scenarios.free.experiments import carry_out, experiments, typ
 from consensus_lab.scenarios.free.typed import examples, receivers
 from consensus_lab.scenarios.saved_scenario import scenario_text, story
 from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import World
 from consensus_lab.sim.pickers import Seeded, steps_of
 from tests.scenarios.varied_stories import VARIED_STORIES

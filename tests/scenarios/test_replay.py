@@ -7,11 +7,11 @@ import pytest
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import cast_words
 from consensus_lab.kernel.trace import read
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.protocols.two_phase_commit import cast
 from consensus_lab.scenarios.catalogue import make_cast
 from consensus_lab.scenarios.replay import Replayed, load_trace, replay
 from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.scenarios.user_files import BadInput
 
 TEXT = load_scenario("two-phase-commit/commits").perform().text()
 MINE = """

@@ -5,13 +5,13 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.protocols.two_phase_commit import cast
 from consensus_lab.scenarios import script_runner as stage
 from consensus_lab.scenarios.claims import BadClaim, read_claim
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.script import ScriptError, read_script
 from consensus_lab.scenarios.script_runner import Stage
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import World
 from consensus_lab.sim.chance import Exponential
 from consensus_lab.sim.conditions import STORMY, BadConditions, Conditions, read_conditions

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.site.tables import history_figure
 
 pytestmark = pytest.mark.long

@@ -13,10 +13,10 @@ from bs4 import BeautifulSoup
 from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.grading.workbook import start
 from consensus_lab.kernel.context import Send
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.scenarios.scenario import from_text
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Deliver, World
 from consensus_lab.site.book.steps import unfold_steps
 from consensus_lab.site.workbench.step_html import ending_html

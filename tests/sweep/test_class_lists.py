@@ -3,7 +3,7 @@
 import pytest
 
 from consensus_lab.classroom.class_list import Student, identify, read_class_list
-from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.sweep.report import unmatched
 from tests.cli.test_commands import invoke
 

@@ -13,7 +13,7 @@ from unittest.mock import patch
 
 import pytest
 
-from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.sweep import Sweep, Work
 from consensus_lab.sweep.cluster import Certificates, Cluster, is_loopback
 from consensus_lab.sweep.kinds import common_row

@@ -18,7 +18,7 @@ from consensus_lab.classroom.gradebook import Gradebook
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.rerun import graded_as
 from consensus_lab.grading.workbook import start
-from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.sweep.report import unmatched
 from consensus_lab.work.archives import MOST_OF_A_STUDENT
 from consensus_lab.work.opening import open_workbook

@@ -11,7 +11,7 @@ from click.testing import CliRunner, Result
 from consensus_lab.cli import main
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import Workbook
-from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.sweep.report import NBGRADER
 from consensus_lab.work.packs import pack
 from tests.work.students import found_in

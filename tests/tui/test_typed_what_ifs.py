@@ -2,8 +2,8 @@
 
 import pytest
 
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.free.experiments import typed
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.opening import open_session
 

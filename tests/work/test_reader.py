@@ -9,7 +9,7 @@ import pytest
 
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.grading.workbook import start
-from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.work import archives
 from consensus_lab.work.archives import MOST_OF_A_STUDENT
 from consensus_lab.work.folders import Folders

@@ -21,10 +21,11 @@ from consensus_lab.board.rules_card import Table, rules_card
 from consensus_lab.board.stills import Still
 from consensus_lab.board.text import printable, width_of
 from consensus_lab.kernel.trace import BadText, read_parameters
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.narration import BadPoll, Poll, read_poll
 from consensus_lab.scenarios.releases import current_release, read_release
-from consensus_lab.scenarios.user_files import BadInput, nearest, read_text, suggest, whole_number
+from consensus_lab.scenarios.user_files import nearest, read_text, suggest, whole_number
 
 FORMAT = 4
 FIRST_LINE = f"consensus-lab lecture {FORMAT}"

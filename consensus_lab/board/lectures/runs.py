@@ -16,6 +16,7 @@ from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.board.lectures.reading import FIRST_LINE, RELEASES_OF_OLD_FORMATS, Lecture, Segment, Stretch, at_line
 from consensus_lab.board.rules_card import plain
 from consensus_lab.board.stills import still_of
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.journey import Journey
 from consensus_lab.scenarios.descriptor import first_with
@@ -24,7 +25,6 @@ from consensus_lab.scenarios.released_stories import STORY_NAME, is_archived, na
 from consensus_lab.scenarios.releases import archive_of
 from consensus_lab.scenarios.scenario import Performance, load_scenario
 from consensus_lab.scenarios.time_limit import rule_limit
-from consensus_lab.scenarios.user_files import BadInput
 
 Play = Callable[[str], Performance]
 """Performs the story that a `SlideRun.source` names."""

@@ -23,12 +23,13 @@ from consensus_lab.board.stills.tables import Table, TablePlan, rows_in_words, t
 from consensus_lab.board.style import role_of, style_of
 from consensus_lab.board.variants import variant_of
 from consensus_lab.kernel import Address
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import in_english, language, tr, translated
 from consensus_lab.narrator.stuck import split_of
 from consensus_lab.presentation.picture import Chip, Look, Tone
 from consensus_lab.scenarios.catalogue import scenario_name
 from consensus_lab.scenarios.scenario import Performance
-from consensus_lab.scenarios.user_files import BadInput, read_text, suggest
+from consensus_lab.scenarios.user_files import read_text, suggest
 from consensus_lab.sim.network import Link
 
 ALWAYS = ("span", "down", "cut", "violation")

@@ -10,9 +10,9 @@ from typing import Any, NamedTuple
 
 from consensus_lab.board.slide import bars
 from consensus_lab.kernel import Address
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Board, Chip, Grid, Standing, Tally
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import World
 
 

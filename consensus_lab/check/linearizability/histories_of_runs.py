@@ -16,11 +16,12 @@ from consensus_lab.check.linearizability.history import FORMAT, HistoryFile, is_
 from consensus_lab.check.linearizability.service import ModelService, history_in
 from consensus_lab.kernel import CLIENT, Cast, Decide, Send
 from consensus_lab.kernel.trace import BadText
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.costs import left
 from consensus_lab.scenarios.descriptor import descriptor_of, descriptors
 from consensus_lab.scenarios.replay import beginning, is_trace
 from consensus_lab.scenarios.targets import steps_of_target
-from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.sim import Submit, World, WorldStep
 
 

@@ -26,12 +26,13 @@ from consensus_lab.installation import python_command
 from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.cast import PACKAGE_PREFIX, quoted
 from consensus_lab.kernel.trace import write_parameters
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.catalogue import has_cast, part_of
 from consensus_lab.scenarios.descriptor import PACKAGE, is_ours
 from consensus_lab.scenarios.scenario import scenarios_in
 from consensus_lab.scenarios.targets import cast_of, classes_that_play
 from consensus_lab.scenarios.time_limit import rule_limit
-from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.scenarios.user_modules import classes_in, line_of, load_module
 
 PATIENCE = 60.0  # seconds for the run in another interpreter

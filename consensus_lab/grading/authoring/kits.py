@@ -21,7 +21,8 @@ from pathlib import Path
 
 from consensus_lab import __version__
 from consensus_lab.grading.lessons import HOMES, PACKAGE, PATH, UNITS, Lesson, is_secret, lessons
-from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.language.bad_input import BadInput
+from consensus_lab.scenarios.user_files import read_text
 
 WHEEL = f"consensus_lab-{__version__}-py3-none-any.whl"  # pip reads the name, so it cannot be chosen
 WHEEL_DESCRIPTION = "Wheel-Version: 1.0\nGenerator: consensus-lab\nRoot-Is-Purelib: true\nTag: py3-none-any\n"

@@ -18,8 +18,9 @@ from consensus_lab.grading.exercise_text import parse
 from consensus_lab.grading.grade import grade_text
 from consensus_lab.grading.lessons import SOLUTIONS, Exercise, Lesson
 from consensus_lab.grading.reports import Report, Result
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.scenarios.user_files import read_text
 
 NOT_REFUTED = "your tests pass with this wrong answer"
 

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 from consensus_lab.grading.exercise_text import Function
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.line_breaks import summary_line
-from consensus_lab.scenarios.user_files import BadInput
 
 
 class ProjectStage(NamedTuple):

@@ -10,7 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from consensus_lab.grading.lessons import Lesson, is_secret, recognized
-from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.language.bad_input import BadInput
 
 
 def handed_in_as(lesson: str) -> str:

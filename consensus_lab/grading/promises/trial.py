@@ -30,10 +30,10 @@ from consensus_lab.grading.reports import brief
 from consensus_lab.kernel import Cast, Context
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import files_of
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.rounds import joined
 from consensus_lab.scenarios.script import ScriptError
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import RuleFailed
 from consensus_lab.sim.pickers import Seeded
 from consensus_lab.sim.printing import Printed

@@ -31,9 +31,9 @@ from consensus_lab.grading.pytest_plugin.ledger import LIMIT, Ledger
 from consensus_lab.grading.pytest_plugin.logged_run import LoggedRun
 from consensus_lab.grading.pytest_plugin.plain_run import PlainRun
 from consensus_lab.grading.pytest_plugin.submission import Submission, exercise_beside, load_for
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import choose
 from consensus_lab.scenarios.time_limit import in_browser
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim.trace_files import Filing, filing
 
 # The names under which two of the plugins are registered with pytest.

@@ -30,8 +30,9 @@ from consensus_lab.grading.pytest_plugin.submission import exercise_beside
 from consensus_lab.grading.reports import Report, Result, lending, without_repeats
 from consensus_lab.grading.runner.events import CollectedTest
 from consensus_lab.grading.workbook import Workbook
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.scenarios.user_modules import load_module
 
 DIFFERS = (

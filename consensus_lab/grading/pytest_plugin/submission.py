@@ -18,9 +18,10 @@ from consensus_lab.grading.findings import NotWritten
 from consensus_lab.grading.projects.guards import GUARDS
 from consensus_lab.grading.projects.used_files import handed_in_as, used_file
 from consensus_lab.grading.promises.common_errors import missing_rule
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.time_limit import in_browser, time_limit
-from consensus_lab.scenarios.user_files import BadInput, read_text
+from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.scenarios.user_modules import MODULES, load_module
 
 LOADING = 2.0  # seconds of CPU time to import the file; less than the watchdog allows (process_limits.SPAN)

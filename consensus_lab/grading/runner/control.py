@@ -27,9 +27,9 @@ from consensus_lab.grading.projects.bank import Answer, hand_in
 from consensus_lab.grading.runner.events import Ending, Events
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.time_limit import in_browser
-from consensus_lab.scenarios.user_files import BadInput
 
 FAULT = (
     "not judged: this test fails even without your code, so the problem is in the test or in a library ({error}). "

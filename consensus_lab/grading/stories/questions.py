@@ -28,8 +28,8 @@ from consensus_lab.grading.exercise_text import definitions_of, parse, set_aside
 from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.grading.predictions import Prediction, Story
 from consensus_lab.grading.schedules import Adversary, Game
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput
 
 ASKED = {Prediction.__name__: "story", Adversary.__name__: "game"}
 """The name of the parameter of the student's method, by the base class of the exercise."""

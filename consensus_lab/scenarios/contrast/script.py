@@ -21,13 +21,13 @@ from pathlib import Path
 from consensus_lab.kernel import Address, Decision, Links
 from consensus_lab.kernel.process import can_lead
 from consensus_lab.kernel.trace import MICROSECOND
-from consensus_lab.language.bad_input import cited
+from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.language.typed_text import key_of, plain, prose
 from consensus_lab.scenarios.catalogue import scenario_name
 from consensus_lab.scenarios.contrast.players import Player
 from consensus_lab.scenarios.script import ScriptError, header_of
 from consensus_lab.scenarios.script_runner import Unmet, next_time
-from consensus_lab.scenarios.user_files import BadInput, read_text, suggest
+from consensus_lab.scenarios.user_files import read_text, suggest
 from consensus_lab.sim import Choice, Crash, Drop, HealAll, Partition, Recover, Submit, World, WorldStep
 from consensus_lab.sim.conditions import CALM
 from consensus_lab.sim.pickers import Picker, Rounds, Seeded, steps_of

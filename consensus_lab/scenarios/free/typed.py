@@ -17,6 +17,7 @@ from consensus_lab.kernel import Address, Cast
 from consensus_lab.kernel.failure import leads
 from consensus_lab.kernel.notation import Vocabulary, means, render
 from consensus_lab.kernel.trace import header_for, write_parameters
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.language.typed_text import plain
 from consensus_lab.scenarios.catalogue import NO_REQUESTS, settings_of, words_of
@@ -26,7 +27,6 @@ from consensus_lab.scenarios.free.written_requests import texts_for_template, wi
 from consensus_lab.scenarios.progress import reaches
 from consensus_lab.scenarios.scenario import Performance, Scenario
 from consensus_lab.scenarios.script import TextScript
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Impossible, Submit, World, WorldStep
 from consensus_lab.sim.pickers import Picker, Seeded
 from consensus_lab.sim.reading import BadChoice, read_choice

@@ -16,11 +16,11 @@ from typing import Any
 from consensus_lab.grading.exercise_text import class_block
 from consensus_lab.grading.lessons import SOLUTIONS, Exercise, Lesson
 from consensus_lab.grading.tasks import available_calls, task_of
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.old_versions.blanks import CHECKSUMS
 from consensus_lab.old_versions.starts import STARTS
 from consensus_lab.scenarios.catalogue import scenario_files
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.site.browser.completions import members_of
 from consensus_lab.site.handouts import CHAPTERS, convert_markdown, opens_on_editor, whole_handout

@@ -13,11 +13,11 @@ from typing import Any
 
 from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.grading.lessons import Exercise, Lesson
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import in_paragraphs, tr, translated
 from consensus_lab.presentation.facts import called
 from consensus_lab.scenarios.descriptor import Protocol, descriptor, descriptors
 from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.chapters import title_of_stop
 from consensus_lab.site.figures import figure, performed, poster_picture
 from consensus_lab.site.workbench.data import addresses_of_steps, as_html, asks_for_a_rule, withholds_solution

@@ -6,7 +6,7 @@ from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.board.svg import NARROW, WIDE, svg
 from consensus_lab.board.svg.export import export_round
 from consensus_lab.grading.lessons import SOLUTIONS, Lesson
-from consensus_lab.scenarios.user_files import BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.site.browser.lesson_boards import exported_run
 from consensus_lab.site.figures import FOLDER, rounds_script
 from consensus_lab.site.workbench.data import has_written_solution

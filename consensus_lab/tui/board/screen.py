@@ -11,9 +11,9 @@ from textual.timer import Timer
 from consensus_lab.board.legend import explained
 from consensus_lab.board.slide import Arrow
 from consensus_lab.board.terminal import motion_seconds
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.scenario import Scenario
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Choice, HealAll
 from consensus_lab.tui.board.menus import Menu, Offer, Pressed, of_arrow, of_node
 from consensus_lab.tui.board.page import page

@@ -9,11 +9,11 @@ from itertools import groupby
 from consensus_lab.board.lectures import is_lecture
 from consensus_lab.board.lectures.reading import load_lecture
 from consensus_lab.board.tour import TOUR, tour_scenario
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.chapters import key_stories, listed_stories, search
 from consensus_lab.scenarios.free.boards import free_boards
 from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.tui.screens.dialog import Entries, SearchDialog
 
 

@@ -10,8 +10,8 @@ from __future__ import annotations
 import os
 
 from consensus_lab.grading.lessons import Lesson
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.steps.files import Step
 from consensus_lab.steps.methods import body_for_writing, editor_text, method_in, starting_method, tidy
 from consensus_lab.tui.steps.versions import Versions

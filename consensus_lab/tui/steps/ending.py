@@ -9,9 +9,9 @@ from consensus_lab.board.terminal import Span
 from consensus_lab.grading.lessons import Lesson, course
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.time_limit import time_limit
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.steps.exercise_code import ExerciseCode
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.methods import blocking_flaw, hand_in_notice, is_as_given, is_unwritten

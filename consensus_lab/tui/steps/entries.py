@@ -8,9 +8,9 @@ from contextlib import suppress
 from consensus_lab.board.tour import TOUR, tour_file
 from consensus_lab.grading.lessons import STEPS, Lesson, course
 from consensus_lab.grading.workbook import Workbook
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import counted, tr, translated
 from consensus_lab.scenarios.descriptor import OwnSystem
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.path import Destination, Stop, stops
 from consensus_lab.steps.units import LessonStep, Unit, has_steps, unit_named

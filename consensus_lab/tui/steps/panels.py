@@ -11,10 +11,10 @@ from consensus_lab.grading.lessons import SOLUTIONS, Exercise, Lesson
 from consensus_lab.grading.tasks import available_calls, task_of
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.python_errors import explained
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.scenarios.time_limit import time_limit
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.tui.board.sheet import MARGIN, Sheet
 from consensus_lab.tui.steps.draft import Draft
 from consensus_lab.tui.steps.layout import LOWEST_PICTURE, TALLEST_PICTURE, heading, most_rows, words_of

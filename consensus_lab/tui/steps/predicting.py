@@ -8,8 +8,8 @@ from consensus_lab.board.deck import Deck
 from consensus_lab.board.terminal import Span
 from consensus_lab.grading.stories.questions import Question, choices_in, stories_of, with_choices
 from consensus_lab.grading.workbook import Workbook
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.steps.methods import body_for_writing, hand_in_notice
 from consensus_lab.tui.board.sheet import STAGE, Sheet
 from consensus_lab.tui.screens.reports import help_dialog

@@ -10,8 +10,8 @@ from typing import Literal, NamedTuple
 from consensus_lab.board.terminal import Span
 from consensus_lab.grading.lessons import Lesson, course, lesson_in
 from consensus_lab.grading.workbook import Workbook
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.methods import is_as_given
 from consensus_lab.steps.path import Stop, lesson_after, path_units, stops, units_with

@@ -16,9 +16,9 @@ from consensus_lab.board.legend import explained
 from consensus_lab.board.terminal import motion_seconds
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.time_limit import time_limit
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.own_rules import own_board
 from consensus_lab.steps.story_board import board_of_story, written_step

@@ -10,10 +10,10 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple, Protocol
 
 from consensus_lab.board.terminal import Span
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.descriptor import built_in
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.tui.board.sheet import MARGIN, Sheet
 from consensus_lab.tui.steps.layout import side_by_side
 from consensus_lab.tui.steps.prose import verbatim

@@ -26,9 +26,9 @@ from textual.message import Message
 from consensus_lab.board.terminal import Span, motion_seconds
 from consensus_lab.grading.exercise_text import Flaw
 from consensus_lab.grading.reports import Result
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.steps.methods import blocking_flaw, hand_in_notice, missing_def_advice
 from consensus_lab.steps.searchable import can_search
 from consensus_lab.tui.board.menus import Pressed

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.free.boards import free_board
 from consensus_lab.scenarios.saved_scenario import scenario_text, story
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim import Choice, Impossible
 from consensus_lab.sim.faults import while_sending
 from consensus_lab.sim.pickers import Seeded, steps_of

@@ -7,11 +7,11 @@ import pytest
 from click.testing import CliRunner
 
 from consensus_lab.cli import main
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.protocols.two_phase_commit.messages import Abort, Commit
 from consensus_lab.scenarios.contrast import PLAYERS, Player, Result, load_contrast, perform, rows, shipped
 from consensus_lab.scenarios.contrast.script import read_contrast
 from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.scenarios.user_files import BadInput
 
 NAMES = [player.name for player in PLAYERS]
 OF_THE_CHAPTER = ("two-phase-commit", "three-phase-commit", "paxos", "multi-paxos", "zab")

@@ -17,9 +17,10 @@ from typing import Any
 from consensus_lab.grading.lessons import FILES, Lesson
 from consensus_lab.grading.projects.used_files import companions, handed_in_as
 from consensus_lab.grading.workbook import Workbook
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios import remembered
-from consensus_lab.scenarios.user_files import BadInput, python_text
+from consensus_lab.scenarios.user_files import python_text
 from consensus_lab.steps.earlier_work import EarlierFile, filler_of
 from consensus_lab.steps.files import Step
 from consensus_lab.work.archives import destination_for

@@ -9,10 +9,10 @@ import json
 from typing import Any
 
 from consensus_lab.grading.workbook import Workbook
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios import time_limit
 from consensus_lab.scenarios.scenario import Scenario
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.site.browser import questions
 from consensus_lab.site.browser.edited_rules import Edits
 from consensus_lab.site.browser.grading.step_replay import notice_of_missing_rules

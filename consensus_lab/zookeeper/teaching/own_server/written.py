@@ -15,8 +15,9 @@ from typing import ClassVar, Literal, NamedTuple
 from consensus_lab.grading.admission import refuse
 from consensus_lab.grading.lessons import Lesson, find_lesson, recognized
 from consensus_lab.grading.workbook import Workbook
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import BadInput, python_name, read_text
+from consensus_lab.scenarios.user_files import python_name, read_text
 from consensus_lab.scenarios.user_modules import classes_in, load_class, load_module
 from consensus_lab.steps.exercise_code import ExerciseCode
 from consensus_lab.steps.files import Step, steps_of

@@ -6,13 +6,13 @@ from consensus_lab.board.deck import deck_of
 from consensus_lab.board.slide import Frame
 from consensus_lab.board.terminal.scrolling import windows_of
 from consensus_lab.board.variants import variant_of
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.protocols import raft
 from consensus_lab.protocols.raft.teaching.board import LOG, MATCH, NEXT, TIMER
 from consensus_lab.protocols.raft.variants import VARIANTS
 from consensus_lab.scenarios.free.boards import free_board
 from consensus_lab.scenarios.free.typed import request_of
 from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.scenarios.user_files import BadInput
 from consensus_lab.sim.reading import read_choice
 from consensus_lab.site.browser.offers import experiments_in
 from consensus_lab.site.widgets.runs import played

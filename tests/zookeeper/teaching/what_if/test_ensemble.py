@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.free.boards import free_board
-from consensus_lab.scenarios.user_files import BadInput
 from tests.site.browser.asking import run_of
 from tests.site.browser.test_free_boards import Reader, assert_link_and_file_repeat
 
