@@ -41,8 +41,8 @@ def _built_in_lesson(name: str) -> Lesson | None:
 # -- what a part depends on --------------------------------------------------------------------------------------------
 # tests/site/cache/test_dependencies.py watches which files the parts really open, and compares them with these lists.
 
-MARKERS_THAT_READ_PAGES = ("map",)
-"""These are quick to make, and caching them would tie them to every page."""
+UNCACHED_MARKERS = ("map",)
+"""These are quick to make, and they depend on the whole course."""
 
 
 def groups_of(part: Part) -> list[Group]:
@@ -93,7 +93,7 @@ def is_cacheable(part: Part) -> bool:
         cached_kinds = [kind for kind, (_, marker) in subject_markers().items() if marker.cache]
         if part.kind not in cached_kinds:
             return False
-    return part.kind not in MARKERS_THAT_READ_PAGES and not any(map(_names_a_users_file, part.arguments))
+    return part.kind not in UNCACHED_MARKERS and not any(map(_names_a_users_file, part.arguments))
 
 
 def _names_a_users_file(argument: str) -> bool:
