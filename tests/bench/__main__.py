@@ -15,6 +15,7 @@ PARTS = (
     "simulator",
     "grading",
     "verdicts",
+    "path_verdicts",
     "core_path",
     "browser",
     "checker",
