@@ -1,10 +1,8 @@
 """The projects that lead from single rules to a whole protocol. An ending on the path offers their first stage."""
 
-from consensus_lab.grading.lessons import Lesson, lessons
+from consensus_lab.grading.lessons import Lesson
 from consensus_lab.language.sentences import tr
-from consensus_lab.steps.path import stops
-
-LAST_PROJECT = "23_own_zookeeper"
+from consensus_lab.steps.path import last_project, stops
 
 
 def opens_with_first_stage(lesson: Lesson) -> bool:
@@ -16,6 +14,6 @@ def opens_with_first_stage(lesson: Lesson) -> bool:
 
 def outlook(lesson: Lesson) -> str:
     """A sentence on where such a project leads. It is empty for other lessons, and in a kit that ends earlier."""
-    if not opens_with_first_stage(lesson) or all(other.name != LAST_PROJECT for other in lessons()):
+    if not opens_with_first_stage(lesson) or last_project() is None:
         return ""
     return tr("Where this ends: in project 23, real servers run on a replicated log that is entirely yours.")

@@ -272,6 +272,12 @@ def offered_projects(work: Unit | Lesson) -> list[tuple[str, Lesson]]:
     return [(translated(offers[lesson.name]), lesson) for lesson in _lessons_named(list(offers))]
 
 
+def last_project() -> Lesson | None:
+    """The project in which the others end, which hangs off the last stop. None in a kit that stops before it."""
+    names = [project.lesson for stop in stops()[-1:] for project in stop.projects if not project.offer]
+    return next(iter(_lessons_named(names)), None)
+
+
 def _lessons_at(path: tuple[Stop, ...]) -> list[Lesson]:
     return _lessons_named([name for stop in path for name in (stop.lesson, *stop.side_lessons)])
 

@@ -7,12 +7,13 @@ from __future__ import annotations
 
 from typing import TypedDict
 
-from consensus_lab.grading.lessons import Lesson, find_lesson
+from consensus_lab.grading.lessons import Lesson
 from consensus_lab.language.sentences import tr
 from consensus_lab.site.chapters import address_of, title_of_stop, title_of_trip
 from consensus_lab.steps.path import (
     Stop,
     destination_of,
+    last_project,
     offered_projects,
     path_units,
     stop_of,
@@ -94,10 +95,8 @@ def _first_stage(project: Lesson) -> str:
 
 
 def _where_the_projects_end() -> WayOnward:
-    """That is the project of the last stop. A teacher's kit may lack it."""
-    for project in stops()[-1].projects:
-        if not project.offer:
-            lesson = find_lesson(project.lesson)
-            label = tr("project {number}", number=int(lesson.name[:2]))
-            return {"lastProject": Link(address=f"lesson-{lesson.short}.html", label=label)}
-    return {}
+    lesson = last_project()
+    if lesson is None:
+        return {}
+    label = tr("project {number}", number=int(lesson.name[:2]))
+    return {"lastProject": Link(address=f"lesson-{lesson.short}.html", label=label)}

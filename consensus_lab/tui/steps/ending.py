@@ -18,18 +18,18 @@ from consensus_lab.steps.methods import blocking_flaw, hand_in_notice, is_as_giv
 from consensus_lab.steps.own_rules import board_for, offer_of_name
 from consensus_lab.steps.path import (
     is_optional,
+    last_project,
     lesson_after,
     offered_projects,
     side_units,
     stop_of,
-    stops,
     stops_after,
     system_stop_for,
     unit_after,
 )
 from consensus_lab.steps.story_board import written_step
 from consensus_lab.steps.units import LessonStep, Unit, has_steps
-from consensus_lab.tui.steps.progress import has_rule, last_project
+from consensus_lab.tui.steps.progress import has_rule
 from consensus_lab.tui.steps.walk import Walk
 
 LOADING_SECONDS = 5
@@ -58,7 +58,7 @@ class Ending:
         self._system_stop = system_stop_for(self._unit)
         self.system = self._system_stop.own_system if self._system_stop else None
         self._ends_path = stop_of(self._unit) is not None and not stops_after(self._unit)
-        self._goal = _last_project() if self._ends_path else None
+        self._goal = last_project() if self._ends_path else None
         self.trouble = ""  # why the rules cannot be listed, run or handed in
         self._states: dict[LessonStep, RuleState] = {}
         runs: list[Choice] = []
@@ -247,14 +247,9 @@ def _lesson_action(lesson: Lesson) -> str:
     return f"lesson({lesson.name!r})"
 
 
-def _last_project() -> Lesson | None:
-    name = last_project(stops())
-    return next((lesson for lesson in course() if lesson.name == name), None)
-
-
 def _with_goal(offer: str) -> str:
     """The offer of a project's first stage, and where the projects end."""
-    goal = _last_project()
+    goal = last_project()
     if goal is None:
         return offer
     sentence = "{offer}. In project {number}, real servers will run on a protocol that is entirely yours."

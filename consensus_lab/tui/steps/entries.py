@@ -12,7 +12,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import counted, tr, translated
 from consensus_lab.scenarios.descriptor import OwnSystem
 from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.path import Destination, Stop, stops
+from consensus_lab.steps.path import Destination, Stop, last_project, stops
 from consensus_lab.steps.units import LessonStep, Unit, has_steps, unit_named
 from consensus_lab.tui.board.path_picture import BEGUN, DONE, NOT_BEGUN, TO_RUN, TO_WATCH, Box, PathMap, StartRow
 from consensus_lab.tui.screens.catalogue import about
@@ -22,7 +22,6 @@ from consensus_lab.tui.steps.progress import (
     Progress,
     Status,
     has_rule,
-    last_project,
     learners_units,
     place_in_words,
 )
@@ -54,8 +53,8 @@ def path_map(progress: Progress) -> PathMap:
         halves = [halves[0]._replace(title=tr("Start here"))]
     if any(stop.unit for stop in path):
         halves[-1] = halves[-1]._replace(foot=tr("The path ends here"))
-        goal = last_project(path)
-        course_map.goal = PREFIX + goal if goal else ""
+        goal = last_project()
+        course_map.goal = PREFIX + goal.name if goal else ""
     course_map.halves = halves
     on_path = {*course_map.numbered, *(name for row in rows.values() for name in row.branches)}
     course_map.others = [name for name in rows if name not in on_path]

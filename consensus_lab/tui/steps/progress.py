@@ -14,7 +14,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.methods import is_as_given
-from consensus_lab.steps.path import Stop, lesson_after, path_units, stops, units_with
+from consensus_lab.steps.path import lesson_after, path_units, stops, units_with
 from consensus_lab.steps.preferences import Preferences
 from consensus_lab.steps.units import LessonStep, Unit, has_steps, unit_of, units
 from consensus_lab.work.exports import Export
@@ -208,11 +208,6 @@ class Progress:
 def learners_units() -> list[Unit]:
     """All units, with their lessons as `for_learner` gives them."""
     return [Unit(unit.name, tuple(map(for_learner, unit.lessons)), unit.file) for unit in units()]
-
-
-def last_project(path: Sequence[Stop]) -> str:
-    """The name of the project in which the others end. Empty in a kit that stops before it."""
-    return next((project.lesson for stop in path[-1:] for project in stop.projects if not project.offer), "")
 
 
 def has_rule(step: Step, lesson: Lesson) -> bool:
