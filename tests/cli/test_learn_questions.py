@@ -6,9 +6,11 @@ import pytest
 from click import unstyle
 
 from consensus_lab.board.terminal import draw_picture
-from consensus_lab.cli.learn_session import FORWARD, LearnSession, Question, react
+from consensus_lab.cli.learn_reading import FORWARD
+from consensus_lab.cli.learn_session import LearnSession, react
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.grading.stories.questions import Question
 from consensus_lab.grading.workbook import start
 from consensus_lab.protocols.zab.teaching.exercises.stories import ZAB
 
