@@ -18,7 +18,7 @@ import os
 import re
 import tomllib
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cached_property, lru_cache
 from pathlib import Path
 from typing import NamedTuple
@@ -79,7 +79,8 @@ class Exercise:
     number: int  # counted from 1
     name: str  # the name of the class
     rule: str  # the name of the first method to write
-    question: str  # the title that the student sees, which is usually phrased as a question
+    # The title that the student sees, usually a question. It is translated, so it must not decide what is equal.
+    question: str = field(compare=False)
     base: str = ""  # the name of the library's class from which the exercise derives
     further_rules: tuple[str, ...] = ()  # the names of the other methods to write
     extra: bool = False  # whether it is optional, so that its points come on top of the total

@@ -257,7 +257,10 @@ def _variants(name: str) -> Iterator[Cast]:
 
 
 def of_lessons(subject: str = "") -> Iterator[Sentence]:
-    """The names of exercises and of their tests, as a report shows them. See `lesson_folders` for `subject`."""
+    """The offers of projects, and the names of exercises and of their tests. See `lesson_folders` for `subject`."""
+    for project in (project for stop in stops() for project in stop.projects):
+        if LESSONS / project.lesson in lesson_folders(subject):
+            yield from _paragraphs([project.offer], f"the offer of {project.lesson}")
     for path in (folder / "test_exercise.py" for folder in lesson_folders(subject)):
         lesson = Lesson(path.parent)
         for exercise in lesson.exercises:
@@ -325,9 +328,6 @@ def of_steps(subject: str) -> Iterator[Sentence]:
             yield from _paragraphs([unit.file.title, unit.ending], f"the unit {unit.name}")
     for trip in (trip for stop in stops() if subject and stop.system == subject for trip in stop.side_trips):
         yield from _paragraphs([trip.title], "a side trip")
-    for project in (project for stop in stops() for project in stop.projects):
-        if LESSONS / project.lesson in lesson_folders(subject):
-            yield from _paragraphs([project.offer], f"the offer of {project.lesson}")
     described = built_in().get(subject)
     if described and described.own_system:
         yield Sentence(described.own_system.offer, "the learner's system")

@@ -1,9 +1,13 @@
 """Where the endings lead, and how the steps are numbered along the path."""
 
+from html import unescape
+
 import pytest
 
 from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.language.catalogue import speaking
 from consensus_lab.site.chapters import address_of
+from consensus_lab.site.workbench.step_html import ending_html
 from consensus_lab.site.workbench.step_markers import counted_steps
 from consensus_lab.site.workbench.way_onward import way_onward
 from consensus_lab.steps.path import destination_of, path_units, stops
@@ -11,6 +15,16 @@ from consensus_lab.steps.units import unit_named, units
 from tests.site.steps.learner import Place
 from tests.site.steps.test_step import editor_of
 from tests.site.waiting import until
+
+
+@pytest.mark.parametrize("name", ["two-phase-commit", "zab"])
+def test_a_chinese_ending_runs_the_same_rules_and_translates_its_offer(name):
+    english = unescape(ending_html(name))
+    with speaking("zh"):
+        chinese = unescape(ending_html(name))
+    assert chinese.count('"isOnBoard":true') == english.count('"isOnBoard":true') > 0
+    assert "yourself (about" in english
+    assert "yourself (about" not in chinese
 
 
 def test_every_side_trip_after_the_tour_is_offered_by_one_ending():
