@@ -212,8 +212,9 @@ def test_the_main_button_continues_after_the_rules_that_have_passed(newcomer, ad
     assert not button.is_displayed()
     third = steps_of(find_lesson("01")).main[2].name
     assert after_passing("01", 2) == ("Continue: Two-phase commit", f"two-phase-commit.html#step-{third}")
+    assert newcomer.find_elements(By.CSS_SELECTOR, ".map .course-begun[href='two-phase-commit.html']")
     assert after_passing("01") == ("Continue: Three-phase commit", "three-phase-commit.html")
-    assert newcomer.find_element(By.CSS_SELECTOR, ".path-progress").text == "2 of 15 done"
+    assert newcomer.find_element(By.CSS_SELECTOR, ".path-progress").text == "1 of 15 done", "the tour was skipped"
     assert newcomer.find_elements(By.CSS_SELECTOR, ".map .course-ticked[href='two-phase-commit.html']")
     assert after_passing("zab") == ("Continue: Your ZooKeeper", "zab.html#run-my-zookeeper")
     newcomer.execute_script("ConsensusLab.course.noteWork({ unit: '01_two_phase_commit' })")
@@ -265,7 +266,7 @@ def test_a_ticked_page_stays_ticked_and_the_map_shows_what_is_done_and_where_to_
     done = [link.get_dom_attribute("href") for link in browser.find_elements(By.CSS_SELECTOR, ".map .course-ticked")]
     onward = browser.find_element(By.CSS_SELECTOR, ".home-continue").get_attribute("href")
     browser.execute_script("ConsensusLab.course.tick([])")
-    assert done == ["index.html#tour", "distribution.html", "lesson-ping.html", "paxos.html"]
+    assert done == ["distribution.html", "lesson-ping.html", "paxos.html"]
     assert onward == address + "election.html"
 
 

@@ -37,7 +37,7 @@
     for (const [name, record] of Object.entries(lab.storage.all())) {
       if (!Object.keys(record.marks).length) continue;
       const page = CSS.escape(`lesson-${name.slice(3).replaceAll("_", "-")}.html`);
-      for (const place of document.querySelectorAll(`.course-path a[href$="${page}"], [data-lesson="${CSS.escape(name)}"] + span`))
+      for (const place of document.querySelectorAll(`.course-path a[href$="${page}"], button[data-lesson="${CSS.escape(name)}"] + span`))
         place.after(lab.element("span", "course-points", lab.passes.pointsIn(record)));
     }
   }

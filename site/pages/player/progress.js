@@ -75,7 +75,6 @@
     /** @param {Unit} unit */
     isDone(unit) {
       if (this.#ticks.has(nameOf(unit.address))) return true;
-      if (unit === path[0]) return path.some((stop) => !entranceOf(stop) && this.#hasBegun(stop)); // They are past the tour.
       return this.#hasBegun(unit) && this.#openTask(unit) < 0;
     }
 
@@ -87,6 +86,11 @@
       if (unit) return this.isDone(unit);
       const withoutSteps = units.find((each) => !each.name && each.lesson && nameOf(pageOf(each.lesson)) === name);
       return Boolean(withoutSteps?.tasks.every(([lesson, , exercise]) => this.#hasPassed(lesson, exercise)));
+    }
+
+    /** @param {string} address that of a unit */
+    hasBegunAt(address) {
+      return units.some((unit) => unit.address === address && this.#hasBegun(unit));
     }
 
     /** Whether each unit of a page is done. A tick for the page covers them all. @param {string} address */
@@ -176,6 +180,7 @@
       // A link on the map stands for one unit, which may be only a part of its page.
       const parts = link.matches(".map a") ? [progress.isDoneAt(address)] : progress.partsOf(address);
       link.classList.toggle("course-ticked", !parts.includes(false));
+      link.classList.toggle("course-begun", parts.includes(false) && progress.hasBegunAt(address));
       link.classList.toggle("course-next", address === current?.address);
     }
     const note = document.querySelector(".home-finished");
