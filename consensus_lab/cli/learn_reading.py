@@ -50,9 +50,12 @@ class Reading:
 
     @classmethod
     def to_begin(cls, book: Workbook) -> Reading | None:
-        """Return the section of the first stage, if the project opens with it and nothing is written yet."""
+        """Return the section of the next stage, if the project opens with one and the learner has not tried it yet."""
+        if not opens_with_first_stage(book.lesson):
+            return None
         try:
-            is_new = opens_with_first_stage(book.lesson) and is_untouched(book)
+            is_later_stage = book.next != book.lesson.exercises[0]
+            is_new = book.verdicts[book.next.name] == "untested" if is_later_stage else is_untouched(book)
         except BadInput:
             return None  # The grading will report what is wrong with the file.
         return cls.of_stage(book.lesson, book.next) if is_new else None

@@ -7,6 +7,7 @@ import pytest
 from click import unstyle
 from click.testing import CliRunner
 
+from consensus_lab.board.text import width_of
 from consensus_lab.cli import main
 from consensus_lab.cli.grade_report import rows_of, shortened_pass
 from consensus_lab.cli.learn_reading import FORWARD, Reading
@@ -127,6 +128,8 @@ def test_a_passed_stage_says_where_this_ends_and_leads_to_the_next_section():
     assert not press(session, "n")
     assert "Give each of these waits a timer" in shown(session)
     assert not session.is_saved
+    assert "Give each of these waits a timer" in " ".join(Reading.to_begin(session.book).text.split())
+    session.grade()
     assert Reading.to_begin(session.book) is None
 
 
@@ -138,6 +141,15 @@ def test_each_stage_has_a_section_and_an_anchor(project: Lesson, language: str):
         for stage in project.exercises:
             assert Reading.of_stage(project, stage) is not None
             assert text.count(f'id="stage-{stage.number}"') == 1
+
+
+@pytest.mark.parametrize("language", ["en", "zh"])
+@pytest.mark.parametrize("project", PROJECTS, ids=lambda lesson: lesson.name)
+def test_no_listing_in_a_stages_section_wraps_in_80_columns(project: Lesson, language: str):
+    with speaking(language):
+        sections = [Reading.of_stage(project, stage).text for stage in project.exercises]
+    listings = [listing for text in sections for listing in text.split("```")[1::2]]
+    assert [line for listing in listings for line in listing.splitlines() if width_of(line) > 76] == []
 
 
 def test_a_teachers_project_without_sections_grades_its_next_stage_at_once(tmp_path: Path):
