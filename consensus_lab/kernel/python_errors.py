@@ -210,6 +210,9 @@ def _advice_on_runtime_errors() -> dict[str, str]:
         r"^AttributeError.* attribute '(?P<name>\w+)'$": tr("The value before .{name} has no such attribute."),
         r"missing 1 required .*: 'ctx'": tr("This method needs ctx as its last argument."),
         r"(?P<name>\w+)(\.__\w+__)?\(\) missing .*: (?P<lacking>'.*)": tr("{name}(...) also needs {lacking}."),
+        r"^TypeError: (?P<name>[A-Z]\w*)\(\) takes no arguments": tr(
+            "The class {name} has no constructor. If it is a message, write @message above it."
+        ),
         r"takes .* positional .* given": tr("The call has too many arguments. Python counts self as one."),
         r"unexpected keyword argument '(?P<name>\w+)'": tr("This call has no parameter called {name}."),
         r"(?P<name>\w+)\(\) needs a function, and not": tr(

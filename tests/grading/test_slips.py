@@ -68,6 +68,7 @@ def said_of(code):
         ("self.conclude(1)", "needs ctx"),
         ("Request()", "Request(...) also needs 'seat'"),
         ("Request(1, 2)", "too many arguments"),
+        ("type('Ack', (), {})(1)", "write @message above it"),
         ("Request(place=1)", "no parameter called place"),
         ("ctx.sender()", "not a function"),
         ("len(self.conclude)", "Add parentheses"),
