@@ -219,7 +219,7 @@ def _way_to_steps(lesson: Lesson) -> str:
     if destination is None or not opens_on_editor(lesson):
         return ""
     link = f'<a href="{destination.address()}">{tr("Learn this lesson step by step in its chapter.")}</a>'
-    purpose = tr("This page is for the whole file, and for handing it in.")
+    purpose = tr("This page has the whole file, and “Download” packs it for handing in.")
     return f'<p class="work-way screen" data-search-exclude>{link} {purpose}</p>'
 
 

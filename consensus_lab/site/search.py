@@ -6,11 +6,15 @@ the tags of that chapter, together with its question from `site/map.yml`.
 
 from __future__ import annotations
 
+import warnings
 from functools import lru_cache
 from pathlib import Path
 from typing import Any
 
 from consensus_lab.site.sources import SOURCES, read_yaml, with_entry
+
+# The theme imports jieba. When Python compiles that for the first time, it would print a dozen lines of warnings.
+warnings.filterwarnings("ignore", category=SyntaxWarning, module=r".*\bjieba\b")
 
 SEPARATOR = r"[\s\u200b\u3000\-、。，．？！；：（）“”/]+"
 """What separates words in the Chinese search: the theme's usual signs, plus brackets, quotes, colon and slash."""
