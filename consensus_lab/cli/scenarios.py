@@ -38,12 +38,14 @@ def command(protocol: str | None, as_json: bool) -> None:
     If PROTOCOL is a file of your own, the command lists the scenarios in that file's folder. If the protocol's
     protocol.toml refers to something that does not exist, the command reports that instead.
     """
+    names = listed_stories()
+    if as_json:  # A program may look for a story that a newer one has replaced.
+        names = [*names, *(name for name in catalogue.scenario_files() if name not in names)]
     if protocol is None:
-        scenarios = list(_loadable(listed_stories()))
+        scenarios = list(_loadable(names))
     else:
         check_protocol(protocol)
-        names = [name for name in listed_stories() if name.startswith(f"{protocol}/")]
-        scenarios = [load_scenario(name) for name in names]
+        scenarios = [load_scenario(name) for name in names if name.startswith(f"{protocol}/")]
     if not scenarios:
         scenarios = list(scenarios_beside(str(protocol)))
 

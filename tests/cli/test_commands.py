@@ -77,7 +77,9 @@ def test_scenarios_of_one_protocol_are_listed_alone() -> None:
 
 def test_scenarios_as_json() -> None:
     rows = json.loads(invoke("scenarios", "--json").output)
-    assert [row["name"] for row in rows] == listed_stories()
+    names = [row["name"] for row in rows]
+    assert names[: len(listed_stories())] == listed_stories()
+    assert "zookeeper/lost-update" in names, "a program may still look for a story that people no longer see"
     assert all(row["title"] and row["summary"] for row in rows)
 
 
