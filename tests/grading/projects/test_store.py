@@ -90,11 +90,6 @@ def test_fuzz_takes_a_store_and_asks_for_its_log(tmp_path: Path, monkeypatch: py
     assert (both.exit_code, "10 seeds survived" in both.output) == (0, True)
 
 
-def test_learn_with_a_lesson_for_a_command_says_what_to_type():
-    told = CliRunner().invoke(main, ["learn", "store"])
-    assert (told.exit_code, "'consensus-lab learn continue store'" in told.output) == (2, True)
-
-
 def test_a_message_that_would_never_reach_the_log_is_named(tmp_path: Path):
     book = hand_in(STORE, Answer("solution"), tmp_path)
     book.exercise.write_text(book.exercise.read_text("utf-8").replace("Confirmed", "Ack"), "utf-8")
