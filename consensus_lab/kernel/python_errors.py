@@ -208,20 +208,7 @@ def _advice_on_runtime_errors() -> dict[str, str]:
             "A message or a record cannot be changed. Create a new one with the values you need."
         ),
         r"^AttributeError.* attribute '(?P<name>\w+)'$": tr("The value before .{name} has no such attribute."),
-        r"missing 1 required .*: 'ctx'": tr("This method needs ctx as its last argument."),
-        r"(?P<name>\w+)(\.__\w+__)?\(\) missing .*: (?P<lacking>'.*)": tr("{name}(...) also needs {lacking}."),
-        r"^TypeError: (?P<name>[A-Z]\w*)\(\) takes no arguments": tr(
-            "The class {name} has no constructor. If it is a message, write @message above it."
-        ),
-        r"takes .* positional .* given": tr("The call has too many arguments. Python counts self as one."),
-        r"unexpected keyword argument '(?P<name>\w+)'": tr("This call has no parameter called {name}."),
-        r"(?P<name>\w+)\(\) needs a function, and not": tr(
-            "Pass the function and its arguments separately: for the call f(x), write await {name}(f, x)."
-        ),
-        r"object is not callable": tr(
-            "Parentheses follow a value that is not a function. If you meant the value itself, remove them."
-        ),
-        r"^TypeError.*'\w*(method|function)'": tr("A method is used without being called. Add parentheses."),
+        **_advice_on_calls(),
         r"'(frozen)?set' object is not subscriptable": tr("A set has no positions, so it does not support [...]."),
         r"object is not subscriptable": tr(
             "This value does not support [...]. If you meant one of its fields, read it with a dot."
@@ -245,4 +232,24 @@ def _advice_on_runtime_errors() -> dict[str, str]:
             "The loop changes the collection that it iterates over. Loop over a copy: list(...)."
         ),
         r"^RecursionError": tr("A method calls itself forever, or several methods keep calling each other."),
+    }
+
+
+def _advice_on_calls() -> dict[str, str]:
+    """The part of that table which is about a call and its arguments."""
+    return {
+        r"missing 1 required .*: 'ctx'": tr("This method needs ctx as its last argument."),
+        r"(?P<name>\w+)(\.__\w+__)?\(\) missing .*: (?P<lacking>'.*)": tr("{name}(...) also needs {lacking}."),
+        r"^TypeError: (?P<name>[A-Z]\w*)\(\) takes no arguments": tr(
+            "The class {name} has no constructor. If it is a message, write @message above it."
+        ),
+        r"takes .* positional .* given": tr("The call has too many arguments. Python counts self as one."),
+        r"unexpected keyword argument '(?P<name>\w+)'": tr("This call has no parameter called {name}."),
+        r"(?P<name>\w+)\(\) needs a function, and not": tr(
+            "Pass the function and its arguments separately: for the call f(x), write await {name}(f, x)."
+        ),
+        r"object is not callable": tr(
+            "Parentheses follow a value that is not a function. If you meant the value itself, remove them."
+        ),
+        r"^TypeError.*'\w*(method|function)'": tr("A method is used without being called. Add parentheses."),
     }
