@@ -22,6 +22,7 @@ from consensus_lab.scenarios.catalogue import all_protocols
 from consensus_lab.scenarios.descriptor import FILE as DESCRIPTOR
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.steps.checking import problems_of as problems_of_step
+from consensus_lab.steps.checking import problems_of_diagram
 from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.turns.checking import problems_of as problems_of_turn
 from consensus_lab.turns.checking import store_missing_runs
@@ -87,6 +88,9 @@ def _check_steps(lesson: Lesson, steps: list[Step]) -> bool:
         for problem in problems:
             click.echo(f"      {problem}")
             are_good = False
+    for problem in problems_of_diagram(lesson):
+        click.echo(f"  ✗ the diagram: {problem}")
+        are_good = False
     return are_good
 
 

@@ -6,6 +6,7 @@ import ast
 import shutil
 import tempfile
 from collections.abc import Callable, Iterable, Iterator
+from dataclasses import replace
 from pathlib import Path
 
 from consensus_lab.grading.grade import grade
@@ -19,11 +20,12 @@ from consensus_lab.scenarios.catalogue import RECIPE
 from consensus_lab.scenarios.descriptor import descriptor_of
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.sim import Submit
-from consensus_lab.steps.files import Step
+from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.handed_out import missing_for_students
 from consensus_lab.steps.methods import starting_method, with_method
 from consensus_lab.steps.pacing import READ, WRITE, family_of
 from consensus_lab.steps.replay import Replay, cast_with, replay, story_of
+from consensus_lab.steps.units import rules_on
 from consensus_lab.turns.checking import problems_of as problems_of_turn
 from consensus_lab.turns.files import load_turn
 from consensus_lab.turns.stalls import misses_goal
@@ -45,6 +47,19 @@ def problems_of(
                 yield from _problems_of_exercise(lesson, step, Path(folder) / lesson.name, grader)
     except BadInput as error:
         yield str(error)
+
+
+def problems_of_diagram(lesson: Lesson) -> Iterator[str]:
+    """Yield a sentence for each rule that the diagram of a lesson's ending names, but cannot show."""
+    diagram = steps_of(lesson).diagram
+    for arrow in diagram.arrow if diagram else ():
+        for key in arrow.rules:
+            try:
+                is_shown = bool(rules_on(replace(arrow, rules=(key,))))
+            except BadInput:  # The lesson exists, but it has no such step.
+                is_shown = False
+            if not is_shown:
+                yield f"{key!r} is not a step with an exercise in an installed lesson, such as '06_zab/truncate'"
 
 
 def _problems_of_runs(lesson: Lesson, step: Step, *, searches: bool) -> Iterator[str]:

@@ -20,6 +20,7 @@ from consensus_lab.scenarios.scenario import from_text
 from consensus_lab.sim import Deliver, World
 from consensus_lab.site.book.steps import unfold_steps
 from consensus_lab.site.workbench.step_html import ending_html
+from consensus_lab.steps.checking import problems_of_diagram
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.methods import with_method
 from consensus_lab.steps.preferences import Preferences
@@ -189,6 +190,14 @@ def test_an_arrow_to_an_unknown_side_is_refused():
     Path("steps.toml").write_text('[diagram]\ntitle = "A"\n[[diagram.arrow]]\nmessage = "Ping"\nto = "up"\n', "utf-8")
     with pytest.raises(BadInput, match='"left" or "right"'):
         steps_of(Lesson(Path.cwd()))
+
+
+@pytest.mark.parametrize("key", ["typo", "01_mine/one-vote", "06_zab/typo", "03_paxos/one-acceptor", ""])
+def test_the_check_of_a_lesson_names_a_rule_that_its_diagram_cannot_show(key: str):
+    arrow = f'[[diagram.arrow]]\nmessage = "Ping"\nrules = ["06_zab/truncate", "{key}"]\n'
+    Path("steps.toml").write_text(f'[diagram]\ntitle = "A"\n{arrow}', "utf-8")
+    (problem,) = problems_of_diagram(Lesson(Path.cwd()))
+    assert repr(key) in problem
 
 
 def test_the_book_prints_the_rules_of_the_diagram_without_links():
