@@ -64,6 +64,6 @@ if _is_the_program():
 
 from consensus_lab.old_versions.import_paths import install  # noqa: E402 - its imports take milliseconds
 
-__version__ = "0.9.0"
+__version__ = "0.10.0"
 
 install()

@@ -44,7 +44,7 @@ class EditionNumber(click.IntRange):
         except click.BadParameter:
             advice = (
                 "Use 1 for release 0.4.0, 2 for release 0.5.0, 3 for release 0.6.0, 4 for release 0.7.0, "
-                f"5 for release 0.8.0, or {EDITION} for this release."
+                f"5 for release 0.8.0, 6 for release 0.9.0, or {EDITION} for this release."
             )
             self.fail(f"{value} is not an edition. {advice}", param, ctx)
 
@@ -58,7 +58,7 @@ class EditionNumber(click.IntRange):
     "--edition",
     type=EditionNumber(1, EDITION),
     help=f"Version of the problem generator (default: {EDITION}). Use 1 to reproduce sheets from release 0.4.0, 2 "
-    "for 0.5.0, 3 for 0.6.0, 4 for 0.7.0, and 5 for 0.8.0.",
+    "for 0.5.0, 3 for 0.6.0, 4 for 0.7.0, 5 for 0.8.0, and 6 for 0.9.0.",
 )
 @click.option("--count", type=click.IntRange(1, 200), help="Number of problems per sheet (default: one of each kind).")
 @click.option(
@@ -129,7 +129,7 @@ def _point_to_old_editions(edition: int) -> None:
     note = (
         "These sheets use edition {edition}. To reproduce the sheets that an earlier release made from this seed, "
         "add --edition 1 (release 0.4.0), --edition 2 (release 0.5.0), --edition 3 (release 0.6.0), "
-        "--edition 4 (release 0.7.0) or --edition 5 (release 0.8.0)."
+        "--edition 4 (release 0.7.0), --edition 5 (release 0.8.0) or --edition 6 (release 0.9.0)."
     )
     click.echo(tr(note, edition=edition), err=True)
 

@@ -20,7 +20,7 @@ from consensus_lab.old_versions.archived_simulators import ArchivedPackage, unpa
 from consensus_lab.old_versions.archives import simulator_file
 from consensus_lab.problems.problem import Problem
 
-ARCHIVE_OF_EDITION = {1: "0.6.0", 2: "0.6.0", 3: "0.6.0", 4: "0.7.0", 5: "0.8.0"}
+ARCHIVE_OF_EDITION = {1: "0.6.0", 2: "0.6.0", 3: "0.6.0", 4: "0.7.0", 5: "0.8.0", 6: "0.9.0"}
 """The release whose archive draws each edition: the last one that had generators for it.
 
 Release 0.6.0 prints the same sheets as 0.4.0 and 0.5.0 did, and its answer keys explain more.

@@ -25,7 +25,7 @@ from tests.zookeeper.teaching.own_server.learner import ON_ALL_SOLUTIONS
 
 OURS, APACHE, RELEASED = "o", "a", "r"
 SOLVED = "s"  # one of ours that runs the solutions of the lessons
-RELEASE = COMMITS["0.8.0"]
+RELEASE = COMMITS["0.9.0"]
 LINES = LocalEnsemble.settings
 LOOK_EVERY = 0.2  # seconds
 LINES_TOLD = 40  # of a server's log, with a failure

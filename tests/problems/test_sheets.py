@@ -92,7 +92,7 @@ def ticks_in(answer):
 
 @pytest.mark.parametrize(
     ("edition", "last_types"),
-    [pytest.param("2", ["numerical", "shortanswer"], marks=pytest.mark.long), ("6", ["multichoice", "multichoice"])],
+    [pytest.param("2", ["numerical", "shortanswer"], marks=pytest.mark.long), ("7", ["multichoice", "multichoice"])],
 )
 def test_moodle_gives_points_for_the_answers_of_the_key(edition, last_types):
     files = written("a", *FORMS, "--edition", edition)
@@ -120,7 +120,7 @@ def test_a_sheet_and_its_key_have_the_same_stamp_and_no_other_has():
         files = written(out, "logical-clock", *words)
         [stamp] = {re.search(r"Edition \d, sheet \w+", text)[0] for name, text in files.items() if "/sheet." in name}
         stamps.append(stamp)
-    assert [stamp[:9] for stamp in stamps] == ["Edition 6", "Edition 1", "Edition 6", "Edition 6"]
+    assert [stamp[:9] for stamp in stamps] == ["Edition 7", "Edition 1", "Edition 7", "Edition 7"]
     assert len({stamp[-6:] for stamp in stamps}) == 4
 
 
@@ -142,6 +142,7 @@ def test_whoever_gives_a_seed_but_no_edition_is_told_of_the_old_one():
         ("--edition 3", "47819d34776f"),
         ("--edition 4", "00329ea43bcb"),
         ("--edition 5", "00329ea43bcb"),
+        ("--edition 6", "00329ea43bcb"),
     ],
 )
 def test_an_edition_keeps_its_sheets_and_answers(words, digest):
@@ -185,7 +186,7 @@ def test_an_ascii_locale_gives_the_same_sheets_under_names_that_it_can_spell():
         (["--out", "a"], "already"),
         (["--class", "no.csv"], "no.csv"),
         (["--count", "201"], "200"),
-        (["--edition", "7"], "--edition"),
+        (["--edition", "8"], "--edition"),
         pytest.param(["why-it-fails", "--edition", "1"], "edition 1 has no", marks=pytest.mark.long),
         pytest.param(["break-the-rule", "--edition", "2"], "edition 2 has no", marks=pytest.mark.long),
     ],

@@ -16,6 +16,7 @@ COMMITS = {
     "0.6.0": "2f22fff4",
     "0.7.0": "6aa6eb06",
     "0.8.0": "fd2fffcc",
+    "0.9.0": "d504f879",
 }
 """The oldest release is first. Add one here when its version is final; the comparison then moves on by itself."""
 

@@ -5,7 +5,7 @@ function and constant again by its text. A module that is gone leads to where mo
 definition that went elsewhere, or has another name, gets a row of its own.
 
 A row that ends in `# by hand` is kept: write one for something that was renamed and rewritten at once. For a new
-release, append a heading such as `# Since 0.9.0, which is commit 1234abcd`.
+release, append a heading such as `# Since 0.10.0, which is commit 1234abcd`.
 """
 
 import ast

@@ -29,6 +29,7 @@ DIGESTS = {
     "0.6.0": "390fa6cbe91a5805",
     "0.7.0": "af121d8bddec31ea",
     "0.8.0": "f032deed9b94f73f",
+    "0.9.0": "2264adcc08c0246d",
 }
 """Of what each release says about its stories. Add one when you write an archive, and never change it."""
 

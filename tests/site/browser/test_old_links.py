@@ -73,7 +73,7 @@ def test_an_edited_rule_runs_in_its_release_and_so_does_a_link_that_is_made_from
     assert again["edition"]["release"] == release
 
 
-@pytest.mark.parametrize("release", ["0.6.0", "0.7.0", "0.8.0"])
+@pytest.mark.parametrize("release", ["0.6.0", "0.7.0", "0.8.0", "0.9.0"])
 def test_an_edited_rule_runs_in_the_release_that_its_link_names(release: str):
     check = f"\n    import consensus_lab\n    assert consensus_lab.__version__ == {release!r}"
     edits = {rule: text + check for rule, text in HASTY.items()}

@@ -1,0 +1,51 @@
+"""A file of each format that 0.9.0 offered anew opens whole. That release's own code has written them all."""
+
+import json
+import zipfile
+from pathlib import Path
+
+import pytest
+
+from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.scenarios.scenario import load_scenario
+from consensus_lab.work.assignments import Assignment
+from consensus_lab.work.reader import opened
+from tests.cli.test_commands import invoke
+
+STORED = Path(__file__).parent / "0.9.0"
+PACK = STORED / "pack.zip"
+PATH = json.loads((STORED / "path.json").read_bytes())
+"""The exercises that `--path` assigned, and the points that it gave to the pack."""
+
+
+@pytest.mark.long
+def test_a_sheet_of_edition_6_is_made_again_and_the_runs_of_its_key_go_as_they_say(tmp_path: Path):
+    kinds = ("read-in-a-partition", "who-wins", "after-the-startup")
+    assert invoke("problems", *kinds, "--seed", "kept", "--edition", "6", "--out", str(tmp_path)).exit_code == 0
+    for name in ("sheets/sheet.md", "key/sheet.md"):
+        assert (tmp_path / name).read_text("utf-8") == (STORED / "sheets" / name).read_text("utf-8")
+    runs = sorted(STORED.glob("sheets/key/runs/*.txt"))
+    assert runs
+    assert [file.name for file in runs if load_scenario(str(file)).perform().failure] == []
+
+
+def test_a_pack_of_version_2_keeps_its_student_its_answers_and_its_progress():
+    with opened(PACK) as work, zipfile.ZipFile(PACK) as stored:
+        assert work.lessons == ["01_two_phase_commit", "03_paxos"]
+        graded, untested = (work.answers_to(find_lesson(name)) for name in work.lessons)
+        for answers in (graded, untested):
+            assert answers.archive.student == "Zoë 张"
+            assert answers.file.read_bytes() == stored.read(f"{answers.lesson}/exercise.py")
+        assert set(graded.book.verdicts.values()) == {"passed"}
+        assert set(untested.book.verdicts.values()) == {"untested"}
+
+
+def test_the_path_assigns_the_same_exercises():
+    assert Assignment.of([], with_path=True).exercises == PATH["exercises"]
+
+
+@pytest.mark.long
+def test_the_units_keep_their_points(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.chdir(tmp_path)
+    invoke("grade", str(PACK), "--path", "--json", "report.json")
+    assert json.loads(Path("report.json").read_bytes())["units"] == PATH["units"]
