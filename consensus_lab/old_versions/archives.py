@@ -1,12 +1,11 @@
 """Reads the two archives of each earlier release: its stories, and its simulator.
 
 An archive is either whole, or names an earlier release as its base and holds only what has changed since then. The
-repository and the wheel have the changes. The site serves whole archives, so that an old link needs only one download.
+repository and the wheel have the changes. The site serves each release's stories whole, and all simulators together.
 `story_archives.py` and `simulator_archives.py` in `tests/released/` write the archives from git history.
 """
 
 import gzip
-import io
 import json
 from pathlib import Path
 from typing import Any
@@ -66,7 +65,7 @@ def simulator_file(release: str) -> Path:
     return SIMULATORS / f"{release}.tar.xz"
 
 
-def simulator_in(release: str) -> dict[str, bytes]:
+def simulator_in(release: str, *, with_older_stories: bool = True) -> dict[str, bytes]:
     """Return all files of a release's simulator, by their paths."""
     import tarfile  # here, because most pages never need it
 
@@ -77,23 +76,11 @@ def simulator_in(release: str) -> dict[str, bytes]:
                 files[member.name] = content.read()
     if BORROWED in files:
         borrowed = json.loads(files.pop(BORROWED))
-        base_files = simulator_in(borrowed["base"])
+        # The archives of older stories are slow to pack, and no simulator borrows them from its base.
+        base_files = simulator_in(borrowed["base"], with_older_stories=False)
         for path, path_in_base in borrowed["files"].items():
             files[path] = base_files[path_in_base]
-        for path, older_release in borrowed["stories"].items():
-            files[path] = packed_stories(stories_in(older_release))
+        if with_older_stories:
+            for path, older_release in borrowed["stories"].items():
+                files[path] = packed_stories(stories_in(older_release))
     return files
-
-
-def packed_simulator(files: dict[str, bytes], *, effort: int) -> bytes:
-    """Return the bytes of a simulator's archive. The `effort` of the compression ranges from 0 to 9."""
-    import lzma
-    import tarfile
-
-    buffer = io.BytesIO()
-    with tarfile.open(fileobj=buffer, mode="w", format=tarfile.USTAR_FORMAT) as archive:
-        for path, content in sorted(files.items()):
-            member = tarfile.TarInfo(path)
-            member.size = len(content)
-            archive.addfile(member, io.BytesIO(content))
-    return lzma.compress(buffer.getvalue(), preset=effort)

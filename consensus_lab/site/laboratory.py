@@ -17,13 +17,12 @@ from pathlib import Path
 from consensus_lab.grading.lessons import PACKAGE, STEPS, Lesson, course
 from consensus_lab.installation import IN_BROWSER, PROTOCOLS, file_of, offered
 from consensus_lab.language.catalogue import ENGLISH, NOT_IN_SIMULATOR, languages, of_protocols, translations
-from consensus_lab.old_versions.archives import SIMULATORS, packed_simulator, packed_stories, simulator_in, stories_in
+from consensus_lab.old_versions.archives import SIMULATORS, packed_stories, stories_in
 from consensus_lab.scenarios.descriptor import descriptors, is_ours
 from consensus_lab.scenarios.released_stories import name_and_release
 from consensus_lab.scenarios.releases import ARCHIVES, archive_file
-from consensus_lab.site.browser.links import simulator_of, stories_of
+from consensus_lab.site.browser.links import OLD_SIMULATORS, stories_of
 from consensus_lab.site.browser.worker import SENTENCES
-from consensus_lab.site.cache.packed import packed_once
 from consensus_lab.site.downloads import Role, files_below, own_files, role_of, roles_in
 from consensus_lab.site.fetching.archives import Files, archive, checksum
 from consensus_lab.site.fetching.libraries import libraries_folder
@@ -138,24 +137,15 @@ def _whole_stories(release: str) -> Files:
 
 
 def _for_old_links() -> Iterator[tuple[str, Files]]:
-    """Yield the archives that a page fetches only to open a link of an earlier release. Each has one file."""
+    """Yield the archives that a page fetches only to open a link of an earlier release."""
     for file in sorted(ARCHIVES.glob("*.json.gz")):
         release = file.name.removesuffix(".json.gz")
         yield stories_of(release).name, _whole_stories(release)
-    for file in sorted(SIMULATORS.glob("*.tar.xz")):
-        release = file.name.removesuffix(".tar.xz")
-        # The browser's package has no folder `_site`, so it looks for the site's sources where a checkout has them.
-        yield simulator_of(release).name, {f"site/{SIMULATORS.name}/{file.name}": _whole_simulator(release)}
-
-
-def _whole_simulator(release: str) -> bytes:
-    """Return an archive of a release's simulator that needs no other archive."""
-
-    def pack() -> Files:
-        return {release: packed_simulator(simulator_in(release), effort=1)}  # A reader may be waiting for it.
-
-    sources = [*SIMULATORS.glob("*.tar.xz"), *ARCHIVES.glob("*.json.gz"), PACKAGE / "old_versions" / "archives.py"]
-    return packed_once(f"simulator-{release}", sources, pack)[release]
+    # The simulators borrow files from each other and from the stories, so they travel together, as they are stored.
+    # The browser's package has no folder `_site`, so it looks for the site's sources where a checkout has them.
+    simulators = {f"site/{SIMULATORS.name}/{file.name}": file for file in SIMULATORS.glob("*.tar.xz")}
+    stories = {file.relative_to(PACKAGE.parent).as_posix(): file for file in ARCHIVES.glob("*.json.gz")}
+    yield OLD_SIMULATORS, {path: file.read_bytes() for path, file in (simulators | stories).items()}
 
 
 def _installed() -> dict[Role, Files]:

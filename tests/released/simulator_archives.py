@@ -10,19 +10,13 @@ import io
 import json
 import subprocess
 import sys
+import tarfile
 import tempfile
 import zipfile
 from pathlib import Path
 
 from consensus_lab.old_versions.archived_simulators import STYLE, sentences_file
-from consensus_lab.old_versions.archives import (
-    BORROWED,
-    packed_simulator,
-    packed_stories,
-    simulator_file,
-    simulator_in,
-    stories_in,
-)
+from consensus_lab.old_versions.archives import BORROWED, packed_stories, simulator_file, simulator_in, stories_in
 from consensus_lab.old_versions.problem_editions import SHEET_SENTENCES, WORDING
 from consensus_lab.scenarios.releases import release_number
 from consensus_lab.site.browser.worker import read_sentences
@@ -119,7 +113,11 @@ def without_borrowed(files: dict[str, bytes], base: str) -> dict[str, bytes]:
 def store(release: str, files: dict[str, bytes]) -> None:
     if base := base_of(release):
         files = without_borrowed(files, base)
-    simulator_file(release).write_bytes(packed_simulator(files, effort=6))
+    with tarfile.open(simulator_file(release), "w:xz", format=tarfile.USTAR_FORMAT) as archive:
+        for path, content in sorted(files.items()):
+            member = tarfile.TarInfo(path)
+            member.size = len(content)
+            archive.addfile(member, io.BytesIO(content))
 
 
 if __name__ == "__main__":

@@ -17,7 +17,7 @@ def archives_fetched(browser) -> list[str]:
     complaints, requests = drain(browser)
     assert complaints == []
     names = [url.rpartition("/")[2] for url in requests]
-    return [name for name in names if name.startswith(("simulator-0", "stories-"))]
+    return [name for name in names if name.startswith(("old-simulators", "stories-"))]
 
 
 def go_to(browser, figure_id: str, run: str) -> None:
@@ -52,7 +52,7 @@ def test_an_old_link_with_an_edited_rule_moves_to_the_playground_and_runs_on_the
     figure.until(lambda: figure.find(".lab-agree"))
     figure.find(".lab-agree").click()
     figure.started().said(".lab-note", "release 0.4.0")
-    assert archives_fetched(browser) == ["simulator-0.4.0.tgz"]
+    assert archives_fetched(browser) == ["old-simulators.tgz"]
     assert figure.choices == TIMEOUT
     assert figure.do("deck.rounds.at(-1).alarm")
     assert figure.do("querySelector('style').sheet.cssRules[0].cssRules.length"), "the style of its pictures"

@@ -21,6 +21,8 @@ VERSION = 4
 RELEASE_OF_VERSION = {1: "0.4.0", 2: "0.4.0", 3: "0.5.0"}
 """The release that made the links of each earlier format."""
 RELEASE = re.compile(r"[0-9]{1,4}\.[0-9]{1,4}\.[0-9]{1,4}")
+OLD_SIMULATORS = "old-simulators"
+"""The name of the download that has the simulators of all earlier releases."""
 
 
 class Edition(NamedTuple):
@@ -97,5 +99,5 @@ def stories_of(release: str) -> Download:
 
 
 def simulator_of(release: str) -> Download:
-    """Return the download with the whole simulator of an earlier release."""
-    return Download(f"simulator-{release}", release, simulator_file(release))
+    """Return the download that has the simulator of an earlier release."""
+    return Download(OLD_SIMULATORS, release, simulator_file(release))

@@ -184,7 +184,7 @@ def opened_in(folder: Path, asked: list[dict[str, Any]]) -> list[Any]:
     [
         ("999.0.0", "newer version", None),
         ("../../mine", "names no release", None),
-        ("0.0.7", "cannot open links of release 0.0.7", "simulator-0.0.7"),
+        ("0.0.7", "cannot open links of release 0.0.7", "old-simulators"),
     ],
 )
 def test_a_release_without_an_archive_is_refused(release: str, sentence: str, needs: str | None):
@@ -195,18 +195,22 @@ def test_a_release_without_an_archive_is_refused(release: str, sentence: str, ne
 
 def test_the_archives_are_no_part_of_the_usual_download_or_of_a_kit():
     for_old_links = dict(laboratory._for_old_links())
-    assert set(for_old_links) == {f"{kind}-{release}" for kind in ("stories", "simulator") for release in RELEASES}
+    assert set(for_old_links) == {"old-simulators", *(f"stories-{release}" for release in RELEASES)}
     usual = {path for _, files in laboratory._own_parts([]) for path in files}
     assert not usual & {path for files in for_old_links.values() for path in files}
     assert not [path for path in _package_with([]) if path.endswith(".tar.xz")]
 
 
-def test_a_download_needs_no_other_archive(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+@pytest.mark.parametrize(
+    ("download", "read"),
+    [(links.stories_of, archives.stories_in), (links.simulator_of, simulator_in)],
+    ids=["stories", "simulator"],
+)
+def test_a_download_needs_no_other_archive(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, download, read):
     release = RELEASES[-1]
-    expected = (archives.stories_in(release), simulator_in(release))
-    downloads = dict(laboratory._for_old_links())
-    for path, content in (downloads[f"stories-{release}"] | downloads[f"simulator-{release}"]).items():
+    expected = read(release)
+    for path, content in dict(laboratory._for_old_links())[download(release).name].items():
         (tmp_path / Path(path).name).write_bytes(content)
     monkeypatch.setattr(archives, "ARCHIVES", tmp_path)
     monkeypatch.setattr(archives, "SIMULATORS", tmp_path)
-    assert (archives.stories_in(release), simulator_in(release)) == expected
+    assert read(release) == expected
