@@ -47,6 +47,8 @@ TERMS = "consensus_lab.site.terms"
 COPIED_FOLDERS = ("assets", "histories")
 """The folders beside the English pages that the pages of every language link to."""
 WORDS = "words.js"
+LAYOUT_OF_MARKER = {"tour": "home", "playground": "playground", "step": "steps"}
+"""The markers that change the layout of their whole page. `site/theme/main.html` turns the layout into a class."""
 
 Get = Callable[[Part], Made]
 """Provides a part of the site, usually from the cache."""
@@ -67,6 +69,14 @@ def what_search_lacks(code: str) -> str | None:
     if code != CHINESE or find_spec("jieba"):
         return None
     return f"the Chinese search cannot find a word inside a sentence until you install jieba: {install_command('site')}"
+
+
+def with_layout(text: str) -> str:
+    """Add a page's layout to its front matter, if one of its markers needs a special one."""
+    for marker, layout in LAYOUT_OF_MARKER.items():
+        if re.search(rf"^<!--\s*{marker}:", text, re.MULTILINE):
+            return with_entry(text, "layout", layout)
+    return text
 
 
 class Edition:
@@ -117,7 +127,7 @@ class Edition:
             raise BuildFailed(f"{path}: {error}") from None
         # Add a description and the path of the source to the front matter. `framed` then adds the box of goals at the
         # top, and the summary and the exercises at the end.
-        with_front_matter = with_entry(described(source), "source", f"site/{path}")
+        with_front_matter = with_entry(with_layout(described(source)), "source", f"site/{path}")
         text = expand(framed(with_front_matter, path, self._titles), path, get, source)
         text += path_neighbors(self._source("index"), page, self._titles, self._skipped_by_paths)
         text += self._moved_sections(page) + self._outline

@@ -178,6 +178,7 @@
     if (!slide) return hall.close();
     try { await (loading ??= load()); } catch (error) { loading = null; return start.append(` ${error.message}`); }
     if (!hall.open) hall.showModal();
+    document.documentElement.classList.add("presenting");
     go(slide - 1, Number(clicks));
     stage.focus();
   }
@@ -189,6 +190,7 @@
   hall.appendChild(lab.element("div")).append(stage, aside, ...speaker.parts, bar); // a dialog itself cannot fill the screen
   hall.addEventListener("click", () => speaker.blank(false));
   hall.addEventListener("close", () => {
+    document.documentElement.classList.toggle("presenting", hall.open); // it may have opened again since
     hall.classList.remove("hall-blank");
     setDetour(null);
     if (document.fullscreenElement) document.exitFullscreen();

@@ -21,14 +21,16 @@
     if (!wanted && !("opensAtOnce" in button.dataset)) {
       if (!document.body.classList.contains("working")) return;
       document.body.classList.remove("working");
+      document.documentElement.classList.remove("with-workbench");
       return button.focus();
     }
     if (wanted && opened && code !== openedWith) return location.reload(); // a stranger's code shares nothing with one's own
     try {
       if (!opened) openedWith = code;
-      document.body.classList.add("work-opening");
+      document.body.classList.toggle("work-opening", "opensAtOnce" in button.dataset);
       const bench = lab.lesson.bench = await (opened ??= open(button.dataset.lesson, code, !wanted));
       document.body.classList.add("working");
+      document.documentElement.classList.add("with-workbench");
       if (number) history.replaceState(null, "", "#do"); // a reload returns to the exercise that the student has reached by then
       const isSearchResult = new URLSearchParams(location.search).has("h"), anchor = !wanted && (location.hash || isSearchResult) ? location.hash.slice(1) : null;
       await bench.appear(bench.lesson.exercises[number - 1], anchor);

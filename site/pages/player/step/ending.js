@@ -52,6 +52,9 @@
       const control = target instanceof Element ? target.closest("button") : null;
       pressed = control && { control, top: control.getBoundingClientRect().top, scrolled: scrollY };
     });
+    // Unlike the pointer events, these two stay with the place of a tap after the finger has been lifted.
+    board.addEventListener("mouseenter", () => document.body.classList.add("over-own-board"));
+    board.addEventListener("mouseleave", () => document.body.classList.remove("over-own-board"));
     new ResizeObserver(() => {
       if (!pressed || pressed.scrolled !== scrollY) return; // The reader has scrolled elsewhere since.
       if (!pressed.control.getClientRects().length) return; // The button is gone.
