@@ -28,46 +28,94 @@ extra:
   alternate: # from the folder of this language to each
     - {name: English, link: "", lang: en}
     - {name: 中文, link: zh/, lang: zh}
-extra_css: [figures/board.css, player/look.css, player/page.css, player/player.css, player/laboratory.css, player/home.css, player/widget.css, player/practise.css, player/shell.css, player/offline.css, player/playground.css, player/slides.css, player/code.css, player/lesson/lesson.css, player/step/step.css]
-extra_javascript: # in this order: plain scripts, because modules do not load from files
-  - player/words.js
-  - player/loading.js
-  - player/access.js
-  - player/keys.js
-  - player/code/source.js
-  - player/lesson/storage.js
-  - player/lesson/passes.js
-  - player/course.js
-  - player/progress.js
-  - player/story.js
-  - player/geometry.js
-  - player/diagram.js
-  - player/nodes.js
-  - player/blend.js
-  - player/board.js
-  - player/widget.js
-  - player/steps.js
-  - player/python.js
-  - player/grader.js
-  - player/menu.js
-  - player/question.js
-  - player/code.js
-  - player/handles.js
-  - player/actions.js
-  - player/laboratory.js
-  - player/legend.js
-  - player/player.js
-  - player/links.js
-  - player/playground.js
-  - player/home.js
-  - player/tour.js
-  - player/paths.js
-  - player/shell.js
-  - player/practise.js
-  - player/offline-copy.js
-  - player/offline.js
-  - player/lesson/entry.js
-  - player/step/entry.js
+  bundles: # Each of these files is made by joining others, in this order. See consensus_lab/site/bundles.py.
+    player/page.bundle.css: # for every page
+      - player/look.css
+      - player/page.css
+      - player/player.css
+      - player/laboratory.css
+      - player/home.css
+      - player/widget.css
+      - player/practise.css
+      - player/shell.css
+      - player/offline.css
+      - player/playground.css
+      - player/slides.css
+      - player/code.css
+      - player/lesson/lesson.css
+      - player/step/step.css
+    player/page.bundle.js: # for every page
+      - player/words.js
+      - player/loading.js
+      - player/access.js
+      - player/keys.js
+      - player/code/source.js
+      - player/storage.js
+      - player/lesson/passes.js
+      - player/course.js
+      - player/progress.js
+      - player/story.js
+      - player/geometry.js
+      - player/diagram.js
+      - player/nodes.js
+      - player/blend.js
+      - player/board.js
+      - player/widget.js
+      - player/steps.js
+      - player/python.js
+      - player/grader.js
+      - player/menu.js
+      - player/question.js
+      - player/code.js
+      - player/handles.js
+      - player/actions.js
+      - player/laboratory.js
+      - player/legend.js
+      - player/player.js
+      - player/links.js
+      - player/playground.js
+      - player/home.js
+      - player/tour.js
+      - player/paths.js
+      - player/shell.js
+      - player/practise.js
+      - player/offline-copy.js
+      - player/offline.js
+      - player/lesson/entry.js
+      - player/step/entry.js
+    player/work.bundle.js: # for steps, and for a lesson's workbench
+      - player/lesson/parts.js
+      - player/lesson/work.js
+      - player/lesson/marks.js
+      - player/lesson/files.js
+      - player/lesson/handing-in.js
+      - player/lesson/versions.js
+      - player/lesson/drawing.js
+      - player/lesson/clicks.js
+      - player/lesson/own-runs.js
+    player/step.bundle.js: # for steps
+      - player/step/methods.js
+      - player/step/desk.js
+      - player/step/runs.js
+      - player/step/shell.js
+      - player/step/story.js
+      - player/step/turn.js
+      - player/step/report.js
+      - player/step/writing.js
+      - player/step/clicking.js
+      - player/step/card.js
+      - player/step/ending.js
+      - player/step/trial.js
+      - player/step/system.js
+    player/workbench.bundle.js: # for a lesson's workbench
+      - player/lesson/engine.js
+      - player/lesson/task.js
+      - player/lesson/verdict.js
+      - player/lesson/share.js
+      - player/lesson/layout.js
+      - player/lesson/workbench.js
+extra_css: [figures/board.css, player/page.bundle.css]
+extra_javascript: [player/page.bundle.js] # a plain script, because modules do not load from files
 markdown_extensions:
   - admonition
   - attr_list

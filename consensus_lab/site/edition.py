@@ -11,7 +11,7 @@ import json
 import re
 import shutil
 from collections.abc import Callable, Iterable
-from functools import cached_property
+from functools import cached_property, partial
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
@@ -21,6 +21,7 @@ from consensus_lab.language.catalogue import ENGLISH, translations
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.site import handouts
+from consensus_lab.site.bundles import bundles_of, joined
 from consensus_lab.site.cache.store import Made, Part, Product
 from consensus_lab.site.figures import FOLDER, STYLE, file_stem, legend_script, style_sheet
 from consensus_lab.site.home import course_outline, pages_of_lessons_in_steps, path_neighbors, with_own_lessons
@@ -244,9 +245,14 @@ class Edition:
         files: dict[str, Callable[[], str]] = {f"{FOLDER}/legend.js": legend_script}
         if self.language == ENGLISH:
             files[STYLE] = style_sheet
+            files |= {path: partial(joined, sources) for path, sources in self._bundles.items()}
         else:
             files[WORDS] = lambda: self._words_script(get)
         return files
+
+    @cached_property
+    def _bundles(self) -> dict[str, list[Path]]:
+        return bundles_of(self.contents.sources)
 
     def _words_script(self, get: Get) -> str:
         """Return the script with the translations that the figures need: of their own texts, and of their stories."""

@@ -68,7 +68,7 @@ def fetch(url: str) -> tuple[int, bytes]:
 
 def test_no_page_loads_anything_from_elsewhere(site):
     loads = {(page.name, url) for page in site.rglob("*.html") for url in head_of(page).loads}
-    assert any(url.endswith("player/player.js") for _, url in loads)
+    assert any(url.endswith("player/page.bundle.js") for _, url in loads)
     assert {(page, url) for page, url in loads if ELSEWHERE.match(url)} == set()
 
 

@@ -43,7 +43,7 @@ def ticks_in(reader, tmp_path: Path):
 
     boxes = "".join(f'<input type="checkbox" id="{name}" data-page="{name}">' for name in ("paxos", "zab"))
     for year in ("2026", "2027"):
-        page_with(tmp_path / year, "lesson/storage.js", "lesson/passes.js", "course.js", body=boxes)
+        page_with(tmp_path / year, "storage.js", "lesson/passes.js", "course.js", body=boxes)
     with serving(tmp_path) as server:
         yield ticked
 

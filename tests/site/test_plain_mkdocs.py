@@ -74,7 +74,7 @@ OF_EACH_KIND = (
     *("figures/board.css", "figures/legend.js", "figures/cluster-n1.js", "figures/tour.svg", "figures/lecture-raft.js"),
     *("zh/figures/widget.two-quorums.js", "work/03_paxos.js", "laboratory/manifest.json", "search/search_index.json"),
     *("figures/ping.answered.js", "figures/ping.answered.txt", "figures/ping.answered.svg"),
-    *("zh/figures/ping.answered.rounds.js", "player/player.js", "laboratory/simulator.tgz"),
+    *("zh/figures/ping.answered.rounds.js", "player/page.bundle.js", "laboratory/simulator.tgz"),
 )
 
 

@@ -4,12 +4,11 @@
 (function (lab) {
   "use strict";
 
-  const PARTS = ["parts", "work", "marks", "engine", "task", "drawing", "clicks", "own-runs", "verdict", "files", "handing-in", "versions", "share", "layout", "workbench"];
   let opened = null, openedWith = null;
   lab.lesson = {};
 
   async function open(name, code, isLooking) {
-    const scripts = ["lesson/workbench.css", ...(lab.Grader ? [] : ["grader.js"]), ...PARTS.map((part) => `lesson/${part}.js`)];
+    const scripts = ["lesson/workbench.css", ...(lab.Grader ? [] : ["grader.js"]), "work.bundle.js", "workbench.bundle.js"];
     const [lesson] = await Promise.all([lab.fetchStory(name, `work/${name}.js`), lab.loadEditor(), ...scripts.map(lab.loadScript)]);
     const linked = code ? await lab.lesson.agreedCode(code) : null;
     if (code && !linked) { history.replaceState(null, "", "#do"); openedWith = ""; }

@@ -1,5 +1,5 @@
 // What all steps of a lesson share on a page: the stored work, the grader, and the reader's progress.
-// The record is that of the lesson's page (lesson/storage.js). Steps add one entry to it, `steps`.
+// The record is that of the lesson's page (storage.js). Steps add one entry to it, `steps`.
 (function (lab) {
   "use strict";
 

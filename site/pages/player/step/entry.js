@@ -3,10 +3,7 @@
 (function (lab) {
   "use strict";
 
-  const SCRIPTS = [
-    ...["parts", "work", "marks", "files", "handing-in", "versions", "drawing", "clicks", "own-runs"].map((name) => `lesson/${name}.js`),
-    ...["methods", "desk", "runs", "shell", "story", "turn", "report", "writing", "clicking", "card", "ending", "trial", "system"].map((name) => `step/${name}.js`),
-  ];
+  const SCRIPTS = ["work.bundle.js", "step.bundle.js"]; // site/mkdocs.yml lists their files
   lab.step = {};
 
   /** @param {"Card" | "Ending" | "System"} viewName */

@@ -3,7 +3,7 @@
 (function (lab) {
   "use strict";
 
-  const VERSION = 1, PREFIX = `consensus-lab:${new URL("../../", document.currentScript.src).pathname}:lesson:`;
+  const VERSION = 1, PREFIX = `consensus-lab:${new URL("../", document.currentScript.src).pathname}:lesson:`;
 
   const isText = (value) => typeof value === "string";
   const isMap = (value, fits) => value?.constructor === Object && Object.values(value).every(fits);
