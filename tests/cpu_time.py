@@ -2,12 +2,15 @@
 
 `make test` and `make test-all` load it. A fixture that several tests share, such as the built site, is charged to the
 first test that needs it. No test fails because of its time.
+
+With `--cpu-times=FILE`, it also saves the time of every case, as a table with tabs between its columns.
 """
 
 import os
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from pathlib import Path
 
 import psutil
 import pytest
@@ -66,9 +69,16 @@ def seconds_of(processes: Iterable[psutil.Process]) -> float:
     return seconds
 
 
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--cpu-times", type=Path, metavar="FILE", help="save the CPU time of every case in this file")
+
+
 def pytest_configure(config: pytest.Config) -> None:
-    if not hasattr(config, "workerinput"):
-        config.pluginmanager.register(Summary())
+    if hasattr(config, "workerinput"):
+        return
+    if file := config.getoption("--cpu-times"):
+        config.pluginmanager.register(TimesFile(file))
+    config.pluginmanager.register(Summary())
 
 
 def pytest_collection_finish() -> None:
@@ -86,6 +96,33 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo) -> Itera
     report = yield
     report.cpu_seconds = meter.lap(search=call.duration > WORTH_A_SEARCH or item.stash.get(ENDS_ITS_FILE, False))
     return report
+
+
+class TimesFile:
+    """Writes a row as soon as a case has ended, so that an interrupted run leaves its figures, too.
+
+    The setup has a column of its own, because removing a test doesn't save the time of a fixture that others share.
+    """
+
+    def __init__(self, path: Path) -> None:
+        self.path = path
+        self.in_all: Counter[str] = Counter()
+        self.in_setup: Counter[str] = Counter()
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text("CPU seconds\tof which in setup\ttest\n", encoding="utf-8")
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        seconds = getattr(report, "cpu_seconds", 0.0)
+        self.in_all[report.nodeid] += seconds
+        if report.when == "setup":
+            self.in_setup[report.nodeid] = seconds
+
+    def pytest_runtest_logfinish(self, nodeid: str) -> None:
+        with self.path.open("a", encoding="utf-8") as file:
+            file.write(f"{self.in_all[nodeid]:.2f}\t{self.in_setup[nodeid]:.2f}\t{nodeid}\n")
+
+    def pytest_terminal_summary(self, terminalreporter: "pytest.TerminalReporter") -> None:
+        terminalreporter.line(f"The CPU time of every case is in {self.path}")
 
 
 class Summary:

@@ -41,7 +41,10 @@ def test_a_child_counts_whether_it_has_ended_or_outlives_the_folder(tmp_path: Pa
         "tests/first/deep/test_running.py": STARTING_A_CHILD + RUNNING,
         "tests/second/test_ended.py": STARTING_A_CHILD + ENDED,
     }
-    output = run_suite(tmp_path, "tests.cpu_time", files, "-p", "xdist.plugin", "-n", "1")
+    output = run_suite(tmp_path, "tests.cpu_time", files, "-p", "xdist.plugin", "-n", "1", "--cpu-times=new/times.tsv")
     seconds = {name: float(number) for number, name in re.findall(r"([\d.]+) s  (tests/\w+)$", output, re.MULTILINE)}
     assert seconds.keys() == {"tests/first", "tests/second"}
     assert min(seconds.values()) >= 0.4
+    _heading, *rows = (line.split("\t") for line in (tmp_path / "new/times.tsv").read_text("utf-8").splitlines())
+    assert [test.partition("::")[0] for _, _, test in rows] == list(files)
+    assert min(float(in_all) for in_all, _, _ in rows) >= 0.4
