@@ -1,5 +1,5 @@
 # The commands of the README: `make lab` plays, `make serve` opens the course, `make test` tests.
-# Each makes its own .venv the first time.
+# The first one installs into .venv, with a Python that is new enough, and each repairs that installation after a move.
 # ARGS is passed on:  make lab ARGS=two-phase-commit/commits    make test ARGS='-k torn'
 # PYTHON chooses the interpreter, each with an environment of its own:  make test PYTHON=python3.13
 
@@ -9,6 +9,7 @@ BIN      := $(VENV)/bin
 CACHE    := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)
 SITE_DIR ?= $(CACHE)/consensus-lab/site
 PIP      := $(BIN)/python -P -m pip install -q --no-compile --disable-pip-version-check -c constraints.txt
+TIMES    ?= $(CACHE)/consensus-lab/cpu-times/$@.tsv
 
 # pip would spend a minute on compiling modules that nobody imports. Python compiles the others when they are first used.
 unexport PYTHONDONTWRITEBYTECODE
@@ -33,46 +34,47 @@ help:
 	@echo "make bench     time the screen, the simulator, the checker and the network"
 	@echo "make fuzz      feed the server's readers any bytes, for ten minutes (ARGS: seconds, readers)"
 
-lab: $(VENV)/.installed
+lab: ready
 	@$(BIN)/consensus-lab play $(ARGS)
 
-serve: $(VENV)/.installed-site
+serve: ready-site
 	@$(BIN)/consensus-lab site $(ARGS)
 
 # Many tests start processes that write no compiled modules, and start faster if they find them.
 COMPILE        := $(BIN)/python -m compileall -q consensus_lab $(VENV)/lib/*/site-packages/hypothesis
 PYTEST_OPTIONS := -q -p tests.early_failures --dist loadfile --no-loadscope-reorder --timeout=1200
 PYTEST         := $(COMPILE) && $(BIN)/python -m pytest $(PYTEST_OPTIONS)
+TIMED           = -p tests.cpu_time --cpu-times="$(TIMES)"
 # Tests of real servers mostly wait for them, so the long tests get one worker more than there are cores.
-WORKERS ?= $(shell $(PYTHON) -c 'import os; print(min(os.cpu_count() or 1, 10) + 1)')
+WORKERS ?= $(shell $(BIN)/python -c 'import os; print(min(os.cpu_count() or 1, 10) + 1)')
 
 # tests/kinds_of_tests.py defines the three tiers: test, test-all and soak.
-test: $(VENV)/.installed-test
-	@$(PYTEST) -p tests.cpu_time -n auto -m "not long" $(ARGS)
+test: ready-test
+	@$(PYTEST) $(TIMED) -n auto -m "not long" $(ARGS)
 
-test-all: $(VENV)/.installed-test
-	@$(PYTEST) -p tests.cpu_time -n $(WORKERS) $(ARGS)
+test-all: ready-test
+	@$(PYTEST) $(TIMED) -n $(WORKERS) $(ARGS)
 
-soak: $(VENV)/.installed-test
+soak: ready-test
 	@$(COMPILE) && $(BIN)/python -m tests.soak $(PARTS:%=--part=%) $(SEED:%=--seed=%) $(if $(AGAIN),--again) \
 	  $(PYTEST_OPTIONS) -n auto $(ARGS)
 
-soak-fixed: $(VENV)/.installed-test
-	@$(PYTEST) -p tests.cpu_time -n $(WORKERS) --all-cases $(FOLDER) $(ARGS)
+soak-fixed: ready-test
+	@$(PYTEST) $(TIMED) -n $(WORKERS) --all-cases $(FOLDER) $(ARGS)
 
-test-ensemble: $(VENV)/.installed-test
+test-ensemble: ready-test
 	@$(BIN)/python -m tests.ensemble $(ARGS)
 
 # A terminal of macOS lets a process open 256 files.
-test-macos: $(VENV)/.installed-test
+test-macos: ready-test
 	@ulimit -Sn 256 && export PYTHONPATH="$(CURDIR)/tests/compatibility/macos" && \
 	  $(PYTEST) -n auto -m "not long" $(ARGS)
 	$(if $(ARGS),,@$(MAKE) test-macos ARGS=tests/compatibility/live/course.py)
 
-test-windows: $(VENV)/.installed-test
+test-windows: ready-test
 	@$(BIN)/python -m tests.compatibility.wine "$(CACHE)/consensus-lab/wine" $(ARGS)
 
-check: $(VENV)/.installed-test
+check: ready-test
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/mypy --strict
@@ -80,38 +82,71 @@ check: $(VENV)/.installed-test
 	$(BIN)/python -m tests.javascript
 	$(BIN)/python -m pytest -q tests/packaging/test_tree.py
 
-sentences: $(VENV)/.installed-test
+sentences: ready-test
 	@$(BIN)/python -m tests.sentences $(ARGS)
 
-site book: $(VENV)/.installed-test
+site book: ready-test
 	@$(BIN)/python -m consensus_lab.site "$(SITE_DIR)" --url "$(SITE_URL)" --edit "$(SITE_EDIT)" $(if $(filter book,$@),--book)
 	@echo "The site is in $(SITE_DIR)$(if $(filter book,$@), with book.pdf and zh/book.pdf)"
 
-bench: $(VENV)/.installed-test
+bench: ready-test
 	@$(BIN)/python -m tests.bench $(ARGS)
 
-fuzz: $(VENV)/.installed-test
+fuzz: ready-test
 	@$(PIP) -e '.[fuzz]'
 	@$(BIN)/python -m tests.parsers $(ARGS)
 
-$(VENV)/.installed: pyproject.toml constraints.txt | $(BIN)/pip
+# -- the installation --------------------------------------------------------------------------------------------------
+
+.PHONY: ready ready-site ready-test new-venv
+ready: $(VENV)/.installed
+ready-site: $(VENV)/.installed-site
+ready-test: $(VENV)/.installed-test
+ready ready-site ready-test:
+	@$(BIN)/python -P consensus_lab/editable_install.py
+
+IS_NEW_ENOUGH := import sys; sys.exit(sys.version_info < (3, 11))
+# The environment may be missing or unfinished, and its Python may be too old or have been uninstalled.
+NEW_VENV := $(shell $(BIN)/python -I -c 'import pip; $(IS_NEW_ENOUGH)' >/dev/null 2>&1 || echo new-venv)
+
+$(VENV)/.installed: pyproject.toml constraints.txt $(NEW_VENV)
+	@echo "Installing into $(VENV)"
 	@$(PIP) -e .
 	@touch $@
 
-$(VENV)/.installed-site: pyproject.toml constraints.txt | $(BIN)/pip
+$(VENV)/.installed-site: pyproject.toml constraints.txt $(NEW_VENV)
 	@echo "Installing into $(VENV)"
 	@$(PIP) -e '.[site]'
 	@touch $@ $(VENV)/.installed
 
-$(VENV)/.installed-test: pyproject.toml constraints.txt | $(BIN)/pip
+$(VENV)/.installed-test: pyproject.toml constraints.txt $(NEW_VENV)
+	@echo "Installing into $(VENV)"
 	@$(PIP) -e '.[test]'
 	@touch $@ $(VENV)/.installed $(VENV)/.installed-site
 
-$(BIN)/pip:
-	@command -v $(PYTHON) >/dev/null || \
-	  { echo "There is no '$(PYTHON)' here. Install Python 3.11 or newer (apt install python3 python3-venv)." >&2; exit 1; }
-	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || \
-	  { echo "'$(PYTHON)' is older than Python 3.11. Name a newer one: make PYTHON=python3.12 ..." >&2; exit 1; }
-	@$(PYTHON) -P -c 'import venv, ensurepip' 2>/dev/null || \
-	  { echo "'$(PYTHON)' cannot make a virtual environment. Install the missing part: apt install python3-venv" >&2; exit 1; }
-	@$(PYTHON) -P -m venv $(VENV)
+# A Mac's own python3 is 3.9. Homebrew and python.org install newer ones here, which a shell may not have on its PATH.
+ELSEWHERE := /opt/homebrew/bin/python3 /usr/local/bin/python3 /Library/Frameworks/Python.framework/Versions/3.*/bin/python3
+ifeq ($(PYTHON),python3)
+CANDIDATES := python3 $(addprefix python3.,14 13 12 11 15 16 17) python $(ELSEWHERE)
+NOT_FOUND  := No Python 3.11 or newer was found.
+else
+CANDIDATES := $(PYTHON)
+NOT_FOUND  := '$(PYTHON)' is missing, or older than Python 3.11.
+endif
+# Only an environment whose Python is unusable is emptied. One that merely lacks pip keeps its packages.
+CLEAR = $(shell test -f $(VENV)/pyvenv.cfg && ! $(BIN)/python -c '$(IS_NEW_ENOUGH)' >/dev/null 2>&1 && echo --clear)
+
+new-venv:
+	@incomplete=; \
+	for python in $(CANDIDATES); do \
+	  "$$python" -c '$(IS_NEW_ENOUGH)' >/dev/null 2>&1 || continue; \
+	  if "$$python" -P -c 'import venv, ensurepip' 2>/dev/null; then \
+	    exec "$$python" -P -m venv $(CLEAR) $(VENV); \
+	  fi; \
+	  incomplete=$${incomplete:-$$python}; \
+	done; \
+	advice="Install Python from https://www.python.org/downloads/, or use uv as the README describes."; \
+	if [ -z "$$incomplete" ]; then echo "$(NOT_FOUND) $$advice" >&2; exit 1; fi; \
+	if command -v apt-get >/dev/null; then advice="Install the missing part: apt install $${incomplete##*/}-venv"; fi; \
+	echo "'$$incomplete' cannot make a virtual environment. $$advice" >&2; \
+	exit 1

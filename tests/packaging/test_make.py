@@ -12,49 +12,70 @@ from tests.conftest import REPO, needs
 pytestmark = pytest.mark.long
 
 # A make that runs these tests hands its own ARGS and PYTHON down through these.
-OF_AN_OUTER_MAKE = ("MAKEFLAGS", "MAKELEVEL", "MAKEOVERRIDES", "MFLAGS", "ARGS", "PYTHON", "VENV")
+OF_AN_OUTER_MAKE = ("MAKEFLAGS", "MAKELEVEL", "MAKEOVERRIDES", "MFLAGS", "ARGS", "PYTHON", "TIMES", "VENV")
 
 
-def make(*arguments: str) -> subprocess.CompletedProcess[str]:
-    environment = {name: value for name, value in os.environ.items() if name not in OF_AN_OUTER_MAKE}
+def make(*arguments: str, **variables: str) -> subprocess.CompletedProcess[str]:
+    environment = {name: value for name, value in os.environ.items() if name not in OF_AN_OUTER_MAKE} | variables
     command = [needs("make"), *arguments]
-    return subprocess.run(command, cwd=REPO, env=environment, capture_output=True, text=True, timeout=60, check=False)
+    return subprocess.run(command, cwd=REPO, env=environment, capture_output=True, text=True, check=False)
 
 
-def python_without(tmp_path: Path, refused: str) -> Path:
-    """A python3 that fails whatever mentions `refused`, as an interpreter without that part does."""
-    python = tmp_path / "bin" / "python3"
-    python.parent.mkdir()
+def python_without(tmp_path: Path, refused: str, name: str = "python3") -> Path:
+    """A Python that fails whatever mentions `refused`, as an interpreter without that part does."""
+    python = tmp_path / "bin" / name
+    python.parent.mkdir(exist_ok=True)
     python.write_text(f'#!/bin/sh\ncase "$*" in *{refused}*) exit 1;; esac\nexec "{sys.executable}" "$@"\n', "utf-8")
     python.chmod(0o755)
     return python
 
 
+def make_with_only(tmp_path: Path, goal: str) -> subprocess.CompletedProcess[str]:
+    """Run make on a machine whose only programs are those in `tmp_path / "bin"`."""
+    return make(goal, "ELSEWHERE=", f"VENV={tmp_path / 'venv'}", PATH=str(tmp_path / "bin"))
+
+
 @pytest.mark.parametrize("goal", ["lab", "serve", "test", "check", "site"])
-def test_without_venv_the_message_names_the_package_to_install(tmp_path: Path, goal: str):
-    made = make(goal, f"PYTHON={python_without(tmp_path, 'ensurepip')}", f"VENV={tmp_path / 'venv'}")
+def test_without_venv_the_message_names_apt_only_where_there_is_one(tmp_path: Path, goal: str):
+    python_without(tmp_path, "ensurepip")
+    made = make_with_only(tmp_path, goal)
     assert made.returncode != 0
-    assert "cannot make a virtual environment. Install the missing part: apt install python3-venv" in made.stderr
+    assert "cannot make a virtual environment. Install Python from" in made.stderr
+    (tmp_path / "bin" / "apt-get").touch(0o755)
+    assert "Install the missing part: apt install python3-venv" in make_with_only(tmp_path, goal).stderr
     assert not (tmp_path / "venv").exists()
 
 
 def test_an_old_python_is_refused_with_a_message(tmp_path: Path):
-    made = make("test", f"PYTHON={python_without(tmp_path, 'version_info')}", f"VENV={tmp_path / 'venv'}")
+    python_without(tmp_path, "version_info")
+    made = make_with_only(tmp_path, "test")
     assert made.returncode != 0
-    assert "is older than Python 3.11. Name a newer one: make PYTHON=python3.12" in made.stderr
+    assert "No Python 3.11 or newer was found. Install Python from" in made.stderr
 
 
-def test_without_python_there_is_a_message(tmp_path: Path):
+def test_a_newer_python_is_found_and_replaces_an_environment_whose_python_is_gone(tmp_path: Path):
+    python_without(tmp_path, "version_info")
+    python_without(tmp_path, "ensurepip", "python3.14")
+    (tmp_path / "bin" / "python3.12").symlink_to(os.path.realpath(sys.executable))
+    python = tmp_path / "venv" / "bin" / "python"
+    python.parent.mkdir(parents=True)
+    python.symlink_to(tmp_path / "uninstalled")
+    (tmp_path / "venv" / "pyvenv.cfg").touch()
+    assert make_with_only(tmp_path, "new-venv").returncode == 0
+    assert python.samefile(sys.executable)
+
+
+def test_a_python_that_was_named_is_not_replaced_by_another(tmp_path: Path):
     made = make("lab", "PYTHON=no-such-python", f"VENV={tmp_path / 'venv'}")
     assert made.returncode != 0
-    assert "There is no 'no-such-python' here. Install Python 3.11 or newer" in made.stderr
+    assert "'no-such-python' is missing, or older than Python 3.11" in made.stderr
 
 
 @pytest.fixture
 def installed(tmp_path: Path) -> str:
     """VENV=... naming an environment in which everything was installed a moment ago."""
-    (tmp_path / "bin").mkdir()
-    for name in ("bin/pip", ".installed", ".installed-site", ".installed-test"):
+    python_without(tmp_path, "nothing", "python")
+    for name in (".installed", ".installed-site", ".installed-test"):
         (tmp_path / name).touch()
     return f"VENV={tmp_path}"
 
