@@ -12,6 +12,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+from packaging.requirements import Requirement
+
 from tests.compatibility.environments import requirements
 from tests.compatibility.short_set import REPO
 
@@ -44,6 +46,14 @@ def wine(folder: Path, *command: object) -> int:
     return running.returncode
 
 
+def pins_for_windows() -> list[str]:
+    """The lines of constraints.txt that apply there. pip would read their conditions for the Python that runs it."""
+    there = {"python_version": VERSION, "python_full_version": f"{VERSION}.0", "sys_platform": "win32", "os_name": "nt"}
+    lines = (REPO / "constraints.txt").read_text("utf-8").splitlines()
+    pins = [Requirement(line) for line in lines if not line.startswith("#")]
+    return [f"{pin.name}{pin.specifier}" for pin in pins if pin.marker is None or pin.marker.evaluate(there)]
+
+
 def install(folder: Path) -> None:
     """Install what is missing or outdated. The package itself is read where it stands."""
     packages, done = folder / "venv/Lib/site-packages", folder / "installed"
@@ -59,7 +69,8 @@ def install(folder: Path) -> None:
             sys.exit("Wine cannot run the Python for Windows")
         pip = [sys.executable, "-m", "pip", "install", "-q", "--no-compile", "--target", packages]
         for_windows = ["--platform", "win_amd64", "--python-version", VERSION, "--only-binary", ":all:"]
-        subprocess.run([*pip, *for_windows, "-c", REPO / "constraints.txt", *wanted], check=True)
+        (folder / "constraints.txt").write_text("\n".join(pins_for_windows()), "utf-8")
+        subprocess.run([*pip, *for_windows, "-c", folder / "constraints.txt", *wanted], check=True)
         subprocess.run([*pip, *for_windows, "--no-deps", "--upgrade", *FOR_WINE], check=True)
         subprocess.run([*pip, "--no-deps", REPO], check=True)  # for the entry point of the fixtures
         shutil.rmtree(packages / "consensus_lab")

@@ -42,6 +42,10 @@ class Sys(ModuleType):
     def __new__(cls, *arguments: Any) -> Any:
         return ModuleType(*arguments)  # importlib makes each module with `type(sys)`
 
+    def __getattr__(self, name: str) -> Any:
+        """Without this method, Python 3.14 soon reads `sys.platform` from the dictionary, and skips the property."""
+        raise AttributeError(f"module 'sys' has no attribute {name!r}")
+
     @property
     def platform(self) -> str:
         asker = sys._getframe(1).f_globals.get("__package__") or ""
