@@ -37,7 +37,6 @@ def command(lessons: tuple[str, ...], port: int, no_open: bool) -> None:
     """
     # These imports are delayed, because building the site imports all commands to list them.
     from consensus_lab.site.build import require_tools
-    from consensus_lab.site.edition import what_search_lacks
     from consensus_lab.site.handouts import own_lessons
     from consensus_lab.site.publishing.contents import Addresses, Contents
     from consensus_lab.site.publishing.local import Application, SiteServer
@@ -52,8 +51,6 @@ def command(lessons: tuple[str, ...], port: int, no_open: bool) -> None:
     with SiteServer(port) as server, suppress(KeyboardInterrupt):
         url = server.address + language_path
         click.echo(f"The course is at {url} until you press Ctrl-C.")
-        if note := what_search_lacks(wanted()):
-            click.echo(f"Note: {note}", err=True)
         with closing(Status()) as status, Preview(contents, status.say, status.show_progress, wanted()) as preview:
             server.set_app(Application(preview))
             if not no_open:

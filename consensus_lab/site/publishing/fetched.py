@@ -38,8 +38,10 @@ def python_files(contents: Contents) -> Fetched:
 
 
 def editor_files(contents: Contents) -> Fetched:
-    """Return the editor."""
-    return _written_by(add_editor)
+    """Return the editor. Most students have no Node.js and need none, so only a failure with Node.js gets a note."""
+    fetched = _written_by(add_editor)
+    has_node = shutil.which("node") and shutil.which("npm")
+    return fetched if has_node else fetched._replace(note=None)
 
 
 def font_files(contents: Contents) -> Fetched:
