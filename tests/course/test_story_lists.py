@@ -43,3 +43,10 @@ def test_a_protocols_stories_are_in_the_order_of_the_chapters(protocol):
     numbers = first_chapters()
     names = [name for name in listed_stories() if name.startswith(f"{protocol}/") and name in numbers]
     assert names == sorted(names, key=numbers.get), "order them with first_stories in the protocol.toml"
+
+
+@pytest.mark.parametrize("protocol", ["two-phase-commit", "election", "zab"])
+def test_a_chapter_that_shows_all_its_stories_lacks_none(protocol):
+    names = {name for name in scenario_files() if name.startswith(f"{protocol}/")}
+    assert names
+    assert names - set(stories_in(protocol)) == set(), f"add <!-- trace: STORY --> to {protocol}.md in both languages"
