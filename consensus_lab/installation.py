@@ -21,7 +21,7 @@ from functools import cache
 from importlib.util import find_spec
 from pathlib import Path
 
-from consensus_lab.language.command_lines import shell_line
+from consensus_lab.language.command_lines import shell_line, shell_program
 
 # These are the two groups of entry points.
 PROTOCOLS = "consensus_lab.protocols"
@@ -115,7 +115,6 @@ def install_command(extra: str) -> str:
 def command_to_install(*libraries: str) -> str:
     """Return the shell command that installs these libraries, for the Python that is running."""
     if find_spec("pip"):
-        installer = [sys.executable, "-m", "pip", "install"]
-    else:  # An environment without pip was made by uv.
-        installer = ["uv", "pip", "install", "--python", sys.executable]
-    return shell_line([*installer, *libraries])
+        return f"{shell_program(sys.executable)} -m pip install {shell_line(libraries)}"
+    # An environment without pip was made by uv.
+    return shell_line(["uv", "pip", "install", "--python", sys.executable, *libraries])

@@ -6,6 +6,7 @@ import re
 import shutil
 import signal
 import subprocess
+import sysconfig
 import tempfile
 import uuid
 from collections import defaultdict
@@ -17,16 +18,23 @@ from typing import NoReturn
 
 import pytest
 
-from consensus_lab.kernel.message import defaults_of
-from consensus_lab.kernel.notation import without_defaults
-from consensus_lab.sim.trace_files import Filing, filing
-from tests import kinds_of_tests
+from tests.missing_tools import require_test_tools, stop_for_lack_of
+
+try:
+    from consensus_lab.kernel.message import defaults_of
+    from consensus_lab.kernel.notation import without_defaults
+    from consensus_lab.sim.trace_files import Filing, filing
+    from tests import kinds_of_tests
+except ModuleNotFoundError as error:
+    stop_for_lack_of(error.name)
 
 # Run in the background the suite may have to ignore Ctrl-C, and what is ignored here its children would ignore, too.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
 os.environ["CONSENSUS_LAB_LANG"] = "en"  # whatever the locale of this machine is
 os.environ["CONSENSUS_LAB_MIRROR"] = "off"  # no test downloads from the real CDN, even if npm fails
+# As in an activated environment, or the screens would show the path of each command.
+os.environ["PATH"] = os.pathsep.join([sysconfig.get_path("scripts"), os.environ.get("PATH", os.defpath)])
 
 # All tests of a process share the folder, because one that changes the environment cannot use tests/grading/warm.py.
 SETTINGS = Path(tempfile.gettempdir(), f"consensus-lab-settings-{uuid.uuid4().hex}")
@@ -58,6 +66,13 @@ def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginMa
     if os.name == "nt":
         pluginmanager.import_plugin("tests.on_windows")
     parser.addoption("--record", action="store_true", help="write golden files anew; then read the diff before commit")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    """Parts of the suite also run in environments that lack the test tools, so only the whole suite asks for them."""
+    selected = {Path(os.path.abspath(argument)) for argument in config.args}
+    if selected & {REPO, REPO / "tests"}:
+        require_test_tools()
 
 
 @pytest.fixture(autouse=True)
@@ -144,6 +159,8 @@ def needs(tool: str) -> str:
 
 def missing(reason: str) -> NoReturn:
     """End the test, which cannot run here: a skip for a visitor, a failure where every real part is owed."""
+    if shutil.which("apt-get") is None:
+        reason = reason.partition(": apt install ")[0]
     if os.environ.get("CONSENSUS_LAB_REQUIRE_ALL") == "1":
         pytest.fail(reason, pytrace=False)
     pytest.skip(reason)
@@ -156,7 +173,7 @@ def needs_python(version: str) -> str:
         python = shutil.which(os.environ.get(NEWEST, ""))
         is_newer = python and version_of(python) > tuple(map(int, NUMBERED[-1].split(".")))
         return python if is_newer else missing(f"needs a Python newer than {NUMBERED[-1]}: {how}")
-    how = f"apt install python{version}, or pyenv install {version}"
+    how = f"put python{version} on PATH, or run `pyenv install {version}`"
     return pythons().get(version) or missing(f"needs Python {version}: {how}")
 
 

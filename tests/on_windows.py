@@ -25,6 +25,7 @@ LEFT_OUT = {
         test_what_is_read_is_made_durable_first
     """,
     "it expects a path with slashes, or an error in the words of Unix": """
+        language/test_typed_commands.py
         test_a_command_fits_the_terminal
         test_a_disk_error_is_reported
         test_a_trace_that_cannot_be_kept_hides_no_story

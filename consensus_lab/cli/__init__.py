@@ -35,6 +35,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import choose, languages, temporary_choice
 from consensus_lab.language.escaping import guard_streams
 from consensus_lab.language.line_breaks import breaks, columns
+from consensus_lab.language.typed_commands import runnable
 
 HEADINGS = {
     "Watch": {
@@ -435,7 +436,7 @@ def print_plainer_signs() -> None:
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(errors="plainer")
-    guard_streams()
+    guard_streams(for_terminal=partial(runnable, from_any_folder=True))
     # For a Windows console and for ASCII output, click would open streams of its own, which escape nothing. So we
     # replace the two private functions with which click gets its streams.
     click_globals = vars(click.utils)

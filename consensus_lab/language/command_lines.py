@@ -36,6 +36,14 @@ def shell_word(word: object) -> str:
     return f'"{with_doubled_quotes}"'
 
 
+def shell_program(path: object) -> str:
+    """The first word of a command. PowerShell won't run a word that begins with a quote, so each name has its own."""
+    if not is_windows():
+        return shell_word(path)
+    names = str(path).split("\\")
+    return "\\".join(shell_word(name) if name else "" for name in names)
+
+
 def shell_line(words: Iterable[object]) -> str:
     """A command of these words."""
     return " ".join(map(shell_word, words))

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 import sys
+from collections.abc import Callable
 from typing import Any, TextIO
 
 CONTROLS = r"\x00-\x08\x0b-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069\ud800-\udfff\ufffe\uffff"
@@ -122,14 +123,15 @@ class EscapingStream:
     text for a terminal must call `escaped` first.
     """
 
-    def __init__(self, stream: TextIO) -> None:
+    def __init__(self, stream: TextIO, reword: Callable[[str], str] = str) -> None:
         self.rich_proxied_file = stream  # the real stream, under the name by which rich looks for it
+        self._reword = reword
 
     def write(self, text: str) -> int:
         if not isinstance(text, str) or text == CLEAR:  # click writes bytes to find out whether a stream takes them
             return self.rich_proxied_file.write(text)
         short = shortened(text) if text.startswith(ERRORS) else text  # only error messages are shortened
-        self.rich_proxied_file.write(STYLE_OR_CONTROL.sub(_keep_style_or_escape, short))
+        self.rich_proxied_file.write(STYLE_OR_CONTROL.sub(_keep_style_or_escape, self._reword(short)))
         return len(text)
 
     def writelines(self, lines: list[str]) -> None:
@@ -139,9 +141,9 @@ class EscapingStream:
         return getattr(self.rich_proxied_file, name)
 
 
-def guard_streams() -> None:
-    """Make all that this process prints harmless from here on. A stream is None if it was closed before the start."""
+def guard_streams(for_terminal: Callable[[str], str] = str) -> None:
+    """Make all that this process prints harmless from here on. `for_terminal` rewords what goes to a terminal."""
     for name in ("stdout", "stderr"):
-        stream = getattr(sys, name)
+        stream = getattr(sys, name)  # None if it was closed before the start
         if stream is not None and not isinstance(stream, EscapingStream):
-            setattr(sys, name, EscapingStream(stream))
+            setattr(sys, name, EscapingStream(stream, for_terminal if stream.isatty() else str))

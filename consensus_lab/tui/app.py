@@ -25,6 +25,7 @@ from consensus_lab.board.tour import TOUR
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.language.typed_commands import runnable
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.claims import BadClaim
 from consensus_lab.scenarios.descriptor import OwnSystem
@@ -192,7 +193,7 @@ class SteppingApp(KeysInOrder):
 
     def say(self, sentence: str) -> None:
         """Show a sentence in the "why" pane, or below the board, until the next key."""
-        self.session.notice = sentence
+        self.session.notice = runnable(sentence)
 
     def ask(self, dialog: Overlay, then: Callable[[Any], object]) -> None:
         """Open a dialog, call `then` with its answer unless it is closed without one, and draw what has changed."""
@@ -692,7 +693,7 @@ class SteppingApp(KeysInOrder):
             self.ask(LeaveDialog(unsaved_count), self._leave)
         else:
             farewell = self.screen.farewell() if isinstance(self.screen, SheetScreen) else ""
-            self.exit(message=Text(farewell) if farewell else None)
+            self.exit(message=Text(runnable(farewell)) if farewell else None)
 
     def _leave(self, should_save: bool) -> None:
         """End the program, and tell how to open the saved branches. If one cannot be saved, stay."""
@@ -702,7 +703,7 @@ class SteppingApp(KeysInOrder):
                 for session in (*self.earlier_sessions, self.session):
                     for branch in unsaved(session):
                         path = save_as_text(session, branch)
-                        instructions.append(how_to_open(path))
+                        instructions.append(runnable(how_to_open(path)))
             except (OSError, BadInput) as error:
                 self._warn(why_not_saved(error))
                 return

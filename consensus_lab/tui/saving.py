@@ -13,6 +13,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.escaping import escaped, shortened
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.language.typed_commands import program_to_type
 from consensus_lab.scenarios.catalogue import refuse_unrepeatable, scenario_files
 from consensus_lab.scenarios.saved_scenario import python_text, scenario_text
 from consensus_lab.sim import WorldTrace
@@ -75,7 +76,8 @@ def _refuse_gaps(session: Session) -> None:
 def how_to_open(path: Path) -> str:
     """Return the message that tells the viewer with which command to open a saved file."""
     if path.suffix == ".py":
-        return tr("Saved as a story and a test: consensus-lab run {path}, or pytest {path}", path=shell_word(path))
+        sentence = "Saved as a story and a test: consensus-lab run {path}, or {pytest} {path}"
+        return tr(sentence, path=shell_word(path), pytest=program_to_type("pytest"))
     return tr("Saved. To open it again: consensus-lab play {path}", path=shell_word(path))
 
 

@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.language.typed_commands import START_OF_A_COMMAND
 from consensus_lab.site.publishing.offline import list_files
 from consensus_lab.site.sources import SOURCES
 from tests.site.test_offline import Files, publish, reader, serving  # noqa: F401
@@ -28,6 +29,20 @@ def page_with(folder: Path, *scripts: str, body: str = "") -> None:
         place.mkdir(exist_ok=True)
         tags = "".join(f'<script src="{up}player/{name}"></script>' for name in ("words.js", *scripts))
         (place / "index.html").write_text(f'<!doctype html><meta charset="utf-8">{body}{tags}')
+
+
+def test_the_local_site_shows_commands_that_the_readers_shell_finds(browser, tmp_path):
+    shutil.copy(SOURCES / "preview" / "commands.js", tmp_path)
+    (tmp_path / "index.html").write_text(
+        "<!doctype html><code>consensus-lab<span> </span>play</code><code>consensus-lab trace 1</code>"
+        "<code-editor><code># consensus-lab grade</code></code-editor>"
+        f'<script src="commands.js" data-program="~/lab" data-command="{START_OF_A_COMMAND.pattern}"></script>'
+    )
+    browser.get((tmp_path / "index.html").as_uri())
+    added_later = "<code><span>consensus-lab</span> <span>zk</span></code>"
+    browser.execute_script("document.body.insertAdjacentHTML('beforeend', arguments[0])", added_later)
+    shown = browser.execute_script("return [...document.querySelectorAll('code')].map((code) => code.textContent)")
+    assert shown == ["~/lab play", "consensus-lab trace 1", "# consensus-lab grade", "~/lab zk"]
 
 
 # -- ticks -------------------------------------------------------------------------------------------------------------

@@ -6,11 +6,13 @@ import importlib.util
 import os
 import re
 import shutil
+import sys
 import zipfile
 from pathlib import Path
 
 from consensus_lab.grading.promises import HYPOTHESIS
 from consensus_lab.installation import python_command
+from consensus_lab.language.command_lines import shell_program
 from consensus_lab.site.fetching.archives import Files, archive, checksum
 from consensus_lab.site.fetching.package_cache import cache_folder, cached, run_in
 
@@ -45,7 +47,9 @@ def _fetch_libraries(workspace: Path) -> Path | str:
     """Return a folder with one archive of the grader's libraries, or a sentence on why pip could not fetch them."""
     pip = _pip_command()
     if not pip:
-        return "pip is not installed; 'python -m ensurepip' installs it, and on Debian 'apt install python3-pip'"
+        with_ensurepip = f"{shell_program(sys.executable)} -m ensurepip"
+        remedy = "apt install python3-pip" if shutil.which("apt-get") else with_ensurepip
+        return f"pip is not installed; to install it, run: {remedy}"
     result = run_in([*pip, "download", "--quiet", "--no-deps", "--only-binary=:all:", *PLATFORM, *LIBRARIES], workspace)
     if result.returncode:
         return f"pip could not fetch pytest and hypothesis; build once with a network: {result.stderr.strip()[-300:]}"

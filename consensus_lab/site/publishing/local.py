@@ -19,6 +19,7 @@ from wsgiref.types import StartResponse, WSGIEnvironment
 
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import ENGLISH
+from consensus_lab.language.typed_commands import START_OF_A_COMMAND, program_to_type
 from consensus_lab.site.edition import COPIED_FOLDERS, folder_name, languages_of
 from consensus_lab.site.publishing import on_demand
 from consensus_lab.site.publishing.fetched import editor_files, font_files, python_files
@@ -40,7 +41,7 @@ TYPES = {
 PLAIN_PATH = re.compile(r"(?:[^./\\:\0][^/\\:\0]*/)*[^./\\:\0][^/\\:\0]*")
 """Matches a relative path that stays inside its folder on every platform, and names nothing hidden."""
 PREVIEW = "preview/"
-"""The folder of `site/` with the script and the styles that only this server adds to a page."""
+"""The folder of `site/` with the scripts and the styles that only this server adds to a page."""
 ARRIVING = json.dumps({"arriving": True})
 """Stands in for Python's manifest while Python is being fetched. The page says so, and asks again."""
 EMPTY_SITEMAP = '<?xml version="1.0" encoding="UTF-8"?><urlset xmlns="http://www.sitemaps.org/schemas/sitemap/0.9"/>'
@@ -151,9 +152,12 @@ class Application:
             status = HTTPStatus.INTERNAL_SERVER_ERROR
             html = _page_that_explains(error)
         folder = self._root + PREVIEW
+        program = program_to_type(from_any_folder=True)
         additions = (
             f'<link rel="stylesheet" href="{folder}preview.css">'
             f'<script defer src="{folder}preview.js" data-version="{version}"></script>'
+            f'<script defer src="{folder}commands.js" data-program="{escape(program)}" '
+            f'data-command="{escape(START_OF_A_COMMAND.pattern)}"></script>'
         )
         return Reply(html.replace("</head>", f"{additions}</head>", 1), ".html", status)
 

@@ -20,6 +20,7 @@ from consensus_lab.board.legend import COLOURS
 from consensus_lab.board.terminal import Span, Spot
 from consensus_lab.language.line_breaks import columns, lines
 from consensus_lab.language.sentences import tr
+from consensus_lab.language.typed_commands import runnable
 from consensus_lab.tui.board.motion import Motion
 from consensus_lab.tui.colours import Colours, colours_of
 from consensus_lab.tui.screens.dialog import Overlay
@@ -51,6 +52,7 @@ class Sheet:
 
     def say(self, text: str, width: int, tone: str = "ink", *, bold: bool = False) -> Sheet:
         """Add a paragraph, broken between words."""
+        text = runnable(text)
         for line in lines(" ".join(text.splitlines()), max(width - 2 * MARGIN, 10)) if text else ():
             self.lines.append([Span(" " * MARGIN), Span(line, tone, bold=bold)])
         return self

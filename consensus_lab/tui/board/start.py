@@ -10,6 +10,7 @@ from consensus_lab.board.terminal import Span, Spot
 from consensus_lab.board.tour import TOUR
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.language.typed_commands import runnable
 from consensus_lab.scenarios.chapters import chapters, key_stories
 from consensus_lab.scenarios.free.boards import free_boards
 from consensus_lab.tui.board.menus import Pressed
@@ -195,7 +196,7 @@ class StartPage(SheetScreen):
         summaries = {each: self._summary(each, width) for each in names}
         foot = Sheet().add(rule).add(summaries[self.chosen].to(max(len(each.lines) for each in summaries.values())))
         foot.say(self.notice, width, "amber")
-        hints = [f"consensus-lab play {self.chosen}"]
+        hints = [runnable(f"consensus-lab play {self.chosen}")]
         if self.chosen in self.key_stories:
             hints.append(tr("★ a lecture needs it"))
         foot.flow(((Span(hint, "grey"), None) for hint in hints), width)

@@ -9,6 +9,7 @@ from itertools import pairwise
 from consensus_lab.board.terminal import Span
 from consensus_lab.board.terminal.canvas import colored
 from consensus_lab.language.line_breaks import WIDE, breaks
+from consensus_lab.language.typed_commands import runnable
 from consensus_lab.tui.board.sheet import MARGIN, Line, Sheet
 
 CODE_TONE = "teal"
@@ -32,14 +33,14 @@ def prose(markdown: str, width: int, *, is_tight: bool = False) -> Sheet:
 
 def paragraph(text: str, width: int, tone: str = "ink", *, bold: bool = False, label: str = "") -> Sheet:
     """One paragraph of Markdown. A `label`, such as a bullet, hangs at its left."""
-    one_line = " ".join(BREAK_IN_CHINESE.sub("", text).split())
+    one_line = " ".join(BREAK_IN_CHINESE.sub("", runnable(text)).split())
     return _wrapped(_spans(LINK.sub(r"\1", one_line), tone, bold), width, Span(label, tone, bold))
 
 
 def verbatim(text: str, width: int, tone: str = CODE_TONE) -> Sheet:
     """Lines that keep their indentation and have no markup, such as code."""
     sheet = Sheet()
-    for line in text.expandtabs(4).splitlines():
+    for line in runnable(text).expandtabs(4).splitlines():
         words = line.lstrip()
         indentation = " " * min(len(line) - len(words), width // 2)
         sheet.add(_wrapped([Span(words, tone)], width, Span(indentation)) if words else Sheet([[]]))

@@ -15,6 +15,7 @@ from typing import NamedTuple, TypeVar
 from consensus_lab.board.slide import Arrow
 from consensus_lab.kernel.cast import CLIENT
 from consensus_lab.language.sentences import tr
+from consensus_lab.language.typed_commands import program_to_type
 from consensus_lab.presentation.picture import Chip, Tone
 from consensus_lab.protocols.zab.messages import address_of
 from consensus_lab.zookeeper.client import ConnectionLoss, NoNodeError
@@ -404,10 +405,11 @@ class Visit:
             "Any ZooKeeper client can use your servers. In another terminal, try our shell, or zkCli, which comes with "
             "Apache's ZooKeeper."
         )
-        code = f"$ consensus-lab zk shell {address}\n$ zkCli.sh -server {address}"
+        code = f"$ {program_to_type(from_any_folder=True)} zk shell {address}\n$ zkCli.sh -server {address}"
         await self._audience.tell(Page(sentence, tr("Enter: connect from Python"), code=code))
 
-        sentence = tr("In Python, use the client kazoo, which was installed with consensus-lab.")
+        python = program_to_type("python", from_any_folder=True)
+        sentence = tr("Start `{python}`, and use the client kazoo, which came with consensus-lab.", python=python)
         program = [
             "from kazoo.client import KazooClient",
             f'zk = KazooClient("{address}")',

@@ -1,0 +1,55 @@
+"""Makes the commands that a screen suggests work in the user's shell, even if `consensus-lab` is not on its PATH.
+
+That is the case after `make lab`, which activates nothing. Sentences, translations and lessons always have the plain
+name. It is replaced with the program's path only where a text is shown, so no file, report or built site gets a path.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import sysconfig
+from contextlib import suppress
+from pathlib import Path
+
+from consensus_lab.language.command_lines import is_windows, shell_program
+
+PROGRAM = "consensus-lab"
+COMMANDS = (
+    "check|completion|contrast|fuzz|grade|kit|learn|lesson|linearizable|lint|new|play|problems|replay|run|scenarios"
+    "|site|sweep|zk|--[a-z]+"
+)
+"""What may follow the name in a command. The name also occurs in sentences, in file formats and in users' paths."""
+START_OF_A_WORD = r"(?:(?<![\w/\\.-])|(?<=\x1b\[\dm)|(?<=\x1b\[\d\dm))"
+"""A place that is not inside a name or a path. The code of a terminal's style ends with a letter, but is no name."""
+START_OF_A_COMMAND = re.compile(rf"{START_OF_A_WORD}{PROGRAM}(?= (?:{COMMANDS})(?![\w/\\]))", re.ASCII)
+
+
+def runnable(text: str, *, from_any_folder: bool = False) -> str:
+    """Return a text whose commands the user can type as they stand. See `program_to_type`."""
+    if PROGRAM not in text:
+        return text
+    return START_OF_A_COMMAND.sub(lambda _: program_to_type(from_any_folder=from_any_folder), text)
+
+
+def program_to_type(name: str = PROGRAM, *, from_any_folder: bool = False) -> str:
+    """Return the word that starts one of this installation's programs in the user's shell.
+
+    A path from the working folder is short enough for a narrow screen. Ask for one that works `from_any_folder` if
+    there is room for it, or if the command is meant for another window.
+    """
+    installed = shutil.which(name, path=sysconfig.get_path("scripts"))
+    on_path = shutil.which(name)
+    # Installers put links, copies or wrappers of our own command on the PATH. But another Python's `pytest` won't do.
+    if installed is None or on_path == installed or (on_path and name == PROGRAM):
+        return name
+    program = Path(installed)
+    if not from_any_folder:
+        with suppress(OSError, ValueError):  # The working folder is deleted, or the program is outside it.
+            relative = program.relative_to(Path.cwd())
+            return shell_program(os.path.join(relative.parent, relative.name))  # which keeps the dot of ./NAME
+    if not is_windows():
+        with suppress(RuntimeError, ValueError):  # There is no home folder, or the program is outside it.
+            return "~/" + shell_program(program.relative_to(Path.home()))
+    return shell_program(program)
