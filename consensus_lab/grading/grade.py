@@ -34,6 +34,7 @@ from consensus_lab.grading.runner.later_release import with_later_release_excuse
 from consensus_lab.grading.runner.stages import StagesInParallel
 from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.workbook import Workbook
+from consensus_lab.installation import command_to_install
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import python_source, read_text
@@ -44,7 +45,7 @@ ABSENT = "not judged, and no points: the file has no exercise {exercise}"
 NOT_STARTED = "not judged, because the tests of {name} could not be started: {last_line}"
 NO_MODULE = (
     "the tests of {name} could not be started, because the Python module {module} is missing. Your file is not the "
-    "cause. Reinstall consensus-lab, or install the package that provides this module: python -m pip install {module}"
+    "cause. Tell your teacher, or reinstall consensus-lab if this is one of the course's lessons."
 )
 NO_TEST = " has no test: a test's name must begin with test_, and its class's name with Test"
 MISSING_MODULE = re.compile(r"No module named '(\w+)")
@@ -169,7 +170,7 @@ def grade_stages(
 
 def _require_pytest() -> None:
     if importlib.util.find_spec("pytest") is None:
-        raise GraderFailed(tr("grading needs pytest: python -m pip install 'pytest>=8,<10'"))
+        raise GraderFailed(tr("grading needs pytest: {command}", command=command_to_install("pytest>=8,<10")))
 
 
 def _with_precautions(

@@ -413,8 +413,9 @@ def test_tests_that_cannot_be_started_are_the_graders_failure(tiny: Lesson):
 
 def test_a_module_that_the_tests_miss_is_named_with_the_remedy(tiny: Lesson):
     (tiny.folder / "test_exercise.py").write_text("import not_installed.part\n", "utf-8")
-    with pytest.raises(grading.GraderFailed, match=r"module not_installed is missing.*pip install not_installed"):
+    with pytest.raises(grading.GraderFailed, match=r"module not_installed is missing.*Tell your teacher") as failure:
         graded(tiny, "return n")
+    assert "pip install" not in str(failure.value), "anybody may have published a package of that name"
 
 
 def test_the_librarys_rule_earns_points_only_from_a_lenient_grader(here: Path):

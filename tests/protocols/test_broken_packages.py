@@ -43,7 +43,9 @@ WHOLE = {
     "__init__.py": CAST,
     "protocol.toml": 'name = "broken"\norder = 1',  # It comes before all protocols of the course.
     "stories/01_idle.txt": "title: Idle\nprotocol: broken\n\nrun\n",
-    "lectures/en/01_broken.lecture": "consensus-lab lecture 3\nrelease: 0.10.0\ntitle: T\npoint: P\nstory broken/idle\n",
+    "lectures/en/01_broken.lecture": (
+        "consensus-lab lecture 3\nrelease: 0.10.0\ntitle: T\npoint: P\nstory broken/idle\n"
+    ),
 }
 DAMAGES = {
     "missing module": {"protocol.toml": REFERENCES},

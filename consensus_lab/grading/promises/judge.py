@@ -63,6 +63,7 @@ from consensus_lab.grading.promises.recorded_cases import Abandoned, NotRecorded
 from consensus_lab.grading.promises.trial import Broken, Picked, Trial, indices
 from consensus_lab.grading.reports import brief
 from consensus_lab.grading.runner import probes
+from consensus_lab.installation import command_to_install
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr
 from consensus_lab.sim.printing import Printed
@@ -78,7 +79,7 @@ The limit is a count and not a time, so that a busy machine reports the same cas
 """
 OTHER_HYPOTHESIS = (
     "not judged: the grader cannot generate its cases with hypothesis {version}. Install the version that it needs: "
-    "python -m pip install hypothesis=={pinned}"
+    "{command}"
 )
 
 # `_without_local_constants` needs two internals of hypothesis. They are looked up before any submission is loaded,
@@ -369,7 +370,8 @@ def _without_local_constants() -> Iterator[None]:
     harmless edit could change a mark. There is no setting for this, so its function is replaced during the search.
     """
     if _CONSTANTS is None:
-        raise NotJudged(tr(OTHER_HYPOTHESIS, version=hypothesis.__version__, pinned=HYPOTHESIS))
+        command = command_to_install(f"hypothesis=={HYPOTHESIS}")
+        raise NotJudged(tr(OTHER_HYPOTHESIS, version=hypothesis.__version__, command=command))
     get_local_constants, make_empty_constants = _CONSTANTS
     previous_home = vars(configuration).get("__hypothesis_home_directory")
     _providers._get_local_constants = make_empty_constants

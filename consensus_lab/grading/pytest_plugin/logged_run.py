@@ -35,6 +35,7 @@ from consensus_lab.grading.runner.control import suspect_error, typo_in
 from consensus_lab.grading.runner.events import Ending
 from consensus_lab.grading.runner.imports import import_ahead, import_from_source
 from consensus_lab.grading.runner.process_limits import Watchdog, limit_memory
+from consensus_lab.installation import command_to_install
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.debugging import breakpoints
 from consensus_lab.scenarios.time_limit import in_browser, processor_time
@@ -44,7 +45,7 @@ from consensus_lab.sim.coverage import Coverage, watcher
 MOST_PRINTED = 2_000  # characters of what a test prints that are kept in the log: the last ones
 OTHER_CASES = (
     "hypothesis {version} is installed, and may generate different cases than your teacher's grader does. To get the "
-    "same grade: python -m pip install hypothesis=={pinned}"
+    "same grade: {command}"
 )
 SKIPPED = (
     "Grading skips the breakpoint in {file}, line {line}. To stop there, add --again to grade, or press d in learn."
@@ -125,7 +126,8 @@ class LoggedRun:
         # HYPOTHESIS is the version that we pin.
         version = getattr(sys.modules.get("hypothesis"), "__version__", HYPOTHESIS)
         if version != HYPOTHESIS:
-            self._log.write({"warning": tr(OTHER_CASES, version=version, pinned=HYPOTHESIS)})
+            command = command_to_install(f"hypothesis=={HYPOTHESIS}")
+            self._log.write({"warning": tr(OTHER_CASES, version=version, command=command)})
 
     def pytest_collection_finish(self, session: pytest.Session) -> None:
         """Start to watch for cheating. At this point the tests are imported, and the submission is not yet."""

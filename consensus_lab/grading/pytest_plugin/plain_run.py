@@ -32,6 +32,7 @@ from consensus_lab.grading.runner.events import CollectedTest
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
+from consensus_lab.language.typed_commands import runnable
 from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.scenarios.user_modules import load_module
 
@@ -84,6 +85,7 @@ class PlainRun:
             module.obj = self._tests_to_collect(module, book)
             return module
         # The file is the lesson's original. It is imported here, so that an error in it is not blamed on the student.
+        sys.path.append(str(book.lesson.folder))  # for the modules beside it, which --import-mode=importlib hides
         module_or_error = _import_tests(module)
         if isinstance(module_or_error, str):
             self._note_inconclusive(why_not_started(book.lesson, module_or_error))
@@ -222,7 +224,7 @@ class PlainRun:
             earned, worth = self._points_of(required or tests)
             terminalreporter.write_line(tr("{earned:>4g} of {worth:<4g} in all", earned=earned, worth=worth))
         for sentence in without_repeats(self._ledger.left_out + self._notes):
-            terminalreporter.write_line(sentence)
+            terminalreporter.write_line(runnable(sentence))
 
     def _points_of(self, tests: list[CollectedTest]) -> tuple[float, float]:
         """Return the points that these tests have earned, and the points that they are worth."""
@@ -238,7 +240,7 @@ class PlainRun:
             for result in report.results:
                 if result.can_be_repeated:
                     for line in report.way_to_see(result):
-                        config.get_terminal_writer().line(line)
+                        config.get_terminal_writer().line(runnable(line))
                     return
 
 
@@ -275,7 +277,7 @@ def _copy_result(test_report: pytest.TestReport, item: pytest.Item, report: Repo
     result = matches[0]
     if _fails_the_grading(result, report):
         test_report.outcome = "failed"
-        test_report.longrepr = result.message
+        test_report.longrepr = runnable(result.message)
     elif result.status != "pass":
         _mark_skipped(test_report, item, result.message)
     test_report.duration = result.duration

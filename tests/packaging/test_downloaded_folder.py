@@ -1,0 +1,82 @@
+"""A student runs `make lab` in a download, and later moves the folder into iCloud. Nothing is ever activated."""
+
+import os
+import re
+import shlex
+import shutil
+import subprocess
+import sys
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from consensus_lab.grading.lessons import course
+from tests.compatibility.test_students_way import PROMPT, run, type_command
+from tests.conftest import REPO, needs
+from tests.packaging.test_make import make
+from tests.tui.steps.terminal_learner import Learner
+
+pytestmark = pytest.mark.long
+
+
+@pytest.fixture(scope="module")
+def moved(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The folder after its move. make has not run there yet."""
+    home = tmp_path_factory.mktemp("home")
+    download = shutil.copytree(REPO, home / "Downloads/the course", ignore=shutil.ignore_patterns(".*", "__pycache__"))
+    made = make("-C", str(download), "lab", "ARGS=--help", f"CANDIDATES={shlex.quote(sys.executable)}")
+    assert made.returncode == 0, made.stderr
+    # Python skips a .pth file that iCloud has marked as hidden. Linux has no such mark.
+    (hidden,) = download.glob(".venv/lib/*/site-packages/*consensus_lab.pth")
+    hidden.unlink()
+    return download.rename(home / "我的 课程")
+
+
+def variables_at(folder: Path) -> dict[str, str]:
+    return {"HOME": str(folder.parent), "PATH": os.defpath, "LANG": "C.UTF-8", "PIP_NO_INDEX": "1"}
+
+
+def shell(folder: Path, line: str) -> subprocess.CompletedProcess[str]:
+    command = [needs("bash"), "-c", line]
+    return subprocess.run(command, cwd=folder, env=variables_at(folder), capture_output=True, text=True, check=False)
+
+
+def test_the_command_grades_from_another_folder(moved: Path):
+    graded = shell(moved, "cd lessons && ../.venv/bin/consensus-lab grade 00_ping/solution.py 1")
+    assert (graded.returncode, graded.stderr) == (0, ""), graded.stdout
+
+
+def test_make_repairs_the_activation_without_a_network(moved: Path):
+    done = shell(moved, "make lab ARGS=--help && . .venv/bin/activate && command -v consensus-lab")
+    assert done.stdout.endswith(f"\n{moved}/.venv/bin/consensus-lab\n"), done.stderr
+
+
+def test_a_command_on_the_screen_can_be_typed(moved: Path, tmp_path: Path):
+    variables = variables_at(moved) | {"PS1": f"{PROMPT} ", "TERM": "xterm-256color"}
+    assignments = [f"{name}={value}" for name, value in variables.items()]
+    bash = shlex.join(["env", "-i", *assignments, "bash", "--norc", "+o", "history", "-i"])
+    with closing(Learner(tmp_path, bash)) as student:
+        run(student, f"cd ~/{shlex.quote(moved.name)}")
+        type_command(student, ".venv/bin/consensus-lab learn start ping")
+        suggestion = re.compile(r"Ask +(.* learn hint 00_ping)")
+        run(student, suggestion.search(student.terminal.wait(suggestion.search))[1])
+
+
+def test_pytest_finds_the_tests_of_every_lesson(moved: Path):
+    collected = shell(moved, ".venv/bin/pytest lessons --collect-only -q")
+    assert collected.returncode == 0, collected.stdout[-2000:]
+    assert set(re.findall(r"lessons/(\w+)/test_exercise.py::", collected.stdout)) == {each.name for each in course()}
+
+
+def test_pytest_grades_a_project_whose_tests_import_a_module_beside_them(moved: Path):
+    graded = shell(moved, ".venv/bin/pytest lessons/20_commit -q")
+    assert graded.returncode == 1, graded.stdout[-2000:]
+    assert re.search(r"\d+ of \d+ +in all", graded.stdout)
+
+
+def test_bare_pytest_stops_at_once_and_says_what_to_run(moved: Path):
+    done = shell(moved, ".venv/bin/pytest")
+    assert (done.returncode, done.stdout) == (pytest.ExitCode.USAGE_ERROR, "")
+    assert "make test" in done.stderr
+    assert "Traceback" not in done.stderr
