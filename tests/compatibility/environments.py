@@ -5,8 +5,11 @@ import sys
 import tomllib
 from pathlib import Path
 
+import pytest
+
 from tests.compatibility.short_set import REPO
 from tests.conftest import missing, needs_python, version_of
+from tests.shared_folders import shared_folder
 
 
 def requirements(*extras: str, with_site: bool = False) -> list[str]:
@@ -40,8 +43,10 @@ def environment(folder: Path, version: str, *wanted: str, by_its_pip: bool = Fal
     return python
 
 
-def built_wheel(folder: Path) -> Path:
-    """Build the wheel of this working tree in a folder, without a download."""
-    options = ["--quiet", "--no-deps", "--no-index", "--no-build-isolation", "--wheel-dir", folder]
-    subprocess.run([sys.executable, "-m", "pip", "wheel", *options, REPO], timeout=600, check=True)
+def built_wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The wheel of this working tree. It is built once for all tests, without a download."""
+    with shared_folder(tmp_path_factory, "wheel") as folder:
+        if not any(folder.glob("*.whl")):
+            options = ["--quiet", "--no-deps", "--no-index", "--no-build-isolation", "--wheel-dir", folder]
+            subprocess.run([sys.executable, "-m", "pip", "wheel", *options, REPO], timeout=600, check=True)
     return next(folder.glob("consensus_lab-*.whl"))

@@ -41,19 +41,24 @@ def pip(*arguments: str | Path) -> None:
 @pytest.fixture(scope="module")
 def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The wheel of this working tree."""
-    return built_wheel(tmp_path_factory.mktemp("wheel"))
+    return built_wheel(tmp_path_factory)
 
 
 @pytest.fixture(scope="module")
 def fresh(wheel: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A new environment that holds the wheel and what it requires."""
-    folder = tmp_path_factory.mktemp("fresh")
+    return environment_with(wheel, tmp_path_factory.mktemp("fresh"), "consensus-lab")
+
+
+def environment_with(wheel: Path, folder: Path, *packages: str) -> Path:
+    """Make an environment that holds the wheel, these packages, and what these packages require."""
     venv.create(folder, symlinks=True)
     pip("--python", folder / "bin" / "python", "install", "--quiet", "--no-compile", "--no-deps", "--no-index", wheel)
     site_packages = next(folder.glob("lib/python3.*/site-packages"))
-    for distribution in required(Requirement("consensus-lab"), path=[str(site_packages), *sys.path]):
-        if distribution.metadata["Name"] != "consensus-lab":
-            link(distribution, site_packages)
+    for package in packages:
+        for distribution in required(Requirement(package), path=[str(site_packages), *sys.path]):
+            if distribution.metadata["Name"] != "consensus-lab":
+                link(distribution, site_packages)
     return folder
 
 
@@ -138,10 +143,51 @@ def test_the_wheel_holds_everything_that_the_repository_would_lend(wheel: Path):
 
 
 def test_the_site_needs_no_further_installation(fresh: Path, tmp_path: Path):
-    environment = home(tmp_path) | {"CONSENSUS_LAB_MIRROR": "off", "PATH": str(fresh / "bin")}
+    environment = home(tmp_path) | {"CONSENSUS_LAB_MIRROR": "off", "CONSENSUS_LAB_LANG": "zh", "PATH": ""}
     with local_site([fresh / "bin" / "consensus-lab"], environment, tmp_path) as address:
         assert 'id="story-one-acceptor"' in fetch(address + "paxos.html")
-        assert "实验" in fetch(address + "zh/lesson-ping.html")
+        lesson = fetch(address + "zh/lesson-ping.html")
+        fetch(address + "laboratory/editor.js")
+    assert "实验" in lesson
+    assert f'data-program="{fresh}/bin/consensus-lab"' in lesson
+    assert re.findall("jieba|plain text area", (tmp_path / "site.log").read_text("utf-8")) == []
+
+
+WITH_FEW_PACKAGES = """
+from importlib.util import find_spec
+
+import pytest
+from kazoo.client import KazooClient
+
+
+def test_the_libraries_of_the_course_are_absent():
+    assert not any(map(find_spec, ["click", "hypothesis", "numpy", "platformdirs", "polib", "rich"]))
+
+
+@pytest.mark.parametrize("fixture", ["zookeeper", "zookeeper_ensemble"])
+def test_a_session_expires(request, fixture):
+    servers = request.getfixturevalue(fixture)
+    zk = KazooClient(servers.hosts, timeout=60, command_retry={"max_tries": -1})
+    zk.start(120)
+    zk.create("/mine", ephemeral=True)
+    servers.expire_session(zk)
+    assert zk.retry(zk.exists, "/mine") is None
+    zk.stop()
+    zk.close()
+"""
+
+
+def test_the_fixtures_need_only_pytest_and_kazoo(wheel: Path, tmp_path: Path):
+    """The guide installs them with --no-deps. Translations need more libraries, so this project's locale is Chinese."""
+    for folder in ("pages", "zh"):
+        assert "pip install --no-deps" in (REPO / "site" / folder / "testing.md").read_text("utf-8")
+    python = environment_with(wheel, tmp_path / "venv", "pytest", "kazoo") / "bin" / "python"
+    (tmp_path / "test_mine.py").write_text(WITH_FEW_PACKAGES, "utf-8")
+    command = [python, "-m", "pytest", "-q", "test_mine.py"]
+    variables = home(tmp_path) | {"LANG": "zh_CN.UTF-8"}
+    done = subprocess.run(command, cwd=tmp_path, env=variables, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert "3 passed" in done.stdout
 
 
 def test_the_output_of_mkdocs_stays_out_of_the_wheel(tmp_path: Path):

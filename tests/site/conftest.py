@@ -14,6 +14,7 @@ import pytest
 
 from consensus_lab.site.build import Addresses, build
 from tests.conftest import missing, needs
+from tests.shared_folders import shared_folder
 from tests.site.successor import also_by_zensical
 
 NEEDLESS = (
@@ -45,13 +46,8 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
         return Path(built)
     if importlib.util.find_spec("material") is None:
         missing("needs mkdocs-material: pip install -e '.[test]'")
-    target = tmp_path_factory.getbasetemp() / "web" / "course"
-    if "PYTEST_XDIST_WORKER" in os.environ:  # whoever comes first builds it for all
-        target = tmp_path_factory.getbasetemp().parent / "web" / "course"
-    target.parent.mkdir(exist_ok=True)
-    fcntl = pytest.importorskip("fcntl")  # the quick tests of this folder run on Windows, too
-    with open(target.with_suffix(".lock"), "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
+    with shared_folder(tmp_path_factory, "web") as folder:
+        target = folder / "course"
         if not target.exists():
             has_zensical = importlib.util.find_spec("zensical") is not None
             with also_by_zensical(zensical_folder(target)) if has_zensical else nullcontext():
@@ -92,7 +88,7 @@ class Quiet(http.server.SimpleHTTPRequestHandler):
         self.wfile.write(page)
 
     def end_headers(self) -> None:
-        self.send_header("Cache-Control", "max-age=3600")  # or each page would ask for its fifty files again
+        self.send_header("Cache-Control", "max-age=3600")  # or each page would ask for its files again
         super().end_headers()
 
     def log_message(self, *arguments: object) -> None:
