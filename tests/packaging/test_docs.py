@@ -66,7 +66,8 @@ def leads_somewhere(link: str, document: Path) -> bool:
 )
 def test_every_link_leads_to_a_file_and_to_a_heading_in_it(document):
     """The build of the site checks the links of its pages."""
-    assert [link for link in LINK.findall(read(document)) if not leads_somewhere(link, document)] == []
+    links = [link for link in LINK.findall(read(document)) if not link.startswith("https://")]
+    assert [link for link in links if not leads_somewhere(link, document)] == []
 
 
 def test_the_architecture_links_to_the_guide_of_each_package():

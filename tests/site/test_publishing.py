@@ -58,7 +58,7 @@ def test_no_page_shows_the_placeholder_when_the_address_is_known():
     assert [page for page, text in pages.items() if "YOUR-HOST" in text] == []
     for folder in ("pages", "zh"):
         home = pages[SOURCES / folder / "install.md"]
-        assert f'pipx install "consensus-lab @ git+{ADDRESS}"' in home
+        assert f'uv tool install "consensus-lab @ git+{ADDRESS}"' in home
         assert "PyPI" in home
 
 
