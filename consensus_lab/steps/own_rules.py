@@ -40,7 +40,7 @@ from pathlib import Path
 from consensus_lab.steps.own_rules import joined, listing, without
 from consensus_lab.scenarios.user_modules import load_module
 
-exercise = load_module(Path({exercise!r}))
+exercise = load_module(Path(__file__).absolute().parents[1] / {exercise!r})
 '''
 ROLE_IN_FILE = (
     "{name} = joined({name!r}, __name__, import_module({base.__module__!r}).{base.__name__}, [{classes}], {rules!r})\n"
@@ -291,7 +291,10 @@ def _with_written_parts(book: Workbook, plan: OwnBoard) -> OwnBoard:
 def _joined_classes(book: Workbook, cast: Cast, parts: Sequence[Part]) -> list[tuple[str, str]]:
     """Write the file with one class for each role. Return the parameters that put these classes into the cast."""
     file = (book.traces / FILE).absolute()
-    text = FILE_HEADER.format(exercise=str(book.exercise.absolute()))
+    exercise = book.exercise.absolute()
+    # Saved runs refer to this file, so it must still find the answers after the lesson's folder has moved.
+    is_in_lessons_folder = exercise.parent == file.parents[1]
+    text = FILE_HEADER.format(exercise=exercise.name if is_in_lessons_folder else str(exercise))
     code = ExerciseCode(book.lesson, book.text)
     parameters = []
     for role in dict.fromkeys(part.role for part in parts):

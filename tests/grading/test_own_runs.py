@@ -22,6 +22,7 @@ from consensus_lab.kernel.cast import cast_words
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.protocols.two_phase_commit.messages import Yes
 from consensus_lab.scenarios.replay import recorded_scenario
+from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.site.browser.grading.own_runs import board_answer
 from consensus_lab.steps.harm import search_for_harm
 from consensus_lab.steps.methods import with_method
@@ -271,3 +272,14 @@ def test_the_page_can_crash_a_node_of_the_students_board(tmp_path):
     opened = board_answer(book, 1, {"ask": "open", "figure": "mine"})
     request = {"ask": "take", "figure": "mine", "run": opened["run"], "place": {"round": 0}, "choice": "crash s1"}
     assert "crash s1" in json.dumps(board_answer(book, 1, request)["saved"])
+
+
+def test_the_classes_of_a_saved_run_load_after_the_folder_has_moved(tmp_path):
+    lesson = find_lesson("two-phase-commit")
+    exercise = tmp_path / "before" / "exercise.py"
+    exercise.parent.mkdir()
+    exercise.write_text(lesson.read("solution.py"), "utf-8")
+    own_board(Workbook(lesson, exercise))
+    moved = exercise.parent.rename(tmp_path / "after")
+    classes = load_module(moved / ".consensus-lab" / "my_rules.py")
+    assert (moved / "exercise.py").samefile(classes.exercise.__file__)
