@@ -38,8 +38,10 @@ def require_a_name(student: str) -> None:
     """Refuse the placeholder from our own advice, and a lesson or unit that has slipped into the name's place."""
     is_placeholder = student.strip().lower() in ("", "name", "your name", tr("Your name").lower())
     parts_of_course = {*map(name_of, units()), *(name for lesson in course() for name in (lesson.name, lesson.short))}
+    if is_placeholder:
+        raise BadInput(tr('end the command with your own name, such as "Ada Lovelace"'))
     # A student may well be called Ping, but won't write that in lowercase.
-    if is_placeholder or student in parts_of_course:
+    if student in parts_of_course:
         raise BadInput(tr(NOT_A_NAME, name=student))
 
 
