@@ -9,10 +9,12 @@ import pytest
 TOOLS = ("psutil", "pytest_timeout", "selenium", "xdist")
 """Modules by which we recognize that the extra `test` is installed."""
 ADVICE = """\
-The tests of consensus_lab itself need tools that this Python lacks ({what}).
+The tests of consensus_lab itself need tools that this Python lacks:
+  {what}
 To install the tools and run these tests:  make test
 Without make, see "Your first change" in CONTRIBUTING.md.
-To test your answers instead, name their folder:  pytest 01_two_phase_commit"""
+To test your answers instead, repeat your command with their folder at its end,
+such as 01_two_phase_commit."""
 
 
 def stop_for_lack_of(what: str) -> NoReturn:

@@ -243,5 +243,5 @@ def test_a_page_stays_small_before_its_figures_come_into_sight(site, folder):
     for name in PAGES:
         page = site / folder / f"{name}.html"
         loaded = re.findall(r'<(?:script src|link rel="stylesheet" href)="([^"]+)"', page.read_text("utf-8"))
-        assert len(loaded) > 10
+        assert 5 < len(loaded) <= 15, "add a new script or style sheet to a bundle"
         assert sum(path.stat().st_size for path in (page, *(page.parent / file for file in loaded))) < 1_600_000, name
