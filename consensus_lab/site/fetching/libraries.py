@@ -6,13 +6,12 @@ import importlib.util
 import os
 import re
 import shutil
-import sys
 import zipfile
 from pathlib import Path
 
 from consensus_lab.grading.promises import HYPOTHESIS
 from consensus_lab.installation import python_command
-from consensus_lab.language.command_lines import shell_program
+from consensus_lab.language.typed_commands import program_to_type
 from consensus_lab.site.fetching.archives import Files, archive, checksum
 from consensus_lab.site.fetching.package_cache import cache_folder, cached, run_in
 
@@ -47,7 +46,7 @@ def _fetch_libraries(workspace: Path) -> Path | str:
     """Return a folder with one archive of the grader's libraries, or a sentence on why pip could not fetch them."""
     pip = _pip_command()
     if not pip:
-        with_ensurepip = f"{shell_program(sys.executable)} -m ensurepip"
+        with_ensurepip = f"{program_to_type('python')} -m ensurepip"
         remedy = "apt install python3-pip" if shutil.which("apt-get") else with_ensurepip
         return f"pip is not installed; to install it, run: {remedy}"
     result = run_in([*pip, "download", "--quiet", "--no-deps", "--only-binary=:all:", *PLATFORM, *LIBRARIES], workspace)
