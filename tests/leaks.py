@@ -85,6 +85,12 @@ def last_import() -> tuple[int, str]:
 
 
 def our_modules() -> list[ModuleType]:
+    return our_modules_after(last_import())
+
+
+@lru_cache(maxsize=1)
+def our_modules_after(_last_import: tuple[int, str]) -> list[ModuleType]:
+    """There are thousands of modules, so they are searched again only after an import."""
     named_so = [module for name, module in sys.modules.copy().items() if name.partition(".")[0] == "consensus_lab"]
     return [module for module in named_so if isinstance(module, ModuleType)]
 
@@ -92,9 +98,13 @@ def our_modules() -> list[ModuleType]:
 def named_in(test_file: ModuleType) -> list[Owner]:
     """What a file imports, and those of our modules that it mentions elsewhere, as in `patch("consensus_lab.x.y")`."""
     imported = [value for value in vars(test_file).values() if is_watched(value)]
+    return imported + mentioned_in(test_file, last_import())
+
+
+@lru_cache(maxsize=1)
+def mentioned_in(test_file: ModuleType, _last_import: tuple[int, str]) -> list[ModuleType]:
     words = set(re.findall(r"\w+", Path(test_file.__file__).read_text("utf-8")))
-    mentioned = [module for module in our_modules() if words.issuperset(module.__name__.split("."))]
-    return imported + mentioned
+    return [module for module in our_modules() if words.issuperset(module.__name__.split("."))]
 
 
 def is_watched(value: object) -> bool:
