@@ -15,6 +15,7 @@ import time
 from collections.abc import Callable
 from concurrent.futures import Future
 from functools import partial
+from pathlib import Path
 from queue import SimpleQueue
 from threading import Thread
 
@@ -78,7 +79,7 @@ class Show:
         self._shell_thread.start()
         try:
             for server in self.ensemble.servers.values():
-                while not server.recording.exists() or server.recording.stat().st_size == 0:
+                while not _has_content(server.recording):
                     if server.has_failed:
                         raise ServeError(f"server {server.sid} does not start: {server.last_line()}")
                     time.sleep(0.05)
@@ -307,3 +308,11 @@ class _Output(io.StringIO):
             self.seek(0)
             self.truncate()
             self._deliver(text.rstrip("\n"))
+
+
+def _has_content(file: Path) -> bool:
+    """Ask only once, because a file that a starting server is creating may be gone again at a second look."""
+    try:
+        return file.stat().st_size > 0
+    except FileNotFoundError:
+        return False

@@ -145,6 +145,16 @@ def test_it_runs_on_a_log(tmp_path: Path) -> None:
         sees(lab, "exit code 0")
 
 
+def test_the_start_waits_for_a_recording_that_is_missing_for_a_moment() -> None:
+    server = Mock(has_failed=False)
+    server.recording.stat.side_effect = [FileNotFoundError, Mock(st_size=1)]
+    real = Show(Mock(servers={1: server}))
+    real._ensemble_thread = Mock()
+    real._shell_thread = Mock()
+    assert real.__enter__() is real
+    assert server.recording.stat.call_count == 2
+
+
 def test_a_request_waits_for_the_faults_that_were_typed_before_it() -> None:
     real = Show(Mock(servers={}))
     for line in ("partition 3", "set /pizza cold", "heal"):

@@ -107,7 +107,8 @@ async def test_a_wrong_rule_shows_its_harm_and_enter_opens_it(kind: str, tmp_pat
     assert (visitor.app.chosen_lesson, visitor.app.chosen_exercise) == ("12_locks", lock.written[rule].exercise)
 
 
-def test_zk_run_names_the_line_of_an_exception(tmp_path: Path) -> None:
+def test_zk_run_names_the_line_of_an_exception(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("PYTHONIOENCODING", "utf-8")  # A pipe on Windows has another encoding.
     book = write(tmp_path, "wait_until_gone", "async def wait_until_gone(self, name):\n    await self.zk.exsts(name)\n")
     result = subprocess.run([*RUN_LOCK, tmp_path], capture_output=True, encoding="utf-8", timeout=PATIENCE)
     assert (result.returncode, result.stderr) == (1, f"Your rules come from {book.exercise}.\n")
