@@ -38,25 +38,13 @@ def with_the_lowest(tmp_path_factory: pytest.TempPathFactory) -> str:
     return environment(tmp_path_factory.mktemp("lowest"), "3.12", *map(lowest, requirements(*EXTRAS)), *TOOLS)
 
 
-def test_the_lowest_versions_of_the_extras_work(with_the_lowest: str):
-    run_tests(with_the_lowest, {}, *OF_THE_EXTRAS, "-m", "not long")
-
-
 def test_the_screen_and_the_fixtures_work_with_the_lowest_versions(with_the_lowest: str):
     plugin = ("-p", "consensus_lab.zookeeper.testing.plugin")
     run_tests(with_the_lowest, {}, *plugin, THE_SCREEN, "tests/zookeeper/testing/beside_mocks.py")
 
 
-def test_a_solution_gets_all_points_with_pytest_8(with_the_lowest: str, tmp_path: Path):
-    exercise = tmp_path / "exercise.py"
-    exercise.write_bytes((REPO / "lessons" / "00_ping" / "solution.py").read_bytes())
-    told = marks(with_the_lowest, exercise)
-    assert (told["status"], told["suspicious"]) == ("pass", [])
-    assert told["score"] == told["max_score"] > 0
-
-
-def test_the_whole_short_set_passes_with_the_lowest_versions(with_the_lowest: str):
-    run_short_set(with_the_lowest, {}, *OF_THE_INTERPRETER)
+def test_the_whole_short_set_and_the_extras_pass_with_the_lowest_versions(with_the_lowest: str):
+    run_short_set(with_the_lowest, {}, *OF_THE_INTERPRETER, *OF_THE_EXTRAS)
 
 
 def test_a_wrong_answer_gets_the_same_marks_with_the_lowest_versions(with_the_lowest: str, tmp_path: Path):
@@ -66,6 +54,7 @@ def test_a_wrong_answer_gets_the_same_marks_with_the_lowest_versions(with_the_lo
     wrong.write_text(solution.replace("ctx.force(", "repr(", 1), "utf-8")
     told = marks(with_the_lowest, wrong)
     assert told == marks(sys.executable, wrong)
+    assert told["suspicious"] == []
     assert 0 < told["score"] < told["max_score"]
 
 

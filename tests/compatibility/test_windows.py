@@ -17,7 +17,6 @@ from tests.zookeeper.serve.serving import serving
 pytestmark = pytest.mark.long
 
 WITHOUT_UNIX = {"PYTHONPATH": str(Path(__file__).with_name("windows"))}
-COUNTEREXAMPLES = "tests/check/test_command.py"
 ONE_OF_EACH_USE = "takes_over or on_tcp or (behind and down)"
 
 
@@ -31,12 +30,8 @@ def run(*words: str, folder: Path) -> subprocess.CompletedProcess[str]:
 
 
 def test_the_commands_and_the_checker_work():
-    run_short_set(sys.executable, WITHOUT_UNIX, "--deselect", COUNTEREXAMPLES)  # the next test runs those
-
-
-def test_the_checker_keeps_its_counterexamples():
     """test_student_machines.py tries the screen and the other commands there, and grades lessons."""
-    run_tests(sys.executable, WITHOUT_UNIX, COUNTEREXAMPLES, "-m", "not long")
+    run_short_set(sys.executable, WITHOUT_UNIX)
 
 
 @pytest.mark.soak(in_ci=["one of each use"], covering="a server's folder, a story on TCP, and the end of an ensemble")

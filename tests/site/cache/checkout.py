@@ -33,7 +33,7 @@ class Checkout:
         self.folder = folder
         for name in ("consensus_lab", "lessons"):
             shutil.copytree(REPO / name, folder / name)
-        # No test opens an old link here, and each build would take seconds to pack the archived simulators.
+        # No test opens an old link here, so the large archived simulators are left out.
         shutil.copytree(REPO / "site", folder / "site", ignore=shutil.ignore_patterns("site", "simulators"))
         for edition in ("pages", "zh"):
             (folder / "site" / edition / f"{PAGE_NAME}.md").write_text(PAGE, "utf-8")
