@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from tests.compatibility.environments import environment, requirements
-from tests.compatibility.short_set import REPO, THE_SCREEN, run_short_set, run_tests, surroundings_with
+from tests.compatibility.short_set import REPO, SHORT_SET, THE_SCREEN, run_short_set, run_tests, surroundings_with
 
 pytestmark = pytest.mark.long
 
@@ -58,7 +58,11 @@ def test_a_wrong_answer_gets_the_same_marks_with_the_lowest_versions(with_the_lo
     assert 0 < told["score"] < told["max_score"]
 
 
-def test_the_tested_versions_work_with_python_3_13(tmp_path: Path):
+@pytest.mark.soak(in_ci=["the interpreter"], covering="the kernel and the grader; 3.12 runs the whole short set")
+@pytest.mark.parametrize(
+    "tests", [(*OF_THE_INTERPRETER, "-m", "not long"), SHORT_SET], ids=["the interpreter", "commands"]
+)
+def test_the_tested_versions_work_with_python_3_13(tmp_path: Path, tests: tuple[str, ...]):
     tested = ("--constraint", str(REPO / "constraints.txt"))
     python = environment(tmp_path, "3.13", *tested, *requirements(*EXTRAS))
-    run_short_set(python, {}, *OF_THE_INTERPRETER)
+    run_tests(python, {}, *tests)

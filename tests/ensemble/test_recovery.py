@@ -197,7 +197,7 @@ def stop_halfway(servers: Servers, size: int) -> int:
     return sender
 
 
-@pytest.mark.soak(in_ci=["zab", "multi-paxos"], covering="both kinds of servers; a later test has Raft's transfer")
+@pytest.mark.soak(in_ci=["zab"], covering="ZooKeeper's own server; the next two tests have transfers on a log")
 def test_a_server_catches_up_on_more_than_a_frame_can_hold(servers: Servers, amount: Callable[..., int]) -> None:
     fall_behind(servers, amount(24, soak=100) * MB)
     servers.by_number[BEHIND].start()

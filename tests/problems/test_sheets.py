@@ -131,7 +131,10 @@ def test_whoever_gives_a_seed_but_no_edition_is_told_of_the_old_one():
         assert ("--edition 1" in result.output) == ("--edition 2" in result.output) == (out == "a")
 
 
-@pytest.mark.long
+@pytest.mark.soak(
+    in_ci=["1", "1 by chapters", "1 for a class", "2", "6"],
+    covering="the oldest archive and the newest; tests/released/ compares a sheet of every edition",
+)
 @pytest.mark.parametrize(
     ("words", "digest"),
     [
@@ -144,6 +147,7 @@ def test_whoever_gives_a_seed_but_no_edition_is_told_of_the_old_one():
         ("--edition 5", "00329ea43bcb"),
         ("--edition 6", "00329ea43bcb"),
     ],
+    ids=["1", "1 by chapters", "1 for a class", "2", "3", "4", "5", "6"],
 )
 def test_an_edition_keeps_its_sheets_and_answers(words, digest):
     """The digests of edition 1 are those of release 0.4.0. Never change a digest."""

@@ -80,6 +80,9 @@ def test_a_project_knows_its_progress_and_is_graded(tmp_path: Path):
     assert (graded.exit_code, "15 of 15 points" in graded.stdout) == (0, True)
 
 
+@pytest.mark.soak(
+    in_ci=["0.2.0", "0.3.0 on a log", "0.6.0 with snapshots on Raft"], covering="each protocol, and each format"
+)
 @pytest.mark.parametrize(
     ("stored", "options"),
     [

@@ -307,9 +307,7 @@ async def test_a_zoomed_diagram_takes_the_whole_width_and_keeps_the_bar() -> Non
 # -- little room -------------------------------------------------------------------------------------------------------
 
 
-@pytest.mark.soak(
-    in_ci=["9-80x24", "6-97x24", "3-160x50"], covering="the narrowest lanes, an odd width and the widest lanes"
-)
+@pytest.mark.soak(in_ci=["3-160x50", "6-97x24"], covering="a wide window, and a crowded one")
 @pytest.mark.parametrize("size", [(80, 24), (97, 24), (120, 40), (160, 50)], ids=size_id)
 @pytest.mark.parametrize("players", [3, 6, 7, 9])
 @on_screen

@@ -30,7 +30,7 @@ def test_the_solution_passes_every_stage():
     assert re.search(r"3 servers send \d+\.\d messages and force 3\.0 records .* It takes \d+ ms", costs)
 
 
-@pytest.mark.soak(in_ci=["NoFaults", "Crashes", "Snapshots"], covering="replication, recovery and compaction")
+@pytest.mark.soak(in_ci=["NoFaults", "Crashes"], covering="replication and recovery")
 @pytest.mark.parametrize("stage", [stage.name for stage in LOG.exercises])
 def test_the_raft_of_the_library_passes_every_stage_and_earns_nothing(stage: str):
     report = graded(LOG, Answer("solution_raft"), only=stage)

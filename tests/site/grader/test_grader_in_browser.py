@@ -57,7 +57,7 @@ def test_the_whole_bank_gets_the_marks_and_first_sentences_of_the_command_line(t
     assert counts["points left out"] == LEFT_OUT.get(name[:2], 0)
 
 
-@pytest.mark.soak(in_ci=["03-2", "20-2"], covering="a lesson's rule, and a project's stage")
+@pytest.mark.soak(in_ci=["20-2"], covering="a project; the test above has a lesson")
 @pytest.mark.parametrize(("name", "number"), [("03", 2), ("20", 2), ("00", 3), ("24", 1)])
 def test_a_sample_gets_the_marks_and_first_sentences_of_the_command_line(tab, name, number, amount):
     lesson = find_lesson(name)

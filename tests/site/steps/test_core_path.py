@@ -102,7 +102,9 @@ def take_the_lesson(browser, lesson: Lesson) -> None:
     run_my_protocol(browser, lesson)
 
 
-def test_a_newcomer_gets_from_the_tour_to_their_own_paxos(newcomer, address):
+@pytest.mark.soak(in_ci=["two-phase-commit"], covering="the tour, a whole lesson, and the way on to Paxos")
+@pytest.mark.parametrize("last_lesson", ["two-phase-commit", "paxos"])
+def test_a_newcomer_gets_from_the_tour_to_their_own_protocol(newcomer, address, last_lesson):
     look(newcomer, **LAPTOP)
     newcomer.get(f"{address}index.html")
     take_the_tour(Place(newcomer, "body"))
@@ -116,5 +118,7 @@ def test_a_newcomer_gets_from_the_tour_to_their_own_paxos(newcomer, address):
     assert ending.numbers(".step-remaining") == [3]
     assert "three-phase-commit.html" in ending.find(".step-next").get_attribute("href")
     ending.click("a.step-link")  # This skips three-phase commit.
-    take_the_lesson(newcomer, find_lesson("paxos"))
-    assert "election.html" in ending.find(".step-next").get_attribute("href")
+    until(lambda: "paxos.html" in newcomer.current_url)
+    if last_lesson == "paxos":
+        take_the_lesson(newcomer, find_lesson("paxos"))
+        assert "election.html" in ending.find(".step-next").get_attribute("href")

@@ -94,7 +94,9 @@ def a_syntax_error_is_not_my_rule(browser, card: Place) -> None:
     until(lambda: card.numbers(".system-count")[:2] == [2, 3])
 
 
-def test_a_newcomer_gets_from_the_first_znode_to_their_own_lock(newcomer, address):
+@pytest.mark.soak(in_ci=["brisk"], covering="the shell, the steps of the tree and the lock, and every way onward")
+@pytest.mark.parametrize("pace", ["brisk", "thorough"])
+def test_a_newcomer_gets_from_the_first_znode_to_their_own_lock(newcomer, address, pace):
     look(newcomer, **LAPTOP)
     page = Place(newcomer, "body")
     newcomer.get(f"{address}index.html")
@@ -106,7 +108,8 @@ def test_a_newcomer_gets_from_the_first_znode_to_their_own_lock(newcomer, addres
     assert "sessions.html" in page.find(".home-continue").get_attribute("href")
     page.click(".home-continue")
     for name in ("sessions", "watches"):
-        take_the_unit(newcomer, name)
+        if pace == "thorough":
+            take_the_unit(newcomer, name)
         page.click(f"#run-my-{name} .step-next")
     take_the_unit(newcomer, "locks")
     card = Place(newcomer, "#run-my-lock")
