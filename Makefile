@@ -14,7 +14,7 @@ TIMES    ?= $(CACHE)/consensus-lab/cpu-times/$@.tsv
 # pip would spend a minute on compiling modules that nobody imports. Python compiles the others when they are first used.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help lab serve test test-all soak soak-fixed test-ensemble test-macos test-windows check sentences site book bench fuzz
+.PHONY: help lab serve test test-all soak soak-fixed soak-moved test-ensemble test-macos test-windows check sentences site book bench fuzz
 help:
 	@echo "make lab       take the course in the terminal (ARGS: a scenario or a trace)"
 	@echo "make serve     open the course in a browser             (ARGS: options for consensus-lab site)"
@@ -23,6 +23,7 @@ help:
 	@echo "make soak      look for new bugs: new seeds, random keys, long rounds of kills (PARTS: which parts;"
 	@echo "                                                        SEED: resume that run; AGAIN=1: also repeat what has passed)"
 	@echo "make soak-fixed     run all fixed cases of a folder, also those that CI leaves out (FOLDER: such as tests/board)"
+	@echo "make soak-moved     run the costly tests that CI leaves out as a whole"
 	@echo "make test-ensemble  kill ZooKeeper servers in turn under load, for half an hour (ARGS: faults, and faults on each mix)"
 	@echo "make test-macos     run the quick tests on a simulated macOS"
 	@echo "make test-windows   run real servers and grade all solutions with a Python for Windows, under Wine"
@@ -61,6 +62,9 @@ soak: ready-test
 
 soak-fixed: ready-test
 	@$(PYTEST) $(TIMED) -n $(WORKERS) --all-cases $(FOLDER) $(ARGS)
+
+soak-moved: ready-test
+	@$(PYTEST) $(TIMED) -n $(WORKERS) --moved $(ARGS)
 
 test-ensemble: ready-test
 	@$(BIN)/python -m tests.ensemble $(ARGS)

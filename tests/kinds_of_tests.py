@@ -4,6 +4,8 @@
 - A test that is marked `long` runs in `make test-all`, and therefore in CI, with all its cases.
 - A test that is marked `soak(in_ci=[...], covering="...")` has more cases than CI has time for. The cases that it names
   run as long tests, and the soak runs them all. `covering` says why these cases were chosen.
+  A test that is marked `soak_only(ci_runs="test_...")` has moved to the soak as a whole. It names the test of its kind
+  that remains in CI, and with `in_file` that test's file, if it is another one. `--moved` runs exactly these tests.
 
 The first two tiers always play the same seeds, so the same code gets the same result. So does `--all-cases`, which adds
 the cases of the third tier.
@@ -12,6 +14,7 @@ the cases of the third tier.
 `first_seed` or `amount`, from a new seed and with the larger amount.
 """
 
+import ast
 import gc
 import shlex
 from collections.abc import Callable, Collection, Iterator
@@ -44,6 +47,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--first-seed", type=int, default=1, help="where the tests with random seeds begin")
     parser.addoption("--soak", action="store_true", help="run only the tests that repeat random work, and much of it")
     parser.addoption("--all-cases", action="store_true", help="also run the cases that CI leaves to the soak")
+    parser.addoption("--moved", action="store_true", help="run only the tests that have moved to the soak as a whole")
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -86,12 +90,30 @@ def pytest_pycollect_makeitem(collector: pytest.Collector, name: str) -> Iterato
     """Check a `soak` mark here, where all cases of its test are known, whichever of them the command line selects."""
     collected = yield
     cases = collected if isinstance(collected, list) else []
-    if any(case.get_closest_marker("soak") for case in cases):
-        if mistake := mistake_in_the_mark(cases):
-            raise collector.CollectError(f"{name}: {mistake}")
-        for case in cases:
-            case.add_marker(pytest.mark.long)
+    for mark, mistake_in in {"soak": mistake_in_the_mark, "soak_only": mistake_in_the_move}.items():
+        if any(case.get_closest_marker(mark) for case in cases):
+            if mistake := mistake_in(cases):
+                raise collector.CollectError(f"{name}: {mistake}")
+            for case in cases:
+                case.add_marker(pytest.mark.long)
     return collected
+
+
+def mistake_in_the_move(cases: list[pytest.Function]) -> str:
+    """Why the `soak_only` mark of this test is invalid, if it is. A valid one names a test that CI runs."""
+    test = cases[0]
+    marks = [mark for mark in getattr(test.function, "pytestmark", ()) if mark.name.startswith("soak")]
+    if len(marks) != 1 or marks[0].kwargs.keys() - {"in_file"} != {"ci_runs"}:
+        return 'give the function one mark that names a test of its kind, as in soak_only(ci_runs="test_other")'
+    other = marks[0].kwargs["ci_runs"]
+    file = test.config.rootpath / marks[0].kwargs.get("in_file", test.path)
+    # The file is only parsed, because this run may not collect it.
+    statements = ast.parse(file.read_bytes()).body if file.is_file() else []
+    for statement in statements:
+        if other.startswith("test_") and getattr(statement, "name", "") == other:
+            has_left = any("soak_only" in ast.unparse(decorator) for decorator in statement.decorator_list)
+            return f"{other} has left CI, too" if has_left else ""
+    return f"{file.name} has no test {other}"
 
 
 def mistake_in_the_mark(cases: list[pytest.Function]) -> str:
@@ -113,6 +135,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         wanted = {item for item in items if is_soaked(item)}
     elif config.getoption("--all-cases"):
         wanted = set(items)
+    elif config.getoption("--moved"):
+        wanted = {item for item in items if has_moved(item)}
     else:
         wanted = {item for item in items if runs_in_ci(item) or is_asked_for(item, config.args)}
     config.hook.pytest_deselected(items=[item for item in items if item not in wanted])
@@ -145,10 +169,16 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> object:
 
 def is_soaked(item: pytest.Item) -> bool:
     is_random = is_hypothesis_test(item.function) or not SOAKED.isdisjoint(item.fixturenames)
-    return is_random or item.get_closest_marker("soak") is not None
+    return is_random or has_moved(item) or item.get_closest_marker("soak") is not None
+
+
+def has_moved(item: pytest.Item) -> bool:
+    return item.get_closest_marker("soak_only") is not None
 
 
 def runs_in_ci(item: pytest.Item) -> bool:
+    if has_moved(item):
+        return False
     mark = item.get_closest_marker("soak")
     return mark is None or item.callspec.id in mark.kwargs["in_ci"]
 

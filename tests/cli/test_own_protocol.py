@@ -239,7 +239,7 @@ def raft_lab(here: Path, offers: Callable[[str], None]) -> None:
     offers("[consensus_lab.protocols]\nraft = raft_lab.raft\npaxos = raft_lab.raft\n")
 
 
-@pytest.mark.long
+@pytest.mark.soak_only(ci_runs="test_an_installed_lesson_keeps_a_name_that_the_course_took_later")
 @pytest.mark.usefixtures("raft_lab")
 def test_an_installed_protocol_keeps_a_name_that_the_course_took_later() -> None:
     assert type(cast_of("raft").processes["s1"]).__module__ == "raft_lab.raft"

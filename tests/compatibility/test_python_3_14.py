@@ -32,7 +32,10 @@ def installed(*command: str | Path) -> None:
         missing(f"needs {command[-1]}, which could not be installed; is there a network? {done.stderr[-1000:]}")
 
 
-@pytest.mark.soak(in_ci=["kernel, lint and Paxos"], covering="the code that inspects Python, and a protocol on it")
+@pytest.mark.soak_only(
+    ci_runs="test_the_whole_bank_gets_the_marks_and_first_sentences_of_the_command_line",
+    in_file="tests/site/grader/test_grader_in_browser.py",
+)
 @pytest.mark.parametrize("part", TESTS)
 def test_python_3_14_runs_the_tests_of_kernel_protocols_and_lint(tmp_path: Path, part: str):
     node = needs("node")

@@ -178,7 +178,7 @@ def test_a_field_that_a_helper_spoils_shows_at_its_step(tmp_path):
     assert "does not run" not in lab("grade", file, 2, "--debug")[1] + lab("replay", trace, "--step", 1)[1]
 
 
-@pytest.mark.long
+@pytest.mark.soak_only(ci_runs="test_a_stored_case_stops_in_the_faulty_rule_and_passes_after_the_fix")
 def test_the_debugger_stops_at_the_lagging_server_by_either_command_and_in_either_language(tmp_path, monkeypatch):
     file, right = begun("21_log", tmp_path)
     learn = "def learn(self, commit, ctx):\n"

@@ -96,7 +96,7 @@ def test_a_lost_entry_is_followed_from_its_delivery_to_the_step_that_overwrites_
     assert re.search(rf"\b{overwritten}\. {loser} .* LogRecord", report)
 
 
-@pytest.mark.long
+@pytest.mark.soak_only(ci_runs="test_a_lost_entry_is_followed_from_its_delivery_to_the_step_that_overwrites_it")
 def test_a_stall_that_comes_from_a_lost_entry_is_traced_to_the_loss(monkeypatch):
     monkeypatch.setattr("consensus_lab.grading.projects.runs._is_stall", lambda failure: False)  # tell it at once
     report, suspect, is_right, _ = mark_of("21", "TruncatesAlways")

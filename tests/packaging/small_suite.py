@@ -11,6 +11,7 @@ SETTINGS = f"""
 markers =
     long
     soak
+    soak_only
 pythonpath = "{REPO.as_posix()}"
 """
 

@@ -1,4 +1,4 @@
-"""Each tier runs the tests that are marked for it, and no mark can take a whole test out of CI."""
+"""Each tier runs the tests that are marked for it, and no mark can take a kind of test out of CI."""
 
 import shlex
 from pathlib import Path
@@ -24,12 +24,19 @@ def test_seeded(first_seed, amount):
 @pytest.mark.parametrize("case", ["a", "b", "bb"])
 def test_many(case):
     pass
+
+@pytest.mark.soak_only(ci_runs="test_many")
+def test_moved():
+    pass
 """
 QUICK = ["test_quick[a]", "test_quick[b]"]
 MANY = ["test_many[a]", "test_many[b]", "test_many[bb]"]
 
 TWO_CASES = '@pytest.mark.parametrize("case", "ab")'
 INVALID_MARKS = {
+    "moved_alone": ("@pytest.mark.soak_only", "give the function one mark that names a test"),
+    "other_is_gone": ('@pytest.mark.soak_only(ci_runs="test_x", in_file="gone.py")', "gone.py has no test test_x"),
+    "other_has_moved": ('@pytest.mark.soak_only(ci_runs="test_other_has_moved")', "test_other_has_moved has left CI"),
     "without_cases": ('@pytest.mark.soak(in_ci=["a"], covering="x")', "put one `soak` mark on a function"),
     "on_a_case": ('@pytest.mark.parametrize("case", [pytest.param(1, marks=pytest.mark.soak)])', "put one `soak` mark"),
     "bare": (f"@pytest.mark.soak\n{TWO_CASES}", "name the cases that CI runs"),
@@ -55,7 +62,11 @@ def test_the_second_tier_adds_the_long_tests_and_exactly_the_named_cases(tmp_pat
 
 
 def test_all_fixed_cases_run_with_the_usual_seed_and_amount(tmp_path: Path):
-    assert ended(run(tmp_path, "--all-cases"), "PASSED") == [*QUICK, "test_seeded", *MANY]
+    assert ended(run(tmp_path, "--all-cases"), "PASSED") == [*QUICK, "test_seeded", *MANY, "test_moved"]
+
+
+def test_one_option_runs_the_tests_that_have_moved_as_a_whole(tmp_path: Path):
+    assert ended(run(tmp_path, "--moved"), "PASSED") == ["test_moved"]
 
 
 def test_a_case_of_the_soak_runs_when_the_command_line_names_it(tmp_path: Path):
@@ -63,7 +74,7 @@ def test_a_case_of_the_soak_runs_when_the_command_line_names_it(tmp_path: Path):
 
 
 def test_a_soak_plays_its_seed_and_the_larger_amount(tmp_path: Path):
-    assert ended(run(tmp_path, "--soak", "--first-seed=7"), "PASSED") == ["test_seeded", *MANY]
+    assert ended(run(tmp_path, "--soak", "--first-seed=7"), "PASSED") == ["test_seeded", *MANY, "test_moved"]
 
 
 def test_the_command_that_a_soak_prints_repeats_its_failure(tmp_path: Path):
@@ -74,8 +85,8 @@ def test_the_command_that_a_soak_prints_repeats_its_failure(tmp_path: Path):
     assert "assert (8, 20) in" in again
 
 
-def test_ci_runs_at_least_one_case_of_every_test(tmp_path: Path):
-    """A mark that would leave a test without a case in CI, or would lose a named case, stops the collection."""
+def test_ci_runs_a_case_of_every_test_or_of_the_test_that_it_names(tmp_path: Path):
+    """A mark that would leave a kind of test without a case in CI, or would lose a named case, stops the collection."""
     files = {}
     for name, (marks, _) in INVALID_MARKS.items():
         files[f"test_{name}.py"] = f"import pytest\n{marks}\ndef test_{name}(case):\n    pass\n"

@@ -69,7 +69,7 @@ def test_a_new_kind_is_in_no_released_edition():
         problems_of(new, "1", edition=3)
 
 
-@pytest.mark.long
+@pytest.mark.soak_only(ci_runs="test_an_edition_keeps_its_sheets_and_answers", in_file="tests/problems/test_sheets.py")
 def test_a_changed_generator_changes_only_todays_edition(monkeypatch):
     def asked(edition):
         return next(problems_of(KINDS["logical-clock"], "1", edition)).asked

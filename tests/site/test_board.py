@@ -140,6 +140,9 @@ def test_details_come_with_a_button_and_go_with_a_key(page):
     assert (name in player.run(bubble), player.round) == (False, at)
 
 
+@pytest.mark.soak_only(
+    ci_runs="test_the_board_goes_on_as_the_reader_chooses_and_keeps_every_run", in_file="tests/site/test_laboratory.py"
+)
 def test_a_message_on_the_board_can_be_lost_with_a_click_in_a_branch(page):
     deck, figure = deck_of(performed(COMMITS)), Figure(page, "commits").take_over()
     figure.do(f"goRound({first_arrival_at_p1(deck)})")

@@ -109,6 +109,7 @@ def a_link_of_the_first_version_opens_and_its_code_can_be_declined(figure):
     assert figure.do("laboratory.edits") == {}
 
 
+@pytest.mark.soak_only(ci_runs="test_a_changed_rule_sends_the_same_steps_another_way")
 def test_a_branch_with_an_edited_rule_gets_its_other_pictures_on_request_even_from_a_new_python(browser, address):
     figure = in_playground(browser, address, "two-phase-commit/commits")
     figure.edit("Participant.vote", VOTE)

@@ -111,6 +111,7 @@ def test_a_mistake_in_the_code_is_named_without_a_traceback(checkout, local):
     assert "story-answered" in fetch(f"{local}{PAGE_NAME}.html")
 
 
+@pytest.mark.soak_only(ci_runs="test_the_whole_course_works_without_its_server", in_file="tests/site/test_offline.py")
 def test_an_offline_copy_gets_the_files_of_a_complete_build(checkout, local):
     (checkout.folder / "go").touch()
     listed = json.loads(fetch(f"{local}offline.json?for-offline-copy=1"))["files"]

@@ -52,6 +52,9 @@ def test_a_split_is_dragged_or_ticked_and_undo_takes_changes_back(browser, addre
     assert not [choice for choice in board.choices if choice.startswith(("crash", "partition"))]
 
 
+@pytest.mark.soak_only(
+    ci_runs="test_a_changed_rule_sends_the_same_steps_another_way", in_file="tests/site/test_laboratory.py"
+)
 def test_a_repair_pays_off(browser, address):
     figure = in_playground(browser, address, "raft/figure-8-without-rule")
     rule = "CommitsOldTerms.may_commit"

@@ -176,6 +176,7 @@ def test_each_variant_of_raft_has_trials_and_none_of_them_proves(story):
     assert not any(getattr(trial, "proves", False) for trial in trials)
 
 
+@pytest.mark.soak_only(ci_runs="test_a_mistake_that_the_story_and_its_claims_overlook_is_refuted")
 def test_an_edit_that_multiplies_messages_is_refuted_before_they_fill_the_memory(monkeypatch):
     advance = Run.advance
 

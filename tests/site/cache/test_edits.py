@@ -100,6 +100,7 @@ def test_after_each_kind_of_edit_the_cached_build_equals_a_clean_one(tmp_path):
     assert rounds in changed
 
 
+@pytest.mark.soak_only(ci_runs="test_after_each_kind_of_edit_the_cached_build_equals_a_clean_one")
 def test_after_an_edit_to_a_lesson_or_a_lecture_the_cached_build_equals_a_clean_one(tmp_path):
     author = Author(tmp_path, "lesson-ping", "lecture-why-it-is-hard")
     author.build()

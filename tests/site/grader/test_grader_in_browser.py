@@ -295,11 +295,13 @@ def test_a_later_visit_starts_from_the_stored_snapshot(tab):
     assert tab.visit(PING.name).run(STORED, damage=False)
 
 
+@pytest.mark.soak_only(ci_runs="test_a_later_visit_starts_from_the_stored_snapshot")
 def test_a_damaged_snapshot_is_replaced(tab):
     tab.at(PING.name).run(STORED, damage=True)
     assert not tab.visit(PING.name).run(STORED, damage=False)
 
 
+@pytest.mark.soak_only(ci_runs="test_a_later_visit_starts_from_the_stored_snapshot")
 def test_a_new_build_with_a_teachers_lesson_replaces_the_snapshot(tab, tmp_path):
     own = lesson_in(shutil.copytree(PING.folder, tmp_path / "30_mine"))
     with pytest.raises(Refused, match="built without the grader for this lesson"):

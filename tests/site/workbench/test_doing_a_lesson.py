@@ -188,6 +188,10 @@ def test_a_newer_lesson_adds_its_exercises_to_the_stored_file(student):
     student.until(lambda: student.text == SHIPPED)
 
 
+@pytest.mark.soak_only(
+    ci_runs="test_a_game_is_played_by_clicks_and_next_stays_under_the_pointer_while_the_own_board_grows",
+    in_file="tests/site/steps/test_step.py",
+)
 def test_a_prediction_and_a_game_are_answered_by_clicks(student, violations):
     student.visit("lesson-two-phase-commit")
     student.click(".work-step:nth-child(6)")
@@ -210,6 +214,7 @@ def test_a_prediction_and_a_game_are_answered_by_clicks(student, violations):
     assert 'have not played the game "block two-phase commit" yet' in student.run()
 
 
+@pytest.mark.soak_only(ci_runs="test_a_lesson_from_the_first_key_to_the_commands")
 def test_a_wrong_rule_runs_until_it_breaks_and_the_right_ones_get_a_board(student):
     solution = PING.read("solution.py")
     student.visit()

@@ -90,6 +90,7 @@ def test_a_beginner_gets_from_an_empty_profile_to_the_own_zookeeper(learner: Lea
     learner.press("q", "What next?")
 
 
+@pytest.mark.soak_only(ci_runs="test_a_beginner_gets_from_an_empty_profile_to_the_own_zookeeper")
 def test_a_programmer_gets_from_the_start_page_to_the_own_lock(learner: Learner):
     learner.sees("9 · The tree (or begin here)")
     learner.terminal.keys("9")

@@ -111,6 +111,7 @@ def test_a_class_writes_breaks_real_servers_and_finds_its_data_the_next_time(tmp
         sees(lab, "n3 paused")  # and so it must end when the terminal is closed
 
 
+@pytest.mark.soak_only(ci_runs="test_a_class_writes_breaks_real_servers_and_finds_its_data_the_next_time")
 def test_a_leader_that_is_cut_off_logs_a_write_and_drops_it_after_the_partition(tmp_path: Path) -> None:
     with show(tmp_path, first_of_free_ports(3)) as lab:
         lab.keys("create /pizza hot", "Enter")
@@ -191,6 +192,10 @@ class Hasty(Primary):
 """
 
 
+@pytest.mark.soak_only(
+    ci_runs="test_the_visit_tells_what_a_wrong_rule_really_does",
+    in_file="tests/zookeeper/teaching/visit/test_guided_visit.py",
+)
 def test_a_write_that_hasty_rules_lose_is_told_and_its_client_finds_a_way_out(tmp_path: Path) -> None:
     (file := tmp_path / "mine.py").write_text(HASTY)
     with show(tmp_path, first_of_free_ports(3), "--peer", f"{file}:Hasty") as lab:

@@ -66,7 +66,7 @@ def test_a_known_bug_is_refuted_by_its_stage_with_its_cause(name: str) -> None:
     assert re.search((CAUSES | UNFIT_FOR_CI)[name], result.message), result.message
 
 
-@pytest.mark.soak(in_ci=["raft"], covering="a log of the library in place of the project's own")
+@pytest.mark.soak_only(ci_runs="test_the_solution_passes_and_is_told_what_it_has_survived")
 @pytest.mark.timeout(1200)
 @pytest.mark.parametrize(
     "log",

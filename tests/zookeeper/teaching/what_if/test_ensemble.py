@@ -17,7 +17,7 @@ def drawn(reader: Reader, path: str) -> dict[str, str]:
     return {node: chip.text for (node, column), chip in cells.items() if column == path and chip.look != "gone"}
 
 
-@pytest.mark.long
+@pytest.mark.soak_only(ci_runs="test_a_client_beside_a_cut_off_leader_writes_nothing_and_loses_its_session")
 def test_a_session_outlives_the_leader_and_ends_with_its_client():
     reader = Reader("zookeeper:ensemble").wait().send("c1", "create -e /a hi").wait().send("c2", "get -w /a").wait()
     session = reader.world.processes["c1"].session
