@@ -311,7 +311,7 @@ class _Output(io.StringIO):
 
 
 def _has_content(file: Path) -> bool:
-    """Ask only once, because a file that a starting server is creating may be gone again at a second look."""
+    """Ask only once, because a starting server creates and deletes this file to see whether it may write there."""
     try:
         return file.stat().st_size > 0
     except FileNotFoundError:
