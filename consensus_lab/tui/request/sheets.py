@@ -13,6 +13,7 @@ from consensus_lab.board.terminal import Span, Spot, draw_picture
 from consensus_lab.board.text import printable, shortened, wrapped
 from consensus_lab.language.line_breaks import padded
 from consensus_lab.language.sentences import tr
+from consensus_lab.language.typed_commands import runnable
 from consensus_lab.presentation.journey import Journey
 from consensus_lab.presentation.picture import Board, Grid
 from consensus_lab.tui.board.sheet import MARGIN, Sheet
@@ -179,5 +180,5 @@ def record(journey: Journey, step_index: int, width: int) -> Sheet:
         # right of that offset.
         indent = _indentation(paragraph.text)
         hanging_indent = max(10 - indent, 0) if indent else 0
-        _add_paragraph(sheet, paragraph.text, hanging_indent, width, paragraph.tone)
+        _add_paragraph(sheet, runnable(paragraph.text), hanging_indent, width, paragraph.tone)
     return sheet
