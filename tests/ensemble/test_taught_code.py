@@ -33,8 +33,8 @@ from tests.ensemble.printed_programs import (
     without_comments,
 )
 from tests.ensemble.quorum_links import RelayedEnsemble, relayed_ensemble
-from tests.ensemble.servers import APACHE, OURS, RELEASE
-from tests.released.history import source_of
+from tests.ensemble.servers import APACHE, OURS
+from tests.released.history import COMMITS, source_of
 
 pytestmark = pytest.mark.long
 
@@ -137,7 +137,7 @@ def test_a_recipe_survives_each_fault_at_each_request(servers: RelayedEnsemble, 
 def test_only_apaches_servers_expose_a_missing_sync(servers: RelayedEnsemble, name: str, harm: str, fault: str) -> None:
     """The solutions of release 0.8.0 had this mistake."""
     lesson, use = USES[name]
-    kind = classes_in(Path(source_of(RELEASE).name) / "lessons" / lesson / "solution.py")[name]
+    kind = classes_in(Path(source_of(COMMITS["0.8.0"]).name) / "lessons" / lesson / "solution.py")[name]
     strike = partial(strike_each_request, servers, Fault[fault], scenario_of(kind, use))
     if servers.kind == APACHE:
         with pytest.raises(AssertionError, match=harm):
