@@ -197,13 +197,14 @@ def stop_halfway(servers: Servers, size: int) -> int:
     return sender
 
 
-@pytest.mark.soak(in_ci=["zab"], covering="ZooKeeper's own server; the next two tests have transfers on a log")
+@pytest.mark.soak(in_ci=["zab"], covering="ZooKeeper's own server; a later test has a transfer on a log")
 def test_a_server_catches_up_on_more_than_a_frame_can_hold(servers: Servers, amount: Callable[..., int]) -> None:
     fall_behind(servers, amount(24, soak=100) * MB)
     servers.by_number[BEHIND].start()
     servers.assert_recovered()
 
 
+@pytest.mark.soak_only(ci_runs="test_a_server_catches_up_on_more_than_a_frame_can_hold")
 @pytest.mark.parametrize("servers", [STUDENTS_LOG], indirect=True, ids=["project 21"])
 def test_a_students_log_may_send_a_large_snapshot_as_one_message(servers: Servers, amount: Callable[..., int]) -> None:
     fall_behind(servers, amount(24, soak=100) * MB)

@@ -67,6 +67,7 @@ def test_a_finished_lesson_that_imports_the_server_by_its_old_paths_keeps_its_po
     assert "not judged 0/2 6 RecoveryLogs" in " ".join(graded.stdout.split())
 
 
+@pytest.mark.soak_only(ci_runs="test_plain_pytest_runs_the_tests_of_the_lesson")
 def test_plain_pytest_passes_that_finished_lesson(tmp_path: Path):
     ran = run("-m", "pytest", "-q", folder=shutil.copytree(SECOND / "lesson", tmp_path / "lesson"))
     assert ran.returncode == 0, ran.stdout

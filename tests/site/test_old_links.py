@@ -74,6 +74,9 @@ def test_an_old_link_with_an_edited_rule_moves_to_the_playground_and_runs_on_the
     assert figure.do("laboratory.edition.release") == "0.4.0"
 
 
+@pytest.mark.soak_only(
+    ci_runs="test_an_old_link_with_an_edited_rule_moves_to_the_playground_and_runs_on_the_simulator_of_its_release"
+)
 def test_a_link_finds_its_figure_by_the_story_or_else_opens_in_the_playground(browser, address):
     run = packed(**link(3, ["crash n1"], story="zab/primary-order"))
     browser.get(f"{address}contrast.html#story-primary-order&run={run}")

@@ -86,11 +86,10 @@ def untruths(run, step, end) -> list[str]:
     in_ci=[
         "two-phase-commit/in-doubt",
         "three-phase-commit/decide-alone",
-        "paxos/keep-the-promise",
         "znodes/check-the-version",
         "watches/miss-nothing",
     ],
-    covering="a missed goal, a story that stalls, an invariant of a finished run, a part of the server, and a recipe",
+    covering="a missed goal, a story that stalls, a part of the server, and a recipe",
 )
 @pytest.mark.parametrize("name", STEPS)
 def test_every_run_beside_a_failed_test_ends_in_harm_that_is_true(name, tmp_path):

@@ -152,8 +152,8 @@ CLAUSE_OF_REDUCTION = {
 
 
 @pytest.mark.soak(
-    in_ci=["plain", "numpy", "depth first", "symmetry", "partial order", "skip ignored"],
-    covering="each engine and each reduction; test_traps.py also covers the workers",
+    in_ci=["plain", "symmetry", "partial order", "skip ignored"],
+    covering="each reduction; the test above compares the engines, and test_traps.py covers the workers",
 )
 @pytest.mark.parametrize("way", WAYS)
 def test_an_invariant_is_refuted_if_and_only_if_a_story_violates_it(cases: list[Case], way: str):

@@ -65,6 +65,7 @@ def refute(bug: Answer, folder: Path) -> None:
         assert (played.diverged, played.changed) == (None, None)
 
 
+@pytest.mark.soak(in_ci=["CommitsOldTerm", "VoteNotSaved"], covering="a wrong commit rule, and a lost vote")
 @pytest.mark.parametrize("name", ALWAYS)
 def test_aimed_faults_refute_what_random_ones_do_not(name: str, tmp_path: Path):
     refute(BUGS[name], tmp_path)
@@ -92,6 +93,7 @@ def test_a_violation_in_the_extra_stage_is_unsafe_and_tells_whether_it_needs_sna
     assert [(result.unsafe, result.without_extra) for result in report.results] == [(True, is_plain)]
 
 
+@pytest.mark.soak_only(ci_runs="test_a_known_bug_is_refuted_by_a_run_that_can_be_opened")
 def test_a_stall_in_the_extra_stage_does_not_hide_a_violation(tmp_path: Path):
     """A follower that keeps a stale tail behind its leader's snapshot mostly stalls, and sometimes delivers it."""
     book = start(LOG, tmp_path)

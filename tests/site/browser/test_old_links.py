@@ -74,6 +74,7 @@ def test_an_edited_rule_runs_in_its_release_and_so_does_a_link_that_is_made_from
     assert again["edition"]["release"] == release
 
 
+@pytest.mark.soak(in_ci=["0.6.0", "0.9.0"], covering="the first release that links name, and the last")
 @pytest.mark.parametrize("release", ["0.6.0", "0.7.0", "0.8.0", "0.9.0"])
 def test_an_edited_rule_runs_in_the_release_that_its_link_names(release: str):
     check = f"\n    import consensus_lab\n    assert consensus_lab.__version__ == {release!r}"
@@ -145,6 +146,7 @@ def test_steps_that_todays_rules_refuse_are_taken_by_the_release_of_the_link(mon
     assert steps_of(ask("open", **link(3, TIMEOUT))) == TIMEOUT
 
 
+@pytest.mark.soak_only(ci_runs="test_an_edited_rule_runs_in_the_release_that_its_link_names")
 def test_renaming_a_helper_and_editing_a_story_leaves_old_links_as_they_are(tmp_path: Path):
     package = tmp_path / "consensus_lab"
     shutil.copytree(REPO / "consensus_lab", package, ignore=shutil.ignore_patterns("__pycache__"))

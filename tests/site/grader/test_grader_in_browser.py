@@ -90,6 +90,7 @@ def installed(warm, monkeypatch):
     return lambda text, **options: on_command_line(PING, {"exercise.py": text}, start=warm[1], **options)
 
 
+@pytest.mark.soak_only(ci_runs="test_the_whole_bank_gets_the_marks_and_first_sentences_of_the_command_line")
 @pytest.mark.parametrize(
     ("text", "number", "points"),
     [
@@ -236,7 +237,7 @@ def aging_tab(tab):
     tab.visit(PING.name)
 
 
-@pytest.mark.soak(in_ci=["minutes and months"], covering="the first overflow, and many wraparounds")
+@pytest.mark.soak_only(ci_runs="test_many_short_limits_in_a_row_do_not_count_as_being_stuck")
 @pytest.mark.parametrize("ages", [(0.6, 60 * 24), (3, 2 * 24)], ids=["minutes and months", "hours and days"])
 def test_grades_and_proofs_do_not_depend_on_how_long_the_tab_has_been_open(aging_tab, ages):
     """C's `clock()` counts microseconds in 32 bits, so it overflows after 36 minutes, and wraps around after 72."""

@@ -9,6 +9,9 @@ from tests.site.steps.learner import StepOnPage
 pytestmark = pytest.mark.long
 
 
+@pytest.mark.soak_only(
+    ci_runs="test_a_newcomer_gets_from_the_first_znode_to_their_own_lock", in_file="tests/site/steps/test_short_path.py"
+)
 def test_advice_shows_its_code_and_a_note_on_a_pass_survives_a_reload(newcomer, address):
     newcomer.get(f"{address}locks.html#step-lost-reply")
     card = StepOnPage(newcomer, "lost-reply")

@@ -64,7 +64,9 @@ def test_the_steps_of_an_afternoon_are_counted_together(names):
     assert all(counted_steps(unit) == steps for unit in together)
 
 
-@pytest.mark.long
+@pytest.mark.soak_only(
+    ci_runs="test_a_newcomer_gets_from_the_tour_to_their_own_protocol", in_file="tests/site/steps/test_core_path.py"
+)
 def test_the_end_of_the_path_credits_only_rules_that_pass(newcomer, address):
     newcomer.get(f"{address}watches.html")
     card = Place(newcomer, "#run-my-zookeeper-after-watches-server")

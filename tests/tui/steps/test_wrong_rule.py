@@ -53,6 +53,7 @@ async def test_one_key_finds_a_whole_run_that_ends_at_the_harm():
         assert "played by the test" not in shown
 
 
+@pytest.mark.soak_only(ci_runs="test_one_key_finds_a_whole_run_that_ends_at_the_harm")
 @on_screen
 async def test_an_edit_cancels_the_search_and_a_fruitless_one_keeps_the_failing_case():
     forgets_to_decide = "def resume(self, recovered, ctx):\n    self.tell(self.verdict, ctx)"

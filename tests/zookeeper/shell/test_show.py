@@ -128,6 +128,7 @@ def test_a_leader_that_is_cut_off_logs_a_write_and_drops_it_after_the_partition(
         sees(lab, f"n{leader} follower", "● live", "pizza 'hot'")
 
 
+@pytest.mark.soak_only(ci_runs="test_a_class_writes_breaks_real_servers_and_finds_its_data_the_next_time")
 def test_the_board_and_the_shell_say_that_a_session_has_expired(tmp_path: Path) -> None:
     with show(tmp_path, first_of_free_ports(3)) as lab:
         lab.keys("create -e /mine", "Enter")

@@ -76,7 +76,7 @@ def warm():
         yield started
 
 
-@pytest.mark.soak(in_ci=["reference"], covering="all stages; the next test grades two stages of the other design")
+@pytest.mark.soak(in_ci=["reference"], covering="all stages; the next test grades a stage of the other design")
 @pytest.mark.timeout(1200)
 @pytest.mark.parametrize("design", [REFERENCE, INBOXES], ids=["reference", "inboxes"])
 def test_a_right_design_gets_all_points_and_is_told_what_it_has_survived(design, warm):
@@ -88,7 +88,7 @@ def test_a_right_design_gets_all_points_and_is_told_what_it_has_survived(design,
     assert "completed 24 tasks and counted each one once" in told
 
 
-@pytest.mark.soak(in_ci=["SideBySide", "MastersFail"], covering="sharing out tasks, and recovering them from the tree")
+@pytest.mark.soak(in_ci=["SideBySide"], covering="sharing out tasks")
 @pytest.mark.parametrize("stage", SIMULATED)
 def test_a_design_with_another_tree_passes(stage: str, warm):
     (result,) = graded(WORKERS, INBOXES, only=stage, start=warm).results
