@@ -19,8 +19,14 @@ FORWARDER = '''\
 
 import os
 import sys
-from importlib.machinery import PathFinder
-from importlib.util import module_from_spec
+
+try:
+    # Python has loaded these already. Until the real package runs, Ctrl-C during an import would print a traceback.
+    from _frozen_importlib import module_from_spec
+    from _frozen_importlib_external import PathFinder
+except ImportError:
+    from importlib.machinery import PathFinder
+    from importlib.util import module_from_spec
 
 site_packages = os.path.dirname(os.path.dirname(__file__))
 repository = os.path.realpath(os.path.join(site_packages, {way_to_repository!a}))
