@@ -23,12 +23,13 @@ STORIES = list(scenario_files())
 class Viewer:
     """Looks at one picture after another in each size of window, and notes what is wrong."""
 
-    def __init__(self):
+    def __init__(self, sizes=SIZES):
+        self.sizes = sizes
         self.last_seen = {}
         self.complaints = []
 
     def look(self, model):
-        for size in SIZES:
+        for size in self.sizes:
             seen = seen_on(model, *size)
             faults = unrest(self.last_seen.get(size, seen), seen)
             if model.in_the_story:
@@ -42,10 +43,10 @@ class Viewer:
             self.last_seen[size] = seen
 
 
-def complaints_about_story(story):
+def complaints_about_story(story, sizes=SIZES):
     """Click through a story, with its questions and their answers."""
     model = BoardModel(of_performance(load_scenario(story).perform()))
-    viewer = Viewer()
+    viewer = Viewer(sizes)
     viewer.look(model)
     while model.at < model.deck.last:
         model.forward()
@@ -78,7 +79,14 @@ class Branch(Mixes):
 @pytest.mark.long
 @pytest.mark.parametrize("story", STORIES)
 def test_every_round_of_a_story_is_calm(story):
-    complaints = complaints_about_story(story)
+    complaints = complaints_about_story(story, SIZES[:1])
+    assert not complaints, "\n\n".join(complaints)
+
+
+@pytest.mark.soak(in_ci=ONE_OF_EACH_PROTOCOL, covering="each protocol; the test above has every story")
+@pytest.mark.parametrize("story", STORIES)
+def test_it_is_calm_in_larger_windows_too(story):
+    complaints = complaints_about_story(story, SIZES[1:])
     assert not complaints, "\n\n".join(complaints)
 
 

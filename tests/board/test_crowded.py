@@ -44,7 +44,7 @@ def crowded(name, nodes, seed, rounds):
 
 
 @pytest.mark.soak(
-    in_ci=["two-phase-commit-9", "paxos-7", "multi-paxos-9", "zab-5", "raft-5", "zookeeper-5", "zookeeper:lock-7"],
+    in_ci=["two-phase-commit-9", "paxos-7", "raft-5", "zookeeper-5"],
     covering="each number of nodes, and long values in ballots, logs and a tree",
 )
 @pytest.mark.parametrize("nodes", [5, 7, 9])

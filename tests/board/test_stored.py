@@ -53,7 +53,7 @@ def test_another_entry_at_the_same_index_is_marked_and_has_a_pencil_until_it_is_
     assert stored_after(Submit("b", Entry(2, "y")), Sync("b")) == (["[1] 1 x", "[1] 2 y"], "differ")
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["solution_raft.py"], covering="one design with snapshots")
 @pytest.mark.parametrize("file", ["solution.py", "solution_raft.py"])
 def test_stored_entries_label_their_deliveries_also_behind_a_snapshot(file):
     processes = scenario_of(f"{find_lesson('21').folder / file}:Server").cast.processes

@@ -135,7 +135,7 @@ def test_an_arrow_ends_in_the_mark_that_the_help_explains(fate):
     assert set(text) & set("▶▷✗⊘✂") == {mark.sign[-1]}
 
 
-@pytest.mark.soak(in_ci=["24-0", "12-1", "24-2"], covering="each number of leaders, in tall and in flat lanes")
+@pytest.mark.soak(in_ci=["24-2"], covering="two leaders, whose lines cross")
 @pytest.mark.parametrize("leaders", [0, 1, 2])
 @pytest.mark.parametrize("height", [24, 12])
 def test_the_lines_show_exactly_the_messages_that_were_sent(height, leaders):

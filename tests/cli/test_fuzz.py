@@ -62,7 +62,7 @@ def test_a_single_seed_is_written_in_the_singular(fuzz):
     assert "in 1 seed; 0 timeouts\n" in told
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["1"], covering="a single process")
 @pytest.mark.parametrize("workers", ["1", "2"])
 def test_a_rule_that_never_ends_is_refuted_with_the_way_there(
     workers: str, fuzz, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

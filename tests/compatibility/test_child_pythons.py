@@ -87,7 +87,7 @@ COMMANDS = {
 }
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["grade", "python -m", "sweep"], covering="the grader, a module and a pool of workers")
 @pytest.mark.parametrize("name", COMMANDS)
 def test_a_command_works_in_a_lessons_folder(tmp_path: Path, name: str):
     lesson = find_lesson("two-phase-commit")

@@ -123,7 +123,7 @@ def go_on_and_leave(student: Learner, next_unit: str) -> None:
     student.terminal.keys("q")
 
 
-@pytest.mark.soak(in_ci=[NUMBERED[0], "newest"], covering="the oldest Python, and the newest")
+@pytest.mark.soak(in_ci=[NUMBERED[0]], covering="the oldest Python; test_newest_python.py has the newest")
 @pytest.mark.parametrize("version", VERSIONS)
 def test_a_student_repairs_rules_runs_them_on_real_servers_and_hands_them_in(student: Learner, home: Path):
     repair_one_rule(student, "zab", "CommittingLeader")

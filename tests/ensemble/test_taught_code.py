@@ -117,7 +117,7 @@ def test_every_recipe_of_the_lessons_is_listed() -> None:
     assert recipes == listed, "write a scenario for each recipe in taught_recipes.py, and list it in USES"
 
 
-@pytest.mark.soak(in_ci=["apache-Increment", "apache-whole lock"], covering="both ways to recognize one's own write")
+@pytest.mark.soak(in_ci=["apache-whole lock"], covering="the recipe with the most requests")
 @pytest.mark.parametrize("name", RECIPES)
 def test_a_recipe_survives_each_fault_at_each_request(servers: RelayedEnsemble, name: str) -> None:
     load, use = RECIPES[name]

@@ -238,6 +238,7 @@ def test_only_points_of_selected_tests_are_counted(book: Workbook):
     assert "   0 of 1    in all" in ran.stdout
 
 
+@pytest.mark.soak(in_ci=["a change"], covering="an edit that matters")
 @pytest.mark.parametrize(
     ("edit", "is_done"),
     [("    broken = True\n", False), ("    # only a comment\n", True)],

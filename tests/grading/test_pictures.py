@@ -350,7 +350,7 @@ def test_a_stored_picture_belongs_to_one_trace(early_vote, tmp_path):
     assert stored_picture(trace) is None
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["01", "03"], covering="a commit protocol and a consensus protocol")
 @pytest.mark.parametrize("number", NODE_LESSONS)
 def test_the_solution_meets_every_demand(number, monkeypatch):
     """A demand that a right answer does not meet would make the third panel false."""
@@ -383,27 +383,14 @@ def test_the_solution_meets_every_demand(number, monkeypatch):
 
 @pytest.mark.soak(
     in_ci=[
-        "00_ping-BookingServer",
         "01_two_phase_commit-PromisingParticipant",
-        "02_three_phase_commit-BackupParticipant",
         "03_paxos-VotingAcceptor",
-        "03_paxos-ListeningProposer",
-        "04_multi_paxos-RecoveringLeader",
-        "05_election-JudgingPeer",
         "06_zab-CommittingLeader",
         "07_znodes-NumberingProcessor",
         "08_watches-WatchTable",
-        "09_sessions-SessionList",
-        "10_client-Ring",
-        "11_services-OrderNumbers",
         "12_locks-SharedLock",
-        "13_cluster-CautiousMaster",
-        "14_queues_and_barriers-StartLine",
-        "15_server-Writer",
-        "16_ensemble-HonestTree",
-        "17_raft-CommittingLeader",
     ],
-    covering="each lesson, and so rules, recipes, and parts of the server and the client",
+    covering="a commit protocol, one value, a log, parts of the server and a recipe",
 )
 @pytest.mark.parametrize(("lesson", "exercise"), EXERCISES)
 def test_every_wrong_answer_gets_a_marked_picture_in_the_names_of_its_lesson(lesson, exercise, tmp_path):

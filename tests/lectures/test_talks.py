@@ -58,8 +58,7 @@ async def press(app, *keys):
 
 
 @pytest.mark.soak(
-    in_ci=["lecture/two-phase-commit-zh", "lecture/inside-the-server-en"],
-    covering="turns, a recorded request and both languages",
+    in_ci=["lecture/two-phase-commit-zh"], covering="a lecture with turns, in the language with wide characters"
 )
 @pytest.mark.parametrize("language", ["en", "zh"])
 @each_lecture

@@ -43,11 +43,12 @@ def test_only_the_key_has_the_seed_and_the_answers():
     assert written("b", *FORMS, "--seed", "other")["sheets/sheet.md"] != files["sheets/sheet.md"]
 
 
-@pytest.mark.long
-def test_a_seed_gives_the_same_files_in_another_process():
-    command = [sys.executable, "-m", "consensus_lab", "problems", "--seed", "sesame", "--out", "b/quiz"]
+@pytest.mark.soak(in_ci=["paxos"], covering="one chapter")
+@pytest.mark.parametrize("chapters", [["paxos"], []], ids=["paxos", "all"])
+def test_a_seed_gives_the_same_files_in_another_process(chapters):
+    command = [sys.executable, "-m", "consensus_lab", "problems", "--seed", "sesame", "--out", "b/quiz", *chapters]
     subprocess.run(command, check=True, capture_output=True, env={**os.environ, "PYTHONHASHSEED": "77"})
-    assert written("a/quiz") == files_in("b/quiz")
+    assert written("a/quiz", *chapters) == files_in("b/quiz")
 
 
 @pytest.mark.long
@@ -132,8 +133,8 @@ def test_whoever_gives_a_seed_but_no_edition_is_told_of_the_old_one():
 
 
 @pytest.mark.soak(
-    in_ci=["1", "1 by chapters", "1 for a class", "2", "6"],
-    covering="the oldest archive and the newest; tests/released/ compares a sheet of every edition",
+    in_ci=["1", "1 by chapters", "1 for a class", "2"],
+    covering="the oldest archives; tests/released/ compares a sheet of every edition",
 )
 @pytest.mark.parametrize(
     ("words", "digest"),

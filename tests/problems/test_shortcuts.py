@@ -14,15 +14,8 @@ pytestmark = pytest.mark.long
 
 
 @pytest.mark.soak(
-    in_ci=[
-        "three-outcomes",
-        "decide-alone",
-        "after-the-timeout",
-        "possible-logs",
-        "who-can-win",
-        "what-the-follower-does",
-    ],
-    covering="ping, both commit protocols, ZAB and Raft, including three kinds that had shortcuts in edition 2",
+    in_ci=["three-outcomes", "decide-alone", "after-the-timeout", "who-can-win"],
+    covering="ping, both commit protocols and an election",
 )
 @pytest.mark.parametrize("name", KINDS)
 def test_a_guesser_hardly_beats_chance_and_no_branch_is_rare(name):

@@ -54,7 +54,13 @@ def test_an_archive_holds_what_the_release_in_git_says(release: str):
     assert stories_in(release) == surveyed(stories_in(release)["commit"])
 
 
-@pytest.mark.long
+@pytest.mark.soak(
+    in_ci=[
+        *(f"{RELEASES[-1]}-{home}" for home in stories_in(RELEASES[-1])["defaults"]),
+        *(f"{release}-paxos" for release in RELEASES),
+    ],
+    covering="every story of the last release, and one subject of each earlier one",
+)
 @pytest.mark.parametrize(("release", "home"), [(it, home) for it in RELEASES for home in stories_in(it)["defaults"]])
 def test_each_round_of_an_old_story_covers_the_steps_that_it_did(release: str, home: str):
     """If this fails, stored lectures and links have changed their meaning. Never write the archive again for it."""

@@ -32,6 +32,7 @@ TOGETHER = """
 """
 
 
+@pytest.mark.soak(in_ci=["zab-normal"], covering="a figure with logs")
 @pytest.mark.parametrize(("page", "story"), [("two-phase-commit", "commits"), ("paxos", "duel"), ("zab", "normal")])
 def test_a_phone_shows_the_button_the_step_and_the_state_together(browser, address, page, story):
     look(browser, width=390, height=844)

@@ -188,7 +188,9 @@ def test_how_a_query_is_read_and_its_results_are_shown(browser, address):
     assert "1.p1 < 1.p2" in texts(browser, f"{first} p")[0], "the course's text stays text"
 
 
-@pytest.mark.soak(in_ci=["en-some", "zh-some"], covering="both languages, with TERMS_IN_CI and MISSPELLED_IN_CI")
+@pytest.mark.soak(
+    in_ci=["zh-some"], covering="the language that needs segmenting, with TERMS_IN_CI and MISSPELLED_IN_CI"
+)
 @pytest.mark.parametrize("extent", ["some", "all"])
 @pytest.mark.parametrize(("language", "folder"), [("en", ""), ("zh", "zh/")], ids=["en", "zh"])
 def test_a_search_finds_words_in_the_text_and_a_terms_chapter_first(browser, address, site, extent, language, folder):

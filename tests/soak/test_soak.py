@@ -85,7 +85,7 @@ def test_the_weekly_workflow_runs_every_part():
     assert workflow["jobs"]["soak"]["strategy"]["matrix"]["part"] == list(PARTS)
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["xdist"], covering="the way in which `make soak` runs")
 @pytest.mark.parametrize("workers", [(), ("-p", "xdist.plugin", "-n", "1")], ids=["one process", "xdist"])
 def test_a_second_run_repeats_only_what_has_failed(example: Example, workers: tuple[str, ...]):
     trouble = example.folder / "the test fails"
@@ -96,7 +96,7 @@ def test_a_second_run_repeats_only_what_has_failed(example: Example, workers: tu
     assert example.run(*workers) == (0, [])
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["the run is killed-left2"], covering="an interrupted run")
 @pytest.mark.parametrize(
     ("trouble", "left"),
     [

@@ -15,7 +15,16 @@ from tests.board.what_if.mixes import BOARDS, Mixes, is_right
 pytestmark = pytest.mark.long
 
 
-@pytest.mark.soak(in_ci=[*ONE_OF_EACH_PROTOCOL, "paxos", "zookeeper:lock"], covering="each protocol, and free boards")
+@pytest.mark.soak(
+    in_ci=[
+        "two-phase-commit/coordinator-crashes-undecided",
+        "paxos/highest-wins",
+        "zab/commit-survives",
+        "raft/stale-leader",
+        "paxos",
+    ],
+    covering="a commit protocol, one value, two logs and a free board",
+)
 @pytest.mark.parametrize("board", BOARDS)
 def test_a_mix_of_actions_gives_a_true_board(board, first_seed, amount):
     mixes = Mixes(board)

@@ -174,8 +174,8 @@ def test_an_invariant_is_refuted_if_and_only_if_a_story_violates_it(cases: list[
 
 
 @pytest.mark.soak(
-    in_ci=["plain", "partial order", "skip ignored"],
-    covering="the reductions that change which messages are in flight; test_traps.py has blocked runs for every way",
+    in_ci=["partial order"],
+    covering="a reduction that changes which messages are in flight; test_traps.py has blocked runs for every way",
 )
 @pytest.mark.parametrize("way", WAYS)
 def test_a_run_is_reported_as_blocked_if_and_only_if_a_story_gets_stuck_there(cases: list[Case], way: str):

@@ -36,7 +36,7 @@ class Server(Process):
 '''
 
 
-@pytest.mark.soak(in_ci=["solution", "solution_chain"], covering="the sample solution, and the design least like it")
+@pytest.mark.soak(in_ci=["solution"], covering="the sample solution")
 @pytest.mark.parametrize("design", solutions(COMMIT), ids=lambda design: design.module)
 def test_a_right_design_passes_every_required_stage(design: Answer):
     report = graded(COMMIT, design)

@@ -71,17 +71,7 @@ def test_aimed_faults_refute_what_random_ones_do_not(name: str, tmp_path: Path):
     refute(BUGS[name], tmp_path)
 
 
-@pytest.mark.soak(
-    in_ci=[
-        "DeliversOnlyAtTheLeader",
-        "AlwaysElectsS3",
-        "ChoosesWithOneVote",
-        "NeverOrdersACommandTwice",
-        "SendsItsWholeHistory",
-        "MixesTheSnapshotIn",
-    ],
-    covering="each stage that the test above leaves out",
-)
+@pytest.mark.soak(in_ci=["ChoosesWithOneVote", "SendsItsWholeHistory"], covering="an unsafe design and a wasteful one")
 @pytest.mark.parametrize("name", [name for name in BUGS if name not in ALWAYS])
 def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(name: str, tmp_path: Path):
     refute(BUGS[name], tmp_path)

@@ -76,6 +76,7 @@ def test_a_solution_passes_on_other_logs(log: str, module: str, stage: str, tmp_
     assert (failures(report), report.passed, report.score) == ([], (stage,), report.max_score)
 
 
+@pytest.mark.soak(in_ci=["CountsARetryTwice-NoFaults"], covering="the first stage")
 @pytest.mark.parametrize(("name", "stage"), [("CountsARetryTwice", "NoFaults"), ("ReadsAtADeposedLeader", "FastReads")])
 def test_a_stage_does_not_ask_for_what_the_next_one_teaches(name: str, stage: str):
     assert failures(graded(STORE, BUGS[name], only=stage)) == []
@@ -112,19 +113,19 @@ def refute(bug: Answer, folder: Path) -> None:
         assert (played.diverged, played.changed) == (None, None)
 
 
+@pytest.mark.soak(in_ci=["CountsARetryTwice", "ReadsThroughTheLog"], covering="a wrong result and a slow read")
 @pytest.mark.parametrize("name", ALWAYS)
 def test_each_way_to_judge_refutes_a_bug(name: str, tmp_path: Path):
     refute(BUGS[name], tmp_path)
 
 
-@pytest.mark.soak(
-    in_ci=["OneNumberForAllClients", "LosesItsTableInARestart"], covering="the stages that the test above leaves out"
-)
+@pytest.mark.soak(in_ci=["OneNumberForAllClients"], covering="a stage that the test above leaves out")
 @pytest.mark.parametrize("name", [name for name in BUGS if name not in ALWAYS])
 def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(name: str, tmp_path: Path):
     refute(BUGS[name], tmp_path)
 
 
+@pytest.mark.soak(in_ci=["request.operation == Put('x', 1)-NoFaults"], covering="the first stage")
 @pytest.mark.parametrize(
     ("ignored", "stage"),
     [

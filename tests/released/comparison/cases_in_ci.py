@@ -47,7 +47,7 @@ OTHER_WORK_WITH_THE_LAST_RELEASE = [
     f"edited-rule:{LAST}:zookeeper/double-barrier",  # a recipe instead of a rule
     f"sheets:{LAST}:class",
     f"ensemble:{LAST}:requests",  # the data folders of ZAB, and both kinds of recordings
-    *_cases("solution", [LAST], "02_three_phase_commit/solution", "20_commit/solution_chain"),  # a lesson, a project
+    f"solution:{LAST}:02_three_phase_commit/solution",
     *_cases("commands", [LAST], "lists", "grades", "own-protocol"),
 ]
 ONCE_BROKEN = [

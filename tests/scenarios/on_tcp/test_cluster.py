@@ -45,7 +45,7 @@ def deciders(cluster: Cluster) -> Callable[[], bool]:
     return lambda: {node for node, _ in cluster.decisions} == EVERYBODY
 
 
-@pytest.mark.soak(in_ci=["presumed-nothing", "paxos-commit"], covering="a coordinator without and with backups")
+@pytest.mark.soak(in_ci=["paxos-commit"], covering="a coordinator with backups")
 @pytest.mark.parametrize("variant", VARIANTS)
 def test_every_variant_commits_and_reports_its_events(variant: str):
     lines: list[str] = []

@@ -58,7 +58,7 @@ KINDS_OF_PARTS = {
 }
 
 
-@pytest.mark.soak(in_ci=[f"{kind}-some" for kind in KINDS_OF_PARTS], covering="each kind of part")
+@pytest.mark.soak(in_ci=["lessons-some", "files of stories-some"], covering="the two kinds that most parts have")
 @pytest.mark.parametrize("extent", ["some", "all"])
 @pytest.mark.parametrize(("product", "of_stories"), KINDS_OF_PARTS.values(), ids=list(KINDS_OF_PARTS))
 def test_a_part_opens_only_the_files_that_its_key_covers(product, of_stories, extent):

@@ -130,7 +130,7 @@ AWKWARD = {
 }
 
 
-@pytest.mark.soak(in_ci=["memory", "exit"], covering="the two that a worker handles differently from a process")
+@pytest.mark.soak(in_ci=["exit"], covering="code that a worker handles differently from a process")
 @pytest.mark.parametrize("kind", AWKWARD)
 def test_awkward_code_costs_the_same_tests_and_gets_the_same_sentence(tab, installed, kind):
     text = sending(AWKWARD[kind])
@@ -140,6 +140,7 @@ def test_awkward_code_costs_the_same_tests_and_gets_the_same_sentence(tab, insta
     assert verdict["exercises"]["BookingServer"]["passed"] == (kind != "syntax")
 
 
+@pytest.mark.soak(in_ci=["caught limit"], covering="a worker that has to be ended")
 @pytest.mark.parametrize(
     ("code", "said"),
     [
@@ -149,7 +150,6 @@ def test_awkward_code_costs_the_same_tests_and_gets_the_same_sentence(tab, insta
     ],
     ids=["full stack", "loop in C", "caught limit"],
 )
-@pytest.mark.soak(in_ci=["full stack", "caught limit"], covering="a worker that dies, and one that has to be ended")
 def test_code_that_ends_the_worker_leaves_the_other_exercises_their_points(tab, code, said):
     verdict = tab.at(PING.name).grade(sending(code))
     assert said in verdict["failures"][0]["sentence"]

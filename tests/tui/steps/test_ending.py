@@ -83,7 +83,7 @@ def test_enter_runs_the_rules_and_then_follows_the_path(name: str, run: str, fol
     assert other in [choice.text for choice in Ending(walk).choices]
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["en"], covering="every ending, in the language with the longer texts")
 @pytest.mark.parametrize("language", ["en", "zh"])
 def test_every_ending_fits_a_small_window_and_has_a_digit_for_each_choice(language: str):
     for lesson in {lesson for unit in learners_units() for lesson in unit.lessons}:

@@ -19,6 +19,7 @@ ZAB = find_lesson("zab")
 TWO_ACKS = "def may_commit(self, zxid):\n    return zxid == min(self.outstanding) and len(self.outstanding[zxid]) >= 2"
 
 
+@pytest.mark.soak(in_ci=["size0"], covering="one size of window")
 @pytest.mark.parametrize("size", [(80, 24), (160, 45)])
 @on_screen
 async def test_the_story_is_the_picture_only_if_it_shows_harm(size):

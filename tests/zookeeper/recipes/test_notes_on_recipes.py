@@ -41,7 +41,7 @@ def test_an_answer_is_judged_by_what_it_counts() -> None:
         keeps_in_each(RepeatsItsWrite, counts_once_at_a_lagging_server, delayed_write=(1, 2, 3))
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["Increment"], covering="one recipe")
 @pytest.mark.parametrize(
     ("lesson_name", "exercise", "lines", "remedy"),
     [

@@ -176,7 +176,7 @@ WRONG_RULES = {
 }
 
 
-@pytest.mark.soak(in_ci=["hasty", "raising"], covering="a wrong answer, and a server that stops")
+@pytest.mark.soak(in_ci=["hasty"], covering="a rule that loses a write")
 @pytest.mark.parametrize("kind", WRONG_RULES)
 @on_screen
 async def test_the_visit_tells_what_a_wrong_rule_really_does(kind: str, tmp_path: Path) -> None:
