@@ -6,6 +6,7 @@
   run as long tests, and the soak runs them all. `covering` says why these cases were chosen.
   A test that is marked `soak_only(ci_runs="test_...")` has moved to the soak as a whole. It names the test of its kind
   that remains in CI, and with `in_file` that test's file, if it is another one. `--moved` runs exactly these tests.
+  If such a test has many cases, `cases=[...]` names those that `--moved` runs.
 
 The first two tiers always play the same seeds, so the same code gets the same result. So does `--all-cases`, which adds
 the cases of the third tier.
@@ -103,8 +104,11 @@ def mistake_in_the_move(cases: list[pytest.Function]) -> str:
     """Why the `soak_only` mark of this test is invalid, if it is. A valid one names a test that CI runs."""
     test = cases[0]
     marks = [mark for mark in getattr(test.function, "pytestmark", ()) if mark.name.startswith("soak")]
-    if len(marks) != 1 or marks[0].kwargs.keys() - {"in_file"} != {"ci_runs"}:
+    if len(marks) != 1 or marks[0].kwargs.keys() - {"in_file", "cases"} != {"ci_runs"}:
         return 'give the function one mark that names a test of its kind, as in soak_only(ci_runs="test_other")'
+    known = [case.callspec.id for case in cases if hasattr(case, "callspec")]
+    if unknown := sorted(set(marks[0].kwargs.get("cases", ())) - set(known)):
+        return f"`cases` names {unknown}, but the cases are {known}"
     other = marks[0].kwargs["ci_runs"]
     file = test.config.rootpath / marks[0].kwargs.get("in_file", test.path)
     # The file is only parsed, because this run may not collect it.
@@ -136,7 +140,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     elif config.getoption("--all-cases"):
         wanted = set(items)
     elif config.getoption("--moved"):
-        wanted = {item for item in items if has_moved(item)}
+        wanted = {item for item in items if runs_with_the_moved(item)}
     else:
         wanted = {item for item in items if runs_in_ci(item) or is_asked_for(item, config.args)}
     config.hook.pytest_deselected(items=[item for item in items if item not in wanted])
@@ -174,6 +178,13 @@ def is_soaked(item: pytest.Item) -> bool:
 
 def has_moved(item: pytest.Item) -> bool:
     return item.get_closest_marker("soak_only") is not None
+
+
+def runs_with_the_moved(item: pytest.Item) -> bool:
+    if not has_moved(item):
+        return False
+    chosen = item.get_closest_marker("soak_only").kwargs.get("cases")
+    return not chosen or item.callspec.id in chosen
 
 
 def runs_in_ci(item: pytest.Item) -> bool:

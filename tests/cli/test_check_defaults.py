@@ -102,7 +102,7 @@ def test_a_proof_says_what_it_does_not_show_for_its_cast(arguments: str, caveat:
     assert f"weak:     {caveat}" in done.output
 
 
-@pytest.mark.long
+@pytest.mark.soak_only(ci_runs="test_the_plain_command_proves_the_protocol_and_says_within_which_bound")
 def test_quorums_are_proved_within_the_bound_of_the_chapter():
     options = options_of(default_of(QUORUM))
     for folder in ("pages", "zh"):

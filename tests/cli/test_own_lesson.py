@@ -34,7 +34,7 @@ def test_the_next_lesson_gets_the_next_number(lesson: Path):
     assert "01_NAME, or 02_NAME if there is a lesson 01" in " ".join(invoke("new", "lesson", "--help").output.split())
 
 
-@pytest.mark.long
+@pytest.mark.soak_only(ci_runs="test_its_authors_check_finds_nothing_wrong", in_file="tests/grading/test_lessons.py")
 def test_a_new_lesson_passes_its_check(lesson: Path):
     checked = invoke("lesson", "check", lesson, "VotingServer")
     assert checked.exit_code == 0, checked.output

@@ -33,7 +33,7 @@ def installed(*command: str | Path) -> None:
 
 
 @pytest.mark.soak_only(
-    ci_runs="test_the_whole_bank_gets_the_marks_and_first_sentences_of_the_command_line",
+    ci_runs="test_a_sample_gets_the_marks_and_first_sentences_of_the_command_line",
     in_file="tests/site/grader/test_grader_in_browser.py",
 )
 @pytest.mark.parametrize("part", TESTS)

@@ -47,6 +47,7 @@ def test_the_whole_short_set_and_the_extras_pass_with_the_lowest_versions(with_t
     run_short_set(with_the_lowest, {}, *OF_THE_INTERPRETER, *OF_THE_EXTRAS)
 
 
+@pytest.mark.soak_only(ci_runs="test_the_screen_and_the_fixtures_work_with_the_lowest_versions")
 def test_a_wrong_answer_gets_the_same_marks_with_the_lowest_versions(with_the_lowest: str, tmp_path: Path):
     wrong = tmp_path / "work" / "exercise.py"
     wrong.parent.mkdir()

@@ -95,7 +95,7 @@ def test_the_page_shows_what_the_commands_print(tmp_path):
         assert "continued without faults" in output
 
 
-@pytest.mark.long
+@pytest.mark.soak_only(ci_runs="test_the_page_shows_what_the_commands_print")
 @pytest.mark.parametrize(("folder", "language"), [("pages", "en"), ("zh", "zh")])
 def test_the_page_shows_the_fate_of_a_lost_entry_as_the_report_does(tmp_path, monkeypatch, folder, language):
     monkeypatch.chdir(tmp_path)
@@ -107,7 +107,9 @@ def test_the_page_shows_the_fate_of_a_lost_entry_as_the_report_does(tmp_path, mo
     assert_shows(re.sub(r"\d+", "N", block), re.sub(r"\d+", "N", report))
 
 
-@pytest.mark.soak(in_ci=["07_znodes-4-add"], covering="a case that a subject stores and replays itself")
+@pytest.mark.soak_only(
+    ci_runs="test_the_key_d_stops_in_the_rule_and_the_step_view_shows_its_print", cases=["07_znodes-4-add"]
+)
 @pytest.mark.parametrize(
     ("lesson", "number", "rule"),
     [("03_paxos", 4, "choose_value"), ("07_znodes", 4, "add"), ("20_commit", 1, "count")],
@@ -165,7 +167,7 @@ def test_what_a_report_leaves_out_is_counted():
     assert (last, "5 more characters" in after) == ("   7  line", True)
 
 
-@pytest.mark.long
+@pytest.mark.soak_only(ci_runs="test_the_key_d_stops_in_the_rule_and_the_step_view_shows_its_print")
 def test_a_field_that_a_helper_spoils_shows_at_its_step(tmp_path):
     file, right = begun("20_commit", tmp_path)
     file.write_text(right.replace("self.verdict = record", "self.verdict = record if self.prepared else Abort()"))
@@ -178,7 +180,7 @@ def test_a_field_that_a_helper_spoils_shows_at_its_step(tmp_path):
     assert "does not run" not in lab("grade", file, 2, "--debug")[1] + lab("replay", trace, "--step", 1)[1]
 
 
-@pytest.mark.soak_only(ci_runs="test_a_stored_case_stops_in_the_faulty_rule_and_passes_after_the_fix")
+@pytest.mark.soak_only(ci_runs="test_the_key_d_stops_in_the_rule_and_the_step_view_shows_its_print")
 def test_the_debugger_stops_at_the_lagging_server_by_either_command_and_in_either_language(tmp_path, monkeypatch):
     file, right = begun("21_log", tmp_path)
     learn = "def learn(self, commit, ctx):\n"
@@ -193,7 +195,7 @@ def test_the_debugger_stops_at_the_lagging_server_by_either_command_and_in_eithe
     assert_shows(f"这违反了 CaughtUp ... {step[1]} ... {step[2]} ... (Pdb) 0", output)
 
 
-@pytest.mark.long
+@pytest.mark.soak_only(ci_runs="test_the_key_d_stops_in_the_rule_and_the_step_view_shows_its_print")
 def test_a_generated_case_has_the_step_numbers_of_its_report_and_is_found_without_its_number(tmp_path):
     file, right = begun("04_multi_paxos", tmp_path / "my work")
     file.write_text(right.replace("last.number < request", "last.number != request"))

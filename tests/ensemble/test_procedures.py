@@ -59,6 +59,7 @@ def test_a_member_with_a_new_disk_gets_the_tree_from_the_leader(tmp_path: Path, 
             zk.create("/with-its-vote")
 
 
+@pytest.mark.soak_only(ci_runs="test_a_member_with_a_new_disk_gets_the_tree_from_the_leader")
 def test_a_member_whose_epoch_is_ahead_waits_and_joins_when_the_leader_restarts(tmp_path: Path) -> None:
     with ensemble(tmp_path, "ooo") as servers:
         servers.end(1)
@@ -91,6 +92,7 @@ def add(servers: Ensemble, line: str) -> None:
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+@pytest.mark.soak_only(ci_runs="test_a_member_with_a_new_disk_gets_the_tree_from_the_leader")
 def test_one_server_grows_to_three_and_can_then_be_lost(tmp_path: Path) -> None:
     dynamic = ("standaloneEnabled=false", "reconfigEnabled=true", SUPER_USER)
     assert says("operating", *dynamic)

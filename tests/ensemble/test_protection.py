@@ -95,7 +95,9 @@ def go_through(servers: Ensemble, rounds: list[str]) -> None:
     assert_works(servers)
 
 
-@pytest.mark.soak(in_ci=["ooo"], covering="our servers in every round, and their refusals")
+@pytest.mark.soak_only(
+    ci_runs="test_servers_meet_by_tls_and_sasl_and_one_without_the_right_password_stays_out", cases=["ooo"]
+)
 @pytest.mark.parametrize("kinds", ["ooo", "aoo", "ooa"])
 def test_an_ensemble_goes_over_to_tls_one_server_after_the_other(tmp_path: Path, kinds: str) -> None:
     """As Apache's guide says: first take both, then call with TLS, then take only TLS.
@@ -112,7 +114,9 @@ def test_an_ensemble_goes_over_to_tls_one_server_after_the_other(tmp_path: Path,
             refused(servers, 2, "", "wrong version number")
 
 
-@pytest.mark.soak(in_ci=["ooo"], covering="our servers in every round")
+@pytest.mark.soak_only(
+    ci_runs="test_servers_meet_by_tls_and_sasl_and_one_without_the_right_password_stays_out", cases=["ooo"]
+)
 @pytest.mark.parametrize("kinds", ["ooo", "aoo", "ooa"])
 def test_an_ensemble_goes_over_to_sasl_one_server_after_the_other(tmp_path: Path, kinds: str) -> None:
     """First check the passwords that are offered, then offer one, then demand one."""

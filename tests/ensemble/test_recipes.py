@@ -22,7 +22,11 @@ def done_twice_more(work: Work, before: Counter[str]) -> bool:
     return all(work.has_done(job, before[job] + 2) for job in JOBS)
 
 
-@pytest.mark.soak(in_ci=["oas"], covering="clients that move between our server, Apache's and one on the solutions")
+@pytest.mark.soak_only(
+    ci_runs="test_a_recipe_survives_each_fault_at_each_request",
+    in_file="tests/ensemble/test_taught_code.py",
+    cases=["oas"],
+)
 @pytest.mark.parametrize("kinds", ["oas", "oao", "aoa", "sas", "asa"])
 def test_recipes_go_on_while_servers_are_killed(tmp_path: Path, kinds: str) -> None:
     needs("java")

@@ -58,7 +58,7 @@ def test_a_server_moves_to_other_ports(tmp_path: Path) -> None:
         servers.settle()
 
 
-@pytest.mark.soak(in_ci=["oaoa"], covering="quorums that need both our servers and Apache's")
+@pytest.mark.soak_only(ci_runs="test_a_server_moves_to_other_ports", cases=["oaoa"])
 @pytest.mark.parametrize("kinds", ["oooo", "aooo", "oaoa", "aaao"])
 def test_the_leader_leaves_and_comes_back(tmp_path: Path, kinds: str) -> None:
     need(kinds)

@@ -197,14 +197,14 @@ def stop_halfway(servers: Servers, size: int) -> int:
     return sender
 
 
-@pytest.mark.soak(in_ci=["zab"], covering="ZooKeeper's own server; a later test has a transfer on a log")
+@pytest.mark.soak_only(ci_runs="test_the_receiver_dies_in_the_middle_of_the_transfer", cases=["zab"])
 def test_a_server_catches_up_on_more_than_a_frame_can_hold(servers: Servers, amount: Callable[..., int]) -> None:
     fall_behind(servers, amount(24, soak=100) * MB)
     servers.by_number[BEHIND].start()
     servers.assert_recovered()
 
 
-@pytest.mark.soak_only(ci_runs="test_a_server_catches_up_on_more_than_a_frame_can_hold")
+@pytest.mark.soak_only(ci_runs="test_the_receiver_dies_in_the_middle_of_the_transfer")
 @pytest.mark.parametrize("servers", [STUDENTS_LOG], indirect=True, ids=["project 21"])
 def test_a_students_log_may_send_a_large_snapshot_as_one_message(servers: Servers, amount: Callable[..., int]) -> None:
     fall_behind(servers, amount(24, soak=100) * MB)
@@ -217,7 +217,7 @@ def test_a_students_log_may_send_a_large_snapshot_as_one_message(servers: Server
     assert max(map(int, sizes)) > 9 * MB
 
 
-@pytest.mark.soak(in_ci=["raft"], covering="a transfer on a log that another leader must finish")
+@pytest.mark.soak_only(ci_runs="test_the_receiver_dies_in_the_middle_of_the_transfer", cases=["raft"])
 def test_the_leader_dies_in_the_middle_of_the_transfer(servers: Servers, amount: Callable[..., int]) -> None:
     sender = stop_halfway(servers, amount(10, soak=100) * MB)
     servers.by_number[sender].kill()
@@ -239,7 +239,7 @@ def test_the_receiver_dies_in_the_middle_of_the_transfer(servers: Servers, amoun
     servers.assert_recovered()
 
 
-@pytest.mark.soak(in_ci=["multi-paxos"], covering="the log that writes the most for each command")
+@pytest.mark.soak_only(ci_runs="test_the_receiver_dies_in_the_middle_of_the_transfer", cases=["multi-paxos"])
 def test_the_majority_is_away_while_a_client_keeps_writing(servers: Servers, amount: Callable[..., int]) -> None:
     """One follower is dead, and the other is frozen with its connections open. Each attempt to write takes a second."""
     attempts = amount(4, soak=60)

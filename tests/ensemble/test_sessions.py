@@ -68,7 +68,7 @@ def move(servers: Ensemble, sid: int, other: KazooClient) -> None:
         wire.call(OpCode.close_session)
 
 
-@pytest.mark.soak(in_ci=["ooo"], covering="our server as the new leader")
+@pytest.mark.soak_only(ci_runs="test_a_session_moves_with_its_ephemeral_nodes_and_its_watches", cases=["ooo"])
 @pytest.mark.parametrize("kinds", MIXES)
 def test_a_new_leader_ends_the_sessions_of_clients_that_are_gone(tmp_path: Path, kinds: str) -> None:
     need(kinds)

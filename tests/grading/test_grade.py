@@ -212,6 +212,7 @@ def test_a_loop_that_fills_the_memory_costs_its_own_test_only(tiny: Lesson):
     assert report.results[0].message.startswith("MemoryError")
 
 
+@pytest.mark.soak_only(ci_runs="test_code_that_ends_the_process_fails_only_its_exercise")
 def test_a_test_killed_by_the_system_is_run_again_and_then_counts_as_not_judged(tiny: Lesson):
     report = graded(tiny, "import os; open('tried', 'a').write('x'); os.kill(os.getpid(), 9)", before=HERE, start=cold)
     assert (tiny.folder / "tried").read_text("utf-8") == "xxxx"

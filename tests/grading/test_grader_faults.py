@@ -111,6 +111,7 @@ def solved(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Workbook:
     return book
 
 
+@pytest.mark.soak_only(ci_runs="test_every_command_ends_with_3_if_a_library_is_missing")
 @long
 def test_a_broken_library_is_not_judged_even_where_no_solution_is_installed(solved, tmp_path: Path, monkeypatch):
     broken(tmp_path, monkeypatch, "from consensus_lab.kernel import Context; Context.send = lambda *_: [][0]")

@@ -125,7 +125,7 @@ def test_the_result_for_github_fits_into_an_environment_variable(letter: str):
     assert json.loads(classroom(Report("05_election", "exercise.py", (failed,))))["tests"][0]["message"] == message
 
 
-@pytest.mark.long
+@pytest.mark.soak_only(ci_runs="test_the_github_kit_has_a_workflow_that_grades_each_push")
 def test_the_github_kit_brings_this_package_and_a_lesson_of_ones_own(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     """GitHub installs it though no index has it. The students cannot change its tests, nor read its solutions."""
     monkeypatch.chdir(tmp_path)

@@ -44,7 +44,7 @@ def checked(lesson: Lesson, **equivalent: str) -> LessonReport:
         return check_lesson(lesson, only="CountingServer")
 
 
-@pytest.mark.soak(in_ci=["two"], covering="an answer that is accepted, and one that is refuted")
+@pytest.mark.soak_only(ci_runs="test_a_list_that_is_out_of_date_is_found", cases=["two"])
 @pytest.mark.parametrize("answers", ["two", "all"])
 def test_an_accepted_wrong_answer_is_found_unless_there_is_a_reason(lesson: Lesson, answers: str, monkeypatch):
     tried = [answer for answer in wrong_answers(lesson) if answers == "all" or answer.what in (WRONG, REFUTED)]

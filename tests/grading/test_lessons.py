@@ -116,6 +116,10 @@ def warm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Start]:
         yield start
 
 
+@pytest.mark.soak(
+    in_ci=[lesson.name for lesson in rule_lessons() if lesson.name != "16_ensemble"],
+    covering="all but the lesson on real servers, whose rules test_own_zookeeper.py grades there",
+)
 @LESSONS
 def test_its_solution_passes_every_test(lesson: Lesson, warm: Start):
     assert [*lesson_check.incomplete(lesson), *lesson_check.with_solution(lesson, warm)] == []

@@ -232,6 +232,7 @@ def test_plain_pytest_shows_points_and_claims(book: Workbook, ini: Path | None):
     assert "Warning" not in ran.stdout
 
 
+@pytest.mark.soak_only(ci_runs="test_plain_pytest_shows_points_and_claims")
 def test_only_points_of_selected_tests_are_counted(book: Workbook):
     command = [sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "-k", "Counting and twice"]
     ran = subprocess.run(command, cwd=book.exercise.parent, capture_output=True, text=True, timeout=120, check=False)

@@ -272,7 +272,7 @@ def test_a_suspected_step_is_drawn_with_its_message_and_its_deeds_but_is_not_mar
     assert any(line.remark.startswith("condition") and "self." in line.values for line in drawn.path.lines)
 
 
-@pytest.mark.long
+@pytest.mark.soak_only(ci_runs="test_every_wrong_answer_gets_a_marked_picture_in_the_names_of_its_lesson")
 def test_a_symptom_is_not_singled_out_and_a_stall_shows_what_repeats(tmp_path):
     drawn = project_picture("21", "a leader that has lost its quorum never gives up", tmp_path)
     assert drawn.subject == ""

@@ -54,7 +54,7 @@ def calls_of_keeps(lesson: Lesson) -> Iterator[ast.Call]:
             yield node
 
 
-@pytest.mark.long
+@pytest.mark.soak(in_ci=["01"], covering="the first lesson on the path")
 @pytest.mark.parametrize("lesson", [find_lesson(name) for name in LESSONS], ids=LESSONS)
 def test_the_recordings_have_what_hypothesis_draws_for_the_solution(lesson: Lesson, golden):
     files = set()

@@ -251,7 +251,7 @@ def report_on(book, exercise):
     return " ".join(report_lines(book, grade(book, only=exercise), show_all=False))
 
 
-@pytest.mark.long
+@pytest.mark.soak_only(ci_runs="test_stories_random_runs_and_recipes_name_it_too")
 @pytest.mark.parametrize(
     ("lesson", "exercise", "right", "wrong", "said"),
     [

@@ -91,6 +91,7 @@ def test_tests_that_have_changed_are_collected_anew(tmp_path: Path, warm: Start)
     assert [result.name for result in grade_text(lesson, RIGHT, start=warm).results] == ["Something new"]
 
 
+@pytest.mark.soak_only(ci_runs="test_the_results_are_those_of_a_new_interpreter")
 def test_a_rule_may_print_and_interrupt_as_in_a_new_interpreter(tmp_path: Path, warm: Start):
     (tmp_path / "exercise.py").write_text(f"{RIGHT}\nprint('loaded')\nraise KeyboardInterrupt", "utf-8")
     book = Workbook(LESSON, tmp_path / "exercise.py")
@@ -117,6 +118,7 @@ def test_a_process_that_was_started_early_serves_only_the_first_run(tmp_path: Pa
         assert set(dict(results(tmp_path, LESSON.read("exercise.py"), start=start))) == {"fail"}
 
 
+@pytest.mark.soak_only(ci_runs="test_a_process_that_was_started_early_serves_only_the_first_run")
 def test_a_process_that_was_started_early_is_not_used_in_another_language(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):

@@ -81,10 +81,7 @@ async def test_two_keys_lead_to_the_end_and_back_and_everything_fits(name, langu
             assert await press(app, *["pageup"] * len(seen)) == seen[0]
 
 
-@pytest.mark.soak(
-    in_ci=["lecture/three-phase-commit", "lecture/paxos-2", "lecture/locks"],
-    covering="a commit protocol, a consensus protocol and ZooKeeper",
-)
+@pytest.mark.soak(in_ci=["lecture/paxos-2"], covering="a consensus protocol")
 @each_lecture
 @on_screen
 async def test_it_asks_three_questions_and_each_what_if_ends_as_the_notes_say(name):

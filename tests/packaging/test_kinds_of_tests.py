@@ -37,6 +37,10 @@ INVALID_MARKS = {
     "moved_alone": ("@pytest.mark.soak_only", "give the function one mark that names a test"),
     "other_is_gone": ('@pytest.mark.soak_only(ci_runs="test_x", in_file="gone.py")', "gone.py has no test test_x"),
     "other_has_moved": ('@pytest.mark.soak_only(ci_runs="test_other_has_moved")', "test_other_has_moved has left CI"),
+    "renamed_moved_case": (
+        f'@pytest.mark.soak_only(ci_runs="test_x", cases=["c"])\n{TWO_CASES}',
+        "`cases` names ['c']",
+    ),
     "without_cases": ('@pytest.mark.soak(in_ci=["a"], covering="x")', "put one `soak` mark on a function"),
     "on_a_case": ('@pytest.mark.parametrize("case", [pytest.param(1, marks=pytest.mark.soak)])', "put one `soak` mark"),
     "bare": (f"@pytest.mark.soak\n{TWO_CASES}", "name the cases that CI runs"),
@@ -67,6 +71,13 @@ def test_all_fixed_cases_run_with_the_usual_seed_and_amount(tmp_path: Path):
 
 def test_one_option_runs_the_tests_that_have_moved_as_a_whole(tmp_path: Path):
     assert ended(run(tmp_path, "--moved"), "PASSED") == ["test_moved"]
+
+
+def test_it_runs_only_the_named_cases_of_a_moved_test(tmp_path: Path):
+    mark = '@pytest.mark.soak_only(ci_runs="test_quick", cases=["b"])'
+    files = {"test_a.py": f"{TESTS}\n{mark}\n{TWO_CASES}\ndef test_costly(case): pass\n"}
+    output = run_suite(tmp_path, "tests.kinds_of_tests", files, "--moved")
+    assert ended(output, "PASSED") == ["test_moved", "test_costly[b]"]
 
 
 def test_a_case_of_the_soak_runs_when_the_command_line_names_it(tmp_path: Path):

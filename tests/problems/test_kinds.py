@@ -59,7 +59,7 @@ def test_each_chapter_has_problems_and_the_manual_names_each_kind():
     assert [name for name in KINDS if f"`{name}`" not in table] == []
 
 
-@pytest.mark.long
+@pytest.mark.soak_only(ci_runs="test_an_edition_keeps_its_sheets_and_answers", in_file="tests/problems/test_sheets.py")
 def test_a_new_kind_is_in_no_released_edition():
     new = KINDS["read-in-a-partition"]
     for names in (["distribution"], []):

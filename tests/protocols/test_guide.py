@@ -177,6 +177,7 @@ print(json.dumps([
 """
 
 
+@pytest.mark.soak_only(ci_runs="test_every_command_of_the_guide_succeeds_with_it")
 def test_the_sites_python_has_it_and_judges_edits_of_its_rules(installed, tmp_path):
     """Only the standard library is there besides the archive, as in the browser."""
     guide.write(installed / "teaching", {"exercises/requirements.py": "", "widgets.py": ""})

@@ -36,7 +36,10 @@ def invoke(*words: str) -> tuple[int, str]:
     return done.exit_code, " ".join(done.output.split())
 
 
-@pytest.mark.long
+@pytest.mark.soak_only(
+    ci_runs="test_an_exercise_that_the_folder_never_had_earns_nothing_and_does_not_fail",
+    in_file="tests/released/test_one_verdict.py",
+)
 def test_it_is_not_failed_and_earns_no_points(book: Workbook):
     code, said = invoke("grade", "05", "--json", "own.json", "--report", "gradescope", "teacher.json")
     assert code == 0

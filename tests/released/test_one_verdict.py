@@ -44,6 +44,7 @@ def solved(tmp_path: Path) -> Workbook:
     return book
 
 
+@pytest.mark.soak_only(ci_runs="test_an_exercise_that_the_folder_never_had_earns_nothing_and_does_not_fail")
 def test_a_folder_of_0_2_0_fails_the_tests_that_its_copy_lacks(tmp_path: Path):
     """Its answers are the solutions of 0.2.0, which pass all tests of their time."""
     folder = Path(shutil.copytree(STORED, tmp_path / "lesson"))

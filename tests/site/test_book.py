@@ -373,7 +373,7 @@ def wrapped_lines_of_python(book, reader):
     return [line for line in lines if squeezed(line) not in printed]
 
 
-@pytest.mark.soak(in_ci=["raft"], covering="a chapter with many figures and listings")
+@pytest.mark.soak_only(ci_runs="test_both_books_are_linked_and_printed_with_true_page_numbers", cases=["raft"])
 @pytest.mark.parametrize(
     ("edition", "only"),
     [

@@ -30,6 +30,9 @@ def test_steps_scripts_and_the_simulator_are_there_once(site):
     )
 
 
+@pytest.mark.soak_only(
+    ci_runs="test_a_search_finds_words_in_the_text_and_a_terms_chapter_first", in_file="tests/site/test_search.py"
+)
 def test_on_a_phone_a_figure_speaks_chinese_and_so_does_the_search_behind_a_cut_link(browser, address):
     """A browser keeps the snapshot of Python for one language, so this comes before the English figures."""
     look(browser, width=390, height=844)

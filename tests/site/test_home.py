@@ -79,6 +79,7 @@ def test_the_tour_waits_for_the_visitor_and_ends_with_the_paths_even_in_a_file(b
     assert "consensus-lab learn" in ending.text
 
 
+@pytest.mark.soak_only(ci_runs="test_the_tour_waits_for_the_visitor_and_ends_with_the_paths_even_in_a_file")
 def test_the_visitor_writes_a_value_of_their_own(browser, site):
     opened(browser, (site / "index.html").as_uri())
     button = browser.find_element(By.CSS_SELECTOR, ".tour-next")
@@ -142,6 +143,7 @@ def test_keys_alone_lead_through_the_tour_to_the_core_path(newcomer, address, fo
     until(lambda: next_page(newcomer) == "three-phase-commit.html")
 
 
+@pytest.mark.soak_only(ci_runs="test_next_stays_on_the_chosen_path")
 def test_next_follows_the_path_unless_the_reader_has_come_to_use_zookeeper(newcomer, address):
     newcomer.get(address + "lesson-watches.html")
     assert next_page(newcomer) == "locks.html"

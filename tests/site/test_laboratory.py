@@ -141,6 +141,9 @@ def test_a_page_that_was_opened_as_a_file_says_how_to_get_more(browser, site):
     assert "consensus-lab play copies/partition-consistent" in figure.find(".lab-note").text
 
 
+@pytest.mark.soak_only(
+    ci_runs="test_code_in_a_link_is_shown_first_and_never_stored", in_file="tests/site/workbench/test_stored_work.py"
+)
 def test_a_link_with_code_starts_no_python_and_a_rule_that_was_only_typed_is_the_one_that_is_checked(browser, address):
     edits = {"ConsistentCopy.refuse": "def refuse(self, overdue, ctx):\n    pass"}
     run = packed(story="copies/partition-consistent", edits=edits)

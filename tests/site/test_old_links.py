@@ -38,6 +38,10 @@ def a_figure_takes_only_faults(figure: Figure) -> None:
     assert figure.find(".lab-playground").get_dom_attribute("href") == f"playground.html?board={COMMITS}"
 
 
+@pytest.mark.soak_only(
+    ci_runs="test_an_edited_rule_runs_in_the_release_that_its_link_names",
+    in_file="tests/site/browser/test_old_links.py",
+)
 def test_an_old_link_with_an_edited_rule_moves_to_the_playground_and_runs_on_the_simulator_of_its_release(
     browser, address
 ):
@@ -75,7 +79,8 @@ def test_an_old_link_with_an_edited_rule_moves_to_the_playground_and_runs_on_the
 
 
 @pytest.mark.soak_only(
-    ci_runs="test_an_old_link_with_an_edited_rule_moves_to_the_playground_and_runs_on_the_simulator_of_its_release"
+    ci_runs="test_an_edited_rule_runs_in_the_release_that_its_link_names",
+    in_file="tests/site/browser/test_old_links.py",
 )
 def test_a_link_finds_its_figure_by_the_story_or_else_opens_in_the_playground(browser, address):
     run = packed(**link(3, ["crash n1"], story="zab/primary-order"))

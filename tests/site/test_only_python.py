@@ -115,7 +115,7 @@ def laboratory(browser, monkeypatch):
     browser.get("about:blank")  # Other tests go on with a chapter that is open.
 
 
-@pytest.mark.soak_only(ci_runs="test_a_lesson_is_begun_before_python_arrives_and_done_in_the_text_area")
+@pytest.mark.soak_only(ci_runs="test_without_the_bundle_the_editor_is_a_text_area_that_indents")
 def test_a_figure_waits_for_python_and_then_runs_an_edited_rule(browser, address, laboratory):
     laboratory["manifest.json"] = json.dumps({"build": "", "sizes": {}, "missing": "pyodide"})
     browser.get("about:blank")  # An earlier test may have left a page whose Python is running.
@@ -144,6 +144,7 @@ def test_a_figure_waits_for_python_and_then_runs_an_edited_rule(browser, address
     figure.until(lambda: "self.refuse" in figure.do("laboratory.edits").get("Participant.vote", ""))
 
 
+@pytest.mark.soak_only(ci_runs="test_without_the_bundle_the_editor_is_a_text_area_that_indents")
 def test_a_lesson_is_begun_before_python_arrives_and_done_in_the_text_area(student, laboratory, violations):
     laboratory["manifest.json"] = json.dumps({"build": "", "sizes": {}, "missing": "libraries"})
     student.visit()

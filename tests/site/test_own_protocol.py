@@ -18,6 +18,9 @@ BLOCK = re.compile(r'^```(?P<kind>\w+)(?: title="(?P<file>[\w.]+)")?\n(?P<text>.
 BLOCKS = list(BLOCK.finditer(PAGE))
 
 
+@pytest.mark.soak_only(
+    ci_runs="test_a_changed_rule_sends_the_same_steps_another_way", in_file="tests/site/test_laboratory.py"
+)
 def test_every_step_of_the_page_does_what_it_says(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     for block in BLOCKS:

@@ -46,7 +46,7 @@ def test_mkdocs_build_gives_the_whole_course_in_both_languages(site, tmp_path):
         assert text_of((tmp_path / name).read_text("utf-8")) == text_of((site / name).read_text("utf-8")), name
 
 
-@pytest.mark.soak(in_ci=["some"], covering="a file of each kind")
+@pytest.mark.soak_only(ci_runs="test_mkdocs_build_gives_the_whole_course_in_both_languages", cases=["some"])
 @pytest.mark.parametrize("extent", ["some", "all"])
 def test_mkdocs_serve_gives_the_same_pages_and_files(site, tmp_path, extent):
     with socket.socket() as probe:

@@ -54,6 +54,7 @@ def switch_to(board: Figure, name: str) -> None:
     board.said(".story-command", name)
 
 
+@pytest.mark.soak_only(ci_runs="test_a_typed_value_stays_text_and_the_run_is_downloaded")
 def test_it_plays_by_itself_waits_for_the_reader_and_goes_on_after_a_fault(browser, address):
     look(browser, prefers_reduced_motion="no-preference")
     board = visit(browser, address + "playground.html").started()

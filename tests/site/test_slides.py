@@ -73,6 +73,7 @@ def test_a_chapter_leads_to_slides_that_ask_before_they_answer_and_survive_a_rel
     assert not browser.find_elements(By.CSS_SELECTOR, ".hall[open]")
 
 
+@pytest.mark.soak_only(ci_runs="test_a_chapter_leads_to_slides_that_ask_before_they_answer_and_survive_a_reload")
 def test_a_story_and_a_free_board_are_taken_over_and_escape_returns(browser, address):
     for place, words in (("4.2", "asks p1 and p2 to vote"), ("15", "p3")):
         browser.get(f"{address}lecture-two-phase-commit.html#slide-{place}")
@@ -84,6 +85,7 @@ def test_a_story_and_a_free_board_are_taken_over_and_escape_returns(browser, add
         assert shown(browser) == before
 
 
+@pytest.mark.soak_only(ci_runs="test_a_chapter_leads_to_slides_that_ask_before_they_answer_and_survive_a_reload")
 def test_a_what_if_of_an_old_lecture_begins_in_the_old_story_and_on_the_old_board(browser, address, tmp_path):
     file = tmp_path / "old.lecture"
     file.write_text(

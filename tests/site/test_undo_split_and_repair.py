@@ -20,6 +20,9 @@ def change(board: Figure, element) -> None:
     board.until(lambda: board.choices != before and not board.do("laboratory.changing"))
 
 
+@pytest.mark.soak_only(
+    ci_runs="test_the_board_goes_on_as_the_reader_chooses_and_keeps_every_run", in_file="tests/site/test_laboratory.py"
+)
 def test_a_split_is_dragged_or_ticked_and_undo_takes_changes_back(browser, address):
     browser.get(address + "playground.html?board=raft")
     board = Figure(browser).started()

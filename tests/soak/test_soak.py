@@ -112,7 +112,7 @@ def test_only_a_test_that_has_passed_whole_counts_as_done(example: Example, trou
     assert example.run() == (0, left)
 
 
-@pytest.mark.long
+@pytest.mark.soak_only(ci_runs="test_a_second_run_repeats_only_what_has_failed")
 def test_another_seed_and_the_option_again_start_from_the_beginning(example: Example):
     assert example.run() == (0, ALL)
     assert example.run(seed=8) == (0, ALL)

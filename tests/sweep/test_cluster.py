@@ -69,7 +69,7 @@ def self_signed(folder: Path) -> tuple[str, str]:
     return key, certificate
 
 
-@pytest.mark.soak(in_ci=["tls"], covering="all that a plain connection needs, and certificates")
+@pytest.mark.soak_only(ci_runs="test_a_cluster_started_by_the_sweep_ends_with_it", cases=["tls"])
 @pytest.mark.parametrize("protocol", ["tls", "tcp"])
 def test_a_worker_that_is_killed_midway_loses_nothing(tmp_path: Path, protocol: str) -> None:
     security, certificates = (), None

@@ -154,7 +154,7 @@ def test_a_pool_finds_the_same_as_one_process_even_if_a_worker_is_killed(tmp_pat
     assert not multiprocessing.active_children()
 
 
-@pytest.mark.long
+@pytest.mark.soak_only(ci_runs="test_a_pool_finds_the_same_as_one_process_even_if_a_worker_is_killed")
 def test_a_batch_that_kills_its_worker_every_time_is_given_up_and_named(tmp_path: Path) -> None:
     sweep = Sweep(of_class(tmp_path, DEADLY, "Deadly"), Pool(1)).run(range(1, 11), batch=10)
     names = [f"seed {seed}" for seed in range(1, 11)]

@@ -27,7 +27,7 @@ PLAY = "import sys; from consensus_lab import tui; tui.run(sys.argv[1], step=int
 TIMER = "Question())\n            ctx.set_timer(Overdue(), WAIT_FOR_ANSWER)"
 
 
-@pytest.mark.long
+@pytest.mark.soak_only(ci_runs="test_the_keys_that_a_failures_picture_offers_repeat_and_debug_its_run")
 def test_a_failure_has_one_command_whose_keys_repeat_and_debug_it(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     lesson = find_lesson("20_commit")
@@ -120,7 +120,7 @@ async def test_the_keys_that_a_failures_picture_offers_repeat_and_debug_its_run(
     shutil.rmtree(tmp_path / "work")
 
 
-@pytest.mark.long
+@pytest.mark.soak_only(ci_runs="test_the_board_gives_its_verdict_once_and_follows_the_code_that_was_run_again")
 def test_the_command_keeps_the_language_and_the_board_says_what_a_students_store_did(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     for name in ("LC_ALL", "CONSENSUS_LAB_LANG"):

@@ -55,7 +55,7 @@ def test_how_two_paxos_proposers_duel(size: tuple[int, int], tmp_path: Path) -> 
         assert "Accept 2.p1" in text, "the ballot stands on the arrow"
 
 
-@pytest.mark.soak(in_ci=["200x60"], covering="the window with the most panes")
+@pytest.mark.soak_only(ci_runs="test_how_two_paxos_proposers_duel", cases=["200x60"])
 @pytest.mark.parametrize("size", SIZES, ids=size_id)
 def test_how_zab_recovers_after_its_leader_dies(size: tuple[int, int], tmp_path: Path) -> None:
     with terminal(tmp_path, size, "zab/commit-survives") as lab:
@@ -73,6 +73,7 @@ def test_how_zab_recovers_after_its_leader_dies(size: tuple[int, int], tmp_path:
 ON_THE_BOARD = "import sys; from consensus_lab.cli import main; main(['play', sys.argv[1]])"
 
 
+@pytest.mark.soak_only(ci_runs="test_how_two_paxos_proposers_duel")
 def test_a_lecture_on_the_board_begins_again_in_the_theme_that_was_chosen(tmp_path: Path) -> None:
     settings, grounds = f"env -u NO_COLOR XDG_CONFIG_HOME={tmp_path}", []
     for start in ("first", "second"):

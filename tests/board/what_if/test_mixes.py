@@ -7,7 +7,6 @@ from consensus_lab.board.deck import Deck
 from consensus_lab.kernel.display import Awaited
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.tui.board import what_if
-from tests.board.named_stories import ONE_OF_EACH_PROTOCOL
 from tests.board.what_if import every_fault
 from tests.board.what_if.every_fault import Proof, branch_at, inject
 from tests.board.what_if.mixes import BOARDS, Mixes, is_right

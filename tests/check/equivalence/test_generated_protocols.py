@@ -152,7 +152,7 @@ CLAUSE_OF_REDUCTION = {
 
 
 @pytest.mark.soak(
-    in_ci=["plain", "symmetry", "partial order", "skip ignored"],
+    in_ci=["symmetry", "partial order", "skip ignored"],
     covering="each reduction; the test above compares the engines, and test_traps.py covers the workers",
 )
 @pytest.mark.parametrize("way", WAYS)

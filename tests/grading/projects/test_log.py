@@ -22,6 +22,7 @@ ALWAYS = ("CommitsOldTerm", "VoteNotSaved", "WritesTheEpochFirst")
 """Figure 8, and two more that only aimed faults find."""
 
 
+@pytest.mark.soak_only(ci_runs="test_the_raft_of_the_library_passes_every_stage_and_earns_nothing")
 def test_the_solution_passes_every_stage():
     report = graded(LOG, Answer("solution"))
     assert [result.message for result in report.results if result.status != "pass"] == []
@@ -77,6 +78,7 @@ def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(name: str, tmp_path:
     refute(BUGS[name], tmp_path)
 
 
+@pytest.mark.soak_only(ci_runs="test_a_known_bug_is_refuted_by_a_run_that_can_be_opened")
 @pytest.mark.parametrize(("name", "is_plain"), [("VotesForAnyLog", True), ("DropsTheLogBehindASnapshot", False)])
 def test_a_violation_in_the_extra_stage_is_unsafe_and_tells_whether_it_needs_snapshots(name: str, is_plain: bool):
     report = graded(LOG, BUGS[name], only="Snapshots")
@@ -92,7 +94,7 @@ def test_a_stall_in_the_extra_stage_does_not_hide_a_violation(tmp_path: Path):
     assert [result.unsafe for result in grade(book, only="Snapshots", briefly=True).results] == [True]
 
 
-@pytest.mark.soak(in_ci=["TakesHalfForAQuorum"], covering="ZAB, the design of the project's solution")
+@pytest.mark.soak_only(ci_runs="test_a_known_bug_is_refuted_by_a_run_that_can_be_opened", cases=["TakesHalfForAQuorum"])
 @pytest.mark.parametrize("name", ["TakesHalfForAQuorum", "TakesHalfForAMajority"])
 def test_two_halves_that_both_go_on_are_refuted_whatever_the_seeds(name: str, tmp_path: Path, monkeypatch):
     monkeypatch.setenv("CONSENSUS_LAB_STAGE_SEED", "3")

@@ -86,6 +86,7 @@ def small(tickets: Lesson) -> Workbook:
     return book
 
 
+@pytest.mark.soak_only(ci_runs="test_its_authors_check_finds_nothing_wrong", in_file="tests/grading/test_lessons.py")
 @long
 def test_a_new_project_passes_its_check_until_a_bug_is_no_bug(tickets: Lesson, monkeypatch: pytest.MonkeyPatch):
     checked = invoke("lesson", "check", "01_tickets", "--workers", "1")

@@ -57,17 +57,14 @@ def test_other_commands_are_no_requests(command):
     assert request_in(command) is None
 
 
-@pytest.mark.soak(in_ci=["solution"], covering="every stage; the test on other logs has the second design's reads")
+@pytest.mark.soak_only(ci_runs="test_a_solution_passes_on_other_logs", cases=["solution"])
 @pytest.mark.parametrize("module", ["solution", "solution_quorum"])
 def test_a_solution_passes_every_stage(module: str):
     report = graded(STORE, Answer(module))
     assert (failures(report), report.score, report.max_score) == ([], 100, 100)
 
 
-@pytest.mark.soak(
-    in_ci=["raft-solution_quorum-FastReads", "multi-paxos-solution-NoFaults"],
-    covering="both logs, both designs, and reads that bypass the log",
-)
+@pytest.mark.soak(in_ci=["multi-paxos-solution-NoFaults"], covering="the sample solution")
 @pytest.mark.parametrize("stage", [stage.name for stage in STORE.exercises])
 @pytest.mark.parametrize("module", ["solution", "solution_quorum"])
 @pytest.mark.parametrize("log", LOGS)
@@ -119,7 +116,7 @@ def test_each_way_to_judge_refutes_a_bug(name: str, tmp_path: Path):
     refute(BUGS[name], tmp_path)
 
 
-@pytest.mark.soak(in_ci=["OneNumberForAllClients"], covering="a stage that the test above leaves out")
+@pytest.mark.soak_only(ci_runs="test_each_way_to_judge_refutes_a_bug", cases=["OneNumberForAllClients"])
 @pytest.mark.parametrize("name", [name for name in BUGS if name not in ALWAYS])
 def test_a_known_bug_is_refuted_by_a_run_that_can_be_opened(name: str, tmp_path: Path):
     refute(BUGS[name], tmp_path)

@@ -111,6 +111,7 @@ def test_a_role_with_a_corrupt_journal_does_not_start():
             cluster.start("p2")
 
 
+@pytest.mark.soak_only(ci_runs="test_a_finished_run_is_checked_against_all_claims_that_can_be_judged")
 @pytest.mark.parametrize(
     ("broken", "sentence"),
     [

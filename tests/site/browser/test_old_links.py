@@ -53,7 +53,7 @@ def violations_of(told: Any) -> str:
     return " ".join(violation for frame in told["data"]["frames"] for violation in frame["violations"])
 
 
-@pytest.mark.soak(in_ci=[RELEASES[-1]], covering="the newest archive, which borrows from the earlier ones")
+@pytest.mark.soak_only(ci_runs="test_an_edited_rule_runs_in_the_release_that_its_link_names", cases=[RELEASES[-1]])
 @pytest.mark.parametrize("release", RELEASES)
 def test_each_release_with_archived_stories_has_the_simulator_that_git_has_for_it(release: str):
     assert simulator_file(release).is_file(), f"run: python -m tests.released.simulator_archives {release}"

@@ -72,6 +72,9 @@ class Author:
         return self.build()
 
 
+@pytest.mark.soak_only(
+    ci_runs="test_a_page_comes_before_its_figures_and_follows_each_edit", in_file="tests/site/test_local_server.py"
+)
 def test_after_each_kind_of_edit_the_cached_build_equals_a_clean_one(tmp_path):
     author = Author(tmp_path)
     _, all_parts = author.build()
@@ -100,7 +103,9 @@ def test_after_each_kind_of_edit_the_cached_build_equals_a_clean_one(tmp_path):
     assert rounds in changed
 
 
-@pytest.mark.soak_only(ci_runs="test_after_each_kind_of_edit_the_cached_build_equals_a_clean_one")
+@pytest.mark.soak_only(
+    ci_runs="test_a_page_comes_before_its_figures_and_follows_each_edit", in_file="tests/site/test_local_server.py"
+)
 def test_after_an_edit_to_a_lesson_or_a_lecture_the_cached_build_equals_a_clean_one(tmp_path):
     author = Author(tmp_path, "lesson-ping", "lecture-why-it-is-hard")
     author.build()

@@ -45,11 +45,11 @@ def pieces_of_the_banks():
             yield pytest.param(name, stage, slice(None), id=f"{name}-{stage}")
 
 
+@pytest.mark.soak_only(
+    ci_runs="test_a_sample_gets_the_marks_and_first_sentences_of_the_command_line", cases=["00_ping"]
+)
 @pytest.mark.timeout(3600)
 @pytest.mark.parametrize(("name", "stage", "wrong_answers"), list(pieces_of_the_banks()))
-@pytest.mark.soak(
-    in_ci=["00_ping"], covering="a whole lesson; the next test has exercises of other lessons and projects"
-)
 def test_the_whole_bank_gets_the_marks_and_first_sentences_of_the_command_line(tab, name, stage, wrong_answers):
     counts, differences = compare(tab, find_lesson(name), only=stage, part=wrong_answers)
     assert not differences, "\n".join(differences)
@@ -90,7 +90,7 @@ def installed(warm, monkeypatch):
     return lambda text, **options: on_command_line(PING, {"exercise.py": text}, start=warm[1], **options)
 
 
-@pytest.mark.soak_only(ci_runs="test_the_whole_bank_gets_the_marks_and_first_sentences_of_the_command_line")
+@pytest.mark.soak_only(ci_runs="test_a_sample_gets_the_marks_and_first_sentences_of_the_command_line")
 @pytest.mark.parametrize(
     ("text", "number", "points"),
     [
@@ -270,6 +270,7 @@ def test_a_download_opens_again(tab):
     assert folder["passed"] == ["SendingCaller"]
 
 
+@pytest.mark.soak_only(ci_runs="test_a_sample_gets_the_marks_and_first_sentences_of_the_command_line")
 def test_a_project_says_where_the_file_of_a_used_lesson_comes_from(tab):
     store = find_lesson("store")
     verdict = tab.at(store.name).grade(solved(store)[0]["exercise.py"], only=store.exercises[-1].name)

@@ -57,6 +57,7 @@ STORE_OLD_FILE = """
 """
 
 
+@pytest.mark.soak_only(ci_runs="test_a_learner_finds_the_drafts_the_moves_and_the_points_again")
 def test_an_old_file_gets_the_new_exercise_and_its_old_blank_is_not_taken_for_work(newcomer, address):
     locks, znodes = find_lesson("locks"), find_lesson("znodes")
     new_step = steps_of(znodes).named("compare-and-set")

@@ -94,7 +94,11 @@ def a_syntax_error_is_not_my_rule(browser, card: Place) -> None:
     until(lambda: card.numbers(".system-count")[:2] == [2, 3])
 
 
-@pytest.mark.soak(in_ci=["brisk"], covering="the shell, the steps of the tree and the lock, and every way onward")
+@pytest.mark.soak_only(
+    ci_runs="test_a_newcomer_gets_from_the_tour_to_their_own_protocol",
+    in_file="tests/site/steps/test_core_path.py",
+    cases=["brisk"],
+)
 @pytest.mark.parametrize("pace", ["brisk", "thorough"])
 def test_a_newcomer_gets_from_the_first_znode_to_their_own_lock(newcomer, address, pace):
     look(newcomer, **LAPTOP)
@@ -124,6 +128,7 @@ def test_a_newcomer_gets_from_the_first_znode_to_their_own_lock(newcomer, addres
     page.find(".md-footer__link--next[href='sessions.html#unit-sessions-server']")
 
 
+@pytest.mark.soak_only(ci_runs="test_a_phone_opens_the_shell_and_a_lessons_editor_without_python")
 def test_the_shell_has_the_keyboard_whether_or_not_its_scripts_are_cached(newcomer, address):
     look(newcomer, **LAPTOP)
     for _ in range(2):

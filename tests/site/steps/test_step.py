@@ -195,6 +195,7 @@ def a_change_to_an_import_takes_the_points_away(student: Student) -> None:
     assert not student.all("[data-mark=passed]")
 
 
+@pytest.mark.soak_only(ci_runs="test_a_step_shows_all_that_runs_and_brings_back_what_was_replaced")
 def test_mistakes_get_clear_messages_and_a_pass_counts_until_the_code_changes(newcomer, address, tmp_path):
     """This is one test, because each new page would have to start Python again."""
     newcomer.get(f"{address}two-phase-commit.html")
@@ -306,6 +307,9 @@ def test_a_rule_is_folded_unless_a_link_leads_to_its_section(newcomer, address):
     until(lambda: card.shows_its_rule)
 
 
+@pytest.mark.soak_only(
+    ci_runs="test_a_newcomer_gets_from_the_tour_to_their_own_protocol", in_file="tests/site/steps/test_core_path.py"
+)
 def test_a_game_is_played_by_clicks_and_next_stays_under_the_pointer_while_the_own_board_grows(newcomer, address):
     lesson = find_lesson("paxos")
     newcomer.get(f"{address}paxos.html")
@@ -332,6 +336,7 @@ COUNT_STARTS = """
 """
 
 
+@pytest.mark.soak_only(ci_runs="test_a_phone_gets_the_failure_the_turn_and_the_rule_without_python")
 def test_python_starts_at_the_first_click_or_key_in_a_step_and_not_for_someone_who_reads(newcomer, address):
     newcomer.get(f"{address}two-phase-commit.html")
     for step in steps_of(LESSON).all:

@@ -10,7 +10,7 @@ pytestmark = pytest.mark.long
 
 
 @pytest.mark.soak_only(
-    ci_runs="test_a_newcomer_gets_from_the_first_znode_to_their_own_lock", in_file="tests/site/steps/test_short_path.py"
+    ci_runs="test_a_newcomer_gets_from_the_tour_to_their_own_protocol", in_file="tests/site/steps/test_core_path.py"
 )
 def test_advice_shows_its_code_and_a_note_on_a_pass_survives_a_reload(newcomer, address):
     newcomer.get(f"{address}locks.html#step-lost-reply")

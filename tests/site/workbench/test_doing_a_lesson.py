@@ -189,8 +189,8 @@ def test_a_newer_lesson_adds_its_exercises_to_the_stored_file(student):
 
 
 @pytest.mark.soak_only(
-    ci_runs="test_a_game_is_played_by_clicks_and_next_stays_under_the_pointer_while_the_own_board_grows",
-    in_file="tests/site/steps/test_step.py",
+    ci_runs="test_a_newcomer_gets_from_the_tour_to_their_own_protocol",
+    in_file="tests/site/steps/test_core_path.py",
 )
 def test_a_prediction_and_a_game_are_answered_by_clicks(student, violations):
     student.visit("lesson-two-phase-commit")

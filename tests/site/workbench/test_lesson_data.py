@@ -27,6 +27,7 @@ pytestmark = pytest.mark.long
 GAMES = [(lesson, each) for lesson in lessons() for each in lesson.exercises if each.base == "Adversary"]
 
 
+@pytest.mark.soak(in_ci=["zh"], covering="every exercise, in the translation")
 @pytest.mark.parametrize("language", ["en", "zh"])
 def test_each_exercise_has_its_task_and_hints_and_no_command_is_in_sight(language):
     for lesson in (each for each in lessons() if not needs_servers(each)):

@@ -45,6 +45,7 @@ def test_a_lesson_with_steps_opens_on_its_editor_and_keeps_its_anchors(student):
     assert on_paper == [True, False, False]
 
 
+@pytest.mark.soak_only(ci_runs="test_a_lesson_with_steps_opens_on_its_editor_and_keeps_its_anchors")
 def test_a_project_opens_at_its_first_stage_which_leads_to_the_second(student):
     arrive(student, "lesson-commit.html#stage-1")
     first_stage = student.read("#panel-task")

@@ -70,7 +70,11 @@ def run_my_protocol(learner: Learner, lesson: Lesson) -> None:
     learner.press("Escape", "Enter: Go on to")
 
 
-@pytest.mark.soak(in_ci=["brisk"], covering="every ending, all of the first lesson, and the rules of the last one")
+@pytest.mark.soak_only(
+    ci_runs="test_a_student_repairs_rules_runs_them_on_real_servers_and_hands_them_in",
+    in_file="tests/compatibility/test_students_way.py",
+    cases=["brisk"],
+)
 @pytest.mark.parametrize("pace", ["brisk", "thorough"])
 def test_a_beginner_gets_from_an_empty_profile_to_the_own_zookeeper(learner: Learner, pace: str):
     lessons = [unit.whole_lesson for unit in path_units() if unit.whole_lesson]
@@ -90,7 +94,10 @@ def test_a_beginner_gets_from_an_empty_profile_to_the_own_zookeeper(learner: Lea
     learner.press("q", "What next?")
 
 
-@pytest.mark.soak_only(ci_runs="test_a_beginner_gets_from_an_empty_profile_to_the_own_zookeeper")
+@pytest.mark.soak_only(
+    ci_runs="test_a_student_repairs_rules_runs_them_on_real_servers_and_hands_them_in",
+    in_file="tests/compatibility/test_students_way.py",
+)
 def test_a_programmer_gets_from_the_start_page_to_the_own_lock(learner: Learner):
     learner.sees("9 · The tree (or begin here)")
     learner.terminal.keys("9")

@@ -88,8 +88,7 @@ def all_that_can_be_seen(sheet: Sheet) -> str:
 
 
 @pytest.mark.soak(
-    in_ci=["en-03_paxos", "zh-01_two_phase_commit", "zh-tree"],
-    covering="a commit protocol, a consensus protocol, a shell and both languages",
+    in_ci=["zh-01_two_phase_commit", "zh-tree"], covering="a protocol and a shell, in the language with wide characters"
 )
 @pytest.mark.parametrize("unit", learners_units(), ids=lambda unit: unit.name)
 @pytest.mark.parametrize("language", ["en", "zh"])

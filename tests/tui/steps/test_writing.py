@@ -149,6 +149,7 @@ async def test_only_the_tests_give_a_verdict_and_it_holds_only_for_the_text_that
         assert "step 3 of" in await learner.press("escape", "n")
 
 
+@pytest.mark.soak_only(ci_runs="test_only_the_tests_give_a_verdict_and_it_holds_only_for_the_text_that_they_ran")
 @on_screen
 async def test_a_pass_with_a_note_shows_the_note_instead_of_the_run() -> None:
     locks = find_lesson("locks")
@@ -171,7 +172,10 @@ MISHAPS = {
 }
 
 
-@pytest.mark.soak(in_ci=["without fork-hard exit"], covering="a grader that dies and must be started again")
+@pytest.mark.soak_only(
+    ci_runs="test_only_the_tests_give_a_verdict_and_it_holds_only_for_the_text_that_they_ran",
+    cases=["without fork-hard exit"],
+)
 @pytest.mark.parametrize("mishap", MISHAPS)
 @pytest.mark.parametrize("system", ["as usual", "without fork"])
 @on_screen
@@ -205,6 +209,9 @@ async def test_a_rule_that_waits_for_input_fails_on_the_own_board_which_leads_ba
         assert "Enter: Go on to" in screen_text(app)
 
 
+@pytest.mark.soak_only(
+    ci_runs="test_steps_work_from_a_kit_which_has_no_solution", in_file="tests/steps/test_own_steps.py"
+)
 @on_screen
 async def test_a_teachers_lesson_with_its_own_protocol_runs_on_the_learners_rule() -> None:
     assert invoke("new", "lesson", "mine").exit_code == 0
@@ -220,6 +227,7 @@ async def test_a_teachers_lesson_with_its_own_protocol_runs_on_the_learners_rule
         assert "mine with your rules" in await learner.press("escape", "n", "enter")
 
 
+@pytest.mark.soak_only(ci_runs="test_only_the_tests_give_a_verdict_and_it_holds_only_for_the_text_that_they_ran")
 @on_screen
 async def test_the_editor_and_the_run_on_the_rule_speak_chinese() -> None:
     with speaking("zh"):
@@ -259,6 +267,7 @@ async def test_a_step_is_judged_beside_a_half_written_one_and_can_be_started_ove
         assert book.verdicts[STEP.exercise] == "failed"
 
 
+@pytest.mark.soak_only(ci_runs="test_typing_indents_pastes_undoes_and_saves_each_key_and_other_changes_appear")
 @on_screen
 async def test_tabs_and_the_keys_of_a_mac_and_of_newer_terminals(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("TERM_PROGRAM", "vscode")

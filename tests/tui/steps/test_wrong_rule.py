@@ -74,6 +74,7 @@ async def test_an_edit_cancels_the_search_and_a_fruitless_one_keeps_the_failing_
         assert OFFER not in shown
 
 
+@pytest.mark.soak_only(ci_runs="test_one_key_finds_a_whole_run_that_ends_at_the_harm")
 @on_screen
 async def test_the_search_is_not_offered_where_it_cannot_apply():
     async with in_editor((100, 30), find_lesson("znodes"), "number-a-node") as learner:

@@ -118,8 +118,7 @@ def run_library_tests(name: str, tmp_path: Path, selection: str = "not Apache") 
     return subprocess.run(command, cwd=ROOT, capture_output=True, encoding="utf-8", check=False)
 
 
-@pytest.mark.long
-@pytest.mark.soak(in_ci=["WholeLock"], covering="the recipe that most of these tests use")
+@pytest.mark.soak_only(ci_runs="test_those_tests_refute_a_lock_that_overlooks_its_deleted_node", cases=["WholeLock"])
 @pytest.mark.parametrize("name", [name for name, recipe in TAUGHT.items() if recipe.replaces])
 def test_it_passes_the_librarys_tests_on_a_real_server(name: str, tmp_path: Path) -> None:
     run = run_library_tests(name, tmp_path)

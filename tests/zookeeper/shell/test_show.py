@@ -139,6 +139,7 @@ def test_the_board_and_the_shell_say_that_a_session_has_expired(tmp_path: Path) 
         sees(lab, "the session has expired")
 
 
+@pytest.mark.soak_only(ci_runs="test_a_class_writes_breaks_real_servers_and_finds_its_data_the_next_time")
 def test_it_runs_on_a_log(tmp_path: Path) -> None:
     with show(tmp_path, first_of_free_ports(3), "--log", "multi-paxos") as lab:
         lab.keys("create /pizza hot", "Enter")

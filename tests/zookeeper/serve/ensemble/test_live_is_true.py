@@ -218,7 +218,7 @@ def test_the_drawn_tree_is_the_real_one_after_each_kind_of_transaction(tmp_path:
         assert "/m9" not in on_disk
 
 
-@pytest.mark.soak(in_ci=["batch 0"], covering="three voters, a long pause, and a second start on the same data")
+@pytest.mark.soak_only(ci_runs="test_so_does_the_board_of_an_ensemble_on_a_log", cases=["batch 0"])
 @pytest.mark.parametrize("batch", range(20), ids="batch {}".format)
 def test_the_board_equals_srvr_after_any_faults(batch: int, first_seed: int, amount, tmp_path: Path) -> None:
     count = amount(2, soak=10)

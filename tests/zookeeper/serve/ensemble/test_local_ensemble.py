@@ -94,7 +94,11 @@ def test_a_leader_is_killed_and_everything_goes_on():
             assert reader.get("/before")[0] == b"1"
 
 
-@pytest.mark.soak(in_ci=["never ends"], covering="the time limit, which is reported like any other exception")
+@pytest.mark.soak_only(
+    ci_runs="test_a_rule_that_loops_and_one_that_raises_are_named",
+    in_file="tests/zookeeper/serve/on_log/test_ensemble_on_a_log.py",
+    cases=["never ends"],
+)
 @pytest.mark.parametrize(
     ("body", "told"),
     [('raise ValueError("what now?")', r"raised ValueError: what now\?"), ("while True: pass", "was stopped")],

@@ -74,7 +74,11 @@ def told_to_the_end(followed, steps: list) -> str:
     return " ".join(deck.sentence(at) for at in range(1, deck.last + 1))
 
 
-@pytest.mark.soak(in_ci=["raft"], covering="the commands and the board, which both logs share")
+@pytest.mark.soak_only(
+    ci_runs="test_the_journals_stay_short_and_every_server_comes_back",
+    in_file="tests/zookeeper/serve/on_log/test_snapshots_of_real_servers.py",
+    cases=["raft"],
+)
 @pytest.mark.parametrize("log", ["multi-paxos", "raft"])
 def test_the_data_outlives_a_cut_and_a_second_start_and_the_board_shows_it(log: str, tmp_path: Path) -> None:
     options = "--log", log, "--data", str(tmp_path)
@@ -165,7 +169,7 @@ def test_a_message_that_is_too_large_is_refused_with_a_sentence_and_stops_no_ser
             assert writer.retry(writer.exists, "/afterwards")
 
 
-@pytest.mark.long
+@pytest.mark.soak_only(ci_runs="test_a_message_that_is_too_large_is_refused_with_a_sentence_and_stops_no_server")
 def test_a_server_whose_journal_is_deleted_starts_with_a_warning(tmp_path: Path) -> None:
     with ensemble("--size", "2", "--log", "raft", "--data", str(tmp_path)) as typed:
         typed.until(ALL_SERVE % 2)

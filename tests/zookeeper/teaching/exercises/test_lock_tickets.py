@@ -151,7 +151,10 @@ def test_a_node_may_be_named_by_a_uuid_that_no_other_client_has() -> None:
         withstands(OneUuidForAll, StandsInLineOnce, runs=5)
 
 
-@pytest.mark.long
+@pytest.mark.soak_only(
+    ci_runs="test_the_solution_without_these_lines_gets_a_note",
+    in_file="tests/zookeeper/recipes/test_notes_on_recipes.py",
+)
 def test_the_solution_of_an_earlier_release_keeps_its_points_and_gets_three_notes() -> None:
     solution = Path(source_of(COMMITS["0.8.0"]).name, "lessons/12_locks/solution.py").read_text("utf-8")
     report = grade_text(find_lesson("locks"), solution)

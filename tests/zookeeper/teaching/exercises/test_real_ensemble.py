@@ -104,7 +104,11 @@ TOLD = {
 }
 
 
-@pytest.mark.soak(in_ci=["KeepsItsLog"], covering="the last fault, which comes after all others")
+@pytest.mark.soak_only(
+    ci_runs="test_a_known_bug_is_refuted_by_its_stage_with_its_cause",
+    in_file="tests/zookeeper/teaching/exercises/test_own_zookeeper.py",
+    cases=["KeepsItsLog"],
+)
 @pytest.mark.parametrize("name", TOLD)
 def test_the_faults_refute_the_mistake_that_they_are_aimed_at(name: str, tmp_path: Path):
     file = tmp_path / "exercise.py"

@@ -76,7 +76,11 @@ def warm():
         yield started
 
 
-@pytest.mark.soak(in_ci=["reference"], covering="all stages; the next test grades a stage of the other design")
+@pytest.mark.soak_only(
+    ci_runs="test_the_solution_passes_and_is_told_what_it_has_survived",
+    in_file="tests/zookeeper/teaching/exercises/test_own_zookeeper.py",
+    cases=["reference"],
+)
 @pytest.mark.timeout(1200)
 @pytest.mark.parametrize("design", [REFERENCE, INBOXES], ids=["reference", "inboxes"])
 def test_a_right_design_gets_all_points_and_is_told_what_it_has_survived(design, warm):
@@ -124,7 +128,11 @@ def test_a_known_bug_is_refuted_with_its_cause_by_a_run_that_can_be_opened(name:
     assert (played.diverged, played.changed) == (None, None)
 
 
-@pytest.mark.soak(in_ci=["NeedsNoMaster"], covering="a bug that shows without waiting for a standstill")
+@pytest.mark.soak_only(
+    ci_runs="test_a_known_bug_is_refuted_by_its_stage_with_its_cause",
+    in_file="tests/zookeeper/teaching/exercises/test_own_zookeeper.py",
+    cases=["NeedsNoMaster"],
+)
 @pytest.mark.timeout(1200)
 @pytest.mark.parametrize(
     ("name", "cause"),

@@ -191,6 +191,7 @@ def test_memory_stays_flat(servers: BusyEnsemble, feed: Feed, monkeypatch: pytes
     assert not [item for item in tree.items.values() if item.chip.look == "gone"]
 
 
+@pytest.mark.soak_only(ci_runs="test_memory_stays_flat")
 def test_a_large_batch_needs_memory_only_in_proportion_to_its_writes(servers: BusyEnsemble, feed: Feed) -> None:
     servers.write(1)
     servers.write_batch(300)
@@ -323,6 +324,7 @@ async def test_the_board_is_drawn_only_once_when_the_window_moves(servers, feed:
         assert draw.call_count == 1
 
 
+@pytest.mark.soak_only(ci_runs="test_memory_stays_flat")
 @on_screen
 async def test_a_busy_board_leaves_no_garbage_that_needs_a_full_collection(servers, feed: Feed, monkeypatch) -> None:
     monkeypatch.setattr(feed_module, "KEPT_SIZE", 2 * feed_module.BURST_SIZE)

@@ -319,6 +319,7 @@ def test_a_server_that_was_not_asked_does_not_even_load_the_recorder():
     assert "teaching.requests" not in loaded
 
 
+@pytest.mark.soak_only(ci_runs="test_a_create_at_a_follower_goes_through_all_servers")
 def test_a_write_that_only_a_fallen_leader_had_is_durable_nowhere_after_its_return(tmp_path):
     with recording(tmp_path) as ensemble:
         *followers, leader = roles(ensemble)

@@ -88,7 +88,11 @@ async def prompt_leads_back(visitor: Visitor) -> None:
     assert visitor.app.return_code is None
 
 
-@pytest.mark.soak(in_ci=["right"], covering="the whole visit, on all 32 rules")
+@pytest.mark.soak_only(
+    ci_runs="test_a_student_repairs_rules_runs_them_on_real_servers_and_hands_them_in",
+    in_file="tests/compatibility/test_students_way.py",
+    cases=["right"],
+)
 @pytest.mark.parametrize("rules", ["right", "unwritten"])
 @on_screen
 async def test_a_sound_rule_prevents_the_loss_that_the_faulty_one_causes(rules: str, tmp_path: Path, request) -> None:
@@ -238,7 +242,7 @@ FAILED_RULES = {
 }
 
 
-@pytest.mark.soak(in_ci=["unanimous"], covering="a write with one server down, the last page, and a typed command")
+@pytest.mark.soak_only(ci_runs="test_the_visit_tells_what_a_wrong_rule_really_does", cases=["unanimous"])
 @pytest.mark.parametrize("kind", FAILED_RULES)
 @on_screen
 async def test_the_last_page_is_true_to_a_rule_that_has_failed_its_tests(kind: str, tmp_path: Path) -> None:
@@ -248,6 +252,7 @@ async def test_the_last_page_is_true_to_a_rule_that_has_failed_its_tests(kind: s
         await check(visitor)
 
 
+@pytest.mark.soak_only(ci_runs="test_the_visit_tells_what_a_wrong_rule_really_does")
 @on_screen
 async def test_a_typo_breaks_off_the_visit_and_enter_leads_to_its_repair(tmp_path: Path) -> None:
     typo = "def may_commit(self, zxid):\n    return self.outstandng"
@@ -259,6 +264,7 @@ async def test_a_typo_breaks_off_the_visit_and_enter_leads_to_its_repair(tmp_pat
     assert (visitor.app.chosen_lesson, visitor.app.chosen_exercise) == ("06_zab", "CommittingLeader")
 
 
+@pytest.mark.soak_only(ci_runs="test_a_learner_leaves_the_script_and_is_told_of_a_tree_that_differs")
 @on_screen
 async def test_a_learner_who_knows_no_protocol_sees_the_harms_of_the_tree_watches_and_sessions(tmp_path: Path) -> None:
     write(tmp_path, "next_version", "def next_version(self, *versions):\n    return 1\n")
@@ -317,6 +323,7 @@ def test_the_parts_show_each_verdict_and_fit_a_small_window(tmp_path: Path) -> N
         assert len(page.lines) < 24
 
 
+@pytest.mark.soak_only(ci_runs="test_a_learner_leaves_the_script_and_is_told_of_a_tree_that_differs")
 @on_screen
 async def test_the_experiments_on_the_tree_go_on_after_their_sessions_have_expired(tmp_path: Path) -> None:
     async with visiting(solutions(tmp_path, "07_znodes")) as visitor:

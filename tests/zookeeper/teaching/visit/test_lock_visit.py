@@ -28,6 +28,10 @@ def patient_visit(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(servers, "PATIENCE", PATIENCE)
 
 
+@pytest.mark.soak_only(
+    ci_runs="test_a_student_repairs_rules_runs_them_on_real_servers_and_hands_them_in",
+    in_file="tests/compatibility/test_students_way.py",
+)
 @on_screen
 async def test_the_learners_lock_survives_four_faults_on_the_learners_servers(tmp_path: Path) -> None:
     own = solutions(tmp_path, "07_znodes", "08_watches", "09_sessions", "12_locks")
@@ -58,6 +62,7 @@ async def test_the_learners_lock_survives_four_faults_on_the_learners_servers(tm
         assert "is down" not in await visitor.enter("c1 holds the lock", "/lock2: #0 c1 #1 c2 #2 c3")
 
 
+@pytest.mark.soak_only(ci_runs="test_a_wrong_rule_shows_its_harm_and_enter_opens_it")
 @on_screen
 async def test_a_clicker_leads_on_and_back_and_blanks_the_screen() -> None:
     async with visiting(OwnRules(), lock=lock_in([])) as visitor:
@@ -107,6 +112,7 @@ async def test_a_wrong_rule_shows_its_harm_and_enter_opens_it(kind: str, tmp_pat
     assert (visitor.app.chosen_lesson, visitor.app.chosen_exercise) == ("12_locks", lock.written[rule].exercise)
 
 
+@pytest.mark.soak_only(ci_runs="test_a_wrong_rule_shows_its_harm_and_enter_opens_it")
 def test_zk_run_names_the_line_of_an_exception(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PYTHONIOENCODING", "utf-8")  # A pipe on Windows has another encoding.
     book = write(tmp_path, "wait_until_gone", "async def wait_until_gone(self, name):\n    await self.zk.exsts(name)\n")
@@ -116,6 +122,7 @@ def test_zk_run_names_the_line_of_an_exception(tmp_path: Path, monkeypatch: pyte
     assert f"(12_locks/exercise.py, line {line_with('exsts', book)})" in result.stdout
 
 
+@pytest.mark.soak_only(ci_runs="test_a_wrong_rule_shows_its_harm_and_enter_opens_it")
 @on_screen
 async def test_the_visit_outlives_its_own_session_and_blames_only_rules_that_have_run(tmp_path: Path) -> None:
     own = solutions(tmp_path, "08_watches", "12_locks")
