@@ -89,6 +89,7 @@ extra:
       - player/lesson/marks.js
       - player/lesson/files.js
       - player/lesson/handing-in.js
+      - player/lesson/importing.js
       - player/lesson/versions.js
       - player/lesson/drawing.js
       - player/lesson/clicks.js

@@ -1,6 +1,6 @@
 """Reads and writes the files that a teacher exchanges with Moodle or Canvas: class lists, submissions and marks.
 
-- `submissions` finds the students' files in folders or in a download.
+- `downloads` sorts a download by its uploaders, `ownership` decides whose each file is, and `submissions` lists them.
 - `list_file` turns a class list into a table, with the help of `cells` and `headings`.
 - `worksheet` recognizes Moodle's grading worksheet in any language.
 - `class_list` reads the students in the table, without the `summary_rows`, and matches submissions to them.

@@ -27,8 +27,9 @@ from consensus_lab.grading.runner.later_release import why_release_cannot_judge
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.user_files import python_name
+from consensus_lab.work.answers import Answers, Work
 from consensus_lab.work.assignments import Assignment
-from consensus_lab.work.reader import Answers, Work, opened
+from consensus_lab.work.reader import opened
 
 # By default Gradescope gives a container 768 MB, and ends it after ten minutes. Our own limits are lower, because they
 # fail only the affected tests and tell the student why, whereas Gradescope's end the whole grading.

@@ -8,16 +8,16 @@ from __future__ import annotations
 
 import re
 import unicodedata
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
+from itertools import product
 from pathlib import Path
 
 from consensus_lab.classroom import Row
 from consensus_lab.classroom.cells import letters
 from consensus_lab.classroom.headings import FULL_NAME, HEADINGS
 from consensus_lab.classroom.list_file import read_table
-from consensus_lab.classroom.submissions import author, name_and_number
 from consensus_lab.classroom.summary_rows import ListedRow, remark_rows, summary_rows
 from consensus_lab.classroom.worksheet import Identifier, Worksheet
 from consensus_lab.language.bad_input import BadInput
@@ -39,7 +39,7 @@ UNSPACED_NAME = re.compile("[ぁ-ヿ㐀-鿿가-힣]")
 SEVERAL_CELLS = re.compile(r"[;|，；、｜]|[,\s]\S+@|,\s*\d|^\d+$")
 """Finds a separator, an email address or a number in a name, which probably come from other columns."""
 
-# Messages for the teacher. The last three say why a submission fits no student.
+# Messages for the teacher. The last four say why a submission fits no student.
 LOST_DIGITS = (
     "{path} contains the ID {id}, whose digits were truncated by a spreadsheet. Use the list exactly as you "
     "downloaded it"
@@ -52,6 +52,7 @@ OTHER_NUMBER = "the list gives {student} the number {account}. Is the list from 
 OTHER_NAME = (
     "its number belongs to {student}, but its name does not. If it is a group submission, the list needs a Group column"
 )
+NAMESAKES = "several students have that name. Rename the file after its student's ID, and grade again"
 ANONYMOUS = "Canvas hides the names, and its gradebook does not reveal them. Download again once the grades are posted"
 
 
@@ -71,6 +72,7 @@ class Student:
     # For a Moodle worksheet in another language, we guess what the columns mean. This is the same student as read
     # without that guess, from the original headings alone. It is None if those headings give no name.
     by_headings: Student | None = field(default=None, compare=False)
+    login: str = field(default="", compare=False)  # the student's user name in Canvas or Moodle
 
     @cached_property
     def names(self) -> set[str]:
@@ -80,10 +82,13 @@ class Student:
 
     @cached_property
     def spellings(self) -> set[str]:
-        """Everything after which a file of this student may be named: a name, the ID or the email address."""
+        """Everything after which a file of this student may be named: a name, an ID, both, or the email address."""
         email_user = self.email.partition("@")[0]
-        other_labels = {letters(label) for label in (self.id, self.email, email_user)} - {""}
-        return self.names | other_labels
+        ids = {letters(self.id), letters(self.login)} - {""}
+        spellings = self.names | ids | {letters(self.email), letters(email_user)}
+        for name, student_id in product(self.names, ids):
+            spellings |= {name + student_id, student_id + name}
+        return spellings - {""}
 
     def is_called(self, name: str, number: str) -> bool:
         """Whether a submission belongs to this student. Its file has this `name`, and perhaps a `number`.
@@ -210,6 +215,7 @@ def student_of(headings: list[str], row: list[str]) -> Student:
         group=fields["group"],
         alias=alias,
         written_id=fields["id"],
+        login=_first_filled(cells, ["sisloginid", "loginid", "username"]),
     )
 
 
@@ -297,6 +303,28 @@ def participant_of(worksheet: Worksheet, row: list[str]) -> Student:
 # -- matching submissions to students ----------------------------------------------------------------------------------
 
 
+def author(name: str) -> str:
+    """Remove the number of a submission from a student's name: ``ada / 2`` gives ``ada``. No file name has a slash."""
+    return re.sub(r"( / \d+)+$", "", name)
+
+
+def name_and_number(student: str) -> tuple[str, str]:
+    """Split a name from a download: ``Ada (17) / 2`` gives ``("Ada", "17")``. The number is "" if there is none."""
+    without_version = author(student)
+    match = re.fullmatch(r"(?P<name>.*?) ?\((?P<number>\w+)\)", without_version)
+    if not match:
+        return without_version, ""
+    # In anonymous grading, Canvas puts a random code in place of the number.
+    number = match["number"] if match["number"].isdecimal() else ""
+    return match["name"], number
+
+
+def students_called(label: str, students: Sequence[Student]) -> list[Student]:
+    """The students whom the name of a file, or the name in a pack, may mean."""
+    spelling = letters(label)
+    return [student for student in students if spelling in student.spellings]
+
+
 def identify(rows: list[Row], students: list[Student]) -> list[Row]:
     """Match the rows of results to the students of a class list. Return a row for each student who gets no result.
 
@@ -314,7 +342,9 @@ def identify(rows: list[Row], students: list[Student]) -> list[Row]:
         matches = [position for position, student in enumerate(students) if student.is_called(name, number)]
         if len(matches) == 1:
             rows_by_position[matches[0]].append(row)
+            continue
         if matches:
+            row["unmatched"] = tr(NAMESAKES)
             continue  # A row that fits several students is given to none of them.
 
         # No student has this name, so it may be a group's.

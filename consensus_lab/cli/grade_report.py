@@ -39,6 +39,7 @@ from consensus_lab.sim.trace_files import command
 from consensus_lab.steps.own_rules import own_boards
 from consensus_lab.steps.path import lesson_after, system_for
 from consensus_lab.steps.searchable import can_search
+from consensus_lab.work.unit_progress import whole_lesson_notes
 
 if TYPE_CHECKING:
     from consensus_lab.board.terminal import Span
@@ -123,6 +124,8 @@ def closing_lines(book: Workbook, report: Report, notes: Iterable[str]) -> Itera
         yield from report.coverage
 
     yield "\n  " + report.points
+    if len(report.exercises) >= len(book.lesson.required) > 1:
+        yield from indented(whole_lesson_notes(book.lesson))
     borrowed_answers_note = lending(report)  # It names the exercises that only call the library's solution.
     yield from indented([*borrowed_answers_note, *report.notes, *notes])
     for finding in lint_quietly(book):

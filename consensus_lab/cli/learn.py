@@ -41,11 +41,12 @@ from consensus_lab.steps.path import lesson_after, path_lessons, stops
 from consensus_lab.steps.preferences import Preferences
 from consensus_lab.steps.units import Unit, listed_units
 from consensus_lab.work.folders import Folders
-from consensus_lab.work.merging import is_untouched
 from consensus_lab.work.opening import all_workbooks, open_workbook, open_workbooks, workbook_of
 from consensus_lab.work.progress import Count
 from consensus_lab.work.reader import is_archive, opened
+from consensus_lab.work.unit_progress import progress_lines, units_of
 from consensus_lab.work.unpacking import Unpacked, unpack
+from consensus_lab.work.written import is_untouched
 
 NOT_A_SOURCE = (
     "there is no file or folder {path}. Put a name with spaces in quotes, and separate units with commas but no spaces"
@@ -113,7 +114,7 @@ def require_same_student(path: Path, student: str) -> None:
 def unpack_archive(path: Path) -> Unpacked:
     """Bring the work in an archive into the student's folders, and say what went where. Raises BadInput."""
     with opened(path) as work:
-        for student in {answers.archive.student for answers in work.answers if answers.archive} - {""}:
+        for student in {answers.pack.about.student for answers in work.answers if answers.pack} - {""}:
             require_same_student(path, student)
         unpacked = unpack(work, Folders.of_user())
     print_lines(*unpacked.notes)
@@ -140,7 +141,7 @@ def steps_command(lesson: str | None) -> None:
     it, too.
 
     LESSON can also be a file from the site, or one that was packed for handing in. It is unpacked into your lessons'
-    folders without replacing any of your answers there, and you continue where that work ends.
+    folders, and you continue where that work ends. Of two answers, the better one stays and the other is backed up.
     """
     from consensus_lab import tui
     from consensus_lab.cli.play import require_screen
@@ -249,6 +250,12 @@ def list_command(as_json: bool) -> None:
         if book.started and not book.exercise.resolve().is_relative_to(Path.cwd().resolve()):
             click.echo("  " + tr("in {folder}", folder=book.exercise.parent))
         print_lines(*indented(offer_absent_exercises(book)))
+    with_units = {book.lesson.name: book for book in books if book.started and book.passed and units_of(book.lesson)}
+    if with_units:
+        print_lines(
+            "", tr("The counts above are for whole lessons, with their further exercises. These are your units:")
+        )
+        print_lines(*indented(progress_lines(with_units)))
 
 
 def progress_text(book: Workbook) -> str:

@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 import os
+import tempfile
 from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from pathlib import Path
 
 import click
 
 from consensus_lab.cli.assignment_report import assignment_lines, grade_assignment
-from consensus_lab.cli.grade_report import offer_absent_exercises, print_lines
+from consensus_lab.cli.grade_report import indented, offer_absent_exercises, print_lines
 from consensus_lab.grading.lessons import course
+from consensus_lab.grading.own_modules import imports_that_cannot_travel
 from consensus_lab.grading.projects.used_files import used_files
 from consensus_lab.grading.workbook import Workbook, writing
 from consensus_lab.language.bad_input import BadInput
@@ -22,14 +25,21 @@ from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim.trace_files import write_whole
 from consensus_lab.steps.units import units
 from consensus_lab.work import progress
+from consensus_lab.work.archives import Allowance, unzip
 from consensus_lab.work.assignments import Assignment, name_of
 from consensus_lab.work.folders import Folders
-from consensus_lab.work.merging import is_untouched
-from consensus_lab.work.packs import files_of, name_of_pack, pack, pack_lessons
+from consensus_lab.work.packs import ANSWERS, files_of, name_of_pack, pack, pack_lessons
+from consensus_lab.work.unit_progress import progress_lines
+from consensus_lab.work.unpacking import take_progress
+from consensus_lab.work.written import is_untouched
 
 LOADING_SECONDS = 5.0
 NOT_A_NAME = (
     "the last argument must be your own name, and not {name!r}. Put it in quotes, and separate units with commas"
+)
+CANNOT_BE_PACKED = (
+    "Your answers import {path}, but a pack can hold neither a package nor a link. Move that code into a Python file "
+    "beside exercise.py."
 )
 NEWER_WORK = "The steps have saved newer work on this lesson in {folder}. To hand that in, name that folder instead."
 
@@ -48,13 +58,16 @@ def require_a_name(student: str) -> None:
 def pack_one_lesson(book: Workbook, student: str, source: str) -> None:
     """`source` is the argument that has named the work. Raises BadInput."""
     file = _write_pack(name_of_pack(student, book.lesson.name), pack(book, student), source)
-    warnings = list(_warnings_on(book))
+    with _extracted(file) as folder:
+        packed = Workbook(book.lesson, folder / ANSWERS)
+        warnings = list(_warnings_on(book, packed))
+        done = tr("; ").join(_progress_of({book.lesson.name: packed}))
     if is_untouched(book):
         click.echo(tr("{file} has been packed, but {source} has no answers yet.", file=file, source=book.exercise))
     elif warnings:
-        click.echo(tr("{file} has been packed; {done}.", file=file, done=_progress_of(book)))
+        click.echo(tr("{file} has been packed; {done}.", file=file, done=done))
     else:
-        click.echo(tr("{file} is ready to hand in; {done}.", file=file, done=_progress_of(book)))
+        click.echo(tr("{file} is ready to hand in; {done}.", file=file, done=done))
     print_lines(*warnings, *offer_absent_exercises(book))
 
 
@@ -65,19 +78,33 @@ def pack_all_lessons(books: Mapping[str, Workbook], student: str, source: str, a
         raise BadInput(tr("there are no answers to pack. If they are in another folder, name it before your name"))
     data = pack_lessons({name: files_of(book) for name, book in written.items()}, student)
     file = _write_pack(name_of_pack(student), data, source)
-    reports = grade_assignment(assignment, written) if assignment else []
-
-    click.echo(tr("{file} has your work on these lessons:", file=file))
-    for name, book in written.items():
-        print_lines("  " + tr("{name}: {title}", name=name, title=_progress_of(book)))
-    warnings = [warning for book in written.values() for warning in _warnings_on(book)]
+    with _extracted(file) as folder:
+        packed = {name: Workbook(book.lesson, folder / name / ANSWERS) for name, book in written.items()}
+        reports = grade_assignment(assignment, packed) if assignment else []
+        if assignment:  # The new verdicts belong in the student's folders, and in the pack for another computer.
+            for name, book in written.items():
+                take_progress(book, packed[name])
+            _write_pack(file.name, pack_lessons({name: files_of(book) for name, book in packed.items()}, student), "")
+        click.echo(tr("{file} has this work of yours:", file=file))
+        print_lines(*indented(_progress_of(packed)))
+        warnings = [warning for name, book in written.items() for warning in _warnings_on(book, packed[name])]
     # A sentence that several lessons share comes once, after the last of them.
     print_lines(*reversed(dict.fromkeys(reversed(warnings))))
     if assignment:
-        print_lines("", *assignment_lines(assignment, reports, written), "")
+        lines = [line.replace(f"{folder}{os.sep}", "") for line in assignment_lines(assignment, reports, written)]
+        print_lines("", *lines, "")
     else:
         print_lines(tr("To see your points for the units that your teacher has assigned, add --path or --unit NAMES."))
     click.echo(tr("Hand in this one file: {file}", file=file))
+
+
+@contextmanager
+def _extracted(file: Path) -> Iterator[Path]:
+    """Provide a folder with nothing but the pack's files, which is all that the teacher will have."""
+    with tempfile.TemporaryDirectory(prefix="consensus-lab-", ignore_cleanup_errors=True) as scratch:
+        folder = Path(scratch).resolve() / "pack"
+        unzip(file, folder, Allowance())
+        yield folder
 
 
 def _write_pack(name: str, data: bytes, source: str) -> Path:
@@ -91,16 +118,22 @@ def _write_pack(name: str, data: bytes, source: str) -> Path:
     return file
 
 
-def _progress_of(book: Workbook) -> str:
-    return tr("Python cannot load the file") if _error_on_loading(book) else progress.in_words(book)
+def _progress_of(books: Mapping[str, Workbook]) -> Iterator[str]:
+    broken = [name for name, book in books.items() if _error_on_loading(book)]
+    yield from progress_lines({name: book for name, book in books.items() if name not in broken})
+    for name in broken:
+        yield tr("{name}: {title}", name=name, title=tr("Python cannot load the file"))
 
 
-def _warnings_on(book: Workbook) -> Iterator[str]:
-    """Yield the reasons why the teacher's grader may give less than the student expects."""
+def _warnings_on(book: Workbook, packed: Workbook) -> Iterator[str]:
+    """Yield the reasons why the teacher's grader may give less for the `packed` copy than the student expects."""
+    for place in imports_that_cannot_travel(book.exercise):
+        yield tr(CANNOT_BE_PACKED, path=place)
     half_written = progress.half_written_notes(book.lesson.name, read_text(book.exercise))
     if half_written:
         yield from (*half_written, progress.cost_of_half_written())
-    error = _error_on_loading(book)
+    error = _error_on_loading(packed).replace(str(packed.exercise), str(book.exercise))
+    error = error.replace(str(packed.exercise.parent), str(book.exercise.parent))
     if error and not (half_written and book.lesson.is_project):
         yield from (error, tr("Repair that before you hand in, or the whole file may earn no points."))
     folders = Folders.of_user()

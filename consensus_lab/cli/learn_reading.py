@@ -15,7 +15,7 @@ from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.steps.first_stages import opens_with_first_stage
-from consensus_lab.work.merging import is_untouched
+from consensus_lab.work.written import is_untouched
 
 # These keys turn pages, and step through the rounds of a story. A terminal has two escape sequences for an arrow key.
 BACK = ("\x1b[D", "\x1bOD", ",")

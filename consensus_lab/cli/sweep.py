@@ -234,8 +234,7 @@ def submissions(
     students = read_class_list(class_list, lambda note: click.echo(one_line(note), err=True)) if class_list else []
     gradebook = open_gradebook(class_list, assignment, options["gradebook"])
 
-    # With a class list, a pack (a student's zip file) counts for whoever uploaded it, whatever name is inside it.
-    with downloaded(paths, open_packs=bool(students), assigned=settings.get("assigned", ())) as everyone:
+    with downloaded(paths, students, assigned=settings.get("assigned", ())) as everyone:
         # With --resume, only the submissions without a stored result are graded.
         stored_results = KeptResults(options["resume"], settings) if options["resume"] else None
         ungraded = stored_results.left(everyone) if stored_results else everyone
@@ -297,6 +296,11 @@ def print_class_report(sweep: Sweep, everyone: Submissions) -> None:
     """Print the results of the class, and the files that were not graded."""
     lines = report_lines(sweep, everyone.ignored)
     click.echo("\n".join(in_clauses(line) for line in lines))
+    for name, (submission, _) in everyone.handed_in.items():
+        if submission.is_joined:
+            files = tr(", ").join(map(everyone.shown, submission.sources))
+            sentence = "the files of {student} share no lesson, so they were joined: {files}"
+            click.echo("  " + one_line(tr(sentence, student=name, files=files)))
     for file in everyone.left_out:
         path = one_line(everyone.shown(file))
         click.echo("  " + tr("not graded, because another file from this student counts instead: {path}", path=path))

@@ -443,7 +443,7 @@ def _missing_helpers(original: str, class_name: str, text: str) -> list[str]:
     sources: list[str] = []
     for node in definitions_of(parse(original), {class_name}).body:
         # An import with a fallback for older kits assigns its name in an indented line.
-        lacking = [name for name in _defined_names(node) if not _has_definition(text, name)]
+        lacking = [name for name in defined_names(node) if not _has_definition(text, name)]
         if isinstance(node, ast.Try):
             lacking = [name for name in lacking if not _has_fallback(text, name)]
         if lacking:
@@ -483,7 +483,7 @@ def definitions_of(module: ast.Module, names: set[str]) -> ast.Module:
 def _provided_names(node: ast.stmt) -> set[str]:
     if isinstance(node, ast.Import | ast.ImportFrom):
         return {_bound_name(alias) for alias in node.names}
-    return _defined_names(node)
+    return defined_names(node)
 
 
 def _bound_name(alias: ast.alias) -> str:
@@ -495,7 +495,7 @@ def _used_names(node: ast.AST) -> set[str]:
     return {part.id for part in ast.walk(node) if isinstance(part, ast.Name)}
 
 
-def _defined_names(node: ast.stmt) -> set[str]:
+def defined_names(node: ast.stmt) -> set[str]:
     """The name of a class or a function, or the variables that any other statement assigns."""
     if isinstance(node, ast.ClassDef | Function):
         return {node.name}

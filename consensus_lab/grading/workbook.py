@@ -29,7 +29,8 @@ from consensus_lab.grading.exercise_text import (
 )
 from consensus_lab.grading.judged import summed, survived
 from consensus_lab.grading.lessons import STEPS, Exercise, Lesson, is_secret, lesson_of
-from consensus_lab.grading.projects.used_files import companions
+from consensus_lab.grading.own_modules import imported_texts
+from consensus_lab.grading.projects.used_files import companions, own_modules
 from consensus_lab.grading.reports import Report
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
@@ -106,7 +107,7 @@ class Workbook:
     #   unsafe       the optional stages of a project that have found a fault in the required work, or were cut short
     #   hints        by exercise: how many hints were shown
     #   versions     by exercise: a checksum of the code with which it passed
-    #   points       by exercise: the points that it earned then
+    #   points       by exercise: the points that it earned when it was last graded, if all of its tests ran
     #   failed       by exercise: a checksum of the code with which it failed when it was last graded
     #   differences  by exercise: the lines that say where it first acted differently from the library's solution
     #   judged       by exercise: how many runs, cases and faults its tests have played (see `grading.judged`)
@@ -181,7 +182,9 @@ class Workbook:
         # A version is a checksum of the exercise's code.
         passing_versions = {name: version for name, version in report.versions.items() if name in report.passed}
         entries["versions"] = old.get("versions", {}) | passing_versions
-        points = {name: sum(result.earned for result in report.exercises[name]) for name in report.passed}
+        cut_short = {result.exercise for result in report.results if result.status in ("skip", "unjudged")}
+        with_points = sorted((decided - cut_short) | set(report.passed))
+        points = {name: sum(result.earned for result in report.exercises[name]) for name in with_points}
         entries["points"] = old_values("points") | points
         # An "error" means that the code did not load, which may be the fault of another exercise.
         refuted = {result.exercise for result in report.results if result.status == "fail"}
@@ -264,8 +267,8 @@ class Workbook:
     def versions(self) -> dict[str, str]:
         """For each exercise, a checksum of the student's code that it depends on. Empty if the file cannot be read.
 
-        In a lesson, that code is the exercise's class, any other class that its tests run, and the definitions that
-        those use. In a project, each stage tests all of the student's files, so all stages have the same checksum.
+        In a lesson, that code is the exercise's class, any other class that its tests run, and the definitions and
+        modules that those use. In a project, each stage tests all files, so all stages have the same checksum.
         """
         return self._checksums(with_classes_of_tests=True)
 
@@ -280,11 +283,15 @@ class Workbook:
             # A half-written exercise counts as changed, and leaves the checksums of the others as they are.
             remainder = set_aside_broken(python_text(self.exercise.read_bytes()))
             module = parse(remainder.text.encode())
+            modules = {file.name: read_text(file, "replace") for file in own_modules(self.lesson, self.exercise)}
+            star_imports = ast.unparse(definitions_of(module, {"*"})) if modules else ""
             checksums = {}
             for name in names:
                 others = self.lesson.needed_by_tests(name) if with_classes_of_tests else ()
                 needed = set() if remainder.lost.keys() & {name, *others} else {name, *others}
                 code = ast.unparse(definitions_of(module, needed))  # Comments and layout do not count as changes.
+                if code and modules:
+                    code += "".join(imported_texts(f"{star_imports}\n{code}", modules.get).values())
                 checksums[name] = _checksum(code.encode())
             return checksums
         except (OSError, SyntaxError, ValueError, RecursionError, MemoryError):

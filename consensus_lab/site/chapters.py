@@ -10,7 +10,7 @@ from typing import NamedTuple
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.sentences import language, tr, translated
 from consensus_lab.site.sources import SOURCES, read_yaml
-from consensus_lab.steps.path import Destination, SideTrip, Stop
+from consensus_lab.steps.path import Destination, SideTrip, Stop, stops
 from consensus_lab.steps.units import unit_named
 
 PATHS = ("Build consensus", "Use ZooKeeper")
@@ -115,12 +115,12 @@ def emblem(page: str) -> str:
 
 
 def above_title(page: str) -> str:
-    """Return the line with a chapter's number, part and emblem. For a page that is not a chapter, return ""."""
+    """Return the line with a chapter's role, part and emblem. For a page that is not a chapter, return ""."""
     for chapter in chapters():
         if chapter.page == page:
-            number = tr("Chapter {number}", number=chapter.number)
+            label = tr("On the path") if any(stop.page == page for stop in stops()) else tr("A side trip")
             return (
-                f'\n<p class="chapter-number" data-search-exclude><b>{number}</b> '
+                f'\n<p class="chapter-number" data-search-exclude><b>{label}</b> '
                 f"<span>{tr(chapter.part)}</span>{emblem(page)}</p>\n\n"
             )
     return ""

@@ -37,6 +37,7 @@ ENGINES = {
         turns.__init__ turns.files turns.roles
         steps.path steps.units
         work.__init__ work.archives work.exports work.merging work.packs work.progress work.reader
+        work.answers work.moving_answers work.written
         steps.earlier_work steps.exercise_code
         old_versions.blanks old_versions.starts old_versions.project_search old_versions.failure_messages
         grading net check.lint old_versions.single_call site.browser.grading site.browser.lesson_boards

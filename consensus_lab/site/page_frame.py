@@ -30,6 +30,7 @@ from consensus_lab.site.lectures import slides_links
 from consensus_lab.site.sources import FRONT, BuildFailed, body_of, metadata_of
 from consensus_lab.site.workbench.step_markers import marker_of, units_on
 from consensus_lab.steps.path import stops
+from consensus_lab.steps.units import unit_named
 
 KEYS = {"minutes", "before", "goals", "summary", "lesson"}
 """A page gets a frame if its front matter has any of these keys."""
@@ -162,13 +163,14 @@ def _exercises_of_chapter(metadata: Mapping[str, Any], page_name: str) -> list[E
 
 
 def _time_of_first_part(page_name: str) -> str:
-    """Return a sentence for a chapter that the path leaves after its first unit, or else ""."""
-    units = {unit.name: unit for unit in units_on(page_name)}
-    on_path = [units[stop.unit] for stop in stops() if stop.unit in units] if len(units) > 1 else []
+    """Return a sentence on the part of a chapter that the path asks for, or "" if it is not on the path."""
+    on_path = [unit_named(stop.unit) for stop in stops() if stop.unit and stop.page == page_name]
     if not on_path:
         return ""
     exercises = [placed.exercise for placed in on_path[0].main if placed.exercise]
     minutes = MINUTES_PER_STEP * len(on_path[0].main) + _minutes_of(exercises)
+    if len(units_on(page_name)) < 2:
+        return tr("**Time**: {count} minutes for the main steps.", count=minutes)
     return tr("**Time**: {count} minutes for the first part, after which the path leads on.", count=minutes)
 
 

@@ -18,6 +18,7 @@ from consensus_lab.grading.exercise_text import (
     HEADER,
     Flaw,
     Function,
+    blocks_of,
     class_block,
     is_code,
     lines_of,
@@ -318,6 +319,14 @@ def missing_def_advice(text: str, lesson: Lesson, exercise: str) -> str:
     return tr(sentence, line=" ".join(header[0].split()))
 
 
+def rule_at(text: str, flaw: Flaw) -> str:
+    """The name of the method that has a flaw, if any. A step's editor shows neither its class nor the file's lines."""
+    start = max((block.rows.start for block in blocks_of(text) if block.rows.start < flaw.line), default=0)
+    above = "".join(lines_of(text)[start : flaw.line])
+    methods: list[str] = re.findall(r"^[ \t]+(?:async +)?def +(\w+)", above, re.MULTILINE)
+    return methods[-1] if methods else ""
+
+
 def hand_in_notice(text: str) -> str:
     """If a part of the file is half-written, a sentence that says where. Otherwise empty."""
     flaws = set_aside_broken(text).flaws
@@ -326,4 +335,5 @@ def hand_in_notice(text: str) -> str:
     if not flaws[0].name:
         return tr("Python cannot run line {line}. Repair it before you hand in the file.", line=flaws[0].line)
     sentence = "Python cannot run line {line}, in {name}. Repair it before you hand in the file."
-    return tr(sentence, line=flaws[0].line, name=flaws[0].name)
+    rule = rule_at(text, flaws[0])
+    return tr(sentence, line=flaws[0].line, name=f"{flaws[0].name}.{rule}" if rule else flaws[0].name)

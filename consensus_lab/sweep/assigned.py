@@ -1,55 +1,44 @@
-"""Adds up a class's results on an assignment. Each file is graded by itself, and here each student gets one row."""
+"""Adds up a class's results on an assignment. Each file is graded by itself, and here each submission gets a row."""
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
 from dataclasses import replace
 
-from consensus_lab.classroom.submissions import Submissions, author
+from consensus_lab.classroom.submissions import Submissions
 from consensus_lab.grading.grade import grade
 from consensus_lab.language.sentences import tr
 from consensus_lab.sweep.kinds import exercises_of
 from consensus_lab.sweep.sweep import Sweep
 from consensus_lab.sweep.work import Row, Tally
+from consensus_lab.work.answers import Answers
 from consensus_lab.work.assignments import Assignment, Task, name_of, report_without_work, tasks_of
 
 
 def by_student(sweep: Sweep, everyone: Submissions, assignment: Assignment) -> Sweep:
-    """The same sweep with one row for each student, or one for each version if a lesson was handed in twice."""
+    """The same sweep with one row for each submission."""
     results = {row["student"]: row for row in sweep.tally.rows}
     errors = {failure["item"]: failure["what"] for failure in sweep.tally.failures}
     sheet = _MarkSheet(assignment, sweep.tally.rows)
-    files: dict[str, list[Row]] = defaultdict(list)
-    for name, answers in everyone.files.items():
+
+    def result_of(file: str) -> Row:
         # A file has no result if its worker has died, or if the sweep was interrupted.
-        unjudged = {"student": name, "file": everyone.shown(answers.shown), "timestamp": "", "exercises": []}
-        row = results.get(name, unjudged | {"status": "unjudged"})
-        files[author(name)].append(row | {"lesson": answers.lesson, "error": errors.get(name, "")})
+        result = results.get(file, {"status": "unjudged", "exercises": []})
+        return result | {"lesson": everyone.files[file].lesson, "error": errors.get(file, "")}
 
     tally = Tally(seconds=sweep.tally.seconds)
-    for student in sorted({*files, *everyone.without_assigned_work}):
-        versions = _versions(files[student])
-        for number, rows in enumerate(versions, start=1):
-            name = student if len(versions) == 1 else f"{student} / {number}"
-            row, first_error = sheet.row_of(name, rows)
-            row["file"] = row["file"] or everyone.shown(everyone.without_assigned_work[student])
-            failures = [] if row["status"] == "pass" else [{"item": name, "what": first_error}]
-            tally.add(Tally(done=1, counters=Counter({row["status"]: 1}), failures=failures, rows=[row]))
+    for name, (submission, files) in everyone.handed_in.items():
+        graded = [everyone.files[file] for file in files]
+        times = [each.timestamp for each in graded if isinstance(each, Answers)]
+        row: Row = {
+            "student": name,
+            "file": ", ".join(map(everyone.shown, submission.sources)),
+            "timestamp": max(times, default=submission.timestamp),
+        }
+        marks, first_error = sheet.marks_of([result_of(file) for file in files])
+        failures = [] if marks["status"] == "pass" else [{"item": name, "what": first_error}]
+        tally.add(Tally(done=1, counters=Counter({marks["status"]: 1}), failures=failures, rows=[row | marks]))
     return replace(sweep, tally=tally)
-
-
-def _versions(rows: list[Row]) -> list[list[Row]]:
-    """Make complete sets of a student's files. Set 2 has the second version of each lesson that has one."""
-    by_lesson: dict[str, list[Row]] = defaultdict(list)
-    for row in rows:
-        by_lesson[row["lesson"]].append(row)
-    unreadable = by_lesson.pop("", [])
-    count = max(map(len, by_lesson.values()), default=1)
-    sets = []
-    for index in range(count):
-        chosen = [versions[min(index, len(versions) - 1)] for versions in by_lesson.values()]
-        sets.append([*chosen, *unreadable])
-    return sets
 
 
 class _MarkSheet:
@@ -71,16 +60,13 @@ class _MarkSheet:
             for exercise in exercises
         }
 
-    def row_of(self, student: str, files: list[Row]) -> tuple[Row, str]:
-        """A student's row, and the first thing that is wrong."""
+    def marks_of(self, files: list[Row]) -> tuple[Row, str]:
+        """The points and the status of a submission with these results, and the first thing that is wrong."""
         exercises = [exercise | {"lesson": file["lesson"]} for file in files for exercise in file["exercises"]]
         earned = {Task(exercise["lesson"], exercise["exercise"]): exercise["score"] for exercise in exercises}
         units = [self._points_of(name_of(unit), tasks_of(unit), earned) for unit in self._assignment.units]
         status, first_error = self._verdict_on(files)
         row: Row = {
-            "student": student,
-            "file": ", ".join(dict.fromkeys(file["file"] for file in files)),
-            "timestamp": max((file["timestamp"] for file in files), default=""),
             "lesson": self._assignment.name,
             "score": sum(unit["score"] for unit in units),
             "max_score": sum(unit["max_score"] for unit in units),

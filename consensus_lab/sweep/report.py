@@ -9,8 +9,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-from consensus_lab.classroom.class_list import for_each_student
-from consensus_lab.classroom.submissions import author
+from consensus_lab.classroom.class_list import author, for_each_student
 from consensus_lab.language.escaping import one_line, shortened, spreadsheet_cell
 from consensus_lab.language.line_breaks import columns, padded
 from consensus_lab.language.sentences import tr
@@ -23,6 +22,11 @@ MAX_PRINTED_FAILURES = 20
 """The printed report lists at most this many failures. The limit does not apply to files, or to a class's students."""
 MAX_DIGITS = 100
 """A word with this many digits is sorted as text, because Python refuses to convert very long numbers."""
+
+HOW_TO_DECIDE = (
+    "Competing submissions are not uploaded. Remove those that should not count, and grade again. If they are from "
+    "different students, rename each file after its student's ID, and pass the class list with --class."
+)
 
 NBGRADER = (
     "assignment", "duedate", "timestamp", "student_id", "last_name", "first_name", "email", "raw_score",
@@ -54,6 +58,8 @@ def report_lines(sweep: Sweep, ignored: Iterable[Path] = ()) -> Iterator[str]:
     tally = sweep.tally
     yield f"{summary(sweep)}\n"
     yield from _table_of_items(sweep)
+    if sweep.work.kind == "submissions" and tally.rows:
+        yield from ("", *_table_of_files(tally.rows), "")
     for note in _notes_on_rows(tally.rows):
         yield f"  {note}"
     for path in ignored:
@@ -124,6 +130,16 @@ def _rows_of_students(tally: Tally) -> list[Row]:
     return in_order(rows)
 
 
+def _table_of_files(rows: list[Row]) -> Iterator[str]:
+    """Yield a line for every row of a class, with the time and the files that its points come from."""
+    names = plain_names(rows)
+    named = in_order([row | {"item": shortened(one_line(names[row["student"]]))} for row in rows])
+    name_width = max(columns(row["item"]) for row in named)
+    for row in named:
+        time = shortened(one_line(row["timestamp"]))
+        yield f"  {padded(row['item'], name_width)}  {time:23}  {one_line(row['file'])}"
+
+
 def plain_names(rows: list[Row]) -> dict[str, str]:
     """The name to show for each submission. It keeps its number only if the student has several for its lesson."""
     counts = Counter((author(row["student"]), row["lesson"]) for row in rows)
@@ -150,6 +166,8 @@ def _notes_on_rows(rows: list[Row]) -> Iterator[str]:
     numbered = [(row["student"], row["file"]) for row in rows if " / " in names.get(row.get("student", ""), "")]
     for student, file in sorted(numbered):
         yield one_line(tr("{student} is one of several submissions: {file}", student=student, file=file))
+    if numbered or any("undecided_for" in row for row in rows):
+        yield tr(HOW_TO_DECIDE)
 
     for student in sorted(row["student"] for row in rows if row.get("late")):
         yield one_line(tr("{student} is marked as late by Canvas. No points were deducted", student=student))
@@ -214,10 +232,11 @@ def as_csv(sweep: Sweep) -> str:
     column_names = list(NBGRADER)
     for row in rows:
         column_names += [name for name in row if name not in column_names]
-    if "late" in column_names:
-        # Only some files have this column. It goes last, so that the others are always in the same place.
-        column_names.remove("late")
-        column_names.append("late")
+    # These go last, so that the columns of points are always in the same place. Only some tables have the second.
+    for name in ("files", "late"):
+        if name in column_names:
+            column_names.remove(name)
+            column_names.append(name)
     for absentee in sweep.missing or ():  # the students of the class list who have no result
         rows.append(absentee | {"student_id": absentee["id"] or absentee["student"]})  # without an id, use the name
     return _csv_text(column_names, rows)
@@ -256,6 +275,7 @@ def grade_row(result: Row) -> Row:
     for exercise in () if "units" in result else result["exercises"]:
         if exercise["status"] != "unjudged":
             row[f"{lesson_number}.{exercise['number']} {exercise['exercise']}"] = exercise["score"]
+    row["files"] = result["file"]
     if result.get("late"):
         row["late"] = "yes"
     return row

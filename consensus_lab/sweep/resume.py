@@ -81,7 +81,12 @@ class KeptResults:
 
     def left(self, submissions: Submissions) -> Submissions:
         """Forget the stored results that are out of date, and return the submissions that must still be graded."""
-        self._current_keys = {submission["student"]: self._key_of(submission) for submission in submissions}
+        self._current_keys = {}
+        for submission in submissions:
+            student = submission["student"]
+            self._current_keys[student] = self._key_of(submission)
+            if student in self._entries:  # The same answers may since have been handed in again, in another file.
+                self._entries[student]["row"].update(file=submission["file"], timestamp=submission["timestamp"])
         self._entries = {
             student: entry
             for student, entry in self._entries.items()

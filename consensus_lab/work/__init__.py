@@ -1,11 +1,12 @@
 """A student's work: where it is, the forms in which it travels, and which part of it a teacher has assigned.
 
 - `reader` finds the answers in a file, a folder or an archive. Every command that takes a student's work uses it.
+- `answers` decides which of several files counts, and `written` tells written work from an untouched copy.
 - `archives`, `packs` and `exports` know the formats: any zip, the file to hand in, and the site's export.
 - `folders` finds a lesson's folder by the lesson's name, and `opening` turns a command's argument into a workbook.
-- `merging` and `unpacking` bring the work in an archive into the student's folders.
+- `merging`, `moving_answers` and `unpacking` bring the work in an archive into the student's folders.
 - `assignments` grades the main steps of some units, across their lessons.
-- `progress` says in words how far a file is.
+- `progress` says in words how far a file is, and `unit_progress` how far a unit is.
 
 Nothing here writes into an archive. It is extracted into a scratch folder, and then read like any other folder.
 """

@@ -12,10 +12,11 @@ import shutil
 import time
 import zipfile
 import zlib
-from collections.abc import Callable, Iterable, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
+from typing import IO
 
 from consensus_lab.grading.workbook import PRIVATE
 from consensus_lab.language.bad_input import BadInput
@@ -36,10 +37,12 @@ HEAD = 400
 """The bytes at the beginning of a file that tell what kind of file it is."""
 ABOUT = "pack.json"
 """The file by which a pack is known."""
-ZIP_ERRORS = (OSError, zipfile.BadZipFile, zlib.error, EOFError, RuntimeError, ValueError, OverflowError)
+DAMAGE = (zipfile.BadZipFile, zlib.error, EOFError)
+ZIP_ERRORS = (OSError, *DAMAGE, RuntimeError, ValueError, OverflowError)
 """Everything that reading a damaged zip file can raise."""
 UTF8_NAME_FLAG = 0x800
 """The bit with which a zip file says that the name of a member is in UTF-8."""
+BESIDE_A_LATIN_LETTER = re.compile(r"[A-Za-z][^\0-\x7f]|[^\0-\x7f][A-Za-z]")
 LIBRARY_FOLDERS = frozenset({"site-packages", "node_modules", "__pycache__", "__MACOSX"})
 
 
@@ -92,32 +95,63 @@ def holds_a_pack(path: Path) -> bool:
 
 
 def unzip(
-    path: Path, target: Path, allowance: Allowance, sort: Callable[[list[str]], list[str]] = lambda parts: parts
+    path: Path,
+    target: Path,
+    allowance: Allowance,
+    sort: Callable[[list[str]], list[str]] = lambda parts: parts,
+    damaged: list[Path] | None = None,
 ) -> None:
     """Extract the files that may be a student's work. Raises BadInput past a limit, and any of ZIP_ERRORS.
 
     `sort` may give a file another path. Of any other file's path, the folders that enclose all files are dropped.
+    With a list `damaged`, a file that cannot be extracted is noted there, and does not stop the others.
     """
     with zipfile.ZipFile(path) as archive:
         paths = {member: path_of_member(member) for member in archive.infolist()}
         paths = {member: parts for member, parts in paths.items() if parts and LIBRARY_FOLDERS.isdisjoint(parts)}
-        enclosing_depth = _shared_depth(parts[:-1] for parts in paths.values())
+        enclosing_depth = shared_depth(parts[:-1] for parts in paths.values())
         for member, parts in paths.items():
             new_parts = sort(parts)
             if new_parts == parts:
                 new_parts = parts[enclosing_depth:]
-            destination = destination_for(target, new_parts)
-            if destination is None:
-                continue
-            allowance.count_file()
-            if has_json_name(destination) and destination.name != ABOUT and PRIVATE not in new_parts:
-                with archive.open(member) as source:
-                    if not begins_like_export(source.read(HEAD)):
-                        continue
-                allowance.count_export(member.file_size)
-            else:
-                allowance.count_code(member.file_size)
-            _extract(archive, member, destination)
+            try:
+                destination = destination_for(target, new_parts)
+                if destination is not None and _admit(archive, member, new_parts, allowance):
+                    _extract(archive, member, destination)
+            except ZIP_ERRORS as error:
+                if damaged is None or isinstance(error, BadInput | UnicodeEncodeError):
+                    raise
+                damaged.append(target.joinpath(*map(safe_name, new_parts)))
+
+
+def _admit(archive: zipfile.ZipFile, member: zipfile.ZipInfo, parts: list[str], allowance: Allowance) -> bool:
+    """Count a file before it is extracted. Return False for a JSON file that is none of ours."""
+    allowance.count_file()
+    if not has_json_name(Path(parts[-1])) or parts[-1] == ABOUT or PRIVATE in parts:
+        allowance.count_code(member.file_size)
+        return True
+    with _reading(archive, member) as source:
+        is_export = begins_like_export(source.read(HEAD))
+    if is_export:
+        allowance.count_export(member.file_size)
+    return is_export
+
+
+@contextmanager
+def _reading(archive: zipfile.ZipFile, member: zipfile.ZipInfo) -> Iterator[IO[bytes]]:
+    """LZMA and Zstandard have errors of their own, in modules that a Python may lack. These become BadZipFile."""
+    try:
+        with archive.open(member) as source:
+            yield source
+    except ZIP_ERRORS:
+        raise
+    except Exception as error:
+        raise zipfile.BadZipFile(str(error)) from error
+
+
+def safe_name(name: str) -> str:
+    """Replace the characters that Windows forbids in the name of a file."""
+    return re.sub(r'[\0-\x1f<>:"|?*]', "_", name)
 
 
 def destination_for(target: Path, parts: Sequence[str]) -> Path | None:
@@ -130,7 +164,7 @@ def destination_for(target: Path, parts: Sequence[str]) -> Path | None:
     is_hidden = any(part.strip().startswith(".") for part in checked_parts)  # This also rejects "..".
     if is_hidden or not LIBRARY_FOLDERS.isdisjoint(parts):
         return None
-    safe_parts = [re.sub(r'[\0-\x1f<>:"|?*]', "_", part) for part in parts]  # Windows forbids these characters.
+    safe_parts = [safe_name(part) for part in parts]
     file = target.joinpath(*safe_parts)
     if file.is_file():
         # Canvas lets a student upload two files with the same name. The second becomes "exercise (file 2).py".
@@ -146,13 +180,17 @@ def destination_for(target: Path, parts: Sequence[str]) -> Path | None:
 
 def _extract(archive: zipfile.ZipFile, member: zipfile.ZipInfo, destination: Path) -> None:
     """Extract one file. It keeps its modification time, because that is the timestamp of the submission."""
-    with archive.open(member) as source, destination.open("wb") as sink:
-        shutil.copyfileobj(source, sink)
+    try:
+        with _reading(archive, member) as source, destination.open("wb") as sink:
+            shutil.copyfileobj(source, sink)
+    except ZIP_ERRORS:
+        destination.unlink(missing_ok=True)  # Half of a file must not be graded.
+        raise
     modification_time = time.mktime((*member.date_time, 0, 0, -1))  # -1 lets the system work out daylight saving time
     os.utime(destination, (time.time(), modification_time))
 
 
-def _shared_depth(folders: Iterable[Sequence[str]]) -> int:
+def shared_depth(folders: Iterable[Sequence[str]]) -> int:
     """The number of names with which all of these paths begin."""
     depth = 0
     for names in zip(*folders, strict=False):
@@ -164,13 +202,35 @@ def _shared_depth(folders: Iterable[Sequence[str]]) -> int:
 
 def path_of_member(member: zipfile.ZipInfo) -> list[str]:
     """Return the parts of a file's path in a zip file. Return [] for a folder and for the metadata of macOS."""
-    name = member.filename
-    if not member.flag_bits & UTF8_NAME_FLAG:
-        # macOS and a Chinese Windows do not say how they have encoded a name, so Python has decoded it as cp437. Undo
-        # that and try their encodings. If both of them work, the later one wins.
-        for encoding in ("gb18030", "utf-8"):
-            with suppress(UnicodeError):
-                name = member.filename.encode("cp437").decode(encoding)
-    if member.is_dir() or name.startswith("__MACOSX"):
+    name = _name_of(member).replace("\\", "/")  # Windows may have written backslashes.
+    if name.endswith("/") or name.startswith("__MACOSX"):
         return []
-    return re.findall(r"[^/\\]+", name)  # Windows may have written backslashes
+    return re.findall(r"[^/]+", name)
+
+
+def _name_of(member: zipfile.ZipInfo) -> str:
+    """macOS and Windows do not say how they have encoded a name, so Python has decoded it as a Western DOS would."""
+    if member.flag_bits & UTF8_NAME_FLAG:
+        return member.filename
+    encoded = member.orig_filename.encode("cp437")
+    # Some programs add the name in UTF-8, after a checksum of the other name. Python 3.11 ignores that field.
+    header = re.search(b"up(..)\x01" + re.escape(zlib.crc32(encoded).to_bytes(4, "little")), member.extra, re.DOTALL)
+    if header:
+        end = header.end(1) + int.from_bytes(header[1], "little")
+        return member.extra[header.end() : end].decode(errors="replace")
+    with suppress(UnicodeError):
+        return encoded.decode()
+    with suppress(UnicodeError):
+        chinese = encoded.decode("gb18030")
+        if _is_plausible_chinese(chinese):
+            return chinese
+    return member.filename
+
+
+def _is_plausible_chinese(name: str) -> bool:
+    """Almost any two bytes are a character in gb18030, so "Müller" would become "M乴ler".
+
+    An accented letter with its neighbor gives a rare character. A Chinese name may have one too, as in 王喆, but it
+    also has a common one, in which both bytes are above 0xA0.
+    """
+    return any(min(character.encode("gb18030")) > 0xA0 for character in name) or not BESIDE_A_LATIN_LETTER.search(name)

@@ -74,15 +74,14 @@ def files_of_record(lesson: str, record: Record) -> Files:
     # A verdict holds only for the code whose checksum it names.
     marks = {name: mark for name, mark in record.get("marks", {}).items() if isinstance(mark.get("version"), str)}
     passed = [name for name, mark in marks.items() if mark.get("passed")]
+    points = {name: mark.get("earned") for name, mark in marks.items() if not mark.get("partial")}
     hints = record.get("hints")
     progress = {
         "version": workbook.VERSION,
         "lesson": lesson,
         "passed": passed,
         "versions": {name: marks[name]["version"] for name in passed},
-        "points": {
-            name: marks[name]["earned"] for name in passed if isinstance(marks[name].get("earned"), int | float)
-        },
+        "points": {name: earned for name, earned in points.items() if isinstance(earned, int | float)},
         "failed": {name: mark["version"] for name, mark in marks.items() if name not in passed},
         "hints": {name: count for name, count in hints.items() if isinstance(count, int)}
         if isinstance(hints, dict)

@@ -13,6 +13,7 @@ from pathlib import Path
 from uuid import uuid4
 
 from consensus_lab.grading.lessons import DEFINED, HOMES, SOLUTIONS, Lesson, named_in
+from consensus_lab.grading.projects.used_files import own_modules
 from consensus_lab.grading.workbook import ORIGINAL, PRIVATE, Workbook, local_copy, start, writing
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
@@ -21,7 +22,7 @@ from consensus_lab.sim.trace_files import write_whole
 from consensus_lab.steps.handed_out import refresh_authors_copy
 from consensus_lab.steps.methods import method_in
 from consensus_lab.steps.preferences import Preferences
-from consensus_lab.work.merging import is_untouched, merged, steps_or_none
+from consensus_lab.work.written import answered, is_untouched, steps_or_none
 
 FILE = "exercise.py"
 SPARE_HOME = "consensus-lab"
@@ -63,7 +64,7 @@ def for_learner(lesson: Lesson) -> Lesson:
 class Folders:
     """Finds the work on each lesson: in the working folder, or else where it was saved last.
 
-    An untouched copy never hides a written one, unless the user has named its folder.
+    As in `work.answers`, written work counts before an untouched copy, unless the user has named that copy's folder.
     """
 
     def __init__(self, preferences: Preferences) -> None:
@@ -157,6 +158,8 @@ class Folders:
         with writing(moved.exercise):
             if book.exercise.is_file():
                 write_whole(moved.exercise, book.exercise.read_bytes())
+            for module in own_modules(book.lesson, book.exercise):
+                write_whole(moved.exercise.with_name(module.name), module.read_bytes())
             for backup in book.backups.glob("*.py"):
                 moved.backups.mkdir(exist_ok=True)
                 shutil.copy2(backup, moved.backups)
@@ -191,7 +194,9 @@ class Folders:
             return None
         with suppress(BadInput):
             other = Path(remembered)
-            added = merged(book.lesson, steps_or_none(book.lesson), read_text(book.exercise), read_text(other)).added
+            steps = steps_or_none(book.lesson)
+            here = answered(read_text(book.exercise), book.lesson, steps)
+            added = tuple(name for name in answered(read_text(other), book.lesson, steps) if name not in here)
             if added:
                 return other, added
         return None

@@ -1,110 +1,173 @@
-"""Tells written work from an untouched copy, and joins two copies of a lesson without losing an answer."""
+"""Merges an imported copy of a lesson into the local one. The terminal and the site use this for packs and exports.
+
+**Importing loses no text, and keeps the better answer.**
+
+1. A written answer beats an untouched one.
+2. Otherwise more points win. A pass has all the points, so it also beats an answer that has not been tested.
+3. A project is compared as a whole, and taken as a whole.
+4. A stored verdict counts only for the text that it judged. No teacher's grader ever reads one.
+5. On a tie, or without verdicts, the local answer stays.
+
+The caller keeps each version that is not the result, and `Merged.sentences` tells the student where.
+"""
 
 from __future__ import annotations
 
-import ast
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from consensus_lab.grading.exercise_text import class_block, definitions_of, parse, set_aside_broken, with_needs_of
-from consensus_lab.grading.lessons import SOLUTIONS, Lesson
+from consensus_lab.grading.exercise_text import is_code
+from consensus_lab.grading.lessons import Lesson
+from consensus_lab.grading.projects.used_files import own_modules
 from consensus_lab.grading.workbook import Workbook
-from consensus_lab.language.bad_input import BadInput
+from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import read_text
-from consensus_lab.steps.files import Step, steps_of
-from consensus_lab.steps.methods import is_as_given, is_unwritten, method_in
+from consensus_lab.steps.files import Step
+from consensus_lab.work.moving_answers import Texts, code_of, foreign_imports, with_answer_of
+from consensus_lab.work.packs import ANSWERS
+from consensus_lab.work.written import answered, has_work, rule_names
+
+ADDED = "Added to your answers in {file}: {names}."
+REPLACED = (
+    "In {file}, the imported version of {names} did better in its tests, so it replaced yours. "
+    "Yours is kept in {place}."
+)
+STAYED = (
+    "In {file}, your version of {names} stays, because the imported one is not known to be better. "
+    "That one is kept in {place}."
+)
+BLOCKED = (
+    "In {file}, the imported version of {names} was not taken, because its helpers or imports could break your "
+    "other answers. It is kept in {place}."
+)
+
+
+class Verdict(NamedTuple):
+    passed: bool
+    points: float | None = None  # None if it is not known, as when a step has stopped at the first failure
+
+
+@dataclass(frozen=True)
+class Copy:
+    """One side of a merge."""
+
+    files: Texts
+    verdicts: Mapping[str, Verdict] = field(default_factory=dict)  # by exercise, and only those on the present text
+    once_passed: frozenset[str] = frozenset()  # the exercises that have passed, perhaps before an edit
+
+    @classmethod
+    def of(cls, book: Workbook) -> Copy:
+        """Raises BadInput."""
+        paths = {ANSWERS: book.exercise} | {file.name: file for file in own_modules(book.lesson, book.exercise)}
+        progress = book.progress
+        verdicts = {}
+        for name, verdict in book.verdicts.items():
+            # The earliest releases did not store which text had passed.
+            if verdict == "failed" or (verdict == "passed" and name in progress.get("versions", {})):
+                verdicts[name] = Verdict(verdict == "passed", progress.get("points", {}).get(name))
+        return cls({name: read_text(file) for name, file in paths.items()}, verdicts, book.once_passed)
 
 
 class Merged(NamedTuple):
-    text: str
-    conflicts: tuple[str, ...] = ()  # the exercises that both copies answer differently, in which ours stays
-    added: tuple[str, ...] = ()  # the exercises that have joined our answers, if we had any
+    """The new files, and what became of the imported answers. The name ANSWERS stands for a whole file or project."""
+
+    files: Texts
+    added: Sequence[str] = ()  # There was no local answer.
+    replaced: Sequence[str] = ()
+    stayed: Sequence[str] = ()
+    blocked: Sequence[str] = ()  # The imported answer is better, but it cannot stand beside the local ones.
+
+    def sentences(self, lesson: Lesson, file: str, place_of_ours: str, place_of_theirs: str) -> Iterator[str]:
+        """Say what has happened. A place is empty if that version did not have to be kept."""
+        if self.added:
+            yield tr(ADDED, file=file, names=rule_names(lesson, self.added))
+        if self.replaced:
+            yield tr(REPLACED, file=file, names=rule_names(lesson, self.replaced), place=place_of_ours)
+        if self.stayed:
+            yield tr(STAYED, file=file, names=rule_names(lesson, self.stayed), place=place_of_theirs)
+        if self.blocked:
+            yield tr(BLOCKED, file=file, names=rule_names(lesson, self.blocked), place=place_of_theirs)
+        if not (self.added or self.replaced or self.stayed or self.blocked):
+            yield tr("{file} already has this work.", file=file)
 
 
-def is_untouched(book: Workbook) -> bool:
-    """Whether a file has no answer of the student's. Raises BadInput."""
-    lesson = book.lesson
-    if lesson.own and not (lesson.folder / SOLUTIONS).is_file():
-        return False  # The student's file is the only copy of this lesson, so there is no blank to compare it with.
-    return not _has_work(read_text(book.exercise), lesson, steps_or_none(lesson))
+def merged(lesson: Lesson, steps: Sequence[Step], ours: Copy, theirs: Copy) -> Merged:
+    our_text = ours.files[ANSWERS]
+    their_text = theirs.files[ANSWERS]
+    their_files = {**ours.files, **theirs.files}
+    if their_files == ours.files or not has_work(their_text, lesson, steps):
+        return Merged(ours.files)
+    our_answers = [] if lesson.is_project else answered(our_text, lesson, steps)
+    their_answers = [] if lesson.is_project else answered(their_text, lesson, steps)
+    if not has_work(our_text, lesson, steps) or not any(map(is_code, our_text.splitlines())):
+        return Merged(their_files, added=their_answers or [ANSWERS])
+    if our_answers and their_answers:
+        return _merged_by_exercise(lesson, ours, theirs, our_answers, their_answers)
+    if _is_better_as_a_whole(lesson, theirs, ours):
+        return Merged(their_files, replaced=[ANSWERS])
+    return Merged(ours.files, stayed=[ANSWERS])
 
 
-def steps_or_none(lesson: Lesson) -> Sequence[Step]:
-    try:
-        return steps_of(lesson).all
-    except BadInput:
-        return ()  # Whoever opens the steps reports their mistake.
-
-
-def _has_work(text: str, lesson: Lesson, steps: Sequence[Step]) -> bool:
-    if text.strip() == lesson.read("exercise.py").strip():
+def _is_better(theirs: Verdict | None, ours: Verdict | None) -> bool:
+    if theirs is None or (ours is not None and ours.passed):
         return False
-    # An answer may also stand under another name, or come from a module beside the file.
-    has_no_class = not any(class_block(text, exercise.name) for exercise in lesson.exercises)
-    return lesson.is_project or has_no_class or bool(_answered(text, lesson, steps))
+    if theirs.passed:
+        return True
+    if ours is None or ours.points is None or theirs.points is None:
+        return False
+    return theirs.points > ours.points
 
 
-def _answered(text: str, lesson: Lesson, steps: Sequence[Step]) -> list[str]:
-    """The exercises that have something other than their blank, or the faulty rule with which their step begins."""
-    blank = lesson.read("exercise.py")
-    names = []
-    for exercise in lesson.exercises:
-        name = exercise.name
-        is_blank = method_in(text, name) == method_in(blank, name) or is_unwritten(text, lesson, name)
-        if not is_blank and not any(is_as_given(text, lesson, step) for step in steps if step.exercise == name):
-            names.append(name)
-    return names
+def _is_better_as_a_whole(lesson: Lesson, theirs: Copy, ours: Copy) -> bool:
+    # Every edit ends the verdicts on all stages. An old copy must not win just because it has been graded since.
+    if not ours.once_passed - ours.verdicts.keys() <= theirs.once_passed:
+        return False
+    if not ours.verdicts:
+        return all(_is_better(theirs.verdicts.get(exercise.name), None) for exercise in lesson.required)
+    return _total(theirs, ours) > _total(ours, theirs)
 
 
-def merged(lesson: Lesson, steps: Sequence[Step], ours: str, theirs: str) -> Merged:
-    """Our file, with their answers to the exercises that we have not answered. A project is only taken whole."""
-    if ours == theirs or not _has_work(theirs, lesson, steps):
-        return Merged(ours)
-    if not _has_work(ours, lesson, steps):
-        return Merged(theirs)
-    our_answers = [] if lesson.is_project else _answered(ours, lesson, steps)
-    their_answers = [] if lesson.is_project else _answered(theirs, lesson, steps)
-    if not our_answers or not their_answers:
-        return Merged(ours, conflicts=("exercise.py",))
+def _total(copy: Copy, other: Copy) -> tuple[float, int]:
+    """The points and the passes of a copy. A stage that both have passed is left out, because it is a tie."""
+    points = 0.0
+    passes = 0
+    for name, verdict in copy.verdicts.items():
+        if not (verdict.passed and name in other.verdicts and other.verdicts[name].passed):
+            points += verdict.points or 0
+            passes += verdict.passed
+    return points, passes
 
-    text = ours
-    conflicts = []
-    for name in their_answers:
-        candidate = text if name in our_answers else _with_class_of(text, theirs, name)
-        # The class may also need a helper whose name means something else in our file.
-        if _code_of(candidate, name) == _code_of(theirs, name):
-            text = candidate
+
+def _merged_by_exercise(
+    lesson: Lesson, ours: Copy, theirs: Copy, our_answers: list[str], their_answers: list[str]
+) -> Merged:
+    exercises = {exercise.name for exercise in lesson.exercises}
+    our_code = {name: code_of(ours.files, name, exercises) for name in our_answers}
+    their_code = {name: code_of(theirs.files, name, exercises) for name in their_answers}
+    differing = [name for name in their_answers if their_code[name] != our_code.get(name)]
+    better = [
+        name
+        for name in differing
+        if name not in our_answers or _is_better(theirs.verdicts.get(name), ours.verdicts.get(name))
+    ]
+
+    # Answers share the file's helpers. If taking one would change an answer that stays, we begin again without it.
+    taken = [name for name in better if foreign_imports(theirs.files, name) <= foreign_imports(ours.files)]
+    while True:
+        files = ours.files
+        expected = {name: code for name, code in our_code.items() if name not in taken}
+        for name in taken:
+            files = with_answer_of(files, theirs.files, name, exercises)
+            expected[name] = their_code[name]
+            if any(code_of(files, other, exercises) != code for other, code in expected.items()):
+                taken.remove(name)
+                break
         else:
-            conflicts.append(name)
-    added = [name for name in their_answers if name not in (*our_answers, *conflicts)]
-    return Merged(text, tuple(conflicts), tuple(added))
-
-
-def _with_class_of(text: str, theirs: str, name: str) -> str:
-    """Copy a class, with the imports and helpers that it needs."""
-    their_block = class_block(theirs, name)
-    assert their_block is not None
-    source = theirs[slice(*their_block)].rstrip() + "\n"
-    if class_block(text, name) is None:
-        text = f"{text.rstrip()}\n\n\n{source}"
-    block = class_block(text, name)
-    if block is None:  # An open string in our file has swallowed it.
-        return text
-    start, end = block
-    return with_needs_of(text[:start] + source + text[end:], _loadable(theirs), name, class_start=start)
-
-
-def _code_of(text: str, name: str) -> tuple[str | None, set[str]]:
-    """The methods of a class, and the helpers that they use."""
-    statements = definitions_of(parse(_loadable(text)), {name}).body
-    helpers = [node for node in statements if not isinstance(node, ast.Import | ast.ImportFrom | ast.Try)]
-    return method_in(text, name), {ast.unparse(node) for node in helpers if getattr(node, "name", "") != name}
-
-
-def _loadable(text: str) -> str:
-    loadable = set_aside_broken(text).text.encode(errors="replace").decode()
-    try:
-        parse(loadable)
-    except (SyntaxError, ValueError, RecursionError):
-        return ""
-    return loadable
+            return Merged(
+                files,
+                added=[name for name in taken if name not in our_answers],
+                replaced=[name for name in taken if name in our_answers],
+                stayed=[name for name in differing if name not in better],
+                blocked=[name for name in better if name not in taken],
+            )

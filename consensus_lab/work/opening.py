@@ -14,9 +14,10 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.sentences import tr
 from consensus_lab.steps.units import listed_units
+from consensus_lab.work.answers import Answers, Work
 from consensus_lab.work.folders import Folders
 from consensus_lab.work.packs import ANSWERS
-from consensus_lab.work.reader import Answers, Work, opened
+from consensus_lab.work.reader import opened
 
 Tell = Callable[[str], None]
 """Gets a sentence on which file was taken, wherever that could be a surprise."""

@@ -1,7 +1,10 @@
 """Writes and reads packs. A pack is the zip file to hand in, with a student's answers and name.
 
-Version 1 has one lesson: its exercise.py, and a project's other files beside it. Earlier releases read only this.
-Version 2 has any number of lessons, each in a folder of its name, with its stored progress. Both have a file pack.json.
+**What is packed is what was graded.** A pack has the answers, and the student's own modules that they import. Whatever
+`learn pack` says about the work, it finds out from the pack and not from the folder.
+
+Version 1 has the files of one lesson. Releases before 0.9.0 read only this. Version 2 has any number of lessons, each
+in a folder of its name. Both have a file pack.json, and may have the stored progress, which no grader reads.
 """
 
 from __future__ import annotations
@@ -30,7 +33,7 @@ SEVERAL_LESSONS = 2
 """The versions of the format."""
 ANSWERS = "exercise.py"  # the name of the student's file inside a pack
 PROGRESS = f"{PRIVATE}/state.json"
-MODULE = re.compile(r"\w+\.py")  # the names that a project's other files may have
+MODULE = re.compile(r"\w+\.py")  # the names that a student's other files may have
 LESSON = re.compile(r"\w[\w-]{0,79}")  # the names that a lesson's folder may have
 TIME = "%Y-%m-%d %H:%M:%S UTC"
 
@@ -57,7 +60,7 @@ def name_of_pack(student: str, contents: str = "consensus-lab") -> str:
 def pack(book: Workbook, student: str) -> bytes:
     """Pack the answers to one lesson, and return the bytes of the zip file. Raises BadInput."""
     about = {"version": ONE_LESSON, "lesson": book.lesson.name, "passed": sorted(book.passed)}
-    return _zipped(answers_in(book), student, about)
+    return _zipped(files_of(book), student, about)
 
 
 def pack_lessons(lessons: Mapping[str, Files], student: str) -> bytes:
@@ -67,7 +70,7 @@ def pack_lessons(lessons: Mapping[str, Files], student: str) -> bytes:
 
 
 def answers_in(book: Workbook) -> Files:
-    """The student's file, and the other files of a project. Raises BadInput."""
+    """The student's file, and the other files that are graded with it. Raises BadInput."""
     paths = companions(book.lesson, book.exercise) | {ANSWERS: book.exercise}
     files = {name: read_whole(path, MOST_CHARACTERS) for name, path in paths.items()}
     if named_in(book.exercise) != book.lesson.name:
@@ -97,7 +100,7 @@ def _zipped(files: Files, student: str, about: Mapping[str, object]) -> bytes:
 
 
 def read_about(folder: Path) -> About:
-    """Read pack.json in an extracted pack, and check that the lessons which it lists are there. Raises BadInput."""
+    """Read pack.json in an extracted pack. Raises BadInput."""
     metadata = json_object(decoded(read_whole(folder / ABOUT, MOST_CHARACTERS), errors="replace")) or {}
     if metadata.get("format") != FORMAT or not isinstance(metadata.get("student"), str):
         raise BadInput(tr("it is not a pack: 'consensus-lab learn pack' creates one"))
@@ -110,6 +113,12 @@ def read_about(folder: Path) -> About:
             raise BadInput(tr("it is damaged: pack the work again"))
         case _:
             raise BadInput(tr("it was packed by a newer version of consensus-lab"))
-    if not all((folder / name / ANSWERS).is_file() for name in folders.values()):
+    # JSON can spell half of a character, which no report could print.
+    student, packed = (str(metadata.get(key, "")).encode(errors="replace").decode() for key in ("student", "packed"))
+    return About(student.strip(), packed, folders, metadata["version"])
+
+
+def require_whole(folder: Path) -> None:
+    """Raise BadInput unless an extracted pack has all the lessons that it lists."""
+    if not all((folder / name / ANSWERS).is_file() for name in read_about(folder).folders.values()):
         raise BadInput(tr("it is damaged: pack the work again"))
-    return About(metadata["student"], str(metadata.get("packed")), folders, metadata["version"])

@@ -6,7 +6,9 @@ from typing import NamedTuple
 
 from consensus_lab.grading.exercise_text import set_aside_broken
 from consensus_lab.grading.workbook import Workbook
+from consensus_lab.language.escaping import shortened
 from consensus_lab.language.sentences import tr
+from consensus_lab.steps.methods import rule_at
 
 COST_OF_HALF_WRITTEN = (
     "An exercise that needs such code earns no points. In a project, or with a grader older than 0.9.0, the whole file "
@@ -48,9 +50,10 @@ def half_written_notes(lesson: str, text: str) -> list[str]:
     """A sentence on each part of a file that Python cannot run, for a student who is about to hand it in."""
     notes = []
     for flaw in set_aside_broken(text).flaws:
-        place = {"lesson": lesson, "name": flaw.name, "line": flaw.line}
+        place = {"lesson": lesson, "name": rule_at(text, flaw) or flaw.name, "line": flaw.line}
+        code = shortened(flaw.code)
         if flaw.name:
-            notes.append(tr("In {lesson}, {name} is half-written: Python cannot run line {line}.", **place))
+            notes.append(tr("In {lesson}, {name} is half-written: Python cannot run “{code}”.", code=code, **place))
         else:
             notes.append(tr("In {lesson}, Python cannot run line {line}.", **place))
     return notes

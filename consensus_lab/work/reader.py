@@ -1,163 +1,35 @@
 """Finds a student's answers in a file, a lesson's folder, a folder of lessons, a pack, or the site's zip or export.
 
-Students hand in all sorts of things, so there may be several files for one lesson. The reader keeps them all. A command
-that needs one of them asks `Work.chosen`, which takes the most likely one, or refuses if two are equally likely.
+Students hand in all sorts of things, so there may be several files for one lesson. The reader keeps them all, and
+`work.answers` decides which one counts.
 """
 
 from __future__ import annotations
 
-import hashlib
 import os
 import re
 import tempfile
-import zipfile
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass, field
-from datetime import UTC, datetime
-from functools import cached_property
+from dataclasses import replace
 from pathlib import Path
 
-from consensus_lab.grading.lessons import DEFINED, WRONG, Lesson, course, find_lesson, is_secret, lesson_of, recognized
-from consensus_lab.grading.workbook import Workbook
+from consensus_lab.grading.lessons import DEFINED, WRONG, is_secret, lesson_of, recognized
+from consensus_lab.grading.own_modules import imported_files
+from consensus_lab.grading.projects.used_files import handed_in_as
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import python_name, read_at_most, read_text, read_whole
 from consensus_lab.work import archives
-from consensus_lab.work.archives import HEAD, LIBRARY_FOLDERS, ZIP_ERRORS, Allowance
+from consensus_lab.work.answers import Answers, Archive, Pack, Work, is_named_exercise
+from consensus_lab.work.archives import ABOUT, HEAD, LIBRARY_FOLDERS, ZIP_ERRORS, Allowance
 from consensus_lab.work.exports import Export, files_of_record, read_export, write_files
-from consensus_lab.work.merging import is_untouched
-from consensus_lab.work.packs import ANSWERS, SEVERAL_LESSONS, TIME, read_about
+from consensus_lab.work.packs import ANSWERS, read_about, require_whole
 
 DEEPEST_ARCHIVE = 3
 """How many archives may enclose each other, as with a pack in a zipped folder that was uploaded in a zip."""
 MENTIONS_COURSE = re.compile(r"consensus_lab|Lesson \d\d_")
 TESTS = ("test_exercise.py", "conftest.py")
-AMBIGUOUS = "there are several files for lesson {lesson}, and it is not clear which one counts: {files}"
-
-
-@dataclass(frozen=True)
-class Archive:
-    """The zip or export that a file has come from."""
-
-    student: str = ""  # the name in a pack
-    packed: str = ""  # the time in a pack
-    lists_lessons: bool = False  # whether it is a pack of several lessons or an export
-    export: Export | None = None
-    nesting: int = 0  # the number of other archives around it
-
-
-@dataclass(frozen=True)
-class Answers:
-    """One file of answers."""
-
-    file: Path  # in the scratch folder, if it has come from an archive
-    lesson: str  # empty if nothing tells which lesson it answers
-    shown: Path  # its name for people, such as ada.zip/03_paxos/exercise.py
-    depth: int = 0  # the number of folders above it in the student's work
-    archive: Archive | None = None
-
-    @property
-    def book(self) -> Workbook:
-        """Raises BadInput if its lesson is unknown. The tests inside an archive never count."""
-        if self.archive is not None and self.lesson:
-            return Workbook(find_lesson(self.lesson), self.file)
-        try:
-            return Workbook(lesson_of(self.file), self.file)
-        except BadInput as error:
-            raise BadInput(str(error).replace(str(self.file), str(self.shown))) from None
-
-    @property
-    def timestamp(self) -> str:
-        if self.archive is not None and self.archive.packed:
-            return self.archive.packed
-        return datetime.fromtimestamp(self.file.stat().st_mtime, UTC).strftime(TIME)
-
-    @cached_property
-    def is_untouched(self) -> bool:
-        """Whether it has nothing but the lesson's blanks and the faulty rules with which its steps begin."""
-        try:
-            return is_untouched(self.book)
-        except BadInput:
-            return False
-
-    @property
-    def place(self) -> tuple[bool, bool, bool, int]:
-        """Sorts the likelier file first. An archive is usually an earlier copy of the files beside it."""
-        is_in_usual_folder = self.depth == 0 or self.file.parent.name == self.lesson
-        return self.archive is not None, not is_named_exercise(self.file), not is_in_usual_folder, self.depth
-
-    @property
-    def rank(self) -> tuple[int, ...]:
-        """Like `place`, but written work comes before any untouched copy."""
-        return self.is_untouched, *self.place
-
-
-@dataclass
-class Work:
-    """All that one student has in a path."""
-
-    source: Path
-    answers: list[Answers] = field(default_factory=list)
-    troubles: list[str] = field(default_factory=list)  # a sentence on each file in a folder that could not be read
-
-    @property
-    def lessons(self) -> list[str]:
-        """The names of the lessons that have answers here. The empty name stands for files of an unknown lesson."""
-        return sorted({each.lesson for each in self.answers})
-
-    @property
-    def main_lessons(self) -> list[str]:
-        """The same, without the lessons that were only handed in because a project builds on them."""
-        names = self.lessons
-        if len(names) < 2:
-            return names
-        used = {name for lesson in course() if lesson.name in names for name in lesson.uses}
-        listed = {each.lesson for each in self.answers if each.archive and each.archive.lists_lessons}
-        return [name for name in names if name in listed or name not in used]
-
-    def versions(self, lesson: str) -> list[Answers]:
-        """The files for a lesson that differ from each other, with the likeliest place first."""
-        files = sorted((each for each in self.answers if each.lesson == lesson), key=lambda each: each.place)
-        if len(files) < 2:
-            return files
-        by_text: dict[bytes, Answers] = {}
-        for each in files:
-            text = read_text(each.file, "replace")
-            by_text.setdefault(hashlib.sha256(text.encode(errors="replace")).digest(), each)
-        return list(by_text.values())
-
-    def likeliest(self, lesson: str) -> list[Answers]:
-        """The one file for a lesson that counts, or all those that are equally likely to. Empty if there is none."""
-        versions = self.versions(lesson)
-        if len(versions) < 2:
-            return versions
-        best = min(each.rank for each in versions)
-        tied = [each for each in versions if each.rank == best]
-        return tied[:1] if tied[0].is_untouched else tied
-
-    def chosen(self, lesson: str) -> Answers | None:
-        """The file for a lesson that counts. Raises BadInput if that is not clear."""
-        candidates = self.likeliest(lesson)
-        if len(candidates) > 1:
-            files = tr(", ").join(str(each.shown) for each in candidates[:5])
-            raise BadInput(tr(AMBIGUOUS, lesson=lesson or "?", files=files))
-        return candidates[0] if candidates else None
-
-    def answers_to(self, lesson: Lesson) -> Answers:
-        """Like `chosen`, but a file of an unknown lesson will do, too. Raises BadInput if there is none."""
-        answers = self.chosen(lesson.name) or self.chosen("")
-        if answers is None:
-            others = tr(", ").join(self.lessons)
-            raise BadInput(
-                tr("there is no work on lesson {lesson}, only on {others}", lesson=lesson.name, others=others)
-            )
-        return answers
-
-    def notes_on(self, chosen: Answers) -> list[str]:
-        """A sentence on each other file for the same lesson, which a user might have expected to count."""
-        others = [each for each in self.versions(chosen.lesson) if each != chosen]
-        return [tr("Using {file}, and not {other}.", file=chosen.shown, other=each.shown) for each in others]
 
 
 @contextmanager
@@ -194,10 +66,6 @@ def may_be_work(file: Path) -> bool:
     return bool(python_name(file)) or _is_packed_work(file)
 
 
-def is_named_exercise(file: Path) -> bool:
-    return python_name(file).lower() == "exercise"
-
-
 def _is_packed_work(file: Path) -> bool:
     is_export = archives.has_json_name(file) and (archives.EXPORT_FORMAT in file.name or _is_export(file))
     return archives.has_zip_name(file) or is_export
@@ -232,7 +100,7 @@ def _naming(shown: Path) -> Iterator[None]:
     except (BadInput, *ZIP_ERRORS) as error:
         if isinstance(error, UnicodeEncodeError):
             cause = tr("this locale cannot encode the names in it: set PYTHONUTF8=1")
-        elif isinstance(error, zipfile.BadZipFile | EOFError):
+        elif isinstance(error, archives.DAMAGE):
             cause = tr("it is not a complete zip file, and has to be packed and handed in again")
         else:
             cause = getattr(error, "strerror", None) or str(error)
@@ -265,20 +133,16 @@ class _Reader:
     def read_archive(self, file: Path, shown: Path, nesting: int) -> None:
         if nesting >= DEEPEST_ARCHIVE:
             raise BadInput(tr("it is inside too many other zip files"))
+        if nesting == 0:
+            self._allowance = Allowance()  # A huge zip must not use up the allowance of the zips beside it.
         folder = Path(tempfile.mkdtemp(dir=self._scratch))
         if not _is_zip(file):
             self._read_export(file, shown, folder, nesting)
             return
         archives.unzip(file, folder, self._allowance)
-        if not archives.holds_a_pack(file):
-            self.read_folder(folder, shown, Archive(nesting=nesting), nesting + 1)
-            return
-        about = read_about(folder)
-        archive = Archive(about.student, about.packed, about.version == SEVERAL_LESSONS, nesting=nesting)
-        for listed_name, name in about.folders.items():
-            answers = folder / name / ANSWERS
-            lesson = listed_name if archive.lists_lessons else recognized(answers)
-            self.work.answers.append(Answers(answers, lesson, shown / name if name else shown, archive=archive))
+        if archives.holds_a_pack(file):
+            require_whole(folder)
+        self.read_folder(folder, shown, Archive(shown, nesting), nesting + 1)
 
     def _read_export(self, file: Path, shown: Path, folder: Path, nesting: int) -> None:
         if nesting == 0:  # Otherwise it was counted when it was unzipped.
@@ -291,16 +155,20 @@ class _Reader:
                 self._allowance.count_code(len(data))
         # Only the steps and the place are kept, so that the texts of a whole class are not held in memory.
         steps = {lesson: {"steps": record.get("steps")} for lesson, record in export.records.items()}
-        packed = datetime.fromtimestamp(file.stat().st_mtime, UTC).strftime(TIME)
-        archive = Archive("", packed, True, Export(steps, export.last_work, export.has_appended_code), nesting)
+        archive = Archive(shown, nesting, Export(steps, export.last_work, export.has_appended_code))
+        exported_at = file.stat().st_mtime
         for lesson, files in lessons.items():
             write_files(files, folder / lesson)
+            os.utime(folder / lesson / ANSWERS, (exported_at, exported_at))
             self.work.answers.append(Answers(folder / lesson / ANSWERS, lesson, shown / lesson, archive=archive))
 
     def read_folder(self, root: Path, shown_root: Path, archive: Archive | None, nesting: int) -> None:
-        """Take the Python files that look most like answers, and all archives. One bad file does not hide the rest."""
-        by_likelihood: dict[int, list[Answers]] = {}
-        for file in self._files_below(root, is_counted=archive is not None):
+        """Take the files of answers, and all archives. One bad file does not hide the rest."""
+        files = self._files_below(root, is_counted=archive is not None)
+        packs = _packs_among(files, root, shown_root)
+        sure: list[Answers] = []
+        doubtful: list[Answers] = []
+        for file in files:
             relative = file.relative_to(root)
             shown = shown_root / relative
             try:
@@ -308,14 +176,14 @@ class _Reader:
                     if _is_packed_work(file):
                         self.read_archive(file, shown, nesting)
                     elif python_name(file) and not _is_course_material(file):
-                        answers = self._read_python(file, shown, len(relative.parts) - 1, archive)
-                        by_likelihood.setdefault(_unlikelihood(answers), []).append(answers)
+                        answers = _in_its_pack(self._read_python(file, shown, len(relative.parts) - 1, archive), packs)
+                        if not _is_module(answers):
+                            (sure if _surely_has_answers(answers) else doubtful).append(answers)
             except BadInput as error:
-                self.work.troubles.append(str(error))
-        likely = by_likelihood.get(0, [])
-        if by_likelihood and not likely and not self.work.answers:
-            likely = by_likelihood[min(by_likelihood)]
-        self.work.answers += likely
+                self.work.unreadable[shown] = str(error)
+        self.work.answers += sure
+        if doubtful and not any(each.shown.is_relative_to(shown_root) for each in self.work.answers):
+            self.work.answers += _last_resort(doubtful)
 
     def _read_python(self, file: Path, shown: Path, depth: int, archive: Archive | None) -> Answers:
         if file.stat().st_size > self._allowance.most_code:
@@ -346,12 +214,54 @@ def _is_course_material(file: Path) -> bool:
     return file.name in TESTS or (is_secret(file.name) and file.with_name(WRONG).exists())
 
 
-def _unlikelihood(answers: Answers) -> int:
-    """0 for a file that surely holds answers. A file with a higher number counts only if there is no better one."""
-    has_usual_name = answers.file.name.lower().startswith("exercise")
-    if answers.lesson:
-        return 0 if has_usual_name or _has_answers(answers.file, answers.lesson) else 2
-    return 1 if has_usual_name else 3 + answers.depth
+def _packs_among(files: list[Path], root: Path, shown_root: Path) -> dict[Path, Pack]:
+    """The packs below `root`, by the folders that have their pack.json."""
+    packs = {}
+    for file in files:
+        if file.name == ABOUT:
+            with suppress(BadInput):  # Another program may have a file of that name.
+                packs[file.parent] = Pack(shown_root / file.parent.relative_to(root), read_about(file.parent))
+    return packs
+
+
+def _in_its_pack(answers: Answers, packs: dict[Path, Pack]) -> Answers:
+    """A pack.json speaks for the lessons beside it, including those that the student has added since."""
+    folder = answers.file.parent
+    has_usual_name = answers.file.name == ANSWERS
+    # On the disk, other students' files may lie around an unzipped pack.
+    if folder in packs and (has_usual_name or answers.archive is not None):
+        return replace(answers, pack=packs[folder], depth=0)
+    pack = packs.get(folder.parent)
+    if pack is None or folder.name not in (answers.lesson, *pack.about.folders.values()):
+        return answers
+    return replace(answers, pack=pack, depth=0, lesson=folder.name if has_usual_name else answers.lesson)
+
+
+def _is_module(answers: Answers) -> bool:
+    """Whether a file only serves the exercise.py beside it, and so is no version of its own."""
+    main_file = answers.file.with_name(ANSWERS)
+    if answers.file == main_file or not answers.lesson or not main_file.is_file():
+        return False
+    is_used_by_a_project = answers.pack is not None and answers.file.name == handed_in_as(answers.lesson)
+    return is_used_by_a_project or answers.file in imported_files(main_file)
+
+
+def _surely_has_answers(answers: Answers) -> bool:
+    if _begins_like_exercise(answers):
+        return bool(answers.lesson) or answers.pack is not None
+    return _has_answers(answers.file, answers.lesson)
+
+
+def _last_resort(files: list[Answers]) -> list[Answers]:
+    """If no file surely has answers, these are taken, so that the grader can say what is wrong with them."""
+    with_usual_name = [each for each in files if _begins_like_exercise(each)]
+    naming_a_lesson = [each for each in files if each.lesson]
+    least_depth = min(each.depth for each in files)
+    return with_usual_name or naming_a_lesson or [each for each in files if each.depth == least_depth]
+
+
+def _begins_like_exercise(answers: Answers) -> bool:
+    return answers.file.name.lower().startswith("exercise")
 
 
 def _has_answers(file: Path, lesson: str) -> bool:

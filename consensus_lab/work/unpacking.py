@@ -1,13 +1,11 @@
 """Brings the work in a pack, a zip or an export into the student's own folders, where it can be continued.
 
-Written work is never replaced. If both sides have answered an exercise differently, the folder's answer stays, and the
-other one goes to the backups, from which a step's editor offers it as an earlier version.
+`work.merging` decides which answers stay. Every other version goes to the backups, where a step's editor finds it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from consensus_lab.grading.projects.used_files import companions, handed_in_as
@@ -16,16 +14,16 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.sim.trace_files import write_whole
+from consensus_lab.work.answers import Work
 from consensus_lab.work.exports import Export
 from consensus_lab.work.folders import Folders, for_learner
-from consensus_lab.work.merging import merged, steps_or_none
+from consensus_lab.work.merging import Copy, merged
+from consensus_lab.work.moving_answers import is_tested_alike
 from consensus_lab.work.opening import chosen_answers
-from consensus_lab.work.reader import Work
+from consensus_lab.work.packs import ANSWERS
+from consensus_lab.work.written import steps_or_none
 
-CONFLICT = (
-    "{source} has other code for {names}. Yours stays in {file}, and the other version is kept in {backup}. In a "
-    "step's editor, press Esc and then v to see it."
-)
+HOW_TO_SEE = "To see the other version of a rule, press Esc and then v in its step's editor."
 APPENDED = (
     "An earlier version of consensus-lab has saved Python code at the end of {source}. That code was not unpacked, so "
     "copy it by hand if you need it."
@@ -45,17 +43,19 @@ def unpack(work: Work, folders: Folders) -> Unpacked:
     for answers in chosen_answers(work, work.main_lessons, unpacked.notes.append):
         if answers.archive is not None and answers.archive.export is not None:
             unpacked.export = answers.archive.export
-        if answers.is_untouched:
-            continue
         try:
             theirs = answers.book
         except BadInput as error:  # It may be a teacher's lesson that is not installed here.
             unpacked.notes.append(tr("{file} was not unpacked: {reason}", file=answers.shown, reason=error))
             continue
+        if answers.is_untouched and read_text(theirs.exercise) == theirs.lesson.read(ANSWERS):
+            continue
         ours = folders.open(for_learner(theirs.lesson))
-        unpacked.notes += _take_answers(ours, theirs, work.source)
-        unpacked.notes += _take_modules(ours, theirs, work)
-        _take_progress(ours, theirs)
+        notes = _take_answers(ours, theirs, work)
+        if answers.is_untouched:  # It may have comments, which are now among the backups.
+            continue
+        unpacked.notes += notes
+        take_progress(ours, theirs)
         folders.remember(ours)
         unpacked.books.append(ours)
     if unpacked.export is not None and unpacked.export.has_appended_code:
@@ -63,46 +63,41 @@ def unpack(work: Work, folders: Folders) -> Unpacked:
     return unpacked
 
 
-def _take_answers(ours: Workbook, theirs: Workbook, source: Path) -> Iterator[str]:
+def _take_answers(ours: Workbook, theirs: Workbook, work: Work) -> list[str]:
+    """Merge their files into ours, and return the sentences that say what went where."""
     lesson = ours.lesson
-    old_text = read_text(ours.exercise)
-    result = merged(lesson, steps_or_none(lesson), old_text, read_text(theirs.exercise))
-    if result.text != old_text:
-        if old_text != lesson.read("exercise.py"):
-            _keep(ours, ours.exercise, ours.exercise)
-        ours.write(result.text)
-        if result.added:
-            yield tr("Added to your answers in {file}: {names}.", file=ours.exercise, names=tr(", ").join(result.added))
+    their_paths = {ANSWERS: theirs.exercise} | companions(lesson, theirs.exercise)
+    for name in work.main_lessons:  # A copy of another lesson's file would hide later work on that lesson.
+        their_paths.pop(handed_in_as(name), None)
+    their_texts = {name: read_text(file) for name, file in their_paths.items()}
+    result = merged(lesson, steps_or_none(lesson), Copy.of(ours), replace(Copy.of(theirs), files=their_texts))
+
+    def our_path(name: str) -> Path:
+        return ours.exercise if name == ANSWERS else ours.exercise.with_name(name)
+
+    # Everything is backed up before anything is overwritten. That includes the modules that no answer imports.
+    unused = {file.name: file for file in theirs.exercise.parent.glob("*.py") if file.name not in lesson.files}
+    their_backups = [
+        _keep(ours, file, our_path(name))
+        for name, file in (their_paths | unused).items()
+        if result.files.get(name) != read_text(file, "replace")
+    ]
+    old_texts = {name: read_text(our_path(name)) for name in result.files if our_path(name).is_file()}
+    changed = [name for name, text in result.files.items() if old_texts.get(name) != text]
+    overwritten = [name for name in changed if old_texts.get(name) not in (None, lesson.read(ANSWERS))]
+    our_backups = [_keep(ours, our_path(name), our_path(name)) for name in overwritten]
+    for name in changed:
+        if result.files[name] == their_texts[name]:  # A project's verdicts hold only for the very same bytes.
+            with writing(our_path(name)):
+                write_whole(our_path(name), their_paths[name].read_bytes())
         else:
-            yield tr("Unpacked {lesson} into {file}.", lesson=lesson.name, file=ours.exercise)
-    elif not result.conflicts:
-        yield tr("{file} already has this work.", file=ours.exercise)
-    if result.text != read_text(theirs.exercise):  # Their comments and unused helpers are kept, too.
-        backup = _keep(ours, theirs.exercise, ours.exercise)
-        if result.conflicts:
-            names = tr(", ").join(result.conflicts)
-            yield tr(CONFLICT, names=names, file=ours.exercise, source=source, backup=backup)
+            ours.write(result.files[name])
 
-
-def _take_modules(ours: Workbook, theirs: Workbook, work: Work) -> Iterator[str]:
-    """Copy the other files of a project, or a lesson's helper modules from the browser."""
-    lesson = theirs.lesson
-    files = {file.name: file for file in theirs.exercise.parent.glob("*.py") if file.name not in lesson.files}
-    files = {name: file for name, file in files.items() if file != theirs.exercise} | companions(
-        lesson, theirs.exercise
-    )
-    # A copy of another lesson's file would hide later work on that lesson.
-    unpacked_separately = {handed_in_as(name) for name in work.main_lessons}
-    for name, file in files.items():
-        target = ours.exercise.with_name(name)
-        if name in unpacked_separately:
-            continue
-        if not target.exists():
-            with writing(target):
-                write_whole(target, file.read_bytes())
-        elif read_text(target) != read_text(file):
-            sentence = "{file} differs from the version in {source}. Yours stays, and the other is kept in {backup}."
-            yield tr(sentence, file=target, source=work.source, backup=_keep(ours, file, target))
+    places = [tr(", ").join(map(str, backups)) for backups in (our_backups, their_backups)]
+    notes = list(result.sentences(lesson, str(ours.exercise), *places))
+    if ours.lesson_has_steps and (result.replaced or result.stayed or result.blocked):
+        notes.append(tr(HOW_TO_SEE))
+    return notes
 
 
 def _keep(book: Workbook, file: Path, named_like: Path) -> Path:
@@ -118,22 +113,31 @@ def _keep(book: Workbook, file: Path, named_like: Path) -> Path:
     return backup
 
 
-def _take_progress(ours: Workbook, theirs: Workbook) -> None:
-    """Take over the hints that were opened, and each verdict on code that our file now has."""
+def take_progress(ours: Workbook, theirs: Workbook) -> None:
+    """Take over the hints that were opened, and each verdict on code that our file now has and has not passed with."""
     progress = ours.progress
     versions = ours.versions
     their_versions = theirs.versions
-    same_code = [name for name in versions if versions[name] == their_versions.get(name)]
-    our_verdicts = ours.verdicts
-    their_verdicts = theirs.verdicts
-    news = {name: their_verdicts[name] for name in same_code if our_verdicts[name] == "untested"}
+    our_passes = ours.passed
+    our_files, their_files = (Copy.of(book).files for book in (ours, theirs))
+    news = {}
+    for name, verdict in theirs.verdicts.items():
+        if verdict == "untested" or name in our_passes or name not in versions:
+            continue
+        # The checksum of a project also covers the lessons that it builds on.
+        has_only_moved = not ours.lesson.is_project and is_tested_alike(ours.lesson, name, our_files, their_files)
+        if versions[name] == their_versions[name] or has_only_moved:
+            news[name] = verdict
     passed = [name for name, verdict in news.items() if verdict == "passed"]
     failed = [name for name, verdict in news.items() if verdict == "failed"]
-    their_points = theirs.progress.get("points", {})
+    # Our points for these exercises may be those of an answer that has just been replaced.
+    points = {name: earned for name, earned in progress.get("points", {}).items() if name not in news}
+    points |= {name: earned for name, earned in theirs.progress.get("points", {}).items() if name in news}
+    our_failures = {name: version for name, version in progress.get("failed", {}).items() if name not in news}
     ours.remember(
         passed=sorted(ours.once_passed.union(passed).difference(failed)),
         versions=progress.get("versions", {}) | {name: versions[name] for name in passed},
-        points=progress.get("points", {}) | {name: their_points[name] for name in passed if name in their_points},
-        failed=progress.get("failed", {}) | {name: versions[name] for name in failed},
+        points=points,
+        failed=our_failures | {name: versions[name] for name in failed},
         hints=theirs.progress.get("hints", {}) | progress.get("hints", {}),
     )

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.classroom.submissions import sorted_out
+from consensus_lab.classroom.downloads import sorted_out
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.sweep.kinds import broken_promise
 from consensus_lab.work.archives import MOST_OF_A_STUDENT
@@ -138,7 +138,7 @@ def test_no_answer_of_a_student_is_dropped_or_stops_the_class(files):
 
 @pytest.mark.long
 def test_two_lessons_give_two_marks_but_two_versions_are_left_to_the_teacher():
-    ping, commit = (text + "import no_such_module" for text in (find_lesson("ping").read("exercise.py"), BLANK))
+    ping, commit = (text + "import no_such_module" for text in (find_lesson("ping").read("solution.py"), BLANK))
     files = {"ada_1_100_a.py": ping, "ada_1_101_b.py": commit, "bob_2_200_a.py": ping, "bob_2_201_b.py": ping + "s"}
     Path("list.csv").write_text("Student,ID,SIS User ID\nAda,1,A1\nBob,2,B2\n")
     shown = sweep("submissions", download(files), "--class", "list.csv", "--workers", 1, "--csv", "g.csv").output

@@ -59,7 +59,7 @@ def listed(text: str) -> Path:
 
 def matched(text: str, *names: str) -> tuple[list[dict], list[str]]:
     """The rows of a download with these files, and what the summary says of them."""
-    found = found_in(download(dict.fromkeys(names, "")), open_packs=True)
+    found = found_in(download(dict.fromkeys(names, "")))
     graded = {"lesson": PING.name, "score": 3.0, "max_score": 9.0, "status": "fail"}
     rows = [row | graded for row in found.rows]
     return rows, list(unmatched(rows, identify(rows, read_class_list(listed(text)))))

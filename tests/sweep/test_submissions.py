@@ -162,7 +162,8 @@ def test_the_summary_has_points_in_columns_and_names_what_was_not_graded(tmp_pat
         hand_in(tmp_path / name, "x = 1\n")
     lines = sweep("submissions", tmp_path, "--workers", 1).stdout.splitlines()
     assert [line.partition("  0/0  ")[0] for line in lines[2:4]] == ["  adam", "  李娜"]
-    assert lines[4:] == [f"  not graded, no submission found in {tmp_path / name}" for name in ("bob", "essay.pdf")]
+    assert lines[5] == f"  adam  2023-11-14 22:13:20 UTC  {tmp_path / 'adam.py'}"
+    assert lines[8:] == [f"  not graded, no submission found in {tmp_path / name}" for name in ("bob", "essay.pdf")]
 
 
 @pytest.mark.long
@@ -172,4 +173,4 @@ def test_hidden_tests_count_and_a_submission_that_opens_them_is_named(tmp_path: 
     hand_in(tmp_path / "class" / "ada.py", f"{shipped}\ntry:\n    open({str(hidden)!r})\nexcept OSError:\n    pass\n")
     lines = sweep("submissions", tmp_path / "class", "--tests", hidden, "--workers", 1).stdout.splitlines()
     assert lines[2].startswith("  ada  1/")
-    assert lines[3:] == ["  ada: Look at this submission: it tried to open hidden.py"]
+    assert lines[6:] == ["  ada: Look at this submission: it tried to open hidden.py"]

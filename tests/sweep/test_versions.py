@@ -11,26 +11,27 @@ from tests.sweep.test_submissions import hand_in, sweep
 from tests.work.students import found_in
 
 BLANK = (PING.folder / "exercise.py").read_text(encoding="utf-8")
+SOLVED = PING.read("solution.py")
 CY = "Cy Tarn_7_assignsubmission_file/"
 
 
 @pytest.mark.parametrize("name", ["cy_final.py", "final/mine.py", "final/exercise.py", "final.zip"])
-def test_answers_beside_the_handout_are_a_second_version_whatever_their_name(name):
-    mine = zipped({"mine.py": BLANK + "# mine"}) if name.endswith(".zip") else BLANK + "# mine"
-    others = {"copy.py": BLANK, "notes.py": '"""Lesson 00_ping: notes"""'}
-    files = {CY + each: text for each, text in ({"exercise.py": BLANK, name: mine} | others).items()}
-    found = found_in(download(files), open_packs=True).rows
-    assert [row["text"] for row in found] == [BLANK, BLANK + "# mine"]
+def test_a_second_upload_is_a_second_version_whatever_its_name(name):
+    mine = zipped({"mine.py": SOLVED + "# mine"}) if name.endswith(".zip") else SOLVED + "# mine"
+    others = {"copy.py": SOLVED, "handout.py": BLANK, "notes.py": '"""Lesson 00_ping: notes"""'}
+    files = {CY + each: text for each, text in ({"exercise.py": SOLVED, name: mine} | others).items()}
+    found = found_in(download(files)).rows
+    assert [row["text"] for row in found] == [SOLVED, SOLVED + "# mine"]
 
 
 @pytest.mark.long
-def test_no_false_zero_is_uploaded_and_a_file_that_is_left_out_is_named():
-    download({CY + "exercise.py": BLANK, CY + "cy_final.py": BLANK + "# mine"})
+def test_neither_of_two_versions_is_uploaded_and_a_file_that_is_left_out_is_named():
+    download({CY + "exercise.py": SOLVED, CY + "cy_final.py": SOLVED + "# mine"})
     told = sweep("submissions", "all.zip", "--class", listed(WORKSHEET), "--gradebook", "up.csv", "--workers", 1).output
     assert "cy_final.py" in told
     assert "Cy Tarn" not in Path("up.csv").read_text(encoding="utf-8")
     for name in ("exercise.py", "exercise_2.py", "cy_final.py"):
-        hand_in(Path("own", "cy", name), f"{BLANK}# {name}")
+        hand_in(Path("own", "cy", name), f"{SOLVED}# {name}")
     told = sweep("submissions", "own", "--workers", 1).output
     assert told.count("not graded, because") == 2
     assert "cy_final.py" in told

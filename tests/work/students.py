@@ -114,7 +114,7 @@ FORMS: dict[str, Callable[[Books, str], dict[str, bytes]]] = {
     },
 }
 """Each makes the files of one student in a class's folder."""
-WITHOUT_PROGRESS = ("a pack for each lesson", "loose files")
+WITHOUT_PROGRESS = ("loose files",)
 
 
 def hand_in(form: str, books: Books, student: str, folder: Path) -> Path:
@@ -135,7 +135,7 @@ class Found(NamedTuple):
     ignored: list[str]
 
 
-def found_in(*paths: Path, open_packs: bool = False) -> Found:
+def found_in(*paths: Path, students=()) -> Found:
     """What a sweep would grade in these paths, and the names of the entries without a submission."""
-    with downloaded(paths, open_packs) as everyone:
+    with downloaded(paths, students) as everyone:
         return Found(list(everyone), [entry.name for entry in everyone.ignored])

@@ -13,10 +13,10 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.work import archives
 from consensus_lab.work.archives import MOST_OF_A_STUDENT
 from consensus_lab.work.folders import Folders
-from consensus_lab.work.merging import is_untouched
 from consensus_lab.work.opening import open_workbook
 from consensus_lab.work.packs import ANSWERS, pack, pack_lessons
 from consensus_lab.work.reader import opened
+from consensus_lab.work.written import is_untouched
 from consensus_lab.zookeeper.teaching.own_server.own_lock import lock_in
 from consensus_lab.zookeeper.teaching.own_server.written import rules_in
 from tests.cli.test_commands import invoke
@@ -118,7 +118,7 @@ def test_packing_names_what_the_grader_cannot_run(words):
     sound = book.text
     answer(book, "SturdyLock", "half-written")
     shown = invoke("learn", "pack", *words, "Ada").output
-    assert "SturdyLock is half-written" in shown
+    assert "more is half-written: Python cannot run “return min(”" in shown
     assert "ready" not in shown
     book.write(sound + "\nimport no_such_module\n")
     shown = invoke("learn", "pack", *words, "Ada").output

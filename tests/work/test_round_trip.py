@@ -12,9 +12,9 @@ from consensus_lab.steps.methods import method_in
 from consensus_lab.steps.preferences import Preferences
 from consensus_lab.work.assignments import Assignment, Task, name_of
 from consensus_lab.work.folders import Folders
-from consensus_lab.work.merging import is_untouched
 from consensus_lab.work.reader import opened
 from consensus_lab.work.unpacking import unpack
+from consensus_lab.work.written import is_untouched
 from tests.cli.test_commands import invoke
 from tests.work.students import FORMS, WITHOUT_PROGRESS, contents, found_in, hand_in, mixed_work
 

@@ -45,16 +45,16 @@ def test_answers_of_both_sides_are_joined_and_a_conflict_keeps_both_versions():
     our_store = method_in(ours.text, "FencedStore")
     theirs = work(".browser", SturdyLock="right", FencedStore="right")
     shown = unpacked(theirs)
-    assert "other code for FencedStore" in shown.output
-    assert ours.passed == {"ExclusiveLock", "SturdyLock"}
-    assert method_in(ours.text, "FencedStore") == our_store
-    assert method_in(theirs.text, "FencedStore") in Versions(ours, "FencedStore").newest_first()
+    assert "the imported version of takes did better" in shown.output
+    assert f"Yours is kept in {ours.backups}" in shown.output
+    assert ours.passed == {"ExclusiveLock", "SturdyLock", "FencedStore"}
+    assert our_store in Versions(ours, "FencedStore").newest_first()
     backups = sorted(ours.backups.iterdir())
     unpacked(theirs)
     assert sorted(ours.backups.iterdir()) == backups, "the same file is kept once"
 
 
-def test_an_answer_comes_with_its_helper_unless_that_name_is_taken():
+def test_an_answer_comes_with_its_helper_unless_another_answer_needs_ours():
     rule = "def takes(self, write):\n    return enough(write)\n"
     theirs = work(".browser")
     theirs.write(with_method(theirs.text, LOCKS, "FencedStore", rule) + "\n\ndef enough(write):\n    return True\n")
@@ -62,8 +62,9 @@ def test_an_answer_comes_with_its_helper_unless_that_name_is_taken():
     before = ours.text
     unpacked(theirs)
     assert (method_in(ours.text, "FencedStore"), "def enough(write)" in ours.text) == (rule, True)
+    before = with_method(before, LOCKS, "SturdyLock", "async def stand_in_line(self):\n    return enough()\n")
     ours.write(before + "\n\ndef enough():\n    return False\n")
-    assert "other code for FencedStore" in unpacked(theirs).output
+    assert "takes was not taken" in unpacked(theirs).output
     assert method_in(ours.text, "FencedStore") != rule
 
 

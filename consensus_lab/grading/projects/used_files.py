@@ -1,4 +1,4 @@
-"""Finds the student's other files that belong to a project: those of the lessons in ``USES``, and helper modules.
+"""Finds the student's other files: helper modules, and for a project those of the lessons in ``USES``.
 
 While a student works, the file of a used lesson is in that lesson's folder, beside the folder of the project. A
 submission has no such folders. There the file lies beside exercise.py under any name, and is recognized by its code.
@@ -10,6 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from consensus_lab.grading.lessons import Lesson, is_secret, recognized
+from consensus_lab.grading.own_modules import imported_files
 from consensus_lab.language.bad_input import BadInput
 
 
@@ -54,9 +55,10 @@ def used_files(project: Lesson, exercise: Path) -> dict[str, Path]:
 
 
 def own_modules(project: Lesson, exercise: Path) -> list[Path]:
-    """Return the Python modules that the student has added to the folder, because a project may span several files."""
+    """Return the student's modules: all those in a project's folder, and otherwise those that the answers import."""
     if not project.is_project or exercise.name != "exercise.py":
-        return []
+        # The other files here may be backups, or the work of other students.
+        return [file for file in imported_files(exercise) if file.name not in project.files]
     modules = []
     for file in sorted(exercise.parent.glob("*.py")):
         if not _is_regular_file(file):
@@ -69,7 +71,7 @@ def own_modules(project: Lesson, exercise: Path) -> list[Path]:
 
 
 def companions(project: Lesson, exercise: Path) -> dict[str, Path]:
-    """Return a project's other files, which must be handed in with exercise.py, by the names that they get there.
+    """Return the student's other files, which must be handed in with exercise.py, by the names that they get there.
 
     They are the student's helper modules, and the student's answers to the lessons that the project builds on.
     """

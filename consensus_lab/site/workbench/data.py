@@ -30,6 +30,8 @@ from consensus_lab.steps.first_stages import opens_with_first_stage, outlook
 from consensus_lab.steps.own_rules import own_boards
 from consensus_lab.steps.path import destination_of, stops, system_for, units_with
 from consensus_lab.steps.searchable import can_search
+from consensus_lab.work.assignments import tasks_of
+from consensus_lab.work.unit_progress import units_of
 
 FOLDER = "work"
 CLICKABLE_KINDS = {"Prediction": "prediction", "Adversary": "game"}
@@ -74,6 +76,8 @@ def described(lesson: Lesson) -> dict[str, Any]:
         "starts": {step.exercise: step.start for step in steps_of(lesson).all if step.start},
         "can_be_filled_in": filler_of(lesson) is not None,
         "uses": lesson.uses,
+        "units": [{"title": unit.title, "tasks": tasks_of(unit)} for unit in units_of(lesson)],
+        "outline": outline_of(lesson),
         "shipped": shipped_code,
         "released_blanks": {name: sums for name, sums in CHECKSUMS.items() if name in namespace and not lesson.own},
         "released_starts": {
@@ -82,6 +86,15 @@ def described(lesson: Lesson) -> dict[str, Any]:
         "handout": "" if opens_on_editor(lesson) else as_html(handout, "handout"),  # "" for the page's own text
         "exercises": [_described_exercise(lesson, exercise, handout) for exercise in lesson.exercises],
         "members": {name: members_of(value) for name, value in namespace.items() if isinstance(value, type)},
+    }
+
+
+def outline_of(lesson: Lesson) -> dict[str, Any]:
+    """Return what an import needs to know. The Python in a page has only the files of that page's lesson."""
+    return {
+        "exercises": [[exercise.name, exercise.rule, exercise.extra] for exercise in lesson.exercises],
+        "needed_by_tests": {exercise.name: lesson.needed_by_tests(exercise.name) for exercise in lesson.exercises},
+        "modules": lesson.modules,
     }
 
 

@@ -29,7 +29,6 @@ from consensus_lab.site.workbench.step_markers import (
     lesson_in_marker,
     step_in_marker,
     unit_in_marker,
-    units_on,
 )
 from consensus_lab.site.workbench.step_runs import has_run_of_solution, round_of_harm, stem_of
 from consensus_lab.site.workbench.way_onward import way_onward
@@ -41,7 +40,6 @@ from consensus_lab.steps.units import LessonStep, Unit, unit_of
 from consensus_lab.turns.files import load_turn
 from consensus_lab.turns.moments import moment_of
 from consensus_lab.turns.outcomes import outcome_of
-from consensus_lab.work.assignments import tasks_of
 
 Json = dict[str, Any]
 
@@ -241,10 +239,14 @@ def ending_html(unit_argument: str) -> str:
             rules.append(names | {"further": step.further, "isOnBoard": exercise in on_board})
     if system_stop and system_stop.program:  # Its card follows, and shows the rules of the main steps.
         rules = [rule for rule in rules if rule["further"]]
-    graded = _graded_exercises(unit)
-    assigned = [{"lesson": task.lesson, "name": task.exercise} for task in tasks_of(unit)]
-    lesson_names = sorted({each["lesson"] for each in (*rules, *graded, *assigned)} | lessons_in(unit.diagram))
-    facts: Json = {"lesson": home.name, "lessons": lesson_names, "rules": rules, "graded": graded}
+    assigned = [
+        {"lesson": lesson.name, "name": step.exercise, "step": step.name, "title": translated(step.title)}
+        | {"isPrediction": not asks_for_a_rule(lesson, step)}
+        for lesson, step in unit.main
+        if step.exercise
+    ]
+    lesson_names = sorted({str(each["lesson"]) for each in (*rules, *assigned)} | lessons_in(unit.diagram))
+    facts: Json = {"lesson": home.name, "lessons": lesson_names, "rules": rules}
     facts |= {"assigned": assigned, "hasExercises": any(step.exercise for _, step in unit.all)}
 
     ahead = stops_after(unit)
@@ -270,15 +272,6 @@ def _board_of(unit: Unit, system_stop: Stop | None) -> tuple[Lesson, OwnBoard | 
             if any(part.exercise == placed.exercise and part.role == PART for part in board.parts):
                 return placed.lesson, board
     return unit.lessons[0], None
-
-
-def _graded_exercises(unit: Unit) -> list[Json]:
-    """Return the exercises whose rest an ending counts: those of its whole lesson, or else of its chapter's steps."""
-    if unit.file is None:
-        return [{"lesson": unit.name, "name": exercise.name} for exercise in unit.lessons[0].required]
-    others = [other for other in units_on(unit.file.page) if other.name != unit.name]
-    steps = [placed for each in (unit, *others) for placed in each.all if placed.exercise in placed.lesson.required]
-    return [{"lesson": lesson.name, "name": step.exercise, "step": step.name} for lesson, step in steps]
 
 
 def _system_html(unit: Unit, stop: Stop, ahead: Sequence[Stop]) -> str:

@@ -132,8 +132,7 @@ class Ending:
             yield Span(tr("✗ Still the faulty version from its step: {rules}", rules=rules), "amber")
         if rules := _names([each for each in self.steps_with("unwritten") if not each.step.further]):
             yield Span(tr(unwritten, rules=rules), "amber")
-        if self._unit.whole_lesson:
-            yield from self._lesson_lines(self._unit.whole_lesson)
+        yield from self._lines_on_main_steps()
         if any(step.exercise for _, step in self._unit.all):
             yield Span(tr('To hand in: consensus-lab learn pack --all "Your Name"'), "grey")
         yield from self._end_of_path()
@@ -145,17 +144,19 @@ class Ending:
         elif self._ends_path:
             yield Span(tr("The path ends here."), "blue")
 
-    def _lesson_lines(self, lesson: Lesson) -> Iterator[Span]:
-        remaining = self._remaining_in(lesson)
-        in_steps = {step.exercise for _, step in self._unit.all}
-        names = [name for name in remaining if name not in in_steps]
-        if self._passed[lesson] and not remaining:
-            yield Span(tr("✓ No graded exercise remains in this lesson."), "green")
-        elif len(self.steps_with("passed")) == len(self._states) and names:
-            yield Span(tr("· Only in exercise.py, without a step: {names}", names=tr(", ").join(names)), "grey")
+    def _lines_on_main_steps(self) -> Iterator[Span]:
+        """The lines on the rules leave out the predictions, which count too."""
+        assigned = [each for each in self._unit.main if each.step.exercise]
+        remaining = [each for each in assigned if each.step.exercise not in self._passed[each.lesson]]
+        titles = [translated(each.step.title) for each in remaining if not has_rule(each.step, each.lesson)]
+        if titles:
+            yield Span(tr("· Still to answer: {titles}", titles=tr(", ").join(titles)), "amber")
+        elif assigned and not remaining:
+            yield Span(tr("✓ You have passed all the main steps."), "green")
 
-    def _remaining_in(self, lesson: Lesson) -> list[str]:
-        return [exercise.name for exercise in lesson.required if exercise.name not in self._passed[lesson]]
+    def _has_further_exercises(self, lesson: Lesson) -> bool:
+        in_main_steps = {step.exercise for _, step in self._unit.main}
+        return any(exercise.name not in {*in_main_steps, *self._passed[lesson]} for exercise in lesson.required)
 
     # -- the choices ---------------------------------------------------------------------------------------------------
 
@@ -217,9 +218,8 @@ class Ending:
             title = translated(self._unit.all[further].step.title)
             yield Choice(tr("Going further: {title}", title=title), f"step({further})")
         lesson = self._unit.whole_lesson
-        if lesson and self._remaining_in(lesson):
-            sentence = "Do the graded exercises that remain ({count} of {total}), in your own editor"
-            yield Choice(tr(sentence, count=len(self._remaining_in(lesson)), total=len(lesson.required)), "learn")
+        if lesson and self._has_further_exercises(lesson):
+            yield Choice(tr("Do further exercises, in your own editor"), "learn")
         following = None if self._goal else unit_after(self._unit)
         for unit in side_units(self._unit):
             if unit != following:

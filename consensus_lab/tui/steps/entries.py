@@ -21,7 +21,6 @@ from consensus_lab.tui.steps.progress import (
     Place,
     Progress,
     Status,
-    has_rule,
     learners_units,
     place_in_words,
 )
@@ -197,11 +196,11 @@ def _row_with_steps(unit: Unit, progress: Progress) -> StartRow:
 
 def _summary(steps: Sequence[LessonStep], statuses: list[Status]) -> str:
     read = len(steps) - statuses.count("new")
-    rules = [status for (lesson, step), status in zip(steps, statuses, strict=True) if has_rule(step, lesson)]
-    if not rules:
+    exercises = [status for (_, step), status in zip(steps, statuses, strict=True) if step.exercise]
+    if not exercises:
         return tr("steps read: {read} of {steps}", read=read, steps=len(steps))
-    sentence = "steps read: {read} of {steps}, rules written: {written} of {rules}"
-    return tr(sentence, read=read, steps=len(steps), written=rules.count("written"), rules=len(rules))
+    sentence = "steps read: {read} of {steps}, exercises passed: {passed} of {total}"
+    return tr(sentence, read=read, steps=len(steps), passed=exercises.count("written"), total=len(exercises))
 
 
 def system_named(name: str) -> OwnSystem | None:

@@ -117,13 +117,13 @@
 
     folder(files, { passed = [], hints = {}, versions = {} } = {}) { return this.#onFiles("folder", { files, passed, hints, versions }).then(zipped); }
 
-    pack(files, { student, passed = [] }) { return this.#onFiles("packed", { files, student, passed }).then(zipped); }
+    pack(files, { student, passed = [], marks = {} }) { return this.#onFiles("packed", { files, student, passed, marks }).then(zipped); }
 
     packLessons(records, student) { return this.#onFiles("packed_lessons", { records, student }).then(zipped); }
 
     halfWritten(texts) { return this.#onFiles("half_written", { texts }); }
 
-    merge({ name, shipped, project, starts }, ours, theirs) { return this.#onFiles("merged_with", { lesson: { name, shipped, project, starts }, ours, theirs }); }
+    merge({ name, title, shipped, project, starts, outline }, ours, theirs) { return this.#onFiles("merged_with", { lesson: { name, title, shipped, project, starts, outline }, ours, theirs }); }
 
     unpack(file) { return this.open([file], "unpacked"); }
 

@@ -192,5 +192,19 @@
     document.querySelector(".path-progress")?.replaceChildren(words);
   }
 
+  /** Someone who returns to an empty site needs a way to load their backup. */
+  function offerImport() {
+    const place = document.querySelector(".home-import");
+    const lesson = units.flatMap(({ tasks }) => tasks).at(0)?.[0];
+    if (!place || !lesson) return;
+    const button = Object.assign(lab.element("button", "work-import step-link", lab.tr("Import progress")), { type: "button" });
+    button.addEventListener("click", async () => {
+      await lab.loadScript("work.bundle.js");
+      lab.lesson.importing.offerWithPythonOf(lesson);
+    });
+    place.replaceChildren(lab.tr("Your work is saved only in this browser. Do you have a backup, or work from another computer?"), " ", button);
+  }
+
+  addEventListener("DOMContentLoaded", offerImport);
   for (const type of ["DOMContentLoaded", "pageshow", "storage", "course-ticked"]) addEventListener(type, show);
 })(window.ConsensusLab);

@@ -115,7 +115,8 @@ def test_a_newcomer_gets_from_the_tour_to_their_own_protocol(newcomer, address, 
     ending.click(".step-words")
     ending.find("li[data-state=passed]")
     assert not ending.all("li[data-state]:not([data-state=passed])")
-    assert ending.numbers(".step-remaining") == [3]
+    assert not ending.all(".step-remaining a"), "further exercises are no missing work"
+    assert ending.numbers(".step-points") == [20, 20]
     assert "three-phase-commit.html" in ending.find(".step-next").get_attribute("href")
     ending.click("a.step-link")  # This skips three-phase commit.
     until(lambda: "paxos.html" in newcomer.current_url)

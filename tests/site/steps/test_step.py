@@ -160,7 +160,7 @@ def hand_in_a_half_written_step(student: Student, card: StepOnPage, folder: Path
     marks = stored(student.browser)["marks"]
     assert ending.numbers(".step-points")[0] == marks["CountingCoordinator"]["earned"]
     ending.click(".step-hand-in")
-    assert "DoubtfulParticipant" in student.read("dialog .work-unfinished p")
+    assert "inquire is half-written" in student.read("dialog .work-unfinished p")
     student.find("dialog input").send_keys("Ada")
     pack = student.downloaded(folder, lambda: student.press(Keys.ENTER))
     student.click(".work-close")
@@ -179,7 +179,7 @@ def import_the_terminals_pack(student: Student, folder: Path) -> None:
     answer(paxos, "VotingAcceptor")
     student.menu("import")
     assert student.upload(hand_in("pack", {book.lesson.name: book for book in (commit, paxos)}, "Ada", folder)) == ""
-    assert "DoubtfulParticipant" in student.read(".work-news")
+    assert "your version of inquire stays" in student.read(".work-news")
     assert method_in(student.text, "DoubtfulParticipant") == RIGHT + "\n"
     assert len(student.all("[data-mark=passed]")) == 3
     assert commit.text in [version["files"]["exercise.py"] for version in stored(student.browser)["earlier"]]

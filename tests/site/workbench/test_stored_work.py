@@ -115,7 +115,7 @@ def test_a_damaged_record_is_kept_and_a_newer_one_is_not_touched(student):
     assert stored(student) == {"version": 2}
 
 
-def test_all_progress_moves_as_one_file(student, tmp_path):
+def test_all_progress_moves_as_one_file(student, address, tmp_path):
     student.visit()
     student.paste(answered(RIGHT) + "# 座位")
     student.click("#tab-task")
@@ -124,14 +124,15 @@ def test_all_progress_moves_as_one_file(student, tmp_path):
     student.paste("# my project")
     file = student.downloaded(tmp_path / "out", lambda: student.menu("export"))
     student.browser.execute_script("localStorage.clear()")
-    student.visit()
-    student.paste("# written here")
-    student.menu("import")
+    student.browser.get(f"{address}index.html")
+    student.click(".work-import")
     (tmp_path / "cut.json").write_bytes(file.read_bytes()[:-9])
     assert "Nothing was imported" in student.upload(tmp_path / "cut.json")
     file.write_text(file.read_text("utf-8"), "utf-16")
-    assert student.upload(file) == ""
-    assert (student.text, earlier(student)) == (answered(RIGHT) + "# 座位", ["# written here"])
+    student.find("dialog input").send_keys(str(file))
+    assert student.read(".work-imported") == "Lessons imported: 2."
+    student.visit()
+    assert student.text == answered(RIGHT) + "# 座位"
     assert len(student.all(".work-hint")) == 1
     student.visit("lesson-commit")
     assert student.text == "# my project"
@@ -158,7 +159,8 @@ def test_code_in_a_link_is_shown_first_and_never_stored(student):
 def test_work_that_was_stored_exported_or_shared_with_a_release_opens(student, address):
     visit_with(student, (FOURTH / "browser_storage.json").read_text("utf-8"))
     assert student.text == "# 座位"
-    student.paste("# later")
+    student.browser.execute_script("localStorage.clear()")
+    student.visit()
     student.menu("import")
     assert student.upload(FOURTH / "browser_progress.json") == ""
     assert student.text == "# 座位"

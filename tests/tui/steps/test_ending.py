@@ -71,7 +71,7 @@ def children(monkeypatch: pytest.MonkeyPatch) -> Children:
     [
         ("01", "Run my two-phase commit", "02_three_phase_commit", "Skip that lesson, and go on to “Paxos”"),
         ("03", "Run my Paxos", "05_election", "Side trip: Raft"),
-        ("04", "Run my Multi-Paxos", "05_election", "Do the graded exercises that remain (8 of 8), in your own editor"),
+        ("04", "Run my Multi-Paxos", "05_election", "Do further exercises, in your own editor"),
         ("06", "Run my ZooKeeper", "tree", "Run my ZAB, in the simulator"),
     ],
 )

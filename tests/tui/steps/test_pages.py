@@ -147,7 +147,7 @@ def test_a_rule_counts_as_written_only_while_it_is_the_one_that_has_passed():
     book.remember(passed=[step.exercise], versions=book.versions)
     page = StartPage(PREFIX + LESSON.name, path=path_map(progress)).sheet(80, 24).plain()
     assert "○ Two-phase commit" in page
-    assert "rules written: 1 of" in page
+    assert "exercises passed: 1 of" in page
     book.write(book.text.replace("Commit(yes.tx)", "Abort(yes.tx)"))
     assert progress.statuses([LessonStep(LESSON, step)]) == ["read"]
 

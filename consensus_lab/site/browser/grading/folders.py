@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import io
-import json
 import os
 import re
 import tempfile
@@ -14,21 +13,20 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from consensus_lab.grading.lessons import FILES, Lesson
+from consensus_lab.grading.lessons import FILES
 from consensus_lab.grading.projects.used_files import companions, handed_in_as
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios import remembered
 from consensus_lab.scenarios.user_files import python_text
+from consensus_lab.site.browser.grading.importing import merged_record
 from consensus_lab.steps.earlier_work import EarlierFile, filler_of
-from consensus_lab.steps.files import Step
+from consensus_lab.work.answers import Work
 from consensus_lab.work.archives import destination_for
 from consensus_lab.work.exports import Record, files_of_record, write_files
-from consensus_lab.work.merging import merged
 from consensus_lab.work.packs import ANSWERS, MODULE, PROGRESS, name_of_pack, pack, pack_lessons
 from consensus_lab.work.progress import cost_of_half_written, half_written_notes
-from consensus_lab.work.reader import Work, read_work
+from consensus_lab.work.reader import read_work
 
 Json = dict[str, Any]
 
@@ -79,8 +77,10 @@ def folder(workbook: Workbook, passed: Sequence[str], hints: dict[str, int], ver
     return {"name": f"{workbook.lesson.name}.zip", "bytes": b64encode(buffer.getvalue()).decode()}
 
 
-def packed(workbook: Workbook, student: str, passed: Sequence[str]) -> Json:
+def packed(workbook: Workbook, student: str, passed: Sequence[str], marks: Json | None = None) -> Json:
     """Return the name and the bytes (in base64) of the zip file that hands in this lesson, which is called a pack."""
+    if marks:
+        write_files(files_of_record(workbook.lesson.name, {"files": {}, "marks": marks}), workbook.exercise.parent)
     workbook.remember(passed=list(passed))
     return _download(name_of_pack(student, workbook.lesson.name), pack(workbook, student))
 
@@ -123,49 +123,25 @@ def opened(workbook: Workbook, chosen: dict[str, str]) -> Json:
 
 
 def unpacked(workbook: Workbook, chosen: dict[str, str]) -> Json:
-    """Return the files and the stored progress of every lesson in an uploaded zip, for `merged_with`."""
+    """Return the files of every lesson in an uploaded zip for `merged_with`, with its stored progress, in base64."""
     lessons = {}
     with _uploaded(chosen) as work:
         for answers in filter(None, map(work.chosen, filter(None, work.lessons))):
             folder = answers.file.parent
-            # A copy of another lesson's file would hide later work on that lesson.
-            left_out = {answers.file.name, *FILES, *map(handed_in_as, work.lessons)}
-            modules = [file for file in sorted(folder.glob("*.py")) if file.name not in left_out]
+            modules = [file for file in sorted(folder.glob("*.py")) if file.name not in {answers.file.name, *FILES}]
             files = {ANSWERS: answers.file} | {file.name: file for file in modules if MODULE.fullmatch(file.name)}
-            texts = {name: _read_text(file) for name, file in files.items()}
-            lessons[answers.lesson] = {"files": texts, "progress": remembered.recall(folder / PROGRESS) or {}}
-    return lessons
+            # A copy of another lesson's file would hide later work on that lesson.
+            left_out = set(map(handed_in_as, work.lessons))
+            texts = {name: _read_text(file) for name, file in files.items() if name not in left_out}
+            files[PROGRESS] = folder / PROGRESS
+            stored = {name: b64encode(file.read_bytes()).decode() for name, file in files.items() if file.is_file()}
+            lessons[answers.lesson] = {"files": texts, "folder": stored}
+        return {"lessons": lessons, "troubles": [each.replace(f"{work.source}{os.sep}", "") for each in work.troubles]}
 
 
-def merged_with(workbook: Workbook, lesson: Json, ours: dict[str, str], theirs: Json) -> Json:
-    """Join the stored files of a lesson with those from `unpacked`, and return the passes that hold for the result.
-
-    This Python has only the files of its own lesson, so the page describes the `lesson`.
-    """
-    with tempfile.TemporaryDirectory() as temporary:
-        root = Path(temporary)
-        blank = root / "blank" / lesson["name"]
-        write_files({ANSWERS: lesson["shipped"].encode(), "test_exercise.py": b""}, blank)
-        described = _Project(blank) if lesson["project"] else Lesson(blank)
-        steps = [Step("", exercise=exercise, start=start) for exercise, start in lesson["starts"].items()]
-        result = merged(described, steps, ours[ANSWERS], theirs["files"][ANSWERS])
-        progress = json.dumps(theirs["progress"]).encode()
-        write_files({ANSWERS: result.text.encode(errors="replace"), PROGRESS: progress}, root)
-        book = Workbook(described, root / ANSWERS)
-        points = book.progress.get("points", {})
-        passed = {name: {"earned": points[name], "version": book.versions[name]} for name in book.passed & set(points)}
-        hints = book.progress.get("hints", {})
-    modules = theirs["files"] if lesson["project"] else {}
-    differing = [name for name in modules if name != ANSWERS and ours.get(name, modules[name]) != modules[name]]
-    new_modules = {name: text for name, text in modules.items() if name not in ours}
-    files = ours | new_modules | {ANSWERS: result.text}
-    return {"files": files, "conflicts": [*result.conflicts, *differing], "passed": passed, "hints": hints}
-
-
-class _Project(Lesson):
-    """A project whose tests this Python does not have."""
-
-    is_project = True
+def merged_with(workbook: Workbook, lesson: Json, ours: Json, theirs: Json) -> Json:
+    """Merge an imported copy of any lesson into the stored one: see `importing.merged_record`."""
+    return merged_record(lesson, ours, theirs)
 
 
 @contextmanager

@@ -12,6 +12,8 @@ from collections.abc import Collection, Iterator, Mapping
 from consensus_lab.grading.admission import both_define
 from consensus_lab.grading.exercise_text import Function, first_line_of, parse
 from consensus_lab.grading.lessons import Lesson, find_lesson
+from consensus_lab.grading.own_modules import outside_modules
+from consensus_lab.language.sentences import tr
 from consensus_lab.steps.earlier_work import EarlierFile, Filled, report_on
 from consensus_lab.steps.exercise_code import ExerciseCode, class_in, methods_of
 from consensus_lab.steps.methods import INDENT, indent_in, is_unwritten, method_in, reindented, with_method
@@ -26,6 +28,7 @@ from consensus_lab.zookeeper.teaching.own_server.parts import RULES, ServerRule
 
 PEER = "MyPeer"
 ENSEMBLE = "MyEnsemble"
+NEEDS_A_MODULE = "{rule} was not filled in, because it needs your module {module}. Copy both into this lesson by hand."
 
 
 def fill_in(lesson: Lesson, text: str, earlier: Mapping[str, EarlierFile]) -> Filled:
@@ -45,9 +48,8 @@ def fill_in(lesson: Lesson, text: str, earlier: Mapping[str, EarlierFile]) -> Fi
             entry.classes.add(rule.exercise)
         elif own_code.is_as_given(PEER, rule.name):
             source = code.needed_by(rule.exercise)
-            clashing = _clashing_helpers(rule, source, text, lesson)
-            if clashing:
-                remedies.append(both_define(min(clashing), rule.exercise, PEER))
+            if obstacle := _why_not_copied(rule, source, text, lesson):
+                remedies.append(obstacle)
             elif changed := _with_copy_of(rule, source, lesson, text):
                 text = changed
                 filled.append(f"{PEER}.{rule.name}")
@@ -60,6 +62,15 @@ def fill_in(lesson: Lesson, text: str, earlier: Mapping[str, EarlierFile]) -> Fi
         text = with_method(text, lesson, ENSEMBLE, method)
         filled.append(f"{ENSEMBLE}.rules")
     return Filled(text, tuple(filled), report_on(filled, begun, remedies, uses_earlier_work=uses_earlier_work))
+
+
+def _why_not_copied(rule: ServerRule, source: str, text: str, lesson: Lesson) -> str:
+    """What the learner has to do about a rule that cannot be copied into `MyPeer`. Empty if nothing is in its way."""
+    modules = outside_modules(source) - outside_modules(text)
+    if modules:
+        return tr(NEEDS_A_MODULE, rule=rule.name, module=min(modules))
+    clashing = _clashing_helpers(rule, source, text, lesson)
+    return both_define(min(clashing), rule.exercise, PEER) if clashing else ""
 
 
 def _new_list(lesson: Lesson, text: str, listed: Mapping[str, Entry]) -> str | None:

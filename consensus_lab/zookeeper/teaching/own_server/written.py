@@ -24,7 +24,8 @@ from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.methods import with_method
 from consensus_lab.steps.path import stop_of
 from consensus_lab.steps.units import Unit, unit_of
-from consensus_lab.work.reader import Work, is_archive, opened
+from consensus_lab.work.answers import Work
+from consensus_lab.work.reader import is_archive, opened
 from consensus_lab.zookeeper.serve.ensemble.user_rules import server_of
 from consensus_lab.zookeeper.serve.own_rules.sources import ClassSource, is_peer, is_server_class, load_classes
 from consensus_lab.zookeeper.teaching.own_server.admission import remedies_for, remedy_for

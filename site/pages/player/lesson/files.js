@@ -3,7 +3,7 @@
 (function (lab) {
   "use strict";
 
-  const { make, button, fill, dialog, Work } = lab.lesson, FORMAT = "consensus-lab-progress", MOST_BYTES = 40e6; // more than a browser stores
+  const { make, button, fill, dialog } = lab.lesson, FORMAT = "consensus-lab-progress";
 
   function save({ name, blob }) {
     const href = URL.createObjectURL(new Blob([blob], { type: "application/octet-stream" }));
@@ -59,37 +59,6 @@
     save({ name, blob: JSON.stringify(all) });
   }
 
-  async function readExport(file) {
-    const { name } = file, bytes = new Uint8Array(await file.slice(0, MOST_BYTES).arrayBuffer());
-    let all;
-    try { all = JSON.parse(new TextDecoder({ 255: "utf-16le", 254: "utf-16be" }[bytes[0]]).decode(bytes)); } catch { /* refused below */ }
-    if (all?.format === FORMAT && all.version > lab.storage.VERSION) throw new Error(lab.tr("{name} was exported by a newer version of the site.", { name }));
-    if (all?.format !== FORMAT || !all.lessons || !Object.values(all.lessons).every(lab.storage.isSound) || !Array.isArray(all.pages))
-      throw new Error(lab.tr("{name} is damaged, or was not made by Export all progress. Nothing was imported.", { name }));
-    return all;
-  }
-
-  function chooseExport(bench) {
-    async function take(chosen) {
-      if (/\.zip$/i.test(chosen[0].name)) return bench.tell((await lab.lesson.handingIn.importPack(bench, chosen[0])).join(" "), bench.versionsButton());
-      const { lessons, pages } = await readExport(chosen[0]), unsaved = [];
-      const begun = Object.entries(lessons).filter(([, record]) => Object.keys(record.writes).length); // not those that were only looked at
-      for (const [name, theirs] of begun) {
-        const work = name === bench.work.name ? bench.work : new Work({ name, edition: theirs.edition, exercises: [], shipped: theirs.files["exercise.py"] });
-        work.change((record) => lab.lesson.mergeInto(record, theirs));
-        if (work.trouble) unsaved.push(name);
-      }
-      lab.course.tick(new Set([...lab.course.done(), ...pages]));
-      if (unsaved.length) throw new Error(lab.tr("This browser could not store {lessons}. Keep your exported file.", { lessons: unsaved.join(", ") }));
-      bench.tell(lab.tr("Lessons imported: {count}.", { count: begun.length }), bench.versionsButton());
-      await update(bench);
-    }
-    offer(lab.tr("Import progress"), (doing) => [
-      make("p", lab.tr("Choose a file that you created with Export all progress. Any code that it replaces is kept under Earlier versions.")),
-      make("p", lab.tr("Or choose the zip that you have made to hand in, here or with learn pack. It only adds answers, and replaces none of yours.")),
-      picker("work-primary", lab.tr("Choose a file"), { accept: ".json,.zip" }, doing, take)]);
-  }
-
   // Python takes a moment. If the student has typed meanwhile, it is asked again with the new text.
   async function rewrite({ work }, why, ask) {
     for (;;) {
@@ -134,5 +103,5 @@
     else bench.tell(report);
   }
 
-  lab.lesson.files = { save, offerDownload, offerOpen, exportAll, chooseExport, rewrite, update, reset, fillIn };
+  lab.lesson.files = { FORMAT, save, offer, picker, offerDownload, offerOpen, exportAll, rewrite, update, reset, fillIn };
 })(window.ConsensusLab);

@@ -1,4 +1,4 @@
-// The file to hand in, which Python calls a pack: making one from the stored work, and importing one from the terminal.
+// The file to hand in, which Python calls a pack. It is made from the stored work.
 (function (lab) {
   "use strict";
 
@@ -26,6 +26,7 @@
     const name = make("input", { autocomplete: "name", maxlength: 100, value: known?.student });
     const warnings = make("div.work-unfinished", { role: "alert" });
     const said = make("p.work-said", { role: "status" });
+    const advice = make("p.work-aside", lab.tr("If your browser unzips the file, as Safari does, compress that folder and hand in the new zip."));
     // If Python cannot start, the button says so.
     const checking = engine.grader.halfWritten(texts).catch(() => []).then((/** @type {string[]} */ notes) => {
       fill(warnings, notes.map((note) => make("p.work-bad", note)));
@@ -55,14 +56,36 @@
     name.addEventListener("keydown", (/** @type {KeyboardEvent} */ { key, isComposing }) => {
       if (key === "Enter" && !isComposing) void download();
     });
-    return [warnings, make("label", lab.tr("Your name"), name), button("work-pack.work-primary", lab.tr("Download the file to hand in"), download), said];
+    return [warnings, make("label", lab.tr("Your name"), name), button("work-pack.work-primary", lab.tr("Download the file to hand in"), download), said, advice];
   }
 
   /** The form for a lesson alone. Graders of earlier releases read only such a pack. @param {any} bench */
   function formForLesson(bench) {
     const { lesson, files, engine } = bench;
     const passed = lesson.exercises.filter((/** @type {any} */ each) => bench.markOf(each) === "passed").map((/** @type {any} */ each) => each.name);
-    return form(bench, { [lesson.name]: files[MAIN] }, (student) => engine.grader.pack(files, { student, passed }));
+    return form(bench, { [lesson.name]: files[MAIN] }, (student) => engine.grader.pack(files, { student, passed, marks: bench.work.record.marks }));
+  }
+
+  /**
+   * Promises a line for each unit that is begun, and one for each other lesson. consensus_lab/work/unit_progress.py has the rule.
+   * @param {Record<string, any>} records
+   */
+  async function countsOf(records) {
+    /** @type {Set<string>} */
+    const lines = new Set();
+    for (const name of Object.keys(records)) {
+      const { title = name, units = [] } = await lab.fetchStory(name, `work/${name}.js`).catch(() => ({}));
+      /** @type {{title: string, tasks: [string, string][]}[]} */
+      const all = units;
+      const begun = all.filter(({ tasks }) => tasks.some(([lesson, exercise]) => records[lesson]?.marks[exercise]));
+      if (begun.length === 0) lines.add(title);
+      for (const unit of begun) {
+        const passed = unit.tasks.filter(([lesson, exercise]) => lab.passes.hasPassed(records[lesson], exercise)).length;
+        const count = lab.tr("{passed} of {total} exercises in the main steps have passed", { passed, total: unit.tasks.length });
+        lines.add(`${unit.title} · ${count}`);
+      }
+    }
+    return [...lines];
   }
 
   /** Offers one file with all lessons, whichever of them the teacher has assigned. @param {Place} place */
@@ -70,60 +93,12 @@
     const records = begunLessons(place.work);
     const title = lab.tr("Hand in");
     if (Object.keys(records).length === 0) return dialog(title, make("p", lab.tr("You have not written anything in this browser yet.")));
-    const rows = Object.entries(records).map(([name, record]) => {
-      const count = Object.keys(record.marks).filter((exercise) => lab.passes.hasPassed(record, exercise)).length;
-      return make("li", make("code", name), " · ", lab.tr("Exercises passed: {count}", { count }));
-    });
+    const list = make("ul.work-counts");
+    void countsOf(records).then((counts) => fill(list, counts.map((count) => make("li", count))));
     const texts = Object.fromEntries(Object.entries(records).map(([name, record]) => [name, record.files[MAIN]]));
     const about = make("p", lab.tr("This one file has your work on all lessons. Your teacher grades the parts that were assigned."));
-    return dialog(title, about, make("ul", rows), form(place, texts, (student) => place.engine.grader.packLessons(records, student)));
+    return dialog(title, about, list, form(place, texts, (student) => place.engine.grader.packLessons(records, student)));
   }
 
-  // -- importing ---------------------------------------------------------------------------------------------------------
-
-  /**
-   * Adds the answers in a pack to the stored work. Where both have an answer, the stored one stays, and the other becomes an
-   * earlier version. Promises the sentences that say what has happened.
-   * @param {Place} place @param {File} file
-   */
-  async function importPack({ engine }, file) {
-    const notes = [];
-    let count = 0;
-    for (const [name, theirs] of Object.entries(await engine.grader.unpack(file))) {
-      const lesson = await lab.fetchStory(name, `work/${name}.js`).catch(() => null);
-      if (!lesson) {
-        notes.push(lab.tr("This site has no lesson {name}.", { name }));
-        continue;
-      }
-      const work = lab.lesson.workOn(lesson);
-      work.change(); // This takes up what is stored.
-      const merged = await engine.grader.merge(lesson, work.files, theirs);
-      work.change((/** @type {any} */ record) => takeMerged(lesson, record, merged, /** @type {any} */ (theirs).files));
-      if (work.trouble) throw new Error(lab.tr("This browser could not store {lessons}. Keep your exported file.", { lessons: name }));
-      count += 1;
-      if (merged.conflicts.length === 0) continue;
-      const values = { lesson: name, names: merged.conflicts.join(", ") };
-      notes.push(lab.tr("In {lesson}, your {names} stays, and the imported version is under Earlier versions.", values));
-    }
-    return [lab.tr("Lessons imported: {count}.", { count }), ...notes];
-  }
-
-  /** @param {any} lesson @param {any} record @param {any} merged @param {Record<string, string>} theirFiles */
-  function takeMerged(lesson, record, { files, passed, hints }, theirFiles) {
-    const { keep, same } = lab.lesson;
-    if (!same(theirFiles, files)) keep(record, { files: theirFiles, why: "conflict" });
-    if (!same(record.files, files)) {
-      keep(record, { files: record.files, why: "import" });
-      record.files = files;
-    }
-    record.hints = { ...hints, ...record.hints };
-    for (const { name, extra } of lesson.exercises) {
-      if (!passed[name] || lab.passes.hasPassed(record, name)) continue;
-      // The terminal also counts the tests on real servers, which this page's total leaves out.
-      const earned = Math.min(passed[name].earned, record.worth?.[name]?.[0] ?? Infinity);
-      record.marks[name] = { passed: true, earned, extra, written: false, version: passed[name].version, ...lab.lesson.marks.stampsOf(lesson, name, files) };
-    }
-  }
-
-  lab.lesson.handingIn = { formForLesson, offerAll, importPack };
+  lab.lesson.handingIn = { formForLesson, offerAll };
 })(window.ConsensusLab);

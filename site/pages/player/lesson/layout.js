@@ -14,7 +14,7 @@
       item("reset", bench.lesson.project ? lab.tr("Reset this project") : lab.tr("Reset this exercise"), files.reset),
       bench.lesson.can_be_filled_in && !bench.work.linked && item("fill", lab.tr("Fill in from my earlier lessons"), files.fillIn),
       item("share", lab.tr("Link to this code"), share), make("hr"),
-      !bench.work.linked && [item("export", lab.tr("Export all progress"), files.exportAll), item("import", lab.tr("Import progress"), files.chooseExport), make("hr")],
+      !bench.work.linked && [item("export", lab.tr("Export all progress"), files.exportAll), item("import", lab.tr("Import progress"), lab.lesson.importing.offerAtBench), make("hr")],
       item("palette", lab.tr("Light or dark"), () => document.querySelector("[data-md-component=palette] label:not([hidden])").click()),
       others.map(({ href, lang, textContent }) => make("a.work-quiet", { href: href + location.hash, lang }, textContent)),
       make("a.work-quiet", { href: "in-the-browser.html" }, lab.tr("Help")), make("hr"), document.querySelector(".work-invitation [data-keep-offline]")));

@@ -58,6 +58,7 @@
       const earned = has("skip") ? 0 : report.exercises[name].earned;
       const written = tests.some((test) => test.status !== "pass" && test.written);
       record.marks[name] = { passed, earned, extra, written, ...stampsOf(lesson, name, files), version: report.versions[name] };
+      if (has("skip")) record.marks[name].partial = true;
       if (extra && tests.some((test) => test.unsafe)) record.marks[name].unsafe = true;
       if (!passed) continue;
       if (report.shortcomings[name]) record.marks[name].shortcomings = report.shortcomings[name];

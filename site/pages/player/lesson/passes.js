@@ -45,7 +45,19 @@
     });
   }
 
-  /** Identifies the imports, helpers and other classes that a class uses. @param {string} name @param {Files} files */
+  /** The texts of the student's modules that some code names, directly or through each other. @param {string[]} code @param {Files} files */
+  function modulesNamedIn(code, files) {
+    const names = Object.keys(files).filter((name) => name !== MAIN).toSorted();
+    const texts = new Set(code);
+    for (const text of texts) { // This also visits the modules that are added meanwhile.
+      for (const name of names) {
+        if (text.match(WORD)?.includes(name.replace(/\.py$/, ""))) texts.add(files[name]);
+      }
+    }
+    return names.map((name) => files[name]).filter((text) => texts.has(text));
+  }
+
+  /** Identifies the imports, helpers, modules and other classes that a class uses. @param {string} name @param {Files} files */
   function stampOfNeeds(name, files) {
     const statements = statementsOf(files[MAIN]);
     const needed = new Set(statements.filter(({ names }) => names.includes(name)));
@@ -53,7 +65,9 @@
       for (const other of statements) if (other.names.some((each) => words.includes(each))) needed.add(other);
     }
     const others = statements.filter((each) => needed.has(each) && !each.names.includes(name));
-    return checksum(others.map(({ text }) => text).join("\0"));
+    const starImports = statements.filter(({ text }) => /^from .* import \*/.test(text));
+    const modules = modulesNamedIn([...needed, ...starImports].map(({ text }) => text), files);
+    return checksum([...others.map(({ text }) => text), ...modules].join("\0"));
   }
 
   /**

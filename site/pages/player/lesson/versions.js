@@ -16,6 +16,7 @@
       damaged: lab.tr("A damaged record"),
       open: lab.tr("Before a file was opened"),
       import: lab.tr("Before an import"),
+      imported: lab.tr("From an imported file"),
       reset: lab.tr("Before a reset"),
       back: lab.tr("Before going back"),
       update: lab.tr("Before new exercises were added"),

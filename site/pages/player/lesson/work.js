@@ -15,7 +15,7 @@
     const all = [{ time: Date.now(), ...version }, ...record.earlier.filter((one) => !replaced(one))].sort((one, other) => other.time - one.time);
     // Erasing lines is everyday editing, so those copies must not push out the others.
     const erased = all.filter(({ why }) => why === "erased");
-    const others = all.filter(({ why }) => why !== "erased" && why !== "passed");
+    const others = all.filter(({ why }) => !["erased", "passed", "import", "imported"].includes(why)); // What an import has set aside stays.
     const dropped = [...erased.slice(MOST_EARLIER), ...others.slice(MOST_EARLIER)];
     record.earlier = all.filter((one) => !dropped.includes(one));
   }
@@ -93,14 +93,5 @@
     record.files = files;
   }
 
-  // An imported record takes the place of this one, whose text and earlier versions stay within reach.
-  function mergeInto(record, { files, edition, known, marks, hints, points, worth, earlier, steps }) {
-    const both = [...record.earlier.splice(0), ...earlier].sort((one, other) => one.time - other.time);
-    for (const version of both) keep(record, version);
-    replaceIn(record, files, "import");
-    Object.assign(record, { edition, known, ...(points && { points, worth }), marks: { ...record.marks, ...marks }, hints: { ...record.hints, ...hints } });
-    if (steps) record.steps = { ...record.steps, ...steps };
-  }
-
-  Object.assign(lab.lesson, { Work, keep, same, mergeInto });
+  Object.assign(lab.lesson, { Work, keep, same });
 })(window.ConsensusLab);

@@ -100,7 +100,8 @@
         const textContent = { passed: "✓", changed: "?" }[mark] ?? at + 1;
         Object.assign(this.steps[at], { textContent, title, ariaLabel: title, ariaCurrent: exercise === this.exercise ? "step" : null });
       });
-      fill(this.points, lab.passes.pointsIn(work.record, files), make("small", this.needsInstalling(this.lesson.exercises)));
+      const isWhole = work.record.points && this.lesson.units.length;
+      fill(this.points, isWhole && lab.tr("Whole lesson: "), lab.passes.pointsIn(work.record, files), make("small", this.needsInstalling(this.lesson.exercises)));
       this.verdict.box.toggleAttribute("data-old", !same(this.verdict.files, files));
       this.task?.show();
       this.showButtons();

@@ -150,7 +150,13 @@
       next.tabIndex = -1;
       next.classList.add("step-landing");
       next.focus({ preventScroll: true });
-      bringIntoView(next, "start");
+      // An ending that fits the window appears whole, with its way onward. Any other begins below its heading.
+      const fits = next.matches(".step") && next.offsetHeight < innerHeight - this.headerHeight;
+      const heading = next.previousElementSibling?.matches("h2, h3") ? next.previousElementSibling : null;
+      const heightWithHeading = next.getBoundingClientRect().bottom - (heading ?? next).getBoundingClientRect().top;
+      const showsHeading = heading && (!fits || heightWithHeading < innerHeight - 1.5 * this.headerHeight);
+      heading?.classList.add("step-landing");
+      bringIntoView(showsHeading ? heading : next, "start");
     }
 
     get headerHeight() { return document.querySelector(".md-header")?.getBoundingClientRect().height ?? 0; }

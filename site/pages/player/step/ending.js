@@ -12,6 +12,7 @@
 
   /** @typedef {{lesson: string, name: string, step?: string}} Exercise */
   /** @typedef {Exercise & {rule: string, title?: string, further: boolean, isOnBoard: boolean}} Rule */
+  /** @typedef {Exercise & {title: string, isPrediction: boolean}} Assigned an exercise of the main steps */
   /** @typedef {{address: string, label: string}} Link */
   /**
    * consensus_lab/site/workbench/way_onward.py explains these.
@@ -113,32 +114,38 @@
     return link;
   }
 
+  /** @param {Assigned} prediction @param {boolean} hasPassed */
+  function rowOfPrediction({ step = "", title }, hasPassed) {
+    const state = hasPassed ? "passed" : "unwritten";
+    const tick = make("span.step-tick", { "data-state": state, "aria-hidden": "true" }, SIGNS[state]);
+    const words = hasPassed ? lab.tr("Your answer passes") : lab.tr("Still to answer");
+    return make("li", { "data-state": state }, tick, linkToRule("a", step, title), make("span", words));
+  }
+
   class Ending {
     remaining = make("p.step-remaining");
     elsewhere = make("p.step-aside");
-    points = make("span.step-points");
+    points = make("p.step-points");
     list = make("ul.step-rules");
     bar = new Bar();
     board = make("div.step-own");
     #shownState = "";
 
-    /** @param {HTMLElement} element @param {{rules: Rule[], graded: Exercise[], assigned: Exercise[], lessons: string[], hasExercises: boolean, board?: any, onward: WayOnward}} facts @param {any} desk */
+    /** @param {HTMLElement} element @param {{rules: Rule[], assigned: Assigned[], lessons: string[], hasExercises: boolean, board?: any, onward: WayOnward}} facts @param {any} desk */
     constructor(element, facts, desk) {
       this.desk = desk;
       this.rules = facts.rules;
       this.offer = facts.board?.offer;
       this.boardNumber = facts.board?.number;
       this.checkSyntaxSoon = whenCalmAndNear(element, () => this.#checkSyntax());
-      this.graded = facts.graded;
       this.assigned = facts.assigned;
       /** @type {NodeListOf<HTMLElement>} */
       this.rulesInDiagram = element.querySelectorAll(".flow-rule");
       const ownRules = this.rules.length > 0 && [this.list, this.bar.box, this.board];
-      const handIn = facts.hasExercises && make("p.step-aside", this.points, " ",
-        button("step-hand-in.step-link", lab.tr("Hand in"), () => lab.lesson.handingIn.offerAll(desk)));
+      const handIn = button("step-hand-in.step-plain", lab.tr("Hand in"), () => lab.lesson.handingIn.offerAll(desk));
       const status = new Bar();
-      status.show("plain", [this.remaining, this.elsewhere, handIn]);
-      element.append(make("div.step-tally", ownRules, status.box, wayOnward(facts.onward)));
+      status.show("plain", [this.points, this.remaining, this.elsewhere], [handIn]);
+      element.append(make("div.step-tally", ownRules, facts.hasExercises && status.box, wayOnward(facts.onward)));
       keepPressedButtonInPlace(this.board);
       for (const lesson of facts.lessons) desks.get(lesson).onChange(() => this.#update());
       this.#update();
@@ -164,15 +171,18 @@
       const total = { earned: 0, points: 0 };
       let onRealServers = 0;
       for (const exercise of this.assigned) {
-        const { worth, marks } = desks.get(exercise.lesson).work.record;
+        const { worth } = desks.get(exercise.lesson).work.record;
         if (!worth?.[exercise.name]) return "";
         const [here, elsewhere] = worth[exercise.name];
         total.points += here;
         onRealServers += elsewhere;
-        if (stateOf(exercise) === "passed") total.earned += marks[exercise.name].earned;
+        if (stateOf(exercise) === "passed") total.earned += here;
       }
       if (total.points === 0) return "";
-      const sentence = lab.tr("The main steps that pass earn {earned} of {points} points.", total);
+      // A teacher's grader also gives some points for a rule that fails.
+      const sentence = total.earned < total.points
+        ? lab.tr("Your main steps earn at least {earned} of {points} points.", total)
+        : lab.tr("Your main steps earn {earned} of {points} points.", total);
       if (onRealServers === 0) return sentence;
       const rest = onRealServers === 1 ? lab.tr("One more point is for a test on real servers.") : lab.tr("{count} more points are for tests on real servers.", { count: onRealServers });
       return `${sentence} ${rest}`;
@@ -182,12 +192,13 @@
       for (const { dataset } of this.rulesInDiagram) dataset.state = stateOf({ lesson: dataset.lesson ?? "", name: dataset.name ?? "" });
       this.points.textContent = this.#pointsInWords();
       const states = this.#listed.map(stateOf);
-      const open = this.graded.filter((exercise) => stateOf(exercise) !== "passed");
+      const open = this.assigned.filter((exercise) => stateOf(exercise) !== "passed");
       const state = JSON.stringify([states, open, this.#listed.map(({ lesson, step }) => desks.get(lesson).progressOf(step).read)]);
       if (this.desk.text !== this.textOnBoard) fill(this.board); // It would show rules that the reader no longer has.
       if (state === this.#shownState) return;
       this.#shownState = state;
-      fill(this.list, this.#listed.map((rule) => this.#row(rule)));
+      const predictions = this.assigned.filter(({ isPrediction }) => isPrediction);
+      fill(this.list, this.#listed.map((rule) => this.#row(rule)), predictions.map((each) => rowOfPrediction(each, !open.includes(each))));
       this.#showRemaining(open);
       if (!this.offer) return;
 
@@ -203,20 +214,13 @@
       this.bar.show(isComplete ? "good" : "plain", [make("p", sentence)], [isBegun && run]);
     }
 
-    /** @param {Exercise[]} open the graded exercises that have not passed */
+    /** @param {Assigned[]} open the exercises of the main steps that have not passed */
     #showRemaining(open) {
-      const count = open.length;
-      const isOfChapter = this.graded.some(({ step }) => step);
-      const [none, one, several] = isOfChapter
-        ? [lab.tr("No graded exercise remains in this chapter."), lab.tr("One graded exercise remains in this chapter."), lab.tr("{count} graded exercises remain in this chapter.", { count })]
-        : [lab.tr("No graded exercise remains."), lab.tr("One graded exercise remains."), lab.tr("{count} graded exercises remain.", { count })];
-      const href = count && (isOfChapter ? `#step-${open[0].step}` : this.desk.addressOf(open[0].name));
-      fill(this.remaining, count ? make("a", { href }, count === 1 ? one : several) : none);
+      const steps = open.flatMap(({ step = "", title }, index) => [index ? " · " : " ", linkToRule("a", step, title)]);
+      fill(this.remaining, open.length > 0 && [lab.tr("Main steps still to pass:"), ...steps]);
       const unlisted = this.rules.filter((rule) => !this.#listed.includes(rule));
       const links = unlisted.flatMap(({ step, rule, title }, index) => [index ? " · " : " ", make("a", { href: `#step-${step}` }, title ?? make("code", rule))]);
-      fill(this.elsewhere,
-        count > 0 && !isOfChapter && lab.tr("The lesson's page has all the exercises."),
-        links.length > 0 && make("span", " ", lab.tr("Still to write under Going further:"), links));
+      fill(this.elsewhere, links.length > 0 && [lab.tr("Further exercises, if you want more:"), ...links]);
     }
 
     /** @param {Rule} rule */

@@ -273,8 +273,9 @@
       if (this.notice.textContent !== warning) this.notice.textContent = warning;
       const isSaved = this.isOpen && isBegun && !work.trouble;
       if (isSaved === this.saved.hasChildNodes()) return;
-      const [before, after] = lab.tr("Saved in your {file}").split("{file}");
-      fill(this.saved, isSaved && [before, make("a", { href: this.desk.addressOf(this.facts.name) }, MAIN), after]);
+      const place = make("a", { href: this.desk.addressOf(this.facts.name) }, lab.tr("Saved in this browser only"));
+      const backup = button("step-export.step-link", lab.tr("Export all progress"), () => lab.lesson.files.exportAll(this.desk));
+      fill(this.saved, isSaved && [place, " · ", backup]);
     }
 
     // -- running the rule ------------------------------------------------------------------------------------------------

@@ -1,0 +1,124 @@
+"""Whose a file is, and which files make one submission."""
+
+import io
+import struct
+import zipfile
+import zlib
+from pathlib import Path
+
+import pytest
+
+from consensus_lab.classroom.class_list import Student, read_class_list, students_called
+from consensus_lab.classroom.submissions import downloaded
+from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.work.archives import MOST_OF_A_STUDENT, path_of_member
+from consensus_lab.work.packs import pack_lessons
+from tests.cli.test_commands import invoke
+from tests.sweep.test_class_results import elsewhere  # noqa: F401 - a fixture
+from tests.work.students import found_in, zipped
+
+PING = find_lesson("ping").read("solution.py")
+PAXOS = find_lesson("paxos").read("solution.py")
+BLANK = find_lesson("ping").read("exercise.py")
+LISTED = [Student("Ada", "11"), Student("Bob", "12"), Student("Wei", "13"), Student("Wei", "14")]
+MOODLE = "Bob_7_assignsubmission_file"
+
+
+def single(student, text):
+    about = f'{{"format": "consensus-lab-pack", "version": 1, "student": "{student}"}}'
+    return zipped({"exercise.py": text, "pack.json": about})
+
+
+def whole(student, ping=PING, paxos=PAXOS):
+    return pack_lessons(
+        {"00_ping": {"exercise.py": ping.encode()}, "03_paxos": {"exercise.py": paxos.encode()}}, student
+    )
+
+
+def unzipped(data, folder):
+    with zipfile.ZipFile(io.BytesIO(data)) as archive:
+        return {folder + name: archive.read(name) for name in archive.namelist()}
+
+
+CLASSES = {
+    "the uploader comes first": ({f"{MOODLE}/11.zip": whole("Ada")}, {"Bob (7)": 2}),
+    "then a listed file name": ({"12.zip": whole("Ada"), "x.zip": whole("Ada")}, {"12": 2, "Ada": 2}),
+    "equal packs": ({"a.zip": whole("Cy"), "b.zip": whole("Cy")}, {"Cy / 1": 2, "Cy / 2": 2}),
+    "single lessons": ({"a.zip": single("Ada", PING), "late/b.zip": single("Ada", PAXOS)}, {"Ada": 2}),
+    "of namesakes": ({"a.zip": single("Wei", PING), "b.zip": single("Wei", PAXOS)}, {"Wei / 1": 1, "Wei / 2": 1}),
+    "uploads": ({f"{MOODLE}/a.py": PING, f"{MOODLE}/b.zip": single("B", PAXOS)}, {"Bob (7)": 2}),
+    "an untouched upload": ({f"{MOODLE}/exercise.py": BLANK, f"{MOODLE}/mine.py": PING}, {"Bob (7)": 1}),
+    "an untouched pack": ({"a.zip": single("Ada", BLANK), "b.zip": whole("Ada")}, {"Ada": 2}),
+    "backups": ({"cy/exercise.py": PING, "cy/old.py": PING + "#", "cy/a.zip": single("C", PING + "##")}, {"cy": 1}),
+    "a backup with more": ({"cy/exercise.py": PING + "#", "cy/a.zip": whole("C")}, {"cy": 1, "C": 2}),
+    "listed files in a subfolder": ({"late/ada.py": PING, "late/bob/exercise.py": PAXOS}, {"ada": 1, "bob": 1}),
+    "a nameless neighbor": ({"late/a.zip": whole("Ada"), "late/cy.py": PING}, {"Ada": 2, "cy": 1}),
+    "a zip of packs": ({"late.zip": zipped({"a.zip": whole("Cy"), "b.zip": whole("Di")})}, {"Cy": 2, "Di": 2}),
+    "unzipped among others": (unzipped(whole("Ada"), "") | {"cy.py": PING}, {"Ada": 2, "cy": 1}),
+    "a lesson was added": (unzipped(single("Ada", PING), "x/") | {"x/03_paxos/exercise.py": PAXOS}, {"Ada": 2}),
+    "a huge neighbor": (
+        {"late/a.zip": zipped({"exercise.py": " " * (MOST_OF_A_STUDENT + 1)}), "late/b.zip": whole("Bob")},
+        {"a": 1, "Bob": 2},
+    ),
+}
+"""The files of a class, and the number of files that each row grades."""
+
+
+def rows_in(path):
+    with downloaded([Path(path)], LISTED) as everyone:
+        return {name: len(files) for name, (_, files) in everyone.handed_in.items()}
+
+
+@pytest.mark.parametrize("case", CLASSES)
+def test_a_class_gets_these_rows(case):
+    files, rows = CLASSES[case]
+    with zipfile.ZipFile(io.BytesIO(zipped(files))) as archive:
+        archive.extractall("class")
+    assert rows_in("class") == rows
+
+
+def test_a_pack_that_was_zipped_again_is_not_taken_for_a_class():
+    Path("again.zip").write_bytes(zipped(unzipped(whole("Ada"), "Ada-consensus-lab/")))
+    assert rows_in("again.zip") == {"Ada": 2}
+
+
+@pytest.mark.parametrize("label", ["2027001 张三", "张三（2027001）", "zs3", "张三 zs3"])
+def test_a_name_with_an_id_or_a_login_matches(label):
+    Path("list.csv").write_text(
+        "Student,ID,SIS User ID,SIS Login ID\n张三,1,2027001,zs3\n张三,2,2027002,zs4\n", "utf-8"
+    )
+    assert [student.id for student in students_called(label, read_class_list(Path("list.csv")))] == ["2027001"]
+
+
+def test_a_folder_with_a_backslash_is_no_file():
+    Path("all.zip").write_bytes(zipped({"class\\": "", "class\\ada.py": PING, "class\\bob.py": PING}))
+    assert rows_in("all.zip") == {"ada": 1, "bob": 1}
+
+
+@pytest.mark.parametrize(
+    ("name", "encoding"),
+    [("Müller.py", "cp437"), ("Özil.py", "cp437"), ("王喆.py", "gbk"), ("张三hw.py", "gbk"), ("Müller.py", "utf-8")],
+)
+def test_a_name_without_a_stated_encoding_is_read_as_it_was_meant(name, encoding):
+    assert path_of_member(zipfile.ZipInfo(name.encode(encoding).decode("cp437"))) == [name]
+
+
+def test_a_name_in_unicode_beside_it_is_preferred():
+    encoded = "Иван.py".encode("cp866")
+    member = zipfile.ZipInfo(encoded.decode("cp437"))
+    field = struct.pack("<BI", 1, zlib.crc32(encoded)) + "Иван.py".encode()
+    member.extra = struct.pack("<HH", 0x7075, len(field)) + field
+    assert path_of_member(member) == ["Иван.py"]
+
+
+def test_a_damaged_member_is_named_and_stops_nobody_else():
+    with zipfile.ZipFile("all.zip", "w", zipfile.ZIP_LZMA) as archive:
+        archive.writestr("ada.py", PING)
+        archive.writestr("bob.py", PING)
+    data = bytearray(Path("all.zip").read_bytes())
+    data[45:60] = b"\xff" * 15
+    Path("all.zip").write_bytes(data)
+    ada, bob = found_in(Path("all.zip")).rows
+    assert ("cannot be unzipped" in ada["unreadable"], bob["text"]) == (True, PING)
+    shown = invoke("grade", "all.zip")
+    assert (shown.exit_code, "not a complete zip" in shown.output) == (2, True)
