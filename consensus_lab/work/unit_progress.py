@@ -15,7 +15,8 @@ from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.steps.units import Unit, units
+from consensus_lab.steps.path import units_with
+from consensus_lab.steps.units import Unit
 from consensus_lab.work.assignments import Task, name_of, tasks_of
 from consensus_lab.work.progress import in_words
 from consensus_lab.work.written import answered, steps_or_none
@@ -26,8 +27,7 @@ WHOLE_LESSON = "This total is for the whole lesson. For only the main steps: con
 def units_of(lesson: Lesson) -> list[Unit]:
     """The units that have an exercise of this lesson in their main steps."""
     with suppress(BadInput):  # Whoever opens the steps reports their mistake.
-        nearby = [unit for unit in units() if lesson in unit.lessons]
-        return [unit for unit in nearby if any(task.lesson == lesson.name for task in tasks_of(unit))]
+        return [unit for unit in units_with(lesson) if any(task.lesson == lesson.name for task in tasks_of(unit))]
     return []
 
 

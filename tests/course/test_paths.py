@@ -184,4 +184,5 @@ def test_one_paragraph_of_an_introduction_names_the_stops_in_their_order(file, l
 def test_a_chapters_time_includes_the_time_that_its_lesson_gives():
     exercises = fronts()["lesson-zab"]["minutes"]
     total = fronts()["zab"]["minutes"] + exercises
-    assert f"{total} minutes, including {exercises} for" in opening(fronts()["zab"], {"election": ""}, "zab")
+    box = opening(fronts()["zab"], {"election": ""}, "zab")
+    assert f"minutes for the main steps. The whole chapter takes {total}," in box

@@ -34,7 +34,7 @@ def test_a_pack_of_version_2_keeps_its_student_its_answers_and_its_progress():
         assert work.lessons == ["01_two_phase_commit", "03_paxos"]
         graded, untested = (work.answers_to(find_lesson(name)) for name in work.lessons)
         for answers in (graded, untested):
-            assert answers.archive.student == "Zoë 张"
+            assert answers.pack.about.student == "Zoë 张"
             assert answers.file.read_bytes() == stored.read(f"{answers.lesson}/exercise.py")
         assert set(graded.book.verdicts.values()) == {"passed"}
         assert set(untested.book.verdicts.values()) == {"untested"}
