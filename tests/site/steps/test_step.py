@@ -189,9 +189,9 @@ def import_the_terminals_pack(student: Student, folder: Path) -> None:
 
 
 def a_change_to_an_import_takes_the_points_away(student: Student) -> None:
-    assert not student.read(".work-points").startswith("0 ")
+    assert not student.read(".work-points").startswith("Whole lesson: 0 ")
     student.paste(student.text.replace("from consensus_lab.", "from consensus_lap."))
-    assert student.read(".work-points").startswith("0 ")
+    assert student.read(".work-points").startswith("Whole lesson: 0 ")
     assert not student.all("[data-mark=passed]")
 
 
