@@ -52,7 +52,7 @@ OTHER_NUMBER = "the list gives {student} the number {account}. Is the list from 
 OTHER_NAME = (
     "its number belongs to {student}, but its name does not. If it is a group submission, the list needs a Group column"
 )
-NAMESAKES = "several students have that name. Rename the file after its student's ID, and grade again"
+NAMESAKES = "several students have that name. Rename the file after its student's ID, as in 1003.zip, and grade again"
 ANONYMOUS = "Canvas hides the names, and its gradebook does not reveal them. Download again once the grades are posted"
 
 

@@ -33,6 +33,8 @@ from consensus_lab.work.packs import ONE_LESSON
 from consensus_lab.work.reader import may_be_work, read_work
 
 NAME_ENDING = re.compile(r"(\.json)?\.\w+$", re.IGNORECASE)  # Windows may have added .txt to the name of an export.
+PACK_ENDING = re.compile(r"-(consensus-lab|\d\d_[a-z_]+)( ?\(\d+\))?$")
+"""What packing adds to a student's name, and a browser to a second download, as in "Ada-Li-consensus-lab (1)"."""
 
 
 @dataclass(eq=False)
@@ -162,7 +164,10 @@ class Collector:
     def _student_of(self, entry: Path, name_in_pack: str = "") -> str:
         if entry in self.uploads:
             return entry.name
-        for name in (_name_of(entry), name_in_pack):
+        file_name = PACK_ENDING.sub("", _name_of(entry))
+        if students_called(file_name, self.students) == students_called(name_in_pack, self.students):
+            file_name = name_in_pack  # They agree, and the pack has the name as it was typed.
+        for name in (file_name, name_in_pack):
             if self._is_listed(name):
                 # In the name of a row, a number in parentheses is that of Moodle or Canvas, and not a student ID.
                 return author(re.sub(r" ?\((\w+)\)$", r" \1", name))

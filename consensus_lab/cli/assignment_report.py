@@ -16,6 +16,7 @@ from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.line_breaks import columns, padded
 from consensus_lab.language.sentences import tr
 from consensus_lab.work.assignments import Assignment, name_of, results_by_task, tasks_of
+from consensus_lab.work.written import rule_names
 
 
 def grade_assignment(
@@ -97,4 +98,5 @@ def _exercise_line(book: Workbook, results: tuple[Result, ...]) -> str:
     if failure.exercise in [exercise.name for exercise in book.absent]:
         status = "not begun"
     reason = tr(VERDICTS[status].word) if status in ("not begun", "begun") else failure.shown.headline
-    return f"{earned:g}/{points:g} " + tr("{name}: {title}", name=failure.exercise, title=reason)
+    name = rule_names(book.lesson, [failure.exercise])
+    return f"{earned:g}/{points:g} " + tr("{name}: {title}", name=name, title=reason)

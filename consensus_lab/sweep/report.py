@@ -24,8 +24,8 @@ MAX_DIGITS = 100
 """A word with this many digits is sorted as text, because Python refuses to convert very long numbers."""
 
 HOW_TO_DECIDE = (
-    "Competing submissions are not uploaded. Remove those that should not count, and grade again. If they are from "
-    "different students, rename each file after its student's ID, and pass the class list with --class."
+    "Competing submissions go into no gradebook. Remove those that should not count, and grade again. If they are "
+    "from different students, rename each file after its student's ID, and pass the class list with --class."
 )
 
 NBGRADER = (
@@ -182,7 +182,8 @@ def unmatched(rows: list[Row], missing: list[Row]) -> Iterator[str]:
     for absentee in missing:
         has_competing_submissions = "submissions" in absentee  # such a student is reported in the next loop
         if not has_competing_submissions:
-            yield tr("no result for {student}", student=absentee["student"])
+            name = absentee["student"]
+            yield tr("no result for {student}", student=f"{name} ({absentee['id']})" if absentee["id"] else name)
 
     ambiguous_students = {row["undecided_for"] for row in rows if "undecided_for" in row}
     for student in sorted(ambiguous_students):

@@ -12,6 +12,7 @@ from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.workbook import PRIVATE, Workbook, local_copy, writing
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
+from consensus_lab.language.escaping import one_line
 from consensus_lab.language.sentences import tr
 from consensus_lab.steps.units import listed_units
 from consensus_lab.work.answers import Answers, Work
@@ -27,6 +28,7 @@ CHOOSE_FROM_ARCHIVE = (
     "grade them with --path or --unit, or name an exercise by its class. To continue your own work, run: "
     "consensus-lab learn steps {typed}"
 )
+SEVERAL_STUDENTS = "{path} has the packs of several students ({students}). Name one pack, or use 'sweep submissions'"
 NEVER_WRITTEN = (
     "{path} is an archive, and no command changes one. To unpack it into your lessons' folders, run: consensus-lab "
     "learn steps {typed}"
@@ -114,12 +116,17 @@ def all_workbooks(name: str, tell: Tell = _silent, lessons: Iterable[Lesson] | N
         for unknown in work.versions(""):
             tell(tr("{file} belongs to no lesson, so it was left out.", file=unknown.shown))
         chosen = chosen_answers(work, [lesson.name for lesson in wanted], tell)
+        for about in {answers.pack.shown: answers.pack.about for answers in chosen if answers.pack}.values():
+            tell(one_line(tr("Packed by {student} at {time}.", student=about.student, time=about.packed)))
         return {answers.lesson: _lasting(answers, name, tell) for answers in chosen}
 
 
 def chosen_answers(work: Work, lessons: Iterable[str], tell: Tell) -> list[Answers]:
     """The file that counts for each of these lessons that has one. Raises BadInput if a choice is not clear."""
     chosen = [answers for answers in map(work.chosen, lessons) if answers is not None]
+    students = sorted({answers.pack.about.student for answers in chosen if answers.pack})
+    if len(students) > 1:
+        raise BadInput(tr(SEVERAL_STUDENTS, path=work.source, students=tr(", ").join(students)))
     for trouble in work.troubles:
         tell(trouble)
     for answers in chosen:

@@ -230,11 +230,14 @@ def _in_its_pack(answers: Answers, packs: dict[Path, Pack]) -> Answers:
     has_usual_name = answers.file.name == ANSWERS
     # On the disk, other students' files may lie around an unzipped pack.
     if folder in packs and (has_usual_name or answers.archive is not None):
-        return replace(answers, pack=packs[folder], depth=0)
+        return replace(answers, pack=packs[folder])
     pack = packs.get(folder.parent)
     if pack is None or folder.name not in (answers.lesson, *pack.about.folders.values()):
         return answers
-    return replace(answers, pack=pack, depth=0, lesson=folder.name if has_usual_name else answers.lesson)
+    # In a zip of its own, a pack of all lessons is level with a pack of one, although its files are a folder deeper.
+    is_whole_zip = answers.archive is not None and answers.archive.shown == pack.shown
+    depth = 0 if is_whole_zip else answers.depth
+    return replace(answers, pack=pack, depth=depth, lesson=folder.name if has_usual_name else answers.lesson)
 
 
 def _is_module(answers: Answers) -> bool:

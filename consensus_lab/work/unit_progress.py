@@ -21,7 +21,7 @@ from consensus_lab.work.assignments import Task, name_of, tasks_of
 from consensus_lab.work.progress import in_words
 from consensus_lab.work.written import answered, steps_or_none
 
-WHOLE_LESSON = "This total is for the whole lesson. For only the main steps: consensus-lab grade --unit {names}"
+WHOLE_LESSON = "This total is for the whole lesson. 'grade --unit {names}' counts only the main steps."
 
 
 def units_of(lesson: Lesson) -> list[Unit]:

@@ -74,7 +74,7 @@ def test_namesakes_are_told_apart_only_by_their_accounts():
 def test_two_versions_of_one_lesson_are_not_reported_as_no_result():
     rows = [{"student": f"jm / {version}", "lesson": "03_paxos"} for version in (1, 2)]
     assert list(unmatched(rows, identify(rows, [JOSE, Student("Ada", "4")]))) == [
-        "no result for Ada",
+        "no result for Ada (4)",
         "several graded submissions match José Müller: keep the one that counts, and grade again",
     ]
 

@@ -43,6 +43,10 @@ def unzipped(data, folder):
 CLASSES = {
     "the uploader comes first": ({f"{MOODLE}/11.zip": whole("Ada")}, {"Bob (7)": 2}),
     "then a listed file name": ({"12.zip": whole("Ada"), "x.zip": whole("Ada")}, {"12": 2, "Ada": 2}),
+    "a pack's usual name": (
+        {"Ada-consensus-lab.zip": "", "13-Wei-03_paxos.zip": whole("Wei")},
+        {"Ada": 1, "13-Wei": 2},
+    ),
     "equal packs": ({"a.zip": whole("Cy"), "b.zip": whole("Cy")}, {"Cy / 1": 2, "Cy / 2": 2}),
     "single lessons": ({"a.zip": single("Ada", PING), "late/b.zip": single("Ada", PAXOS)}, {"Ada": 2}),
     "of namesakes": ({"a.zip": single("Wei", PING), "b.zip": single("Wei", PAXOS)}, {"Wei / 1": 1, "Wei / 2": 1}),
@@ -50,6 +54,10 @@ CLASSES = {
     "an untouched upload": ({f"{MOODLE}/exercise.py": BLANK, f"{MOODLE}/mine.py": PING}, {"Bob (7)": 1}),
     "an untouched pack": ({"a.zip": single("Ada", BLANK), "b.zip": whole("Ada")}, {"Ada": 2}),
     "backups": ({"cy/exercise.py": PING, "cy/old.py": PING + "#", "cy/a.zip": single("C", PING + "##")}, {"cy": 1}),
+    "an unzipped backup": (
+        unzipped(whole("C"), "cy/old/") | {"cy/00_ping/exercise.py": PING + "#", "cy/03_paxos/exercise.py": PAXOS},
+        {"cy": 2},
+    ),
     "a backup with more": ({"cy/exercise.py": PING + "#", "cy/a.zip": whole("C")}, {"cy": 1, "C": 2}),
     "listed files in a subfolder": ({"late/ada.py": PING, "late/bob/exercise.py": PAXOS}, {"ada": 1, "bob": 1}),
     "a nameless neighbor": ({"late/a.zip": whole("Ada"), "late/cy.py": PING}, {"Ada": 2, "cy": 1}),
@@ -75,6 +83,12 @@ def test_a_class_gets_these_rows(case):
     with zipfile.ZipFile(io.BytesIO(zipped(files))) as archive:
         archive.extractall("class")
     assert rows_in("class") == rows
+
+
+def test_grade_does_not_add_up_the_packs_of_two_students():
+    Path("late.zip").write_bytes(zipped({"a.zip": single("Ada", PING), "b.zip": single("Bob", PAXOS)}))
+    shown = invoke("grade", "late.zip")
+    assert (shown.exit_code, "several students (Ada, Bob)" in shown.output) == (2, True)
 
 
 def test_a_pack_that_was_zipped_again_is_not_taken_for_a_class():

@@ -135,7 +135,7 @@ async def test_an_ending_tests_the_rules_that_were_written_elsewhere() -> None:
             "fail a test: count_vote",
             "pass their tests: inquire",
             "Repair and test the rule count_vote",
-            "(6 of 7)",
+            "further exercises",
         ):
             assert line in screen_text(app)
 

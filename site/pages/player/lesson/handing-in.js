@@ -26,7 +26,7 @@
     const name = make("input", { autocomplete: "name", maxlength: 100, value: known?.student });
     const warnings = make("div.work-unfinished", { role: "alert" });
     const said = make("p.work-said", { role: "status" });
-    const advice = make("p.work-aside", lab.tr("If your browser unzips the file, as Safari does, compress that folder and hand in the new zip."));
+    const advice = make("p.work-aside", lab.tr("Send the downloaded file to your teacher. If your browser unzips it, as Safari does, compress that folder and hand in the new zip."));
     // If Python cannot start, the button says so.
     const checking = engine.grader.halfWritten(texts).catch(() => []).then((/** @type {string[]} */ notes) => {
       fill(warnings, notes.map((note) => make("p.work-bad", note)));
@@ -96,7 +96,7 @@
     const list = make("ul.work-counts");
     void countsOf(records).then((counts) => fill(list, counts.map((count) => make("li", count))));
     const texts = Object.fromEntries(Object.entries(records).map(([name, record]) => [name, record.files[MAIN]]));
-    const about = make("p", lab.tr("This one file has your work on all lessons. Your teacher grades the parts that were assigned."));
+    const about = make("p", lab.tr("This one file has your work on all lessons. Your teacher grades the parts that were assigned, including any answers that you have not tested."));
     return dialog(title, about, list, form(place, texts, (student) => place.engine.grader.packLessons(records, student)));
   }
 

@@ -73,7 +73,7 @@
   async function importLesson(lesson, theirs, grader) {
     const work = lab.lesson.workOn(lesson);
     const isRecord = !theirs.folder;
-    work.change((/** @type {any} */ record) => isRecord && takeHistory(record, theirs));
+    work.change(); // This takes up what is stored.
     if (isRecord && !hasWriting(theirs)) return [];
     if (isRecord && !hasWriting(work.record)) {
       const { files, edition, known, marks, uses } = theirs;
@@ -84,7 +84,7 @@
     for (;;) {
       const ours = sideOf(work.record);
       const merged = await grader().merge(lesson, ours, isRecord ? sideOf(theirs) : theirs);
-      work.change(); // This takes up what is stored.
+      work.change();
       if (!same(ours.files, work.files)) continue;
       work.change((/** @type {any} */ record) => takeMerged(lesson, record, merged, theirs.files));
       return merged.notes;
@@ -105,7 +105,9 @@
         continue;
       }
       notes.push(...await importLesson(lesson, theirs, grader));
-      if (lab.lesson.workOn(lesson).trouble) unsaved.push(name);
+      const work = lab.lesson.workOn(lesson);
+      if (!isZip) work.change((/** @type {any} */ record) => takeHistory(record, theirs));
+      if (work.trouble) unsaved.push(name);
       if (isZip || hasWriting(theirs)) count += 1;
     }
     if (last && same(lab.course.lastWork(), {})) lab.course.noteWork(last);
@@ -121,6 +123,7 @@
     offer(lab.tr("Import progress"), (/** @type {any} */ doing) => [
       make("p", lab.tr("Choose a file from Export all progress, or a zip that you have made to hand in, here or with learn pack.")),
       make("p", lab.tr("If you have answered an exercise in both places, the better answer stays, and the other is kept under Earlier versions.")),
+      make("p.work-aside", lab.tr("Comparing answers starts Python, which may take a minute. Stay on this page until you see the result.")),
       picker("work-primary", lab.tr("Choose a file"), { accept: ".json,.zip" }, doing, take),
     ]);
   }

@@ -17,6 +17,7 @@
       open: lab.tr("Before a file was opened"),
       import: lab.tr("Before an import"),
       imported: lab.tr("From an imported file"),
+      draft: lab.tr("An earlier version"),
       reset: lab.tr("Before a reset"),
       back: lab.tr("Before going back"),
       update: lab.tr("Before new exercises were added"),

@@ -214,7 +214,9 @@
         const text = methods.methodIn(version.files[MAIN], exercise);
         if (seen.has(text) || this.#isUnwritten(version.files[MAIN], exercise)) continue;
         seen.add(text);
-        versions.push({ ...version, text });
+        // The file may have been kept because another exercise passed, which says nothing about this one.
+        const isOfAnother = version.why === "passed" && version.exercise !== exercise;
+        versions.push({ ...version, text, why: isOfAnother ? "draft" : version.why });
       }
       return versions;
     }

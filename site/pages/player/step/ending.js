@@ -143,8 +143,9 @@
       this.rulesInDiagram = element.querySelectorAll(".flow-rule");
       const ownRules = this.rules.length > 0 && [this.list, this.bar.box, this.board];
       const handIn = button("step-hand-in.step-plain", lab.tr("Hand in"), () => lab.lesson.handingIn.offerAll(desk));
+      const backup = button("step-export.step-link", lab.tr("Export all progress"), () => lab.lesson.files.exportAll(desk));
       const status = new Bar();
-      status.show("plain", [this.points, this.remaining, this.elsewhere], [handIn]);
+      status.show("plain", [this.points, this.remaining, this.elsewhere], [backup, handIn]);
       element.append(make("div.step-tally", ownRules, facts.hasExercises && status.box, wayOnward(facts.onward)));
       keepPressedButtonInPlace(this.board);
       for (const lesson of facts.lessons) desks.get(lesson).onChange(() => this.#update());

@@ -86,10 +86,10 @@
     return { words, line };
   }
 
-  /** The facts of a unit's main steps that ask for a rule. @param {string} unit */
-  function mainRulesOf(unit) {
+  /** The facts of a unit's main steps that have an exercise. @param {string} unit */
+  function mainExercisesOf(unit) {
     const steps = [...document.querySelectorAll("lesson-step")].map((step) => JSON.parse(step.getAttribute("data-facts") ?? ""));
-    return steps.filter((step) => step.unit === unit && !step.further && step.exercise?.isRule);
+    return steps.filter((step) => step.unit === unit && !step.further && step.exercise);
   }
 
   /** The notes on a passed answer. An imported record may have anything in their place. @param {any} mark */
@@ -115,10 +115,10 @@
     if (shortcomings.length > 0) heading = lab.tr("Your rule earns its points, but it is not ready for real use.");
     const notes = shortcomings.map((sentence) => make("p.step-shortcoming", withCode(sentence)));
     const unjudged = hasUnjudgedTests && make("p.step-aside", lab.tr("Its tests on real servers were not run, because they need the installed program."));
-    const rules = mainRulesOf(card.facts.unit);
-    const count = rules.filter(({ lesson, exercise }) => lab.step.desks.get(lesson)?.stateOf(exercise.name) === "passed").length;
-    const tally = rules.length > 1 && !card.facts.further
-      && make("p", lab.tr("You have written {count} of {total} rules.", { count, total: rules.length }));
+    const exercises = mainExercisesOf(card.facts.unit);
+    const count = exercises.filter(({ lesson, exercise }) => lab.step.desks.get(lesson)?.stateOf(exercise.name) === "passed").length;
+    const tally = exercises.length > 1 && !card.facts.further
+      && make("p", lab.tr("You have passed {count} of {total} exercises in the main steps.", { count, total: exercises.length }));
     return [make("p.step-heading", `✓ ${heading}`), ...notes, unjudged, tally, ...(report ? [...warnings(report), prints(report.printed)] : [])];
   }
 
