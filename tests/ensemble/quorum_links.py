@@ -29,6 +29,9 @@ ORIGIN = struct.Struct(">qi")  # the session and the xid with which the data of 
 COUNT = struct.Struct(">i")
 NO_TIMEOUTS = "syncLimit=300\nminSessionTimeout=600000\nmaxSessionTimeout=600000\nforceSync=no\npreAllocSize=1024"
 """No session expires and no follower is given up, however slow the machine is."""
+NEW_SESSION = struct.pack(">iiqiqi16s", 44, 0, 0, 600_000, 0, 16, b"")  # a ConnectRequest, with its length
+CLIENT_PING = struct.pack(">iii", 8, -2, 11)  # the length, the xid and the opcode
+WAKE_EVERY = 1.0
 CALLS, CALL_EVERY = 50, 0.1  # A follower may call before its leader listens. Apache's also tries for five seconds.
 
 
@@ -168,6 +171,29 @@ class RelayedEnsemble:
         self.runner.run(asyncio.wait_for(work, PATIENCE))
 
 
+async def start_waking(port: int) -> asyncio.Task[None]:
+    """Open a session at one of Apache's servers, and return a task that keeps pinging it.
+
+    Apache 3.8.0 can overlook a commit until its next request arrives (ZOOKEEPER-4537). Usually a client's ping soon
+    ends that wait, but sessions that never expire also hardly ever ping. A ping causes no packet between the servers.
+    """
+    while True:  # The commit of this very session may be overlooked, and then the next attempt wakes the server.
+        reader, writer = await asyncio.open_connection(HOST, port)
+        writer.write(NEW_SESSION)
+        with suppress(TimeoutError):
+            assert await asyncio.wait_for(reader.read(1), 10 * WAKE_EVERY), "the server has refused the session"
+            break
+        writer.close()
+
+    async def keep_pinging() -> None:
+        with closing(writer), suppress(OSError):
+            while await reader.read(4096):
+                await asyncio.sleep(WAKE_EVERY)
+                writer.write(CLIENT_PING)
+
+    return asyncio.create_task(keep_pinging())
+
+
 @contextmanager
 def relayed_ensemble(folder: Path, kind: str) -> Iterator[RelayedEnsemble]:
     """Three servers of one kind."""
@@ -192,4 +218,8 @@ def relayed_ensemble(folder: Path, kind: str) -> Iterator[RelayedEnsemble]:
             relayed = RelayedEnsemble(kind, runner, f"{HOST}:{servers.clients[leader]}", *followers)
             for follower in followers:
                 relayed.run(follower.link.is_synchronized.wait())
+            if kind == APACHE:
+                for port in servers.clients.values():
+                    waker = runner.run(asyncio.wait_for(start_waking(port), PATIENCE))
+                    endings.callback(waker.cancel)
             yield relayed
