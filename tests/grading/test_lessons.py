@@ -117,8 +117,8 @@ def warm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Start]:
 
 
 @pytest.mark.soak(
-    in_ci=[lesson.name for lesson in rule_lessons() if lesson.name != "16_ensemble"],
-    covering="all but the lesson on real servers, whose rules test_own_zookeeper.py grades there",
+    in_ci=["01_two_phase_commit", "03_paxos", "06_zab", "07_znodes", "08_watches", "09_sessions", "12_locks"],
+    covering="a commit protocol, one value, a log, parts of the server and recipes",
 )
 @LESSONS
 def test_its_solution_passes_every_test(lesson: Lesson, warm: Start):

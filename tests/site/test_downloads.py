@@ -144,7 +144,7 @@ def statements(source: bytes) -> list[tuple[int, str]]:
     return [(statement.lineno, ast.dump(statement)) for statement in tree.body]
 
 
-@pytest.mark.long
+@pytest.mark.soak_only(ci_runs="test_code_loses_its_prose_and_nothing_else")
 def test_every_shortened_file_is_the_same_program():
     for files in own_files().values():
         for path, content in files.items():
