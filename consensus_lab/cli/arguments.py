@@ -24,7 +24,16 @@ if TYPE_CHECKING:
 Function = TypeVar("Function", bound=Callable[..., Any])
 
 
-class Name(click.types.StringParamType):
+class UsualName(click.types.StringParamType):
+    """A name that may begin with that of a protocol. The command gets it as the catalog spells it."""
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
+        from consensus_lab.scenarios.usual_names import spelled_out
+
+        return spelled_out(super().convert(value, param, ctx))
+
+
+class Name(UsualName):
     """The name of a scenario, a target or a fault script, or the path of its file. The shell completes both."""
 
     def __init__(self, name: str) -> None:
@@ -83,6 +92,7 @@ class Finite(click.FloatRange):
         return number
 
 
+USUAL_NAME = UsualName()
 SCENARIO = Name("scenario")
 """A story, or a trace."""
 TARGET = Name("target")

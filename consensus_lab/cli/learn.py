@@ -32,6 +32,7 @@ from consensus_lab.language.line_breaks import padded
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.debugging import breakpoints
 from consensus_lab.scenarios.user_files import nearest
+from consensus_lab.scenarios.usual_names import protocol_called
 from consensus_lab.sim.trace_files import command as play_command
 from consensus_lab.steps.earlier_work import fill_in
 from consensus_lab.steps.first_attempts import give_attempt
@@ -61,8 +62,10 @@ class LearnGroup(Group):
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
         name = args[0]
-        if name not in self.commands and any(name in names_of(lesson) for lesson in course()):
-            args = ["continue", *args]
+        if name not in self.commands:
+            spellings = {name, protocol_called(name)}
+            if any(spellings.intersection(names_of(lesson)) for lesson in course()):
+                args = ["continue", *args]
         return super().resolve_command(ctx, args)
 
 

@@ -21,6 +21,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.catalogue import all_protocols
 from consensus_lab.scenarios.descriptor import FILE as DESCRIPTOR
 from consensus_lab.scenarios.time_limit import rule_limit
+from consensus_lab.scenarios.usual_names import spelled_out
 from consensus_lab.steps.checking import problems_of as problems_of_step
 from consensus_lab.steps.checking import problems_of_diagram
 from consensus_lab.steps.files import Step, steps_of
@@ -131,9 +132,9 @@ def _turns_named(name: str) -> list[str]:
         folders = (path / "teaching" / FOLDER, path / FOLDER, path)
         names = [str(file) for folder in folders for file in sorted(folder.glob("*.toml")) if _is_turn(file)]
     elif "/" in name or name.lower().endswith(".toml"):
-        return [name]
-    elif name in all_protocols():
-        names = list(turns_of(name))
+        return [spelled_out(name)]
+    elif spelled_out(name) in all_protocols():
+        names = list(turns_of(spelled_out(name)))
     else:
         names = _turns_of_lesson(find_lesson(name))
     if not names:

@@ -12,7 +12,7 @@ import click
 
 from consensus_lab.classroom.class_list import Student, read_class_list
 from consensus_lab.cli import command_with_examples
-from consensus_lab.cli.arguments import PATH, write
+from consensus_lab.cli.arguments import PATH, USUAL_NAME, write
 from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.grading.workbook import writing
 from consensus_lab.language.bad_input import BadInput
@@ -50,7 +50,7 @@ class EditionNumber(click.IntRange):
 
 
 @command_with_examples("problems paxos who-wins --count 6", "problems --list")
-@click.argument("names", nargs=-1, metavar="[CHAPTER|KIND]...")
+@click.argument("names", nargs=-1, metavar="[CHAPTER|KIND]...", type=USUAL_NAME)
 @click.option(
     "--seed", help="Random seed (default: a new one). The same seed gives the same problems, so keep it secret."
 )

@@ -11,6 +11,7 @@ from pathlib import Path
 import click
 
 from consensus_lab.cli import command_with_examples
+from consensus_lab.cli.arguments import USUAL_NAME
 from consensus_lab.kernel.cast import cast_words
 from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.kernel.trace import read_parameters
@@ -25,7 +26,7 @@ from consensus_lab.scenarios.user_files import suggest
 
 
 @command_with_examples("scenarios", "scenarios zab", "scenarios --json")
-@click.argument("protocol", required=False)
+@click.argument("protocol", type=USUAL_NAME, required=False)
 @click.option(
     "--json",
     "as_json",

@@ -24,6 +24,7 @@ from consensus_lab.cli.arguments import (
     POSITIVE,
     PROCESSOR_TIME,
     SECONDS,
+    USUAL_NAME,
     OutputFile,
     assignment_from,
     assignment_options,
@@ -151,7 +152,7 @@ def bounds(target: str, parameters: str, states: int, seconds: float, **options:
 
 
 @command.subcommand("Test a protocol's known wrong answers.", "sweep mutants paxos", "sweep mutants paxos --search")
-@click.argument("protocol_name", metavar="PROTOCOL")
+@click.argument("protocol_name", metavar="PROTOCOL", type=USUAL_NAME)
 @click.option("--search", is_flag=True, help="Catch the wrong answers by model checking instead of with their stories.")
 @click.option("--crashes", type=COUNT, default=1, help="Maximum number of crashes for --search (default: 1).")
 @click.option("--losses", type=COUNT, default=0, help="Maximum number of lost messages for --search (default: 0).")

@@ -33,6 +33,7 @@ from consensus_lab.language.sentences import in_paragraphs, language, translated
 from consensus_lab.scenarios.descriptor import gives_way
 from consensus_lab.scenarios.user_files import nearest, read_text
 from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.scenarios.usual_names import protocol_called
 
 PACKAGE = Path(consensus_lab.__file__).parent
 HOMES = (PACKAGE / "_lessons", PACKAGE.parent / "lessons")
@@ -477,6 +478,9 @@ def find_lesson(name: str) -> Lesson:
     users_lesson = lesson_in(Path(name))
     if users_lesson is not None:
         return users_lesson
+    for lesson in known:
+        if protocol_called(wanted) in names_of(lesson):  # an abbreviation, such as 2pc
+            return lesson
 
     if os.path.isdir(name):
         raise BadInput(f"{name} has no exercise.py with tests: 'consensus-lab new lesson NAME' creates a lesson")

@@ -220,6 +220,7 @@ class Protocol:
 
     name: str
     title: str = ""  # the title of its free board, which is a cast without a script for the viewer to play with
+    abbreviations: Texts = ()  # the short names that commands accept for it, such as "2pc"
     chapter: str = ""  # the heading of its stories on the start page; several protocols may share one
     order: int = 1_000  # its place among the protocols
     module: str = ""  # a reference to the module with `cast` and `messages`, if that is not the package itself

@@ -14,6 +14,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import translated
 from consensus_lab.scenarios.descriptor import from_toml
 from consensus_lab.scenarios.user_files import suggest
+from consensus_lab.scenarios.usual_names import protocol_called
 from consensus_lab.steps.files import Arrow, Diagram, Step, steps_of
 
 
@@ -134,6 +135,8 @@ def unit_named(name: str) -> Unit:
     known = units()
     by_name = {unit.whole_lesson.short: unit for unit in reversed(known) if unit.whole_lesson}
     by_name |= {unit.name: unit for unit in known}
+    if name not in by_name:
+        name = protocol_called(name)
     if name not in by_name:
         raise BadInput(f"there is no unit {name!r}; {suggest(name, by_name)}")
     return by_name[name]

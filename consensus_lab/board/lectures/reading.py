@@ -26,6 +26,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.narration import BadPoll, Poll, read_poll
 from consensus_lab.scenarios.releases import current_release, read_release
 from consensus_lab.scenarios.user_files import nearest, read_text, suggest, whole_number
+from consensus_lab.scenarios.usual_names import spelled_out
 
 FORMAT = 4
 FIRST_LINE = f"consensus-lab lecture {FORMAT}"
@@ -117,8 +118,11 @@ def at_line(path: Path, line: int) -> Iterator[None]:
 def load_lecture(name: str) -> Lecture:
     """Read a lecture by its name, with or without ``lecture/``, or by the path of its file. Raises BadInput."""
     known = lecture_files()
-    if f"lecture/{name}" in known:
-        name = f"lecture/{name}"
+    full_name = "lecture/" + name.removeprefix("lecture/")
+    if full_name in known:
+        name = full_name
+    elif spelled_out(full_name) in known:
+        name = spelled_out(full_name)
     if name not in known and not name.lower().endswith(SUFFIXES):
         similar = tr(" or ").join(nearest(name, known))
         if similar:
