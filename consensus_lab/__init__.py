@@ -1,11 +1,27 @@
 """Consensus protocols to read, step, break and run: 2PC, 3PC, Paxos, leader election, ZAB, ZooKeeper.
 
-This module holds the version and imports no layer, so each layer can be used without the ones above it. It is the first
-code of ours in every command and in every child process, so it also keeps Ctrl-C from printing a traceback, and a
-user's files from replacing standard modules.
+Run Paxos, crash an acceptor on the way, and read the outcome:
 
-PYTEST_DONT_REWRITE: the package has a plugin for pytest, which would else warn if it was imported before pytest ran.
+    >>> from consensus_lab.protocols import paxos
+    >>> from consensus_lab.sim import Crash, World
+    >>> from consensus_lab.sim.pickers import Seeded, play
+    >>> world = World.of(paxos.cast(proposers=1))
+    >>> world = play(world, Seeded(1), steps=5)[-1].world
+    >>> world = world.take(Crash("a1"))
+    >>> world = play(world, Seeded(1))[-1].world
+    >>> sorted((decision.node, decision.value) for decision in world.decisions)
+    [('l1', 'red'), ('l2', 'red')]
+
+The command `consensus-lab play` shows such runs, and `consensus-lab site` opens the course with its manual.
+
+PYTEST_DONT_REWRITE
 """
+
+# The docstring's last word keeps pytest from warning if this package, which has a plugin for it, was imported earlier.
+#
+# This module imports no layer, so each layer can be used without the ones above it. It is the first code of ours in
+# every command and in every child process, so it also keeps Ctrl-C from printing a traceback, and a user's files from
+# replacing standard modules.
 
 import os
 import sys

@@ -1,13 +1,16 @@
 """The declared API exists, and has all that users are shown or given to start from."""
 
 import ast
+import doctest
 import importlib
 import inspect
+import pydoc
 import re
 from collections.abc import Iterator
 
 import pytest
 
+import consensus_lab
 from consensus_lab import kernel
 from consensus_lab.site import reference
 from consensus_lab.site.reference import declared, public_names
@@ -86,3 +89,13 @@ def test_type_checkers_take_each_public_name_for_public():
         borrowed = {alias.name for node in imports for alias in node.names if alias.asname is None}
         hidden += [f"{module}.{name}" for name in names if name in borrowed - set(getattr(found, "__all__", ()))]
     assert hidden == []
+
+
+def test_the_example_in_the_packages_help_runs_uses_public_names_and_stands_in_the_manual():
+    assert doctest.testmod(consensus_lab) == (0, 8)
+    lines = [example.source for example in doctest.DocTestParser().get_examples(consensus_lab.__doc__)]
+    assert list(private_imports("".join(lines))) == []
+    assert lines[-1] in pydoc.render_doc(consensus_lab)
+    for folder in ("pages", "zh"):
+        page = (REPO / "site" / folder / "public-api.md").read_text("utf-8")
+        assert all(line.strip() in page for line in lines)
