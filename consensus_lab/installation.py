@@ -72,6 +72,10 @@ def subject_folders() -> dict[str, Path]:
 
 # -- child processes ---------------------------------------------------------------------------------------------------
 
+_SITE_IN_WHEEL = Path(__file__).resolve().with_name("_site")
+SITE_SOURCES = _SITE_IN_WHEEL if _SITE_IN_WHEEL.is_dir() else _SITE_IN_WHEEL.parents[1] / "site"
+"""The pages of the course. A wheel has them inside the package, and a student's kit has none."""
+
 CHILD_MAIN = str(Path(__file__).absolute().with_name("child_main.py"))
 
 

@@ -65,13 +65,19 @@ class _Rank(NamedTuple):
     is_no_key_story: bool  # False for the few stories that a lecture needs, so these win a tie
 
 
+def search_words(typed: str) -> list[str]:
+    """Split a query at spaces and brackets, and between Latin and Chinese, which people type without a space."""
+    text = unicodedata.normalize("NFKC", typed).casefold()
+    return re.findall(r"[\u2e80-\u9fff]+|[^\s()\u2e80-\u9fff]+", text)
+
+
 def search(typed: str, texts: Mapping[str, str]) -> list[str]:
     """Search stories and free boards for the typed words, and return the names of the matches, the best first.
 
     `texts` has the text to search for each name. Every typed word must occur in that text, or in the keywords
     (`topics`) that list the name.
     """
-    words = unicodedata.normalize("NFKC", typed).casefold().split()
+    words = search_words(typed)
     all_topics = topics()
     important = key_stories()
     ranks: dict[str, _Rank] = {}

@@ -12,13 +12,14 @@ from functools import cache
 from pathlib import Path
 from typing import Any, TypeVar
 
+from consensus_lab.installation import SITE_SOURCES
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import language
 from consensus_lab.scenarios.user_files import read_text
 
 PACKAGE = Path(__file__).resolve().parents[1]
 REPOSITORY = PACKAGE.parent
-SOURCES = PACKAGE / "_site" if (PACKAGE / "_site").is_dir() else REPOSITORY / "site"
+SOURCES = SITE_SOURCES
 Result = TypeVar("Result")
 
 

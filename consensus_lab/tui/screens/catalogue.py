@@ -11,9 +11,11 @@ from consensus_lab.board.lectures.reading import load_lecture
 from consensus_lab.board.tour import TOUR, tour_scenario
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.language.typed_commands import runnable
 from consensus_lab.scenarios.chapters import key_stories, listed_stories, search
 from consensus_lab.scenarios.free.boards import free_boards
 from consensus_lab.scenarios.scenario import load_scenario
+from consensus_lab.tui.screens.chapter_terms import chapter_title, term_in
 from consensus_lab.tui.screens.dialog import Entries, SearchDialog
 
 
@@ -47,9 +49,24 @@ class Catalogue(SearchDialog):
         self.call_after_refresh(self.options.scroll_to_highlight, top=True)
 
     def matches(self, typed: str) -> Entries:
-        """Search the titles, both translated and in English. Search the summaries only if no title matches."""
+        """What can be opened, below the name of the chapter that explains a term among the typed words.
+
+        If nothing has all the words, we look for that term alone, and then for the protocol of its chapter.
+        """
         if not typed.strip():
             return self.entries
+        found = self._entries_with(typed)
+        term = term_in(typed)
+        if term is None:
+            return found
+        found = found or self._entries_with(term.text)
+        if not found and term.page in free_boards():
+            found = self._entries_with(term.page)
+        chapter = tr("Chapter on the site: {title} (consensus-lab site)", title=chapter_title(term.page))
+        return [(runnable(chapter), None), *found]
+
+    def _entries_with(self, typed: str) -> Entries:
+        """Search the titles, both translated and in English. Search the summaries only if no title matches."""
         lessons = {name: tr("Lesson: {title}", title=title) for name, title in self._lessons.items()}
         found_lessons = [(f"  {self._lessons[name]}", name) for name in search(typed, lessons)]
         # An entry without a name is a heading.
