@@ -5,6 +5,8 @@ A *free board* is a cast (a set of nodes) without a script, on which the viewer 
 
 from __future__ import annotations
 
+import re
+from collections import Counter
 from collections.abc import Collection
 from typing import NamedTuple
 
@@ -12,7 +14,7 @@ from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import cast_words
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.language.sentences import tr
+from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import RECIPE, make_cast, recast, settings_of
 from consensus_lab.scenarios.descriptor import FreeBoard, descriptor, descriptor_of, descriptors
 from consensus_lab.scenarios.free.offered import MOST, experiments_of
@@ -164,6 +166,26 @@ def variants(cast: Cast) -> list[str]:
         if parameter in current:
             settings += [f"{parameter}={value}" for value in values if value != current[parameter]]
     return settings
+
+
+def titles_of_values(cast: Cast, parameter: str) -> dict[str, str]:
+    """The title of the variant that each value of a parameter would give this cast, without what it assumes.
+
+    A value is left out if no title depends on it, as with a number of proposers.
+    """
+    if not title_of_variant(cast):
+        return {}
+    current = dict(cast_words(settings_of(cast)))
+    titles: dict[str, str] = {}
+    for required, title in descriptor_of(cast).variant_titles.items():
+        settings = dict(read_parameters(required))
+        value = settings.pop(parameter, None)
+        if value is not None and settings.items() <= current.items():
+            titles.setdefault(value, translated(title))
+    names = {value: re.split("[:：]", title)[0] for value, title in titles.items()}
+    # Several variants may be called "Raft, broken". Only their whole titles tell them apart.
+    counts = Counter(names.values())
+    return {value: name if counts[name] == 1 else titles[value] for value, name in names.items()}
 
 
 def _parameter_for_size(cast: Cast, nodes: int) -> dict[str, str]:

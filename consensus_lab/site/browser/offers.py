@@ -15,7 +15,7 @@ from consensus_lab.presentation.facts import Names
 from consensus_lab.presentation.labels import label_of
 from consensus_lab.scenarios.catalogue import settings_of
 from consensus_lab.scenarios.descriptor import nearest_descriptor
-from consensus_lab.scenarios.free.boards import anew, size_of, variants
+from consensus_lab.scenarios.free.boards import anew, size_of, titles_of_values, variants
 from consensus_lab.scenarios.free.experiments import experiments, newcomer
 from consensus_lab.scenarios.free.typed import examples_in, receivers, sole_receiver
 from consensus_lab.sim import Choice, World, WorldStep
@@ -122,7 +122,8 @@ def experiments_in(start: World, steps: Sequence[WorldStep]) -> Json:
 def settings_for(cast: Cast) -> Json:
     """Return the settings that the reader can choose for a new run: the number of nodes, and the protocol's variants.
 
-    Under "variants", each parameter has a list of its values, with the current one first.
+    Under "variants", each parameter has a list of its values, with the current one first. Under "titles", it has the
+    words for those values that stand for a variant of their own.
     """
     free_cast = anew(cast).cast  # the cast of a new run of the same protocol, without a script
     size = size_of(free_cast)
@@ -131,7 +132,8 @@ def settings_for(cast: Cast) -> Json:
     for variant in variants(free_cast):
         parameter, _, value = variant.partition("=")
         values_by_parameter.setdefault(parameter, [current_values[parameter]]).append(value)
-    return {"size": size._asdict() if size else None, "variants": values_by_parameter}
+    titles = {parameter: titles_of_values(free_cast, parameter) for parameter in values_by_parameter}
+    return {"size": size._asdict() if size else None, "variants": values_by_parameter, "titles": titles}
 
 
 def _message_entry(envelope: Envelope) -> Json:

@@ -12,7 +12,7 @@ from consensus_lab.kernel import Address, Cast, Links
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import settings_of
-from consensus_lab.scenarios.free.boards import anew, size_of, variants
+from consensus_lab.scenarios.free.boards import anew, size_of, titles_of_values, variants
 from consensus_lab.scenarios.free.experiments import Experiment, experiments, in_vain, newcomer, typed
 from consensus_lab.scenarios.free.typed import LONGEST, cleaned, examples_in, receivers, sole_receiver
 from consensus_lab.sim import Cut, Delay, Deliver, Duplicate, Heal, World
@@ -226,7 +226,11 @@ def settings(model: BoardModel) -> Menu:
     words = ", ".join(word for word, value in settings_of(cast).items() if value is not None)
     title = tr("Start over with NAME=VALUE. The names: {words}", words=words)
     own = Line(title, [], read=lambda text, _: _anew_with(cast, text), examples=variants(cast)[:2])
-    entries = [Offer(text, partial(_anew_with, cast, text)) for text in variants(cast)]
+    entries = []
+    for setting in variants(cast):
+        parameter, _, value = setting.partition("=")
+        label = titles_of_values(cast, parameter).get(value, setting)
+        entries.append(Offer(label, partial(_anew_with, cast, setting)))
     return Menu(tr("Start over with which setting?"), [*entries, Offer(tr("type your own …"), lambda: own)])
 
 

@@ -60,11 +60,11 @@
   }
 
   class Anew {
-    constructor(laboratory, { size, variants }) {
+    constructor(laboratory, { size, variants, titles = {} }) {
       const counts = size && Array.from({ length: size.most - size.least + 1 }, (_, index) => String(size.least + index));
       this.usual = size?.count;
       this.nodes = size && choice("nodes", counts);
-      this.variants = Object.entries(variants).map(([word, values]) => choice(word, values));
+      this.variants = Object.entries(variants).map(([word, values]) => choice(word, values, titles[word]));
       this.box = lab.element("div", "lab-row lab-anew");
       if (size) this.box.append(labelled(SETTINGS[size.word] || lab.tr("Nodes"), this.nodes));
       const start = () => laboratory.anew(this.nodes && Number(this.nodes.value), this.variants.filter((field) => field.selectedIndex).map(({ name, value }) => `${name}=${value}`));
@@ -91,9 +91,9 @@
     }
   }
 
-  function choice(name, values) {
+  function choice(name, values, titles = {}) {
     const made = Object.assign(lab.element("select"), { name });
-    made.append(...values.map((value) => new Option(VALUES[`${name}=${value}`] ?? value, value)));
+    made.append(...values.map((value) => new Option(VALUES[`${name}=${value}`] ?? titles[value] ?? value, value)));
     return made;
   }
 
