@@ -354,7 +354,7 @@ def _log_column(logs: Logs, rows: tuple[Address, ...]) -> tuple[Column, dict[Add
         ellipsis = " …" if index < last_index else ""
         chips[node] = chip._replace(text=f"[{index}] {chip.text}{ellipsis}")
     foot = Chip(tr("differ"), "amber") if differing_indexes else Chip()
-    return Column(Chip(logs.name, "grey"), foot), chips
+    return Column(Chip(tr("its disk holds"), "grey"), foot), chips
 
 
 def role_of(process: Process) -> str:

@@ -1,5 +1,6 @@
 """A user's protocol gets a board without a line of code, and a mistake in its own board stops nothing."""
 
+from dataclasses import dataclass, field
 from pathlib import Path
 
 import pytest
@@ -8,8 +9,10 @@ from click.testing import CliRunner
 import consensus_lab.cli
 from consensus_lab.board.style import default_board
 from consensus_lab.cli import main
+from consensus_lab.kernel import Cast, Process, message, upon
 from consensus_lab.protocols import two_phase_commit
 from consensus_lab.sim import World
+from consensus_lab.sim.pickers import Seeded, play
 from tests.board.test_after_faults import free
 
 TEMPLATE = (Path(consensus_lab.cli.__file__).parent / "templates" / "protocol" / "protocol.py.txt").read_text("utf-8")
@@ -73,3 +76,26 @@ def test_the_whole_legend_of_a_board_is_printed_once(rounds):
     text = rounds(f"def board(view): return Board({{}}, Tree({{('a',): Item(Chip('x'))}}), legend={legend})\n")
     assert text.count("Legend: filled box: elected; * has asked for votes") == 1
     assert "Legend" not in rounds()
+
+
+def test_the_column_of_the_disk_is_not_named_like_the_field_that_it_restores():
+    @message
+    class Item:
+        seq: int
+        value: int
+
+    @dataclass
+    class Server(Process):
+        pending: list = field(default_factory=list)
+
+        @upon(Item)
+        def store(self, item, ctx):
+            ctx.force(item)
+            self.restore(item)
+
+        def restore(self, item):
+            self.pending.append(item)
+
+    start = World.of(Cast("mine", {"s1": Server(), "s2": Server()}, requests=(("s1", Item(1, 7)),)))
+    columns = default_board(play(start, Seeded(1))[-1].world).body.columns
+    assert [column.head.text for column in columns.values()] == ["pending", "its disk holds"]
