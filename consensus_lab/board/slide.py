@@ -48,6 +48,8 @@ class Arrow(NamedTuple):
     is_surplus: bool = False  # it is an answer that no tally counts, because the others were already enough
     is_faint: bool = False  # it is no part of the round's main event, so it may be left out if there is no room
     sent: Sent = "now"
+    plain_label: str = ""  # the label that the token has from its class, unlike a later remark such as "delayed:"
+    shorter_tokens: tuple[Chip, ...] = ()  # these stand in for the token on a line that is too short, the best first
 
     @property
     def technical_name(self) -> str:

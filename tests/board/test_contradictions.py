@@ -19,7 +19,8 @@ def tally_at(scene, node):
 
 def test_a_commit_in_flight_does_not_look_like_a_write():
     arrows = deck("zab/commits-in-the-queue").scene(5, details=True).arrows
-    assert {arrow.to: (arrow.token.label, arrow.token.text) for arrow in arrows} == {
+    plain_tokens = {arrow.to: arrow.shorter_tokens[-1] for arrow in arrows}
+    assert {node: (token.label, token.text) for node, token in plain_tokens.items()} == {
         "n1": ("", "store 1.2"),
         "n2": ("commit", "1.2"),
     }

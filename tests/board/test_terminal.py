@@ -335,7 +335,7 @@ def test_the_second_row_names_the_variant_and_row_22_has_the_one_sentence():
     text = draw(slide, 80, 24, keys="q").plain()
     assert text.splitlines()[1] == " (broken)"
     assert text.splitlines()[21] == " The headline."
-    details = ("A sentence.", "The narration.", "A note.", "[stored]", "(?) Ping 1")
+    details = ("A sentence.", "The narration.", "A note.", "[stored]")
     assert not any(words in text for words in details)
     text = draw(slide_of(replace(scene, details=True, arrows=(message("n1", "n2"),))), 80, 24, keys="q").plain()
     assert all(words in text for words in details)

@@ -21,6 +21,7 @@ from consensus_lab.board.focus.event import (
     without_leftovers,
 )
 from consensus_lab.board.focus.highlights import with_few_highlights, with_quiet_absentees, without_pencils_on_nodes
+from consensus_lab.board.focus.names import with_technical_names
 from consensus_lab.board.focus.network import with_calm_network
 from consensus_lab.board.focus.words import with_few_words
 from consensus_lab.board.scenes import shown_with
@@ -78,6 +79,7 @@ def focused(scene: Scene, occasion: Occasion) -> Scene:
         (is_only_watched, partial(without_leftovers, narration=occasion.narration)),
         (is_only_watched, with_calm_network),
         (is_brief, partial(with_bystanders, texts=[occasion.sentence, *occasion.question])),
+        (scene.details, with_technical_names),
     ]
     for applies, adjust in adjustments:
         if applies:

@@ -425,4 +425,4 @@ def _arrow_without_ends(message: Any) -> Arrow:
     token = token_of(message, name, label)
     speech = speech_of(message, label)
     arrow = Arrow("", "", label, name, "flying", slot, type(message), token, speech, is_routine=is_heartbeat(message))
-    return arrow._replace(is_always_drawn=bool(getattr(message, "is_always_drawn", False)))
+    return arrow._replace(is_always_drawn=bool(getattr(message, "is_always_drawn", False)), plain_label=token.label)

@@ -264,6 +264,9 @@ class Traffic:
                 placed = Token(piece, share, shift)
                 self._taken.append(placed.box_on(line.way))
                 return placed
+        if arrow.shorter_tokens:
+            shorter = arrow._replace(token=arrow.shorter_tokens[0], shorter_tokens=arrow.shorter_tokens[1:])
+            return self._place_token(line._replace(arrow=shorter), may_cover)
         return None
 
     def _draw_message(self, line: Line, number: int, placed: Token | None) -> None:

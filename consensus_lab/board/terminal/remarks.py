@@ -10,7 +10,6 @@ from consensus_lab.board.slide import FAILURE, Scene
 from consensus_lab.board.terminal.canvas import Line, Span, centered, colored, length_of
 from consensus_lab.board.terminal.fitting import abridged
 from consensus_lab.board.terminal.shapes import labeled
-from consensus_lab.board.terminal.wires import token_text
 from consensus_lab.board.text import width_of, wrapped
 
 MOST_LEGEND_LINES = 2
@@ -38,6 +37,16 @@ def news_of_network(scene: Scene, width: int, is_torn: bool) -> list[Line]:
     return [centered([badge], width) for badge in badges]
 
 
+def alarm_lines(scene: Scene, width: int) -> list[Line]:
+    """The banner that reports a violated invariant."""
+    is_loud = not scene.has_old_alarm
+    lines = []
+    for text in _evenly_wrapped(scene.drawn_alarm, width - 2):
+        alarm = Span(text, FAILURE, bold=is_loud, filled=is_loud)
+        lines.append(centered([alarm], width, padding=alarm))
+    return lines
+
+
 def remarks_of(scene: Scene, footnotes: str, width: int, room: int, is_torn: bool) -> list[Line]:
     """The lines below a body. The note and the legend get what the others leave of `room`.
 
@@ -47,10 +56,7 @@ def remarks_of(scene: Scene, footnotes: str, width: int, room: int, is_torn: boo
     if not is_torn and not scene.new_cuts:
         tone_of_cuts = "grey" if scene.has_old_cuts or scene.repairs else FAILURE
         warnings += paragraph(cuts_in_words(scene), width, tone_of_cuts, bold=tone_of_cuts == FAILURE)
-    is_loud = not scene.has_old_alarm
-    for text in _evenly_wrapped(scene.drawn_alarm, width - 2):
-        alarm = Span(text, FAILURE, bold=is_loud, filled=is_loud)
-        warnings.append(centered([alarm], width, padding=alarm))
+    warnings += alarm_lines(scene, width)
 
     lines = paragraph(footnotes, width, "grey")
     note = scene.board.note
@@ -64,12 +70,7 @@ def remarks_of(scene: Scene, footnotes: str, width: int, room: int, is_torn: boo
 
 
 def _legend_entries(scene: Scene) -> Iterator[Line]:
-    """The technical name of each token, and the meaning of the boxes, those in sight first."""
-    labels: dict[str, dict[str, None]] = {}
-    for arrow in scene.arrows:
-        labels.setdefault(token_text(arrow), {})[arrow.label] = None
-    for token, texts in labels.items():
-        yield [Span(token, bold=True), Span(" " + ", ".join(texts), "grey")]
+    """The meaning of the boxes, those in sight first."""
     looks_in_sight = {chip.look for chip in chips_of(scene)}
     for chip in sorted(scene.board.legend, key=lambda chip: chip.look not in looks_in_sight):
         left, right = tuple(FLAT[chip.look])

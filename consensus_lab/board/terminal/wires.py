@@ -116,15 +116,16 @@ def token_text(arrow: Arrow) -> str:
 
 def _token_texts(arrow: Arrow) -> list[str]:
     """A token, and shorter ones for a short line. No word is cut, so the last resort is the bare line."""
-    without_label = arrow._replace(token=arrow.token._replace(label=""))
-    return list(dict.fromkeys([token_text(arrow), token_text(without_label), ""]))
+    texts = []
+    for token in (arrow.token, *arrow.shorter_tokens):
+        texts += [token_text(arrow._replace(token=chip)) for chip in (token, token._replace(label=""))]
+    return list(dict.fromkeys([*texts, ""]))
 
 
 def token_width(arrow: Arrow, room: int) -> int:
-    """The width of a token. It gives up its label if that makes it wider than `room`."""
-    whole, *shorter = _token_texts(arrow)
-    has_shorter_words = len(shorter) > 1
-    return width_of(shorter[0] if width_of(whole) > room and has_shorter_words else whole)
+    """The width of the best token that fits into `room`, or else of the last one that has words."""
+    widths = [width_of(text) for text in _token_texts(arrow) if text] or [0]
+    return next((width for width in widths if width <= room), widths[-1])
 
 
 def _between(start: int, stop: int) -> range:

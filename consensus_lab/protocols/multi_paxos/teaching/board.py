@@ -517,9 +517,16 @@ def _thought_on_taking_over(address: Address, leader: Server) -> Thought | None:
     if address in sources and all(vote.command == command for vote in votes):
         text = "I lead now. I once voted for {command}, so I propose it again."
         return Thought(address, tr(text, command=in_short(command)))
-    if any(vote.command != command for vote in votes):
-        text = "{who}'s promise has the newest vote, {command}, so I propose that."
-        return Thought(address, tr(text, who=sources[0], command=in_short(command)))
+    rivals = [vote for vote in votes if vote.command != command]
+    if rivals:
+        text = tr(
+            "{who}'s vote in {ballot} beats the one in {lower}: I propose {command}.",
+            who=sources[0],
+            ballot=brief(votes[-1].ballot),
+            lower=brief(rivals[-1].ballot),
+            command=in_short(command),
+        )
+        return Thought(address, text)
     text = "{who}'s promise reports a vote for {command}, so I must propose that."
     return Thought(address, tr(text, who=sources[0], command=in_short(command)))
 

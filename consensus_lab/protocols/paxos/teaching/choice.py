@@ -115,10 +115,12 @@ def _reason_to_adopt(choice: Choice, highest: Accept) -> str:
             continue
         if vote.ballot < highest.ballot and vote.value != highest.value:
             return tr(
-                "{who}'s {value} has a higher ballot than {rival}'s {other}, "
+                "{who}'s {value} in {ballot} beats {rival}'s {other} in {lower}, "
                 "so I take {value}.",
                 who=choice.reporters[0],
                 value=value,
+                ballot=brief(highest.ballot),
+                lower=brief(vote.ballot),
                 rival=node,
                 other=brief(vote.value),
             )

@@ -57,7 +57,7 @@ def test_the_tally_is_in_servers_weights_or_groups():
 
 
 def test_a_server_says_which_field_has_changed_its_vote():
-    assert decisive("longer-log-wins").thought.text == "n2's log is newer than mine, so I vote for n2."
+    assert decisive("longer-log-wins").thought.text == "n2's log ends at 1.9 and mine at 1.4, so I vote for n2."
     assert decisive("epoch-before-length").thought.text.startswith("n2 is in epoch 3 and I am only in 2")
 
 
@@ -91,12 +91,12 @@ def test_no_frame_leaves_out_a_follower_that_has_joined():
 @pytest.mark.parametrize(
     ("story", "at", "node", "words"),
     [
-        ("vote-of-an-earlier-round", 5, "n1", "ignore votes from earlier rounds"),
+        ("vote-of-an-earlier-round", 5, "n1", "ignore this vote from round 1"),
         ("welcome-of-an-earlier-connection", 8, "n1", "my old connection"),
-        ("joins-only-its-own-round", 5, "n1", "ignore answers from other rounds"),
+        ("joins-only-its-own-round", 5, "n1", "ignore these answers from round 2"),
         ("nobody-answers", 3, "n2", "don't reply"),
         ("largest-id-wins", 1, "n1", "I go by the id"),
-        ("vote-of-an-earlier-round", 6, "n3", "I join that round"),
+        ("vote-of-an-earlier-round", 6, "n3", "from round 2. I join it"),
         ("leader-lost", 4, "n2", "comes too late"),
         ("leader-lost", 6, "n2", "no connection to n3"),
         ("two-leaders", 6, "n3", "Enough votes have reached me"),

@@ -43,9 +43,9 @@ def test_the_true_table_stays_unless_a_proposer_adopts_a_single_doubtful_vote(st
 @pytest.mark.parametrize(
     ("story", "at", "node", "text"),
     [
-        ("race-with-promises", 7, "a2", "I reject this, because I have promised p2's higher ballot."),
+        ("race-with-promises", 7, "a2", "I reject 1.p1, because I promised the higher ballot 1.p2."),
         ("all-learners", 5, "p1", "a1's promise comes late. I have enough, from a2 and a3."),
-        ("learner-asks", 10, "p1", "a2's promise is for an older ballot of mine, so I ignore it."),
+        ("learner-asks", 10, "p1", "a2's promise is for 1.p1, but I am in 2.p1, so I ignore it."),
         ("nack", 6, "p1", "I have waited too long for a result, so I begin ballot 4.p1."),
     ],
 )
@@ -171,7 +171,7 @@ def test_a_lapse_of_memory_is_marked_when_it_happens(story, at, node, lapse):
 
 
 def test_a_proposer_credits_each_vote_to_the_acceptor_that_reported_it():
-    assert boards("highest-wins")[12].thought.text == "a2's blue has a higher ballot than a1's red, so I take blue."
+    assert boards("highest-wins")[12].thought.text == "a2's blue in 1.p2 beats a1's red in 1.p1, so I take blue."
     assert boards("vote-without-promise")[7].thought.text == "a3 reported a vote for red, so I propose red."
 
 

@@ -15,7 +15,7 @@ from consensus_lab.scenarios.scenario import load_scenario
         ("disruptive-server", 6, "s5", "s1 sent that in term 1. I am in term 4"),
         ("snapshot", 4, "s1", "a snapshot replaces my log up to index 3"),
         ("check-quorum", 4, "s1", "No majority has answered"),
-        ("leader-stays", 5, "s1", "but I go on leading"),
+        ("leader-stays", 5, "s1", "my term 1, but I still lead"),
     ],
 )
 def test_a_server_gives_its_reason(story, at, thinker, words):

@@ -137,7 +137,7 @@ def test_no_leader_lacks_an_uncommitted_write_or_that_of_a_successor(story):
 
 
 def test_the_round_of_an_election_says_why_the_winner_has_won():
-    assert deck("new-leader").scene(3).bubble.text == "n2's log is newer than mine, so I vote for n2."
+    assert deck("new-leader").scene(3).bubble.text == "n2's log ends at 1.2 and mine at 1.1, so I vote for n2."
 
 
 def test_the_four_ways_are_in_one_picture():
@@ -288,7 +288,7 @@ def test_a_commit_is_said_to_have_a_quorum_of_acks_only_if_it_has_one(variant, s
     ("story", "at", "words"),
     [
         ("write-order", 6, "Too few servers follow me"),
-        ("compares-the-logs", 5, "with a newer log"),
+        ("compares-the-logs", 5, "ends at 2.1 and mine only at 1.1"),
         ("keeps-what-it-should-truncate", 6, "but I keep them"),
         ("leaves-out-a-proposal", 6, "which I never got"),
         ("normal", 11, "I count myself"),

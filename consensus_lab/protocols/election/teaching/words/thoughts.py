@@ -90,11 +90,14 @@ def reaction(step: Arrival) -> str | None:
     number = new.logical_clock
     if number > old.logical_clock:
         return tr(
-            "This vote is from round {number}, so I join that round.", number=number
+            "I was in round {own}, but this vote is from round {number}. I join it.",
+            own=old.logical_clock,
+            number=number,
         )
     if heard.election_epoch < number and new.recvset == old.recvset:
         return tr(
-            "I am in round {number}, so I ignore votes from earlier rounds.",
+            "I am in round {number}, so I ignore this vote from round {earlier}.",
+            earlier=heard.election_epoch,
             number=number,
         )
     return None
@@ -205,10 +208,12 @@ def _why_adopted(vote: Vote, own_vote: Vote) -> str:
             "Our logs are equal, but {node} has a higher id. I vote for {node}.",
             node=node,
         )
-    if vote.zxid.counter == 0:
+    if vote.zxid.counter == 0 or own_vote.zxid.counter == 0:
         # Such a zxid is the start of an epoch, which no box of a log shows.
-        return tr("{node}'s history is newer than mine. I vote for {node}.", node=node)
-    return tr("{node}'s log is newer than mine, so I vote for {node}.", node=node)
+        text = "{node}'s zxid is {zxid} and mine only {own}, so I vote for {node}."
+    else:
+        text = "{node}'s log ends at {zxid} and mine at {own}, so I vote for {node}."
+    return tr(text, node=node, zxid=str(vote.zxid), own=str(own_vote.zxid))
 
 
 def _thought_of_a_kept_vote(peers: Mapping[Address, Elector]) -> Thought | None:
@@ -241,5 +246,6 @@ def _why_kept(own_vote: Vote, rival: Vote) -> str:
             own=own_vote.peer_epoch,
         )
     if own_vote.zxid != rival.zxid:
-        return tr("My history is newer than {node}'s, so I keep my vote.", node=node)
+        text = "My zxid is {own} and {node}'s only {zxid}, so I keep my vote."
+        return tr(text, node=node, zxid=str(rival.zxid), own=str(own_vote.zxid))
     return tr("{node} has an equal log and a lower id, so I keep my vote.", node=node)

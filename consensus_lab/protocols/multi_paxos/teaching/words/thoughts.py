@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from consensus_lab.kernel.display import brief
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import Arrival
 from consensus_lab.protocols.multi_paxos import messages as m
@@ -14,7 +15,9 @@ from consensus_lab.protocols.paxos.teaching.words.thoughts import reason_to_reje
 def reaction(step: Arrival) -> str | None:
     """The receiver's thought about a step. None if the picture needs none."""
     match step.message:
-        case m.Prepare(ballot) if step.refusal and ballot < step.old.promised:
+        case m.Prepare(ballot) | m.Accept(ballot) if (
+            step.refusal and ballot < step.old.promised
+        ):
             return reason_to_reject(ballot, step.old.promised)
         case m.Promise(ballot) if step.old.leads and ballot == step.old.ballot:
             text = "{who}'s promise comes late. I already have enough."
@@ -29,7 +32,10 @@ def reaction(step: Arrival) -> str | None:
             return _on_reply(step)
         case m.Commit() | m.Confirm() | Nack() if _is_deposed(step):
             return tr(
-                "{who} tells me of a newer ballot, so I stop leading.", who=step.sender
+                "{who} tells me of ballot {ballot}. Mine is {own}, so I stop leading.",
+                who=step.sender,
+                ballot=brief(step.new.seen),
+                own=brief(step.old.ballot),
             )
         case m.Commit():
             return _on_commit(step)

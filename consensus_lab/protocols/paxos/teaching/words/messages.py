@@ -78,7 +78,11 @@ def _prepare_speech(_: Prepare) -> str:
     return tr("Promise to reject ballots lower than mine. Have you voted?")
 
 
-shown(Prepare, token=lambda _: Chip(tr("promise?"), "violet"), speech=_prepare_speech)
+def _prepare_token(prepare: Prepare) -> Chip:
+    return Chip(tr("promise {ballot}?", ballot=brief(prepare.ballot)), "violet")
+
+
+shown(Prepare, token=_prepare_token, speech=_prepare_speech)
 
 
 def _promise_label(promise: Promise) -> str:
@@ -118,7 +122,11 @@ def _nack_label(nack: Nack) -> str:
 
 
 def _nack_speech(nack: Nack) -> str:
-    return tr("No. I have promised {who}'s higher ballot.", who=nack.promised.proposer)
+    return tr(
+        "I reject {ballot}, because I have promised {promised}.",
+        ballot=brief(nack.ballot),
+        promised=brief(nack.promised),
+    )
 
 
 shown(
@@ -131,6 +139,14 @@ shown(
 # -- phase 2 and learning --------------------------------------------------------------
 
 
+def _accept_token(accept: Accept) -> Chip:
+    """The value, with the ballot that its receiver compares with a promise."""
+    token = _value_token(accept)
+    if isinstance(accept.value, frozenset):
+        return token
+    return token._replace(text=f"{brief(accept.ballot)}, {token.text}")
+
+
 def _accept_speech(accept: Accept) -> str:
     if isinstance(accept.value, frozenset):
         return tr("Store these votes.")
@@ -140,7 +156,7 @@ def _accept_speech(accept: Accept) -> str:
 shown(
     Accept,
     on_arrow=lambda accept: _label(accept, accept.value),
-    token=_value_token,
+    token=_accept_token,
     speech=_accept_speech,
 )
 

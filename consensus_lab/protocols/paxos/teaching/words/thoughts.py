@@ -20,10 +20,12 @@ def reaction(step: Arrival) -> str | None:
             return _on_lower_vote(step.message, step.old.accepted)
         case m.Accept(ballot, value) if step.new.accepted == step.message:
             if ballot < step.old.promised:  # Only a wrong rule accepts it.
-                text = (
-                    "I promised {who} to reject lower ballots, but I vote for {value}."
+                return tr(
+                    "I promised {promised}, but I vote for {value} in {ballot}.",
+                    promised=brief(step.old.promised),
+                    value=brief(value),
+                    ballot=brief(ballot),
                 )
-                return tr(text, who=step.old.promised.proposer, value=brief(value))
         case m.Promise() if step.new == step.old:
             return _on_late_promise(step)
         case m.Overdue() if step.sends(m.Prepare):
@@ -40,8 +42,8 @@ def reaction(step: Arrival) -> str | None:
 
 def reason_to_reject(ballot: m.Ballot, promised: m.Ballot) -> str | None:
     if ballot < promised:
-        text = "I reject this, because I have promised {who}'s higher ballot."
-        return tr(text, who=promised.proposer)
+        text = "I reject {ballot}, because I promised the higher ballot {promised}."
+        return tr(text, ballot=brief(ballot), promised=brief(promised))
     if ballot == promised:
         text = "I have already promised ballot {ballot}, and I reject this request."
         return tr(text, ballot=brief(ballot))
@@ -52,15 +54,24 @@ def _on_lower_vote(vote: m.Accept, earlier: m.Accept) -> str | None:
     """Only a wrong rule votes in a lower ballot than before."""
     if vote.ballot >= earlier.ballot:
         return None
-    text = "I vote for {value}, although I voted for {other} in a higher ballot."
-    return tr(text, value=brief(vote.value), other=brief(earlier.value))
+    return tr(
+        "I vote for {value} in {ballot}, although I voted for {other} in {higher}.",
+        value=brief(vote.value),
+        ballot=brief(vote.ballot),
+        other=brief(earlier.value),
+        higher=brief(earlier.ballot),
+    )
 
 
 def _on_late_promise(step: Arrival) -> str | None:
     proposer = step.old
     if step.message.ballot < proposer.ballot:
-        text = "{who}'s promise is for an older ballot of mine, so I ignore it."
-        return tr(text, who=step.sender)
+        return tr(
+            "{who}'s promise is for {ballot}, but I am in {own}, so I ignore it.",
+            who=step.sender,
+            ballot=brief(step.message.ballot),
+            own=brief(proposer.ballot),
+        )
     if step.message.ballot != proposer.ballot or step.sender in proposer.promises:
         return None  # It is for a forgotten ballot, or it is a duplicate.
     if proposer.promise_quorum.reached(proposer.promises):

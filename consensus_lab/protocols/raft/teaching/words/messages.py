@@ -195,3 +195,5 @@ shown(m.LeaderSilent, on_clock=lambda *_: tr("the shortest election timeout"))
 shown(m.QuorumDue, on_clock=lambda *_: tr("the wait for a majority"))
 shown(m.CatchUpDue, on_clock=lambda *_: tr("the wait for the new server"))
 shown(m.InquiryDue, on_clock=lambda *_: tr("the wait for the missing answers"))
+
+shown(m.Committed, as_decision=lambda done: tr("commits {index}", index=done.index))

@@ -16,18 +16,25 @@ def reaction(step: Arrival) -> str | None:
     if not isinstance(old, Server) or not isinstance(new, Server):
         return None
     if old.leads and new.current_term > old.current_term:
-        if new.leads:
-            text = "{sender} is in the newer term {term}, but I go on leading."
-            return tr(text, sender=step.sender, term=new.current_term)
-        text = "{sender} is in the newer term {term}, so I stop leading."
-        if isinstance(step.message, m.AppendEntriesReply) and not step.message.success:
-            text = "{sender} rejects me as leader: it is in term {term}. I step down."
-        return tr(text, sender=step.sender, term=new.current_term)
+        return _on_newer_term(step, old, new)
     if isinstance(step.message, m.QuorumDue) and old.leads and not new.leads:
         return tr("No majority has answered me for too long, so I stop leading.")
     if isinstance(step.message, m.AppendEntriesReply) and old.leads and new.leads:
         return _conclusion_from_reply(step, old, new)
     return _why_rejected(step, old) if step.refusal else None
+
+
+def _on_newer_term(step: Arrival, old: Server, new: Server) -> str:
+    """What a leader thinks that has heard of a later term."""
+    names = {"sender": step.sender, "term": new.current_term, "own": old.current_term}
+    if new.leads:
+        text = "{sender}'s term {term} is newer than my term {own}, but I still lead."
+        return tr(text, **names)
+    if isinstance(step.message, m.AppendEntriesReply) and not step.message.success:
+        text = "{sender} is in term {term}, and rejects my term {own}. I step down."
+        return tr(text, **names)
+    text = "{sender}'s term {term} is newer than my term {own}, so I stop leading."
+    return tr(text, **names)
 
 
 def _conclusion_from_reply(step: Arrival, old: Server, new: Server) -> str | None:

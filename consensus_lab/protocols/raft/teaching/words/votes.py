@@ -72,6 +72,8 @@ shown(
     speech=_pre_vote_speech,
 )
 
+shown(m.Elected, as_decision=lambda won: tr("wins term {term}", term=won.term))
+
 # -- how a voter compares logs ---------------------------------------------------------
 
 

@@ -28,3 +28,5 @@ shown(
     speech=lambda offer: tr("Here is my state after index {index}.", index=offer.index),
 )
 shown(Unconfirmed, on_clock=lambda *_: tr("the wait for an answer"))
+
+shown(m.Deliver, as_decision=lambda entry: tr("applies {index}", index=entry.index))

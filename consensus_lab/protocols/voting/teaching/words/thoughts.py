@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from consensus_lab.kernel.display import brief
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import Arrival
 from consensus_lab.protocols.voting.acceptors import AcceptsHigher
@@ -15,7 +16,11 @@ def reaction(step: Arrival) -> str | None:
         return None
     vote = step.old.votes[-1]
     if isinstance(step.old, AcceptsHigher) and vote.ballot > proposal.ballot:
-        text = "I voted for {value} in a higher ballot, so I reject {other}."
-    else:
-        text = "I have already voted for {value}, so I reject {other}."
+        return tr(
+            "I voted in the higher ballot {own}, so I reject {value} in {ballot}.",
+            own=brief(vote.ballot),
+            value=proposal.value,
+            ballot=brief(proposal.ballot),
+        )
+    text = "I have already voted for {value}, so I reject {other}."
     return tr(text, value=vote.value, other=proposal.value)

@@ -221,6 +221,9 @@ def _commit_speech(commit: m.COMMIT) -> str:
 shown(m.COMMIT, token=lambda sent: _commit_token(sent.zxid), speech=_commit_speech)
 
 
+shown(m.Txn, as_decision=lambda txn: tr("applies {zxid}", zxid=str(txn.zxid)))
+
+
 def _inform_speech(inform: m.INFORM) -> str:
     return tr("Here is write {zxid}. It is committed.", zxid=str(inform.txn.zxid))
 

@@ -63,7 +63,7 @@ def reaction(step: Arrival) -> str | None:
                     epoch=peer.epoch,
                 )
         case ACKEPOCH() if _rejects_newer_log(step):
-            return tr("I reject a server with a newer log: I might erase its commits.")
+            return _why_it_rejects(step)
         case _ if step.old.leads and not peer.leads and _lacks_followers(step):
             return tr("Too few servers follow me, so I give up as leader.")
     return _objection_of_follower(step, peer)
@@ -112,6 +112,23 @@ def _rejects_newer_log(step: Arrival) -> bool:
     is_dropped = step.sender in leader.handlers and step.sender not in step.new.handlers
     own_history = (leader.current_epoch, leader.history.last_processed)
     return is_dropped and (ack.current_epoch, ack.zxid) > own_history
+
+
+def _why_it_rejects(step: Arrival) -> str:
+    """Name the first of the two numbers in which a follower is ahead of its leader."""
+    leader, ack = step.old, step.message
+    if ack.current_epoch != leader.current_epoch:
+        text = "{node} is in epoch {epoch} and I am only in {own}, so I reject {node}."
+        return tr(
+            text, node=step.sender, epoch=ack.current_epoch, own=leader.current_epoch
+        )
+    text = "{node}'s zxid is {zxid} and mine only {own}, so I reject {node}."
+    return tr(
+        text,
+        node=step.sender,
+        zxid=str(ack.zxid),
+        own=str(leader.history.last_processed),
+    )
 
 
 def _lacks(peer: Peer, zxid: Zxid) -> bool:

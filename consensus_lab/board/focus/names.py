@@ -1,0 +1,34 @@
+"""With details, each arrow carries the name that its message has in the books and in the code, such as PreCommit."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from consensus_lab.board.slide import Arrow, Scene
+from consensus_lab.board.text import width_of
+
+LONGEST_TOKEN = 24
+"""A user's values can be of any length. A wider label is not tried."""
+
+
+def with_technical_names(scene: Scene) -> Scene:
+    return replace(scene, arrows=tuple(map(_named, scene.arrows)))
+
+
+def _named(arrow: Arrow) -> Arrow:
+    """If a line is too short, its token first loses the message's fields. The plain words are the last resort."""
+    name = arrow.technical_name
+    plain = arrow.token
+    if arrow.label.split(" ")[0] == name:
+        without_remark, _, _ = arrow.label.partition(" (")
+        texts = [arrow.label, without_remark, " ".join(without_remark.split(" ")[:2]), name]
+        # Half of a phrase such as "term 2" would say nothing.
+        if not any(letter.isdigit() for letter in texts[2]):
+            del texts[2]
+    else:  # The name alone would hide what matters, such as whether a reply says yes or no.
+        texts = [f"{name} {plain.text}".strip()]
+    # A remark such as "delayed:" stays, but a label that is part of the plain words goes with them.
+    remark = "" if plain.label == arrow.plain_label else plain.label
+    fitting = [text.rstrip(",") for text in dict.fromkeys(texts) if width_of(text) <= LONGEST_TOKEN]
+    token, *shorter = [*(plain._replace(text=text, label=remark) for text in fitting), plain]
+    return arrow._replace(token=token, shorter_tokens=tuple(shorter))
