@@ -78,6 +78,20 @@ def marks() -> dict[str, Mark]:
     }
 
 
+def diagram_marks() -> list[Mark]:
+    """The signs of a sequence diagram."""
+    shared = marks()
+    return [
+        Mark("●─▶─▶", "ink", tr("the same message from each ● to each ▶; the current round is bold")),
+        Mark("○─▶", "ink", tr("a message whose sender has done something else since it left")),
+        *(shared[name] for name in ("refused", "flying", "lost", "down", "paused")),
+        Mark("◷", "ink", tr("a timer has run out")),
+        Mark(PENCIL, "blue", tr("a record has reached the disk")),
+        Mark("→ ←", "ink", tr("a client's request, and the answer to it")),
+        Mark("⋯", "grey", tr("a round whose messages are left out; d draws them")),
+    ]
+
+
 def chips_of(scene: Scene) -> list[Chip]:
     """The chips in the body of a picture that are drawn as boxes."""
     body = scene.board.body

@@ -200,6 +200,7 @@ BOARD_GROUPS: Groups = {
         Key("escape", "story", "esc", "return to the story at the round where you left it"),
     ),
     "Look": (
+        Key("l", "diagram", "l", "switch to the sequence diagram, with a lane for each node, and back"),
         Key("e", "app.change_view", "e", "switch to the step view at this moment of the run, and back"),
         Key("d", "details", "d", "show or hide details: narration, technical names, note and legend"),
         Key("M", "motion", "M", "turn animation on or off"),

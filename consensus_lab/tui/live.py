@@ -30,7 +30,7 @@ from consensus_lab.tui.app import SteppingApp
 from consensus_lab.tui.board.garbage import Collector
 from consensus_lab.tui.board.menus import Menu, Offer, SplitMenu
 from consensus_lab.tui.board.model import BoardModel
-from consensus_lab.tui.board.page import TALL, Listed, key_lines, notices_of, page
+from consensus_lab.tui.board.page import TALL, Listed, diagram_key, key_line, notices_of, page
 from consensus_lab.tui.board.screen import BoardScreen
 from consensus_lab.tui.board.sheet import Sheet
 from consensus_lab.tui.board.what_if import Line
@@ -399,8 +399,7 @@ class LiveBoard(BoardScreen):
         if real is not None:
             sheet.say(escaped(real.failure), width, "red")
             self._add_console(sheet, real, width, height)
-        key_rows = 2 if height >= TALL and real is None else 1
-        return sheet.add(key_lines(self._footer_keys(), width, key_rows))
+        return sheet.add(key_line(self._footer_keys(), width))
 
     def _add_console(self, sheet: Sheet, real: Servers, width: int, height: int) -> None:
         """Add the servers' current roles, the last requests and answers, and the prompt."""
@@ -467,6 +466,7 @@ class LiveBoard(BoardScreen):
         if len(self.model.deck.boards) > 1:
             keys.append((2, f"tab {translated(self.model.other_board)}", "next_board"))
         keys.append((3, tr("d less") if self.model.details else tr("d details"), "details"))
+        keys.append(diagram_key(self.model, rank=0 if self.model.shows_diagram else 3))
         keys.append((4, tr("e steps"), "app.change_view"))
         keys.append((0, tr("? help"), "help"))
         keys.append((1, tr("q leave"), "app.quit"))

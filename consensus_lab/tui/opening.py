@@ -165,6 +165,7 @@ def of_performance(performance: Performance) -> Session:
         title=scenario.title,
         failure=performance.failure,
     )
+    session.performance = performance
     session.polls = dict(performance.polls)
     session.telling = story_narration_of(performance)  # the narration in the form that the board uses
     session.warning = scenario.warning

@@ -23,6 +23,7 @@ from consensus_lab.scenarios.catalogue import words_of
 from consensus_lab.scenarios.costs import deepest, forced_by_node, messages_by_name, with_the_start
 from consensus_lab.scenarios.narration import Poll
 from consensus_lab.scenarios.replay import change_in
+from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.time_limit import PATIENCE, time_limit
 from consensus_lab.sim import Choice, Impossible, Pick, RuleFailed, World, WorldStep
 from consensus_lab.sim.moves import Skipped
@@ -57,6 +58,7 @@ class Session:
         self.name = name
         self.title = title
         self.source = ""  # the opened scenario or file
+        self.performance: Performance | None = None  # the story that the main branch plays, if any
         self.free = False  # whether there is no story, so that even the main branch is made by the viewer
         self.picker = picker  # chooses the steps after the end of a branch
 

@@ -35,6 +35,7 @@ SIZES = ((80, 24), (120, 40), (200, 60))
 KEYS = {"→ step": b"\x1b[C", "← back": b"\x1b[D", "ten on": b"\x1b[1;2C"}
 ROUND_KEYS = {"→ round": b"\x1b[C", "← back": b"\x1b[D"}
 TO_THE_BOARD = b"e"
+TO_THE_DIAGRAM = b"l"
 PRESSES = 60
 STARTS = 5
 BARE = "bare"
@@ -138,14 +139,20 @@ def measure(trace: Path, columns: int, rows: int) -> None:
         terminal.answer(quiet=1.0, limit=20.0)
         terminal.press(TO_THE_BOARD)
         terminal.answer(quiet=1.0, limit=20.0)
-        measure_keys(terminal, ROUND_KEYS)
+        on_board = measure_keys(terminal, ROUND_KEYS)
+        terminal.press(b"\x1b[H")  # to the first rounds, of which nothing has been drawn or cached yet
+        terminal.press(TO_THE_DIAGRAM)
+        terminal.answer(quiet=1.0, limit=20.0)
+        in_diagram = measure_keys(terminal, ROUND_KEYS)
+        print(f"  a key in the sequence diagram takes {in_diagram / on_board:.2f} times the board's processor time")
         print(f"  memory {terminal.memory():.0f} MiB")
     finally:
         terminal.close()
 
 
-def measure_keys(terminal: Terminal, keys: dict[str, bytes]) -> None:
-    """Print how long each key takes, and how much of that the process computes."""
+def measure_keys(terminal: Terminal, keys: dict[str, bytes]) -> float:
+    """Print how long each key takes, and how much of that the process computes. Return all its processor time."""
+    at_first = terminal.processor_time()
     for name, key in keys.items():
         before = terminal.processor_time()
         times, sizes = zip(*(terminal.press(key) for _ in range(PRESSES)), strict=True)
@@ -155,10 +162,11 @@ def measure_keys(terminal: Terminal, keys: dict[str, bytes]) -> None:
             f"  {name:<7} key to last byte: median {statistics.median(times) * 1000:5.1f} ms, p95 {p95 * 1000:5.1f} ms"
             f" ({computed * 1000:.1f} ms of processor time), {statistics.median(sizes):.0f} bytes"
         )
+    return terminal.processor_time() - at_first
 
 
-def measure_stories() -> None:
-    """Print the processor time for a round of the stories, from the key's action to the lines of the window."""
+def measure_stories(shows_diagram: bool) -> float:
+    """Print the processor time for a round of the stories, from the key's action to the lines. Return its median."""
     from consensus_lab.scenarios.catalogue import scenario_files
     from consensus_lab.tui.board.model import BoardModel
     from consensus_lab.tui.board.page import page
@@ -168,6 +176,7 @@ def measure_stories() -> None:
     for name in scenario_files():
         model = BoardModel(open_session(name))
         model.session.polls.clear()
+        model.shows_diagram = shows_diagram
         gc.freeze()  # as `play` does when it has read a story; else a round pays for scanning all modules and stories
         for at in range(model.deck.last + 1):
             begun = time.process_time()
@@ -177,6 +186,7 @@ def measure_stories() -> None:
     for what, found in ((f"{len(times)} rounds of all stories", times), ("a story's first picture", first)):
         p95 = sorted(found)[int(len(found) * 0.95)]
         print(f"80x24, {what}: median {statistics.median(found):.1f} ms, p95 {p95:.1f} ms, most {max(found):.1f} ms")
+    return statistics.median(times)
 
 
 def measure_opening(trace: Path) -> None:
@@ -204,7 +214,9 @@ def main() -> None:
         for columns, rows in SIZES:
             measure(trace, columns, rows)
         measure_opening(record(folder, MANY_EVENTS))
-    measure_stories()
+    on_board = measure_stories(shows_diagram=False)
+    in_diagram = measure_stories(shows_diagram=True)
+    print(f"a round of a story in the sequence diagram takes {in_diagram / on_board:.2f} times as long as on the board")
 
 
 def show_bare() -> None:

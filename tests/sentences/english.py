@@ -170,7 +170,7 @@ def of_stories(protocol: str) -> Iterator[Sentence]:
 def _in_still(file: Path) -> Iterator[str]:
     """All that a reader sees of an author's file."""
     plan = read_plan(file)
-    names = (name for name, reading in plan.values.items() if reading.is_named)
+    names = (name for name, reading in plan.values.items() if reading.is_named or reading.board == "boxes")
     tables = (plan.lanes, plan.words, plan.notes, plan.legend)
     for text in (*names, *plan.spans, *(text for table in tables for text in table.values())):
         yield from [text] if re.search("[a-z]{2}", text) and not text.startswith("=") else []

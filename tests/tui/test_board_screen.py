@@ -110,3 +110,17 @@ async def test_only_in_a_large_window_does_a_lecture_ask_for_a_larger_font(size)
         app.open("lecture/two-phase-commit")
         await settled(app, pilot)
         assert ("enlarge the font" in screen_text(app)) == (size != SMALL)
+
+
+@pytest.mark.long
+@on_screen
+async def test_one_key_shows_the_sequence_diagram_in_which_rounds_and_faults_work() -> None:
+    async with running(open_session("two-phase-commit/commits"), (100, 30), view="board") as (app, pilot):
+        keys = screen_text(app).splitlines()[-1]
+        assert all(words in keys for words in ("← → rounds", "l diagram", "c crash", "? help"))
+        await burst(app, pilot, "right", "l", "right", "right", "left")
+        assert "━ VoteRequest ━" in screen_text(app)
+        await burst(app, pilot, "c", "1", "up", "question_mark", "escape")
+        assert "✗ crash" in screen_text(app)
+        await burst(app, pilot, "l")
+        assert (app.rounds.at, "l diagram" in screen_text(app)) == (3, True)

@@ -173,7 +173,7 @@ def test_a_script_is_told_of_default_requests_and_its_line_turns_them_off():
     ],
 )
 def test_a_teachers_words_find_the_story(words, first):
-    assert Catalogue("").matches(words)[0][1] == first
+    assert next(name for _, name in Catalogue("").matches(words) if name) == first
 
 
 def test_the_tables_name_real_stories_and_each_chapter_has_a_few_marks():
@@ -227,3 +227,15 @@ def test_the_manual_lists_the_parameters_of_every_cast(folder):
     for name in protocols():  # the reference is made from the casts, so a new protocol needs no row
         row = rows.get(name, generated[name])
         assert [word for word in settings_of(make_cast(name, ())) if f"`{word}" not in row] == []
+
+
+def test_the_menu_names_variants_by_their_titles_and_a_board_names_its_variant_once():
+    model = BoardModel(open_session("three-phase-commit"))
+    assert "Three-phase commit with termination" in page(model, None, *SMALL).plain()
+    assert [entry.text for entry in settings(model).entries[:3]] == [
+        "Three-phase commit without termination",
+        "Three-phase commit as many courses teach it, with a late lock",
+        "Three-phase commit with quorums",
+    ]
+    course = BoardModel(open_session("three-phase-commit:course"))
+    assert page(course, None, *SMALL).plain().count("as many courses teach it") == 1

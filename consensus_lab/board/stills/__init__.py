@@ -22,7 +22,7 @@ from consensus_lab.board.stills.events import ARRIVES, Reading, StillEvent, even
 from consensus_lab.board.stills.tables import Table, TablePlan, rows_in_words, table_of
 from consensus_lab.board.style import role_of, style_of
 from consensus_lab.board.variants import variant_of
-from consensus_lab.kernel import Address
+from consensus_lab.kernel import Address, Cast
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import in_english, language, tr, translated
 from consensus_lab.narrator.stuck import split_of
@@ -76,6 +76,7 @@ class Still(NamedTuple):
     unseen: tuple[StillEvent, ...] = ()  # the messages that arrive meanwhile and are not drawn
     tables: Mapping[int, Table] = {}  # by the numbers of their notes
     variant: str = ""  # how the protocol of this run is broken or simplified
+    steps: range = range(0)  # the part of the run that it covers
 
     @property
     def failure(self) -> Tone:
@@ -143,6 +144,16 @@ def still_of(run: Performance, plan: StillPlan | None = None) -> Still:
     except BadInput as error:
         advice = f"'python -m tests.stills --events {story.name}' lists all"
         raise BadInput(f"the still of {story.name}: {error} ({advice})") from None
+
+
+def authors_still(run: Performance) -> Still | None:
+    """The still that the story's author has planned. None if there is no plan, or if it does not suit this run."""
+    if not (still_file(run.scenario.path) or run.scenario.still):
+        return None
+    try:
+        return still_of(run)
+    except BadInput:
+        return None
 
 
 def matching(pattern: str, events: Sequence[StillEvent]) -> list[int]:
@@ -259,10 +270,10 @@ def _make_still(run: Performance, plan: StillPlan) -> Still:
     """Select, label and crop the events of a run as the author's `plan` says, for a space-time diagram."""
     all_events = _events_with_english_lines(run, plan)
     events = _candidates_among(all_events, run, plan)
-    lanes = _lanes_with_nouns(run, plan)
+    lanes = lanes_with_nouns(run.start.cast, plan)
     step_numbers = _steps_in_picture(run, plan, events)
     notes = _notes_by_event(plan, events, step_numbers)
-    chosen = _with_fewer_cuts(_chosen_events(plan, events, list(notes), tuple(lanes)))
+    chosen = with_fewer_cuts(_chosen_events(plan, events, list(notes), tuple(lanes)))
     events_in_picture = _cropped(chosen, step_numbers)
     tables = _tables_by_note(run, plan, events, list(notes))
     return Still(
@@ -276,6 +287,7 @@ def _make_still(run: Performance, plan: StillPlan) -> Still:
         unseen=_unseen_arrivals(all_events, lanes, step_numbers, drawn=events_in_picture),
         tables=tables,
         variant=translated(run.scenario.variant) or variant_of(run.start.cast),
+        steps=step_numbers,
     )
 
 
@@ -306,9 +318,9 @@ def _tables_by_note(
     return tables
 
 
-def _lanes_with_nouns(run: Performance, plan: StillPlan) -> dict[Address, str]:
+def lanes_with_nouns(cast: Cast, plan: StillPlan) -> dict[Address, str]:
     """The nodes that get a lane, each with the word below its name. That word is its role, unless the plan has one."""
-    processes = run.start.cast.processes
+    processes = cast.processes
     lanes = {}
     for node in plan.lanes or processes:
         noun = translated(plan.lanes.get(node) or role_of(processes[node]))
@@ -408,7 +420,7 @@ def _unseen_arrivals(
     return tuple(unseen)
 
 
-def _with_fewer_cuts(events: Iterable[StillEvent]) -> list[StillEvent]:
+def with_fewer_cuts(events: Iterable[StillEvent]) -> list[StillEvent]:
     """Merge consecutive cuts of links into one event, and likewise consecutive repairs, if nothing is drawn between
     them.
 
@@ -462,7 +474,7 @@ def _worded(event: StillEvent, authors_words: str | None, plan: StillPlan, lanes
     if event.kind == "cut":
         cuts = frozenset((sender, to) for sender, to in event.cuts if sender in lanes and to in lanes)
         event = event._replace(cuts=cuts, on=bool(cuts))
-        text = _text_of_cuts(cuts, lanes)
+        text = text_of_cuts(cuts, lanes)
     elif event.kind == "span":
         text = translated(text) if event.on else ""
     elif event.kind == "value" and plan.values[event.name].is_named and translated(event.name) not in text:
@@ -475,7 +487,8 @@ def _worded(event: StillEvent, authors_words: str | None, plan: StillPlan, lanes
     return event._replace(text=translated(authors_words), chips=())
 
 
-def _text_of_cuts(cuts: frozenset[Link], lanes: Sequence[Address]) -> str:
+def text_of_cuts(cuts: frozenset[Link], lanes: Sequence[Address]) -> str:
+    """The label for a change of the network, after which these links are down."""
     if not cuts:
         return tr("the network heals")
     if split_of(lanes, cuts):  # it is no partition if a node still reaches everybody, as a client may

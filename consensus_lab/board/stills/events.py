@@ -10,12 +10,13 @@ from collections.abc import Container, Iterator, Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import Literal, NamedTuple
 
+from consensus_lab.board.speech import answer_of
 from consensus_lab.board.style import style_of
 from consensus_lab.kernel import CLIENT, Address, Disconnected, Send
-from consensus_lab.kernel.display import NOTHING, read_briefly
+from consensus_lab.kernel.display import NOTHING, message_text, read_briefly
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import with_articles
-from consensus_lab.presentation.labels import is_heartbeat, label_of
+from consensus_lab.presentation.labels import is_heartbeat
 from consensus_lab.presentation.picture import Board, Chip, Grid, Standing, Tree
 from consensus_lab.scenarios.costs import left
 from consensus_lab.scenarios.progress import waits
@@ -62,6 +63,7 @@ class StillEvent(NamedTuple):
     cuts: frozenset[tuple[Address, Address]] = frozenset()  # for a cut: all links that are down after it
     note: int = 0  # the number of the author's note on it
     other_lines: tuple[str, ...] = ()  # further ways in which a pattern may spell the `line`
+    serial: int = 0  # of a message's envelope
 
     @property
     def lines(self) -> tuple[str, ...]:
@@ -110,20 +112,22 @@ def events_of(
     worlds = [run.start, *(step.world for step in run.trace)]  # worlds[n] is the world after n steps
     events: list[StillEvent] = []
     for step_number, step in enumerate(run.trace, 1):
-        events += _events_of_step(step_number, worlds[step_number - 1], step)
+        events += events_of_step(step_number, worlds[step_number - 1], step)
     worlds_to_read = {count: world for count, world in enumerate(worlds) if read_after is None or count in read_after}
     events += _changes_of_state(run, worlds_to_read, values, spans)
     events += _messages_in_the_network(run, worlds)
-    events += _messages_that_never_left(run, worlds)
+    for step_number, step in enumerate(run.trace, 1):
+        unsent = messages_that_never_left(step_number, worlds[step_number - 1], step)
+        events += [event._replace(routine=True) for event in unsent]
     for index, violation in run.violations:
         line = f"violated {violation.invariant.name}"
         text = with_articles(violation.headline)
         events.append(StillEvent("violation", step=index + 1, lane="", line=line, text=text))
     # An event with an empty `line` is not to be shown.
-    return sorted((event for event in events if event.line), key=_rank)
+    return sorted((event for event in events if event.line), key=rank_of)
 
 
-def _rank(event: StillEvent) -> tuple[int, int]:
+def rank_of(event: StillEvent) -> tuple[int, int]:
     """The key by which events are sorted: their step, and then their place in `ORDER_IN_A_STEP`."""
     kind: str = event.kind
     if event.kind == "span" and not event.on:  # `on` is False when a span or a downtime ends
@@ -150,7 +154,8 @@ def _messages_in_the_network(run: Performance, worlds: Sequence[World]) -> Itera
             sending_steps[key] = arrow.sent + 1
         ended = len(run.trace) if arrow.ended is None else arrow.ended + 1
         send = Send(arrow.to, envelope.message)
-        yield _message_event(sending_steps[key], arrow.sender, send, ended, _fate_of(arrow, run))
+        event = message_event(sending_steps[key], arrow.sender, send, ended, _fate_of(arrow, run))
+        yield event._replace(serial=arrow.serial)
 
 
 def _fate_of(arrow: Arrow, run: Performance) -> Fate:
@@ -161,21 +166,22 @@ def _fate_of(arrow: Arrow, run: Performance) -> Fate:
     return "refused" if run.trace[arrow.ended].refusal else "arrived"
 
 
-def _messages_that_never_left(run: Performance, worlds: Sequence[World]) -> Iterator[StillEvent]:
+def messages_that_never_left(step_number: int, before: World, step: WorldStep) -> Iterator[StillEvent]:
     """Yield a lost message for each send that never entered the network, because its link had no connection."""
-    for step_number, step in enumerate(run.trace, 1):
-        newest_before = worlds[step_number - 1].serial
-        new_envelopes = [envelope for envelope in step.world.network.flight if envelope.serial > newest_before]
-        entered = [(envelope.to, envelope.message) for envelope in new_envelopes]
-        for effect in left(step):  # the effects that have left the node, and do not wait for its disk
-            if isinstance(effect, Send) and effect.to != CLIENT and (effect.to, effect.message) not in entered:
-                event = _message_event(
-                    step_number, step.choice.actor or "", effect, ended_step=step_number, fate="lost"
-                )
-                yield event._replace(routine=True)
+    new_envelopes = [envelope for envelope in step.world.network.flight if envelope.serial > before.serial]
+    entered = [(envelope.to, envelope.message) for envelope in new_envelopes]
+    for effect in left(step):  # the effects that have left the node, and do not wait for its disk
+        if isinstance(effect, Send) and effect.to != CLIENT and (effect.to, effect.message) not in entered:
+            yield message_event(step_number, step.choice.actor or "", effect, ended_step=step_number, fate="lost")
 
 
-def _message_event(sent_step: int, sender: Address, send: Send, ended_step: int, fate: Fate) -> StillEvent:
+def _label(content: object) -> str:
+    """The label of a message, a record or a value. An error in a user's `on_arrow` stops nothing."""
+    own_label = answer_of(content, "on_arrow")
+    return message_text(content) if own_label is None else str(own_label)
+
+
+def message_event(sent_step: int, sender: Address, send: Send, ended_step: int, fate: Fate) -> StillEvent:
     """The event for a message that is sent in `sent_step`. `fate` says what has become of it in `ended_step`."""
     if isinstance(send.message, Disconnected):
         # This notice comes from the network and not from the peer, so it is a mark on the receiver's lane. If it never
@@ -184,7 +190,7 @@ def _message_event(sent_step: int, sender: Address, send: Send, ended_step: int,
         notice = tr("connection to {peer} lost", peer=sender)
         return StillEvent("fault", ended_step, send.to, line, notice, routine=True)
     # `text` is the label in the picture, and `line` is what an author's patterns match to select the event.
-    text = label_of(send.message)
+    text = _label(send.message)
     line = f"{sender} -> {send.to} {text}"
     if fate != "arrived":
         line += f" ({fate})"
@@ -195,17 +201,17 @@ def _message_event(sent_step: int, sender: Address, send: Send, ended_step: int,
     )
 
 
-def _events_of_step(step_number: int, before: World, step: WorldStep) -> Iterator[StillEvent]:
+def events_of_step(step_number: int, before: World, step: WorldStep) -> Iterator[StillEvent]:
     """The events of one step, taken in the world `before`: its choice, crashes, writes, decisions, answers and cuts."""
     after = step.world
     yield from _events_of_choice(step_number, step)
     yield from _events_of_machines(step_number, before, step)
     for node, value in after.decisions[len(before.decisions) :]:
         service = after.cast.service if node in after.cast.clients else None
-        text = service.say(value) if service else label_of(value)
+        text = service.say(value) if service else _label(value)
         yield StillEvent("decision", step_number, node, f"{node} decides {text}", text)
     for answer in after.answers[len(before.answers) :]:
-        text = label_of(answer.message)
+        text = _label(answer.message)
         yield StillEvent("answer", step_number, answer.sender, f"{answer.sender} answers {text}", text)
     cuts_before = frozenset(link for link, _ in before.network.cuts)
     cuts = frozenset(link for link, _ in after.network.cuts)
@@ -218,10 +224,10 @@ def _events_of_choice(step_number: int, step: WorldStep) -> Iterator[StillEvent]
     choice = step.choice
     node = choice.actor or ""
     if isinstance(choice, Submit):
-        request = label_of(choice.request)
+        request = _label(choice.request)
         yield StillEvent("request", step_number, node, f"{node} is asked {request}", request)
     elif isinstance(choice, Fire):
-        line = f"{node} timeout {label_of(choice.timer)}"
+        line = f"{node} timeout {_label(choice.timer)}"
         # A routine event is hidden by default. That includes a timeout whose rule has asked for no effect.
         routine = is_heartbeat(choice.timer) or not step.asked
         yield StillEvent("timeout", step_number, node, line, tr("timeout"), routine=routine)
@@ -250,7 +256,7 @@ def _events_of_machines(step_number: int, before: World, step: WorldStep) -> Ite
         write_matters = bool(step.freed) or not machine.up
         new_records = tuple(machine.disk.records)[len(old.disk.records) :]
         for record in new_records:
-            text = label_of(record)
+            text = _label(record)
             yield StillEvent("write", step_number, node, f"{node} writes {text}", text, routine=not write_matters)
 
 

@@ -7,7 +7,7 @@ slide with details, always has it. If the window is too low, the drawing has mor
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from consensus_lab.board.scenes import timer_in_words
 from consensus_lab.board.slide import FAILURE, Slide
@@ -15,7 +15,10 @@ from consensus_lab.board.terminal.canvas import Area, Canvas, Line, Span, Spot, 
 from consensus_lab.board.terminal.picture import Size, draw_scene, loses_nothing, motion_seconds
 from consensus_lab.board.text import width_of, wrapped
 
-__all__ = ["Drawing", "Foot", "Span", "Spot", "draw", "draw_picture", "margin_of", "motion_seconds"]
+if TYPE_CHECKING:
+    from consensus_lab.board.terminal.growing import GrowingDiagram
+
+__all__ = ["Drawing", "Foot", "Span", "Spot", "draw", "draw_diagram", "draw_picture", "margin_of", "motion_seconds"]
 
 NARROWEST = 20
 WIDEST_TEXT = 110
@@ -110,6 +113,30 @@ def draw(
     return Drawing(canvas.lines(), canvas.spots, words_top, canvas.overflow)
 
 
+def draw_diagram(
+    slide: Slide, diagram: GrowingDiagram, width: int, height: int, *, status: str, count: str, foot: Foot
+) -> Drawing:
+    """Like `draw`, with the run's sequence diagram in place of the board."""
+    canvas = Canvas(max(width, NARROWEST))
+    canvas.failure = slide.frame.failure
+    margin = margin_of(width)
+    inner = Area(margin, 0, canvas.width - 2 * margin, height)
+    top = _draw_title(canvas, slide, inner, status, count or f"{slide.at}/{slide.last}")
+
+    if diagram.still.has_notes(slide.at):  # They take the place of the narration.
+        slide = slide._replace(narration="")
+    has_narration = slide.scene.details or height >= NARRATION_FROM
+    words = _words(slide, min(inner.width, WIDEST_TEXT), has_narration, has_spare_rows=True)
+    if foot.replaces_words:
+        words = []
+    canvas.paste(diagram.draw(slide, canvas.width, height - top - len(words) - foot.rows), top)
+    words_top = len(canvas.rows)
+    for y, line in enumerate(words, words_top):
+        canvas.write(margin, y, *line)
+    canvas.row(words_top + len(words) + foot.rows - 1)
+    return Drawing(canvas.lines(), canvas.spots, words_top, canvas.overflow)
+
+
 def _size_above(rows_below: int, width: int, height: int) -> Size:
     return Size(width, max(height - rows_below, 1), reserve=max(QUESTION_ROWS - rows_below, 2))
 
@@ -154,7 +181,9 @@ def _most_narrated_rows(slide: Slide, width: int) -> int:
 def _draw_title(canvas: Canvas, slide: Slide, area: Area, status: str, count: str) -> int:
     """The title and the variant at the left, and the status and the count at the right. Returns the row below them."""
     lines = [[Span(text, "grey", bold=True)] for text in wrapped(slide.title, area.width)] or [[]]
-    if slide.scene.variant:  # It has a row of its own, so that the shorter title of a branch moves nothing.
+    # The variant has a row of its own, so that the shorter title of a branch moves nothing. A free board's title is
+    # that of its variant already.
+    if slide.scene.variant not in slide.title:
         lines += [[Span(text, "amber", bold=True)] for text in wrapped(f"({slide.scene.variant})", area.width)]
     for y, line in enumerate(lines):
         canvas.write(area.left, y, *line)

@@ -8,12 +8,15 @@ something else has moved the cursor.
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from functools import lru_cache
+from functools import cached_property, lru_cache
 
 from consensus_lab.board.branch_rounds import CALM
 from consensus_lab.board.branches import leave_story, next_round, why_nothing
 from consensus_lab.board.deck import WHOLE, Deck
 from consensus_lab.board.slide import Frame, Slide
+from consensus_lab.board.stills import Still, authors_still
+from consensus_lab.board.stills.growing import GrowingStill
+from consensus_lab.board.terminal.growing import GrowingDiagram
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.free.experiments import Experiment, carry_out
@@ -35,6 +38,8 @@ class BoardModel:
         self.session = session
         self.board = ""  # the board that the viewer has chosen, if the protocol has several
         self.details = False  # whether the picture also shows what the story has not introduced yet
+        self.shows_diagram = False  # whether the sequence diagram takes the place of the board
+        self._diagram: GrowingDiagram | None = None
         self.asking: tuple[int, Votes] | None = None  # the open question, and the number of steps before it
         self._decks: dict[Branch, Deck] = {}
         self._place: tuple[Branch | None, int] = (None, 0)  # the branch and the cursor for which `_at` is the round
@@ -99,6 +104,22 @@ class BoardModel:
             if story.last <= WHOLE and not story.telling.is_live:
                 return story.slide(self.at if self.in_the_story else self.left_at, details=self.details).frame
         return self._open_frames.setdefault((self.board, self.details), Frame(()))
+
+    @property
+    def diagram(self) -> GrowingDiagram:
+        """The sequence diagram of the present branch. An author's plan holds only for the story's own run."""
+        deck = self.deck
+        story = self.session.performance
+        follows_script = story is not None and self.in_the_story and len(deck.steps) <= len(story.trace)
+        if self._diagram is None or not self._diagram.still.is_of(deck, follows_script, self.details):
+            still = GrowingStill(deck, self._authors_still, follows_script=follows_script, details=self.details)
+            self._diagram = GrowingDiagram(still)
+        return self._diagram
+
+    @cached_property
+    def _authors_still(self) -> Still | None:
+        story = self.session.performance
+        return None if story is None or self.session.free else authors_still(story)
 
     @property
     def world(self) -> World:

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 
-from consensus_lab.board.terminal import Foot, Span, draw, margin_of
+from consensus_lab.board.terminal import Foot, Span, draw, draw_diagram, margin_of
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.scenarios.free.typed import receivers
 from consensus_lab.tui.board.menus import Menu, Pressed
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.sheet import GAP, MARGIN, Sheet
@@ -15,7 +16,7 @@ from consensus_lab.tui.quiz import Votes
 from consensus_lab.tui.session import LiveSession
 
 TALL = 28
-"""From this height on, the keys may take two lines, and each answer to a question has a line of its own."""
+"""From this height on, each answer to a question has a line of its own."""
 Listed = tuple[int, str, str]
 """A key in the last line: a rank that is high if it may be left out, its words, and its action."""
 
@@ -41,10 +42,9 @@ def page(
         status = tr("▶ {seconds:g} s a round   + − speed   a stops", seconds=1 / speed)
     indent = margin_of(width) - MARGIN
     inner_width = width - 2 * indent
-    key_rows = 2 if height >= TALL else 1
 
-    usual_foot = below(inner_width) if below else _notices_and_keys(model, inner_width, key_rows)
-    usual_rows = len(usual_foot.lines) if below else key_rows
+    usual_foot = below(inner_width) if below else _notices_and_keys(model, inner_width)
+    usual_rows = len(usual_foot.lines) if below else 1
     if menu is not None:
         foot = _menu(menu, inner_width)
     elif model.asking is not None:
@@ -55,7 +55,10 @@ def page(
         foot = usual_foot.to(max(len(usual_foot.lines), usual_rows))
     room = Foot(len(foot.lines), usual_rows, replaces_words=menu is not None or model.asking is not None)
     status = status or _status(model)
-    drawing = draw(slide, width, height, status=status, count=_count(model), progress=progress, foot=room)
+    if model.shows_diagram:
+        drawing = draw_diagram(slide, model.diagram, width, height, status=status, count=_count(model), foot=room)
+    else:
+        drawing = draw(slide, width, height, status=status, count=_count(model), progress=progress, foot=room)
 
     sheet = Sheet(drawing.lines, drawing.spots).to(len(drawing.lines) - room.rows).add(foot.indented(indent))
     sheet.pinned = len(sheet.lines) - drawing.words
@@ -64,12 +67,11 @@ def page(
     return sheet
 
 
-def _notices_and_keys(model: BoardModel, width: int, rows: int) -> Sheet:
-    """Below a notice the keys get one line, so that the picture keeps its size."""
+def _notices_and_keys(model: BoardModel, width: int) -> Sheet:
     notices = notices_of(model, width)
     if notices.lines and model.in_the_story:
         return notices
-    return notices.add(_keys(model, width, 1 if notices.lines else rows))
+    return notices.add(_keys(model, width))
 
 
 def _question(votes: Votes, width: int, has_line_for_each: bool) -> Sheet:
@@ -166,7 +168,17 @@ def notices_of(model: BoardModel, width: int) -> Sheet:
             sheet.say(change_text(*session.change), width, "red")
     if session.failed_here and model.at == model.deck.last:
         sheet.say(f"✗ {session.failure}", width, "red", bold=True)
-    return sheet.say(_of_live(model) or session.notice, width, "amber")
+    return sheet.say(_of_live(model) or session.notice or _invitation(model), width, "amber")
+
+
+def _invitation(model: BoardModel) -> str:
+    """A free board that brings no request of its own would only idle, however often the viewer goes on."""
+    deck = model.deck
+    if not model.session.free or deck.rounds[model.at].opener != "idle" or not receivers(model.world):
+        return ""
+    if any(round_.opener == "request" for round_ in deck.rounds) or model.world.requests:
+        return ""
+    return tr("Nobody has sent a request yet. Press s to submit one, such as a write.")
 
 
 def _of_live(model: BoardModel) -> str:
@@ -185,40 +197,40 @@ def _of_live(model: BoardModel) -> str:
     )
 
 
-def _keys(model: BoardModel, width: int, rows: int) -> Sheet:
-    is_trace = bool(model.session.recorded) and model.in_the_story
-    keys: list[Listed] = [(0, tr("← → rounds"), "forward")]
-    if is_trace:
-        keys += [(1, tr("A run again"), "app.again(False)"), (1, tr("G debug"), "app.again(True)")]
+def _keys(model: BoardModel, width: int) -> Sheet:
+    """The keys that a class needs. The page of help lists all others."""
+    # A story brings its own requests, but most free boards wait for the viewer's.
+    needs_requests = model.session.free and bool(receivers(model.world))
+    keys: list[Listed] = [(0, tr("← → rounds"), "forward"), diagram_key(model, rank=1)]
+    if model.session.recorded and model.in_the_story:
+        keys += [
+            (1, tr("A run again"), "app.again(False)"),
+            (1, tr("G debug"), "app.again(True)"),
+            (1, tr("e steps"), "app.change_view"),
+        ]
     keys += [
-        (1, tr("d less") if model.details else tr("d details"), "details"),
+        (4 if needs_requests else 1, tr("d less") if model.details else tr("d details"), "details"),
         (1, tr("c crash"), "menu('crashes')"),
-        (2, tr("x lose"), "menu('losses')"),
-        (1, tr("h heal"), "heal") if model.world.network.cuts else (2, tr("P split"), "menu('splits')"),
-        (6, tr("p pause"), "menu('pauses')"),
-        (3, tr("s submit"), "menu('requests')"),
-        (1, tr("w what if"), "menu('what_if')"),
-        (6, tr("a run"), "run"),
+        (5 if needs_requests else 3, tr("x lose"), "menu('losses')"),
+        (1, tr("h heal"), "heal") if model.world.network.cuts else (3, tr("P split"), "menu('splits')"),
+        (2 if needs_requests else 6, tr("s submit"), "menu('requests')"),
+        (2, tr("w what if"), "menu('what_if')"),
     ]
-    if len(model.deck.boards) > 1:
-        has_room_for_name = width * rows > 90
-        keys.append((4, f"tab {translated(model.other_board)}" if has_room_for_name else tr("tab view"), "next_board"))
-    keys += [
-        (1 if is_trace else 5, tr("e steps"), "app.change_view"),
-        (7, tr("m compare"), "app.compare"),
-        (8, tr("T theme"), "app.next_theme"),
-        (5, tr("o stories"), "app.start_page"),
-        (0, tr("? help"), "help"),
-        (4, tr("q leave"), "app.quit"),
-    ]
-    return key_lines(keys, width, rows)
+    if len(model.deck.boards) > 1 and not model.shows_diagram:
+        keys.append((6, tr("tab view"), "next_board"))
+    keys += [(0, tr("? help"), "help"), (4, tr("q leave"), "app.quit")]
+    return key_line(keys, width)
 
 
-def key_lines(keys: list[Listed], width: int, rows: int) -> Sheet:
-    """The keys for which these rows have no room are left out, those with the highest rank first."""
+def diagram_key(model: BoardModel, rank: int) -> Listed:
+    return (rank, tr("l board") if model.shows_diagram else tr("l diagram"), "diagram")
+
+
+def key_line(keys: list[Listed], width: int) -> Sheet:
+    """The keys for which one line has no room are left out, those with the highest rank first."""
     while True:
         parts = [(Span(text, "grey"), Pressed(action)) for _, text, action in keys]
         sheet = Sheet().flow(parts, width, gap=2)
-        if len(keys) == 1 or len(sheet.lines) <= rows:
+        if len(keys) == 1 or len(sheet.lines) <= 1:
             return sheet
         keys.remove(max(reversed(keys), key=lambda key: key[0]))

@@ -8,7 +8,7 @@ from rich.text import Text
 from textual.app import App
 from textual.timer import Timer
 
-from consensus_lab.board.legend import explained
+from consensus_lab.board.legend import diagram_marks, explained
 from consensus_lab.board.slide import Arrow
 from consensus_lab.board.terminal import motion_seconds
 from consensus_lab.language.bad_input import BadInput
@@ -62,13 +62,16 @@ class BoardScreen(SheetScreen):
         return page(self.model, self.menu, width, height, speed, status, progress=self.motion.progress)
 
     def largest_stage(self) -> tuple[int, int] | None:
-        """The details get the whole window, so that a larger one shows more of them."""
-        return None if self.model.details else STAGE
+        """The details get the whole window, and a diagram its whole height, so that a larger one shows more."""
+        if self.model.details:
+            return None
+        return (STAGE[0], self.app.size.height) if self.model.shows_diagram else STAGE
 
     def draw(self) -> None:
         """Another story does not run by itself, and a menu closes when another world has come into sight."""
         if self.model is not self.app.rounds:
             self.app.rounds.details = self.model.details
+            self.app.rounds.shows_diagram = self.model.shows_diagram
             self.model = self.app.rounds
             self.to_run = 0
         if self.menu is not None and self._menu_of is not self.model.world:
@@ -78,7 +81,7 @@ class BoardScreen(SheetScreen):
 
     def seconds_of_motion(self) -> float:
         """How long the picture moves on its way to the round in sight."""
-        if not self.app.has_motion:
+        if not self.app.has_motion or self.model.shows_diagram:
             return 0
         seconds = motion_seconds(self.model.slide)
         return min(seconds, MOVING_SHARE / self.speed) if self.to_run else seconds
@@ -257,6 +260,15 @@ class BoardScreen(SheetScreen):
     def action_details(self) -> None:
         self.model.details = not self.model.details
 
+    def action_diagram(self) -> None:
+        self.model.shows_diagram = not self.model.shows_diagram
+
+    def action_scroll(self, by: int) -> None:
+        """A diagram scrolls below its heads. The whole page scrolls, too, if the window is too low for it."""
+        if self.model.shows_diagram:
+            self.model.diagram.scrolled += by
+        super().action_scroll(by)
+
     def action_motion(self) -> None:
         """Switch the motion off or on, and remember that."""
         is_wanted = not self.app.wants_motion
@@ -274,7 +286,7 @@ class BoardScreen(SheetScreen):
 
     def action_help(self) -> None:
         signs = []
-        for mark in explained(self.model.slide.frame):
+        for mark in diagram_marks() if self.model.shows_diagram else explained(self.model.slide.frame):
             style = tone_style(self.app.colours, mark.tone, bold=True, filled=False)
             signs.append((Text(mark.sign, style), mark.meaning))
         self.app.push_screen(help_dialog(self.key_groups(), signs))

@@ -1,0 +1,131 @@
+"""The events of a deck's rounds, one round at a time. Nothing here takes longer because the run is long.
+
+As everywhere in a still, steps are counted from 1, whereas a deck counts them from 0.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections.abc import Iterator
+
+from consensus_lab.board.branch_rounds import LONGEST
+from consensus_lab.board.deck import Deck
+from consensus_lab.board.speech import answer_of
+from consensus_lab.board.stills import text_of_cuts, with_fewer_cuts
+from consensus_lab.board.stills.events import (
+    Fate,
+    StillEvent,
+    events_of_step,
+    message_event,
+    messages_that_never_left,
+    rank_of,
+)
+from consensus_lab.kernel import Disconnected, Send
+from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.labels import is_heartbeat
+from consensus_lab.sim import Deliver, Drop, World
+from consensus_lab.sim.moves import Recorded
+from consensus_lab.sim.network import Envelope
+
+
+class RoundEvents:
+    """Reads a deck, which may still be growing. A message belongs to the round in which it arrives or is lost."""
+
+    def __init__(self, deck: Deck) -> None:
+        self._deck = deck
+        self.round_of = {0: 0}  # by step
+        self.has_crash = False
+        self._last_read = 0
+        self.catch_up()
+
+    def catch_up(self) -> None:
+        """Take note of the rounds that the deck has got since the last call."""
+        deck = self._deck
+        for at in range(self._last_read + 1, deck.last + 1):
+            for index in deck.rounds[at].numbers:
+                self.round_of[index + 1] = at
+                step = deck.steps[index]
+                if step.choice.fault and not all(machine.up for machine in step.world.machines.values()):
+                    self.has_crash = True
+        self._last_read = deck.last
+
+    def world_after(self, step_number: int) -> World:
+        return self._deck.steps[step_number - 1].world if step_number else self._deck.start
+
+    def of_round(self, at: int) -> list[StillEvent]:
+        """All that happens in a round. Heartbeats and repetitions are marked as routine, unless they have an effect."""
+        if self._deck.is_burst(at):
+            return []
+        round_ = self._deck.rounds[at]
+        events = []
+        for index in round_.numbers:
+            is_repetition = index in round_.routine or round_.opener == "idle"
+            for event in (*self._marks(index + 1), *self._ended_messages(index + 1)):
+                can_repeat = event.kind in ("message", "timeout")
+                if event.line and (not event.to or event.to != event.lane):
+                    events.append(event._replace(routine=True) if is_repetition and can_repeat else event)
+        events.sort(key=rank_of)
+        is_only_cuts = all(event.kind == "cut" and event.on for event in events)
+        return with_fewer_cuts(events) if is_only_cuts else events
+
+    def _marks(self, step_number: int) -> Iterator[StillEvent]:
+        """The events of a step on single lanes, in words that need no author to explain them."""
+        before = self.world_after(step_number - 1)
+        step = self._deck.steps[step_number - 1]
+        cast = step.world.cast
+        decisions = iter(step.world.decisions[len(before.decisions) :])
+        for event in events_of_step(step_number, before, step):
+            if event.kind == "timeout" and isinstance(step.choice, Recorded):
+                continue  # A real server's report only arrives like a timer.
+            if event.kind == "cut":
+                event = event._replace(text=text_of_cuts(event.cuts, cast.addresses))
+            elif event.kind == "decision":
+                own_words = answer_of(next(decisions).value, "as_decision")
+                if event.lane not in cast.clients:  # A client's "decision" is the result that it has got.
+                    event = event._replace(text=str(own_words or tr("decides {value}", value=event.text)))
+            yield event
+
+    def _ended_messages(self, step_number: int) -> Iterator[StillEvent]:
+        before = self.world_after(step_number - 1)
+        step = self._deck.steps[step_number - 1]
+        delivered = step.choice.envelope(before) if isinstance(step.choice, Deliver) else None
+        for envelope in self._ended_envelopes(step_number):
+            if envelope is not delivered:
+                lost = self._event(envelope, step_number, "lost")
+                yield lost._replace(routine=lost.routine and not isinstance(step.choice, Drop))
+        if delivered is not None:
+            event = self._event(delivered, step_number, "refused" if step.refusal else "arrived")
+            has_effect = bool(step.refusal) or len(step.world.decisions) > len(before.decisions)
+            yield event._replace(routine=event.routine and not has_effect)
+        yield from messages_that_never_left(step_number, before, step)
+
+    def _ended_envelopes(self, step_number: int) -> list[Envelope]:
+        remaining = {envelope.serial for envelope in self.world_after(step_number).network.flight}
+        flight = self.world_after(step_number - 1).network.flight
+        return [envelope for envelope in flight if envelope.serial not in remaining]
+
+    def in_flight(self, at: int) -> list[StillEvent]:
+        """The messages that have been sent by the end of a round, and have neither arrived nor been lost."""
+        if self._deck.is_burst(at):
+            return []
+        cursor = self._deck.cursor_of(at)
+        envelopes = list(self.world_after(cursor).network.flight)
+        # Some steps before the cursor may belong to later rounds. What they send and receive must not count yet.
+        for step_number in range(max(cursor - LONGEST, 1), cursor):
+            if self.round_of[step_number] > at:
+                envelopes += self._ended_envelopes(step_number)
+        events = []
+        for envelope in sorted(envelopes, key=lambda envelope: envelope.serial):
+            if envelope.sender != envelope.to and not isinstance(envelope.message, Disconnected):
+                events.append(self._event(envelope, cursor, "flying"))
+        return [event for event in events if self.round_of[event.step] <= at]
+
+    def _event(self, envelope: Envelope, ended: int, fate: Fate) -> StillEvent:
+        # Serial numbers only rise, so the sending step is the first whose world has used this one.
+        sent = bisect_left(range(ended), envelope.serial, key=lambda number: self.world_after(number).serial)
+        if not envelope.serial:  # A recording has this message's arrival, but not its departure.
+            sent = ended - 1
+        event = message_event(sent, envelope.sender, Send(envelope.to, envelope.message), ended, fate)
+        if envelope.copy:
+            event = event._replace(text=f"{tr('duplicate')}: {event.text}")
+        return event._replace(serial=envelope.serial, routine=is_heartbeat(envelope.message))
