@@ -553,7 +553,7 @@ class Deck:
             scene = with_events_in_groups(scene, self.world(at - 1), world, self._steps_of(self.rounds[at]))
         if at and not main_thought:
             scene = with_reaction(scene, self._steps_with_worlds(at), self.world(at - 1), world)
-        if scene.verdicts and (_shows_real_servers(world) or self._verdicts_give_answer_away(cursor)):
+        if scene.verdicts and (shows_real_servers(world) or self._verdicts_give_answer_away(cursor)):
             scene = replace(scene, verdicts=())  # real servers may have members of which their recording says nothing
         if scene.sides:  # the network is partitioned
             scene = replace(scene, apart=self._first_side_of_last_partition(cursor))
@@ -765,7 +765,7 @@ class Deck:
         """Why the run makes no progress after this round. Empty if there is nothing to say."""
         round_ = self.rounds[at]
         world = self.world(at)
-        if _shows_real_servers(world):
+        if shows_real_servers(world):
             return joined(why_no_service(world, sides))
         # In a story we explain this only on the last slide. Earlier, it could give away the answer to a question.
         is_end_of_story = self.telling.picker is not None and at > 0 and at == self.last
@@ -917,7 +917,7 @@ def _broken_connections(steps: Sequence[WorldStep]) -> list[tuple[Address, Addre
     return list(broken.values())
 
 
-def _shows_real_servers(world: World) -> bool:
+def shows_real_servers(world: World) -> bool:
     """Whether the world replays a recording. A process with the attribute `stands_in` only mirrors a real server."""
     return any(hasattr(process, "stands_in") for process in world.cast.processes.values())
 

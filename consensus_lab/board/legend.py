@@ -84,7 +84,7 @@ def diagram_marks() -> list[Mark]:
     return [
         Mark("●─▶─▶", "ink", tr("the same message from each ● to each ▶; the current round is bold")),
         Mark("○─▶", "ink", tr("a message whose sender has done something else since it left")),
-        *(shared[name] for name in ("refused", "flying", "lost", "down", "paused")),
+        *(shared[name] for name in ("refused", "flying", "held", "lost", "down", "paused")),
         Mark("◷", "ink", tr("a timer has run out")),
         Mark(PENCIL, "blue", tr("a record has reached the disk")),
         Mark("→ ←", "ink", tr("a client's request, and the answer to it")),

@@ -18,7 +18,7 @@ from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.process import Process
 from consensus_lab.presentation.picture import Chip
 
-WORDS = ("on_arrow", "name_on_arrow", "on_clock", "as_decision", "token", "token_on_line", "speech", "is_always_drawn")
+WORDS = ("on_arrow", "name_on_arrow", "on_clock", "on_lane", "token", "token_on_line", "speech", "is_always_drawn")
 """The attributes of `Looks` that only pictures need, so that they can be loaded on first use."""
 
 
@@ -66,7 +66,7 @@ class Looks(TypedDict, total=False):
     on_arrow: Callable[[Any], str]  # its label, if the key fields would be cryptic
     name_on_arrow: Callable[[Any], str]  # a word in place of its name, if that would mislead or is too long
     on_clock: Callable[[Any, Any], str]  # the words for a timer; it also gets the timer's process
-    as_decision: Callable[[Any], str]  # what a sequence diagram says of a node that decides it: "applies 1.2"
+    on_lane: Callable[[Any], str]  # what a sequence diagram says of a node that decides or stores it: "applies 1.2"
     heartbeat: bool | property  # it is routine, so that many rounds of such messages can be shown as one
     is_always_drawn: bool | property  # it gets an arrow even if the protocol gives it no round of its own
     for_one_slot: bool  # it is about one `slot` of a log, so its arrow must not hide those for other slots

@@ -19,6 +19,8 @@ from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.page import page
 from consensus_lab.tui.opening import free_session, open_session
 from tests.board.named_stories import ONE_OF_EACH_PROTOCOL
+from tests.board.test_own_boards import TEMPLATE
+from tests.conftest import REPO
 from tests.tui.screens import toy_session
 
 BASIC_RUNS = ["two-phase-commit/commits", "three-phase-commit/commits", "paxos/one-proposer", "zab/one-write"]
@@ -107,6 +109,29 @@ def test_heartbeats_are_details_and_an_idle_board_asks_for_a_request():
 def test_votes_that_cross_take_one_row_for_each_broadcast():
     text = after_rounds(diagram_of(free_session(free_board("zab", nodes=5))), 1)
     assert len([line for line in text.splitlines() if "━" in line]) == 5
+
+
+def test_a_loss_stands_below_the_partition_that_causes_it_and_the_partition_names_its_sides():
+    text = text_of(diagram_of("three-phase-commit/partition-splits", at=4))
+    assert re.search(r"splits: coordinator \| p1 p2.*\n.*PreCommit T1 \(lost\)", text)
+
+
+def test_the_diagram_gives_a_nodes_reason_as_the_board_does():
+    assert "p1 thinks: a2's blue in 1.p2 beats a1's red in 1.p1" in text_of(diagram_of("paxos/highest-wins", at=12))
+
+
+def test_a_recording_of_real_servers_has_none_of_the_simulators_losses():
+    deck = diagram_of(str(REPO / "tests" / "released" / "0.8.0" / "ensemble.trace")).deck
+    events = RoundEvents(deck)
+    assert {event.fate for at in range(deck.last + 1) for event in events.of_round(at) if event.to} == {"arrived"}
+
+
+def test_rivals_in_a_users_protocol_do_not_share_an_arrow(tmp_path):
+    file = tmp_path / "mine.py"
+    file.write_text(TEMPLATE, encoding="utf-8")
+    text = after_rounds(diagram_of(free_session(free_board(str(file)))), 3)
+    requests = [line for line in text.splitlines() if "━ RequestVote" in line]
+    assert {len(re.findall("[●○]", line)) for line in requests} == {1}, text
 
 
 def test_a_long_run_lays_out_only_the_rounds_in_sight_and_scrolls_below_its_heads(monkeypatch):

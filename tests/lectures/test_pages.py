@@ -41,7 +41,7 @@ def message(text, sender, to, sent, arrived, fate="arrived"):
 
 def test_a_broadcast_is_one_line_and_a_lost_message_has_no_head():
     asked = message("Ask", "a", "b", 1, 2), message("Ask", "a", "c", 1, 3)
-    assert flow(*asked, message("Yes", "b", "a", 2, 4, "lost")) == ["Ask ▶ ▶", "✗ Yes"]
+    assert flow(*asked, message("Yes", "b", "a", 2, 4, "lost")) == ["Ask ▶ ▶", "✗ Yes lost"]
 
 
 def test_a_message_that_is_overtaken_is_not_drawn_as_arriving_first():

@@ -13,6 +13,7 @@ from consensus_lab.cli import play, run
 from consensus_lab.scenarios.catalogue import make_cast, protocols, scenario_files, settings_of
 from consensus_lab.scenarios.chapters import chapters, key_stories, topics
 from consensus_lab.scenarios.descriptor import descriptors
+from consensus_lab.scenarios.free.boards import free_board
 from consensus_lab.scenarios.free.experiments import typed
 from consensus_lab.sim import Crash
 from consensus_lab.site.reference import cast_list
@@ -239,3 +240,10 @@ def test_the_menu_names_variants_by_their_titles_and_a_board_names_its_variant_o
     ]
     course = BoardModel(open_session("three-phase-commit:course"))
     assert page(course, None, *SMALL).plain().count("as many courses teach it") == 1
+
+
+def test_no_acknowledgment_crosses_the_synchronization_of_five_servers():
+    model = BoardModel(free_session(free_board("zab", nodes=5)))
+    for _ in range(7):
+        model.forward()
+    assert [arrow.technical_name for arrow in model.slide.scene.arrows] == ["DIFF"] * 4

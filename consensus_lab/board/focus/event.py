@@ -10,6 +10,9 @@ from consensus_lab.kernel import CLIENT
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Standing
 
+WIDE_BROADCAST = 3
+"""The arrows to so many receivers leave no way back that crosses none of them."""
+
 
 def with_one_event(scene: Scene) -> Scene:
     """Let the arrows fade that the bubble is not about, and hide the tallies that count something else."""
@@ -70,6 +73,20 @@ def without_leftovers(scene: Scene, narration: str) -> Scene:
     if len(names) == 1 and (is_narrated or not (bright or is_beside_the_point)):
         return scene
     arrows = [arrow for arrow in scene.arrows if not arrow.is_earlier or _is_rest_of_wave(arrow, bright, scene)]
+    return replace(scene, arrows=tuple(arrows))
+
+
+def without_crossing_replies(scene: Scene) -> Scene:
+    """Leave out the incidental replies to a wide broadcast. They would cross its arrows, and the tally names them."""
+    wave = [arrow for arrow in scene.arrows if arrow.fate == "arrived" and not (arrow.is_routine or arrow.is_faint)]
+    if len(wave) < WIDE_BROADCAST or len({arrow.sender for arrow in wave}) > 1:
+        return scene
+    ways_back = {(arrow.to, arrow.sender) for arrow in wave}
+    arrows = []
+    for arrow in scene.arrows:
+        is_incidental = arrow.is_routine and arrow.fate == "arrived" and not arrow.is_always_drawn
+        if not (is_incidental and (arrow.sender, arrow.to) in ways_back):
+            arrows.append(arrow)
     return replace(scene, arrows=tuple(arrows))
 
 

@@ -27,7 +27,7 @@ from consensus_lab.sim import Fire, Reset, Submit, Wipe, World, WorldStep
 Kind = Literal[
     "message", "request", "timeout", "fault", "write", "value", "span", "decision", "answer", "down", "cut", "violation"
 ]
-Fate = Literal["arrived", "refused", "lost", "flying"]
+Fate = Literal["arrived", "refused", "lost", "flying", "held"]
 ARRIVES = ("arrived", "refused")
 BOXES = ("hollow", "solid")
 """The looks of the chips that a node really holds. A dashed chip is only expected, or not on disk yet."""
@@ -64,6 +64,8 @@ class StillEvent(NamedTuple):
     note: int = 0  # the number of the author's note on it
     other_lines: tuple[str, ...] = ()  # further ways in which a pattern may spell the `line`
     serial: int = 0  # of a message's envelope
+    value: object = None  # what is decided or written
+    has_lost_race: bool = False  # an equal message of another node has arrived before it, and only that got a reply
 
     @property
     def lines(self) -> tuple[str, ...]:
@@ -209,7 +211,7 @@ def events_of_step(step_number: int, before: World, step: WorldStep) -> Iterator
     for node, value in after.decisions[len(before.decisions) :]:
         service = after.cast.service if node in after.cast.clients else None
         text = service.say(value) if service else _label(value)
-        yield StillEvent("decision", step_number, node, f"{node} decides {text}", text)
+        yield StillEvent("decision", step_number, node, f"{node} decides {text}", text, value=value)
     for answer in after.answers[len(before.answers) :]:
         text = _label(answer.message)
         yield StillEvent("answer", step_number, answer.sender, f"{answer.sender} answers {text}", text)
@@ -257,7 +259,8 @@ def _events_of_machines(step_number: int, before: World, step: WorldStep) -> Ite
         new_records = tuple(machine.disk.records)[len(old.disk.records) :]
         for record in new_records:
             text = _label(record)
-            yield StillEvent("write", step_number, node, f"{node} writes {text}", text, routine=not write_matters)
+            line = f"{node} writes {text}"
+            yield StillEvent("write", step_number, node, line, text, routine=not write_matters, value=record)
 
 
 def _changes_of_state(

@@ -21,11 +21,15 @@ from consensus_lab.board.stills.events import StillEvent, rank_of
 from consensus_lab.board.stills.rounds import RoundEvents
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.presentation.picture import PENCIL
 from consensus_lab.scenarios.narration import NO_MESSAGE, Fold
 
 FAULTS = ("down", "cut")
 MOST_FOLDED_MESSAGES = 16
-"""If an author has folded more messages than this into one round, their sentence stands for them."""
+"""If an author has folded more messages than this into one round, their sentence stands for them.
+
+The limit is half as high if the author has asked the board to draw none of them.
+"""
 
 
 class Section(NamedTuple):
@@ -69,6 +73,18 @@ class GrowingStill:
         """An author's word for a node, such as "new leader", need not be true before the plan's first event."""
         return self.planned is None or self.planned.steps.start <= self.deck.cursor_of(at) + 1
 
+    def explanations(self, at: int) -> list[str]:
+        """What a reader must know about the signs in the diagram, and about what its author has left out."""
+        planned = self.planned
+        texts = [f"[ ] {chip.text}" for chip in planned.legend if chip.look == "solid"] if planned else []
+        if not self.has_notes(at) and any(event.kind == "write" for event in self.section(at).events):
+            texts.append(f"{PENCIL} {tr('saved to disk')}")
+        if self.without_lane:
+            texts.append(tr("Not drawn: {nodes}. Press d to see everything.", nodes=tr(", ").join(self.without_lane)))
+        elif planned and planned.unseen:
+            texts.append(tr("Some messages are left out. Press d to see everything."))
+        return texts
+
     def section(self, at: int) -> Section:
         """What a round adds to the diagram."""
         self.events.catch_up()
@@ -106,7 +122,7 @@ class GrowingStill:
         events = [event for event in all_events if self._is_drawn_by_default(event)]
         round_ = self.deck.rounds[at]
         fold = self.deck.telling.folds.get(min(round_.numbers, default=0), Fold())
-        most_messages = 0 if fold.drawn == NO_MESSAGE else MOST_FOLDED_MESSAGES
+        most_messages = MOST_FOLDED_MESSAGES // 2 if fold.drawn == NO_MESSAGE else MOST_FOLDED_MESSAGES
         if round_.opener != "fold" or sum(event.kind == "message" for event in events) <= most_messages:
             if _is_exchange(events):
                 return Section(events, tr("These messages cross. Press d for their order of arrival."), True)
@@ -123,7 +139,9 @@ class GrowingStill:
         self.events.catch_up()
         flying = self.events.in_flight(at)
         if self.planned is None:
-            return [event for event in flying if event.to in self.lanes and (self._details or not event.routine)]
+            wanted = [event for event in flying if event.to in self.lanes and (self._details or not event.routine)]
+            # A node that gets no answer repeats its message. One arrow stands for all those copies.
+            return list({(event.lane, event.to, event.text): event for event in wanted}.values())
         labels = {event.serial: event.text for event in self.planned.events if event.serial}
         # If only those copies of a broadcast were drawn that the author shows later, they would betray their fate.
         broadcasts = {(event.step, event.text): labels[event.serial] for event in flying if event.serial in labels}

@@ -9,7 +9,7 @@ from bisect import bisect_left
 from collections.abc import Iterator
 
 from consensus_lab.board.branch_rounds import LONGEST
-from consensus_lab.board.deck import Deck
+from consensus_lab.board.deck import Deck, shows_real_servers
 from consensus_lab.board.speech import answer_of
 from consensus_lab.board.stills import text_of_cuts, with_fewer_cuts
 from consensus_lab.board.stills.events import (
@@ -20,9 +20,12 @@ from consensus_lab.board.stills.events import (
     messages_that_never_left,
     rank_of,
 )
-from consensus_lab.kernel import Disconnected, Send
+from consensus_lab.board.style import style_of
+from consensus_lab.kernel import Address, Disconnected, Send
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.stuck import split_of
 from consensus_lab.presentation.labels import is_heartbeat
+from consensus_lab.presentation.picture import QUIET
 from consensus_lab.sim import Deliver, Drop, World
 from consensus_lab.sim.moves import Recorded
 from consensus_lab.sim.network import Envelope
@@ -35,6 +38,8 @@ class RoundEvents:
         self._deck = deck
         self.round_of = {0: 0}  # by step
         self.has_crash = False
+        self.is_recording = shows_real_servers(deck.start)
+        self._phase = style_of(deck.start.cast).phase
         self._last_read = 0
         self.catch_up()
 
@@ -64,31 +69,46 @@ class RoundEvents:
                 can_repeat = event.kind in ("message", "timeout")
                 if event.line and (not event.to or event.to != event.lane):
                     events.append(event._replace(routine=True) if is_repetition and can_repeat else event)
-        events.sort(key=rank_of)
+        events = sorted(self._with_races(events), key=rank_of)
         is_only_cuts = all(event.kind == "cut" and event.on for event in events)
         return with_fewer_cuts(events) if is_only_cuts else events
 
+    def _with_races(self, events: list[StillEvent]) -> Iterator[StillEvent]:
+        """Mark the messages that must not share an arrow with an earlier one, because their order has mattered."""
+        was_first_answered: dict[tuple[Address, str], bool] = {}
+        for event in events:
+            if event.to and event.fate == "arrived":
+                effects = self._deck.steps[event.ended - 1].asked
+                is_answered = any(isinstance(effect, Send) and effect.to == event.lane for effect in effects)
+                if was_first_answered.setdefault((event.to, event.text), is_answered) and not is_answered:
+                    event = event._replace(has_lost_race=True)
+            yield event
+
     def _marks(self, step_number: int) -> Iterator[StillEvent]:
         """The events of a step on single lanes, in words that need no author to explain them."""
-        before = self.world_after(step_number - 1)
         step = self._deck.steps[step_number - 1]
         cast = step.world.cast
-        decisions = iter(step.world.decisions[len(before.decisions) :])
-        for event in events_of_step(step_number, before, step):
+        for event in events_of_step(step_number, self.world_after(step_number - 1), step):
             if event.kind == "timeout" and isinstance(step.choice, Recorded):
                 continue  # A real server's report only arrives like a timer.
+            text = event.text
             if event.kind == "cut":
-                event = event._replace(text=text_of_cuts(event.cuts, cast.addresses))
-            elif event.kind == "decision":
-                own_words = answer_of(next(decisions).value, "as_decision")
-                if event.lane not in cast.clients:  # A client's "decision" is the result that it has got.
-                    event = event._replace(text=str(own_words or tr("decides {value}", value=event.text)))
-            yield event
+                sides = " | ".join(" ".join(side) for side in split_of(cast.addresses, event.cuts))
+                text = text_of_cuts(event.cuts, cast.addresses) + (f": {sides}" if sides else "")
+            elif event.kind == "decision" and event.lane not in cast.clients:  # A client only gets a result.
+                text = tr("decides {value}", value=text)
+            yield event._replace(text=str(answer_of(event.value, "on_lane") or text))
 
     def _ended_messages(self, step_number: int) -> Iterator[StillEvent]:
         before = self.world_after(step_number - 1)
         step = self._deck.steps[step_number - 1]
         delivered = step.choice.envelope(before) if isinstance(step.choice, Deliver) else None
+        own_steps_from = self._deck.telling.own_steps_from
+        if self.is_recording and (own_steps_from is None or step_number <= own_steps_from):
+            # A recording has only arrivals. The simulator loses messages, and makes up quiet ones, to keep up with it.
+            if delivered is not None and (delivered.serial or self._phase(delivered.message) != QUIET):
+                yield self._event(delivered, step_number, "arrived")
+            return
         for envelope in self._ended_envelopes(step_number):
             if envelope is not delivered:
                 lost = self._event(envelope, step_number, "lost")
@@ -97,7 +117,11 @@ class RoundEvents:
             event = self._event(delivered, step_number, "refused" if step.refusal else "arrived")
             has_effect = bool(step.refusal) or len(step.world.decisions) > len(before.decisions)
             yield event._replace(routine=event.routine and not has_effect)
-        yield from messages_that_never_left(step_number, before, step)
+        has_reached_others = any(envelope.serial > before.serial for envelope in step.world.network.flight)
+        for event in messages_that_never_left(step_number, before, step):
+            # It goes without saying that a broadcast misses a node that has been down for a while.
+            is_obvious = has_reached_others and event.to not in before.processes
+            yield event._replace(routine=event.routine or is_obvious)
 
     def _ended_envelopes(self, step_number: int) -> list[Envelope]:
         remaining = {envelope.serial for envelope in self.world_after(step_number).network.flight}
@@ -117,7 +141,8 @@ class RoundEvents:
         events = []
         for envelope in sorted(envelopes, key=lambda envelope: envelope.serial):
             if envelope.sender != envelope.to and not isinstance(envelope.message, Disconnected):
-                events.append(self._event(envelope, cursor, "flying"))
+                is_cut = self.world_after(cursor).network.is_cut(envelope.link)
+                events.append(self._event(envelope, cursor, "held" if is_cut else "flying"))
         return [event for event in events if self.round_of[event.step] <= at]
 
     def _event(self, envelope: Envelope, ended: int, fate: Fate) -> StillEvent:

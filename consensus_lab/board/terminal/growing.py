@@ -7,7 +7,7 @@ current one upward. The messages that are still in flight come last.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 
 from consensus_lab.board.scenes import cuts_in_words
 from consensus_lab.board.slide import FAILURE, Slide
@@ -109,12 +109,10 @@ class _Painter:
     def remarks(self) -> list[Line]:
         """What stays below the diagram, however far it scrolls."""
         scene = self._slide.scene
-        planned = self._still.planned
-        explanations = [f"[ ] {chip.text}" for chip in planned.legend if chip.look == "solid"] if planned else []
-        if self._still.without_lane:
-            nodes = tr(", ").join(self._still.without_lane)
-            explanations.append(tr("Not drawn: {nodes}. Press d to see everything.", nodes=nodes))
-        lines = paragraph("   ".join(explanations), self._width, "grey")
+        lines = paragraph("   ".join(self._still.explanations(self._slide.at)), self._width, "grey")
+        if scene.bubble and scene.bubble.is_thought and not self._still.has_notes(self._slide.at):
+            thought = tr("{node} thinks: {text}", node=scene.bubble.speaker, text=scene.bubble.text)
+            lines += paragraph(thought, self._width, "ink", bold=True)
         lines += paragraph(cuts_in_words(scene), self._width, FAILURE)
         return [*lines, *alarm_lines(scene, self._width)]
 
@@ -156,7 +154,8 @@ class _Painter:
             strokes = [stroke._replace(part="whole") for stroke in strokes_of(events) if stroke.part != "leaves"]
         # No step is moved across a fault, so the recorded world before the round's first step will do.
         before = still.events.world_after(min(still.deck.rounds[at].numbers, default=0))
-        self.lanes.draw(canvas, self._dated_rows(strokes, at), _statuses_in(before), pen)
+        rows = self._dated_rows(strokes, at, late="earlier" if section.is_exchange else "overdue")
+        self.lanes.draw(canvas, rows, _statuses_in(before), pen)
         if canvas.rows and at > 0:
             canvas.put(0, 0, str(at).rjust(GUTTER - 2), "ink" if pen is BRIGHT else "faint", bold=pen.is_bold)
         if pen is BRIGHT:
@@ -167,12 +166,12 @@ class _Painter:
     def _rows_in_flight(self) -> list[Line]:
         slide = self._slide
         events = self._still.in_flight(slide.at)
-        if slide.question or self._still.deck.telling.is_live:
+        if slide.question or self._still.events.is_recording:
             # The board knows which messages would give the answer away, and which ones real servers have lost.
             links = {(arrow.sender, arrow.to) for arrow in slide.scene.arrows if arrow.fate in ("flying", "held")}
             events = [event for event in events if (event.lane, event.to) in links]
         strokes = [Stroke((event.step, 0), event) for event in events]
-        rows = self._dated_rows(strokes, slide.at + 1)
+        rows = self._dated_rows(strokes, slide.at + 1, late="earlier")
         canvas = self._canvas()
         self.lanes.draw(canvas, rows[-MOST_ROWS_IN_FLIGHT:], self.statuses, PALE._replace(line_tone="grey"))
         older_count = sum(map(len, rows[:-MOST_ROWS_IN_FLIGHT]))
@@ -181,47 +180,35 @@ class _Painter:
             canvas.put(GUTTER + 1, len(canvas.rows), shortened(text, self._width - GUTTER - 1), "grey")
         return canvas.rows
 
-    def _dated_rows(self, strokes: Sequence[Stroke], at: int) -> list[list[Stroke]]:
-        """The rows for the strokes of a round. A message that lies below a later event of its sender is marked."""
+    def _dated_rows(self, strokes: Sequence[Stroke], at: int, late: Part) -> list[list[Stroke]]:
+        """The rows for the strokes of a round. A message that lies below a later event of its sender is `late`."""
         round_of = self._still.events.round_of
         sending_rounds = [round_of[stroke.event.step] for stroke in strokes if stroke.event.to]
         first_round = max(min(sending_rounds, default=at), at - LONG_AGO)
-        above = _EventsAbove()
+        latest: dict[Address, int] = {}  # the step of the latest event that is drawn on each lane so far
         for earlier in range(first_round, at):
-            above.add(self._still.section(earlier).events)
+            _note_steps(self._still.section(earlier).events, latest)
         rows = []
         for row in self.lanes.rows_of(strokes, passes_departures=True):
             dated = []
             for stroke in row:
-                rounds_in_flight = at - round_of[stroke.event.step]
-                dated.append(stroke._replace(part=above.part_for(stroke.event, rounds_in_flight)))
+                event = stroke.event
+                is_late = latest.get(event.lane, 0) > event.step or round_of[event.step] < first_round
+                dated.append(stroke._replace(part=late) if is_late else stroke)
             rows.append(dated)
-            above.add(stroke.event for stroke in row)
+            _note_steps([stroke.event for stroke in row], latest)
         return rows
 
 
-class _EventsAbove:
-    """The steps of the latest event, and of the latest crash or pause, that are drawn on each lane so far."""
-
-    def __init__(self) -> None:
-        self._latest: defaultdict[Address, int] = defaultdict(int)
-        self._latest_stop: defaultdict[Address, int] = defaultdict(int)
-
-    def add(self, events: Iterable[StillEvent]) -> None:
-        for event in events:
-            self._latest[event.lane] = max(self._latest[event.lane], event.step)
-            if event.to and event.fate in ARRIVES:
-                self._latest[event.to] = max(self._latest[event.to], event.ended)
-            if event.kind == "down":
-                self._latest_stop[event.lane] = event.step
-
-    def part_for(self, message: StillEvent, rounds_in_flight: int) -> Part:
-        """Most messages arrive in the round after they have left. That is too usual to be said in words."""
-        if self._latest_stop[message.lane] > message.step or rounds_in_flight > LONG_AGO:
-            return "overdue"
-        if self._latest[message.lane] <= message.step:
-            return "whole"
-        return "overdue" if rounds_in_flight > 1 else "earlier"
+def _note_steps(events: Sequence[StillEvent], latest: dict[Address, int]) -> None:
+    """Equal messages count from the first of them, so an answer to a quorum is not late for those that come after."""
+    steps: defaultdict[tuple[Address, str, str], list[int]] = defaultdict(list)
+    for event in events:
+        steps[event.lane, event.kind, event.text].append(event.step)
+        if event.to and event.fate in ARRIVES:
+            steps[event.to, "arrival", event.text].append(event.ended)
+    for (lane, _, _), numbers in steps.items():
+        latest[lane] = max(latest.get(lane, 0), min(numbers))
 
 
 def _statuses_in(world: World) -> dict[Address, Status]:

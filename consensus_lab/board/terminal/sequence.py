@@ -21,10 +21,10 @@ from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.picture import PENCIL
 
 SIGNS = {"write": PENCIL, "timeout": "◷", "request": "→", "answer": "←", "down": "✗", "fault": "✗", "cut": "✂"}
-TIPS = {"arrived": "▶◀", "refused": "⊘⊘", "lost": "✗✗", "flying": "▷◁"}
+TIPS = {"arrived": "▶◀", "refused": "⊘⊘", "lost": "✗✗", "flying": "▷◁", "held": "✂✂"}
 """For each fate, the tip of an arrow that points to the right, and of one that points to the left."""
 TONES = dict.fromkeys(("down", "fault", "cut", "violation"), FAILURE) | {"span": "amber", "write": "blue"}
-FATE_TONES = {"refused": "amber", "lost": FAILURE}
+FATE_TONES = {"refused": "amber", "lost": FAILURE, "held": FAILURE}
 
 Part = Literal["whole", "leaves", "arrives", "earlier", "overdue"]
 """How much of a message a row shows. The last two kinds have left before this row, and have no row for that moment.
@@ -78,7 +78,9 @@ def _strokes(events: Sequence[StillEvent]) -> Iterator[Stroke]:
             continue
         arrived = ends[place, event.to]
         busy = {lane for (_, lane), at in ends.items() if sent < at < arrived}
-        if event.fate not in ARRIVES or event.to not in busy:
+        if event.fate == "lost" and event.lane not in busy and _has_cause_of_loss(event, events):
+            yield Stroke((event.ended, len(events)), event)  # below that cause
+        elif event.fate not in ARRIVES or event.to not in busy:
             ends[place, event.to] = sent
             yield Stroke(sent, event)
         elif event.lane not in busy:
@@ -87,6 +89,12 @@ def _strokes(events: Sequence[StillEvent]) -> Iterator[Stroke]:
         else:
             yield Stroke(sent, event._replace(note=0), "leaves")
             yield Stroke(arrived, event, "arrives")
+
+
+def _has_cause_of_loss(message: StillEvent, events: Sequence[StillEvent]) -> bool:
+    """Whether the receiver of a message has crashed, or a link has been cut, while it was in flight."""
+    faults = (event for event in events if event.on and message.step < event.step <= message.ended)
+    return any(fault.kind == "cut" or (fault.kind, fault.lane) == ("down", message.to) for fault in faults)
 
 
 class Lanes:
@@ -137,7 +145,10 @@ class Lanes:
         if "message" in (one.kind, other.kind):
             is_fan = (one.lane == other.lane) != (one.to == other.to)
             is_alike = (one.kind, one.text, one.fate) == (other.kind, other.text, other.fate)
-            return is_fan and is_alike and stroke.part == neighbor.part
+            is_race = one.to == other.to and one.has_lost_race != other.has_lost_race
+            return is_fan and is_alike and not is_race and stroke.part == neighbor.part
+        if "cut" in (one.kind, other.kind):
+            return False
         (left, left_text), (right, _) = sorted([self._mark(one), self._mark(other)])
         return left + width_of(left_text) < right
 
@@ -153,6 +164,9 @@ class Lanes:
                 event = stroke.event
                 x, text = self._mark(event)
                 is_bold = event.kind == "decision" or pen is BRIGHT
+                if event.kind == "cut":  # It belongs to no lane.
+                    canvas.put(self.left, y, "·" * (self.right - self.left), _tone_of_mark(event, pen))
+                    x, text = self._centered(f" {text} ", (self.left + self.right) // 2)
                 canvas.put(x, y, text, _tone_of_mark(event, pen), bold=is_bold)
                 if event.kind == "down":
                     statuses[event.lane] = _status_after(event)
@@ -185,38 +199,37 @@ class Lanes:
         return self._centered(text, self.xs.get(event.lane, (self.left + self.right) // 2))
 
     def _draw_fan(self, canvas: Canvas, row: list[Stroke], statuses: Mapping[Address, Status], pen: Pen) -> None:
-        """The arrows of a row. A label that has no room on them or beside them gets a row above."""
+        """The arrows of a row. A label that has no room on them gets a row above, with a hook that points down."""
         arrows = [(self.xs[stroke.event.lane], self.xs[stroke.event.to]) for stroke in row]
-        tone = FATE_TONES.get(row[0].event.fate, pen.word_tone) if row[0].part != "leaves" else pen.word_tone
-        message = f" {row[0].event.text}{_note_numbers(stroke.event for stroke in row)} "
-        remark = _remark_on(row)
-        words = self._placed_words(arrows, message, remark)
+        event = row[0].event
+        tone = FATE_TONES.get(event.fate, pen.word_tone) if row[0].part != "leaves" else pen.word_tone
+        label = f" {event.text}{_note_numbers(stroke.event for stroke in row)} {_remark_on(row)}"
+        words = _on_arrows(arrows, label)
         if not words:
-            ends = [x for arrow in arrows for x in arrow]
-            x, text = self._centered(message + remark, (min(ends) + max(ends)) // 2)
+            x, text = self._hooked(label, arrows)
             canvas.put(x, self.add_empty_row(canvas, statuses), text, tone, bold=pen.is_bold)
         y = self.add_empty_row(canvas, statuses)
         _draw_arrows(canvas, y, arrows, row, pen, tip_tone=tone)
+        if _meet_from_both_sides(arrows):
+            rightward_tip, leftward_tip = tuple(TIPS[event.fate if row[0].part != "leaves" else "flying"])
+            lane = LANE_SIGNS[statuses.get(event.to, "up")]
+            canvas.put(self.xs[event.to] - 1, y, rightward_tip + lane + leftward_tip, tone)
         for x, text in words:
             canvas.put(x, y, text, tone, bold=pen.is_bold)
 
-    def _placed_words(self, arrows: Sequence[Ends], message: str, remark: str) -> list[tuple[int, str]]:
-        """The texts for a row of arrows, each with its column. What has no room on the arrows stands beside them."""
-        whole = _on_arrows(arrows, message + remark)
-        if whole:
-            return whole
-        message_alone = _on_arrows(arrows, message)
-        remark_alone = self._beside(arrows, f" {remark}")
-        if message_alone and remark_alone:
-            return message_alone + remark_alone
-        return self._beside(arrows, message + remark)
-
-    def _beside(self, arrows: Sequence[Ends], text: str) -> list[tuple[int, str]]:
+    def _hooked(self, label: str, arrows: Sequence[Ends]) -> tuple[int, str]:
+        """Where a label begins that stands above its arrows, and its text."""
         ends = [x for arrow in arrows for x in arrow]
-        if max(ends) + width_of(text) < self.right:
-            return [(max(ends) + 1, text)]
-        left = min(ends) - width_of(text)
-        return [(left, text)] if left >= self.left else []
+        left = min(ends) + 2
+        if left + width_of(label) < self.right:
+            return left, f"╭{label}"
+        return self._centered(f"{label}╮", max(ends) - 2 - width_of(label) // 2)
+
+
+def _meet_from_both_sides(arrows: Sequence[Ends]) -> bool:
+    receivers = {end for _, end in arrows}
+    directions = {start < end for start, end in arrows}
+    return len(receivers) == 1 and len(directions) == 2
 
 
 def _on_arrows(arrows: Sequence[Ends], text: str) -> list[tuple[int, str]]:
@@ -225,7 +238,8 @@ def _on_arrows(arrows: Sequence[Ends], text: str) -> list[tuple[int, str]]:
     ends = sorted({x for arrow in arrows for x in arrow})
     has_one_sender = len({start for start, _ in arrows}) == 1
     hub = arrows[0][0] if has_one_sender else arrows[0][1]
-    stretches = [(left, right) for left, right in pairwise(ends) if right - left >= width + 3]
+    needed = width + (3 if _meet_from_both_sides(arrows) else 1)  # Two tips beside a lane take more room.
+    stretches = [(left, right) for left, right in pairwise(ends) if right - left >= needed]
     at_left = [stretch for stretch in stretches if stretch[1] <= hub]
     at_right = [stretch for stretch in stretches if stretch[0] >= hub]
     return [((left + right + 1 - width) // 2, text) for left, right in (*at_left[-1:], *at_right[:1])]
@@ -272,7 +286,3 @@ def _draw_arrows(
     for stroke, (start, end) in zip(row, arrows, strict=True):
         canvas.put(start, y, "○" if stroke.event.lane in earlier_senders else "●", pen.word_tone)
         canvas.put(end, y, rightward_tip if start < end else leftward_tip, tip_tone)
-    receivers = {end for _, end in arrows}
-    directions = {start < end for start, end in arrows}
-    if len(receivers) == 1 and len(directions) == 2:
-        canvas.put(receivers.pop() - 1, y, f"{rightward_tip}│{leftward_tip}", tip_tone)

@@ -208,7 +208,7 @@ def test_the_last_ending_says_so_and_leads_on_to_the_projects():
 def test_the_search_finds_lessons():
     catalogue = Catalogue("", {name: row.label for name, row in path_map(Progress(Preferences())).rows.items()})
     for words, lesson in (("ensemble", "16_ensemble"), ("lesson 08", "08_watches"), ("watches", "08_watches")):
-        assert PREFIX + lesson in [name for _, name in catalogue.matches(words)[:2]]
+        assert PREFIX + lesson in [name for _, name in catalogue.matches(words) if name][:2]
 
 
 def test_a_pack_is_not_called_ready_if_the_steps_have_newer_work_elsewhere():

@@ -130,7 +130,7 @@ def test_the_search_finds_projects_and_side_trips(progress: Progress):
     catalogue = Catalogue("", {name: row.label for name, row in path_map(progress).rows.items()})
     projects = {PREFIX + lesson.name for lesson in course() if lesson.is_project}
     assert projects <= {name for _, name in catalogue.matches("project")[:6]}
-    assert PREFIX + "17_raft" in [name for _, name in catalogue.matches("raft")[:2]]
+    assert PREFIX + "17_raft" in [name for _, name in catalogue.matches("raft") if name][:2]
     assert PREFIX + "wire" in [name for _, name in catalogue.matches("side trip")]
 
 

@@ -68,7 +68,7 @@ def _ends_with_write_of_its_epoch(vote: Vote) -> bool:
 
 
 shown(Notification, on_arrow=_label, token=_token, speech=_speech)
-shown(m.Elected, as_decision=lambda elected: tr("elects {node}", node=elected.leader))
+shown(m.Elected, on_lane=lambda elected: tr("elects {node}", node=elected.leader))
 
 
 # -- connections -----------------------------------------------------------------------

@@ -184,6 +184,11 @@ shown(
     speech=lambda _: tr("Please find out which value is chosen."),
 )
 
+# -- the same messages as an acceptor's records ----------------------------------------
+
+shown(Prepare, on_lane=lambda kept: f"{tr('promised')} {brief(kept.ballot)}")
+shown(Accept, on_lane=lambda vote: tr("voted {value}", value=_in_words(vote.value)))
+
 # -- timers ----------------------------------------------------------------------------
 
 shown(Overdue, on_clock=lambda *_: tr("the time limit of an attempt"))

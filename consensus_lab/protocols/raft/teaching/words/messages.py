@@ -196,4 +196,4 @@ shown(m.QuorumDue, on_clock=lambda *_: tr("the wait for a majority"))
 shown(m.CatchUpDue, on_clock=lambda *_: tr("the wait for the new server"))
 shown(m.InquiryDue, on_clock=lambda *_: tr("the wait for the missing answers"))
 
-shown(m.Committed, as_decision=lambda done: tr("commits {index}", index=done.index))
+shown(m.Committed, on_lane=lambda done: tr("commits {index}", index=done.index))

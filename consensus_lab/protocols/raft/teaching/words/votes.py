@@ -72,7 +72,7 @@ shown(
     speech=_pre_vote_speech,
 )
 
-shown(m.Elected, as_decision=lambda won: tr("wins term {term}", term=won.term))
+shown(m.Elected, on_lane=lambda won: tr("wins term {term}", term=won.term))
 
 # -- how a voter compares logs ---------------------------------------------------------
 

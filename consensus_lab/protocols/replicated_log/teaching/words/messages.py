@@ -29,4 +29,4 @@ shown(
 )
 shown(Unconfirmed, on_clock=lambda *_: tr("the wait for an answer"))
 
-shown(m.Deliver, as_decision=lambda entry: tr("applies {index}", index=entry.index))
+shown(m.Deliver, on_lane=lambda entry: tr("applies {index}", index=entry.index))

@@ -103,3 +103,5 @@ shown(m.VotesOverdue, on_clock=lambda *_: tr("the wait for votes"))
 shown(m.AcksOverdue, on_clock=lambda *_: tr("the wait for acknowledgments"))
 shown(m.RequestOverdue, on_clock=lambda *_: tr("the wait for the vote request"))
 shown(m.DecisionOverdue, on_clock=lambda *_: tr("the wait for a decision"))
+
+shown(m.Prepared, on_lane=lambda record: f"Prepared {record.tx}")

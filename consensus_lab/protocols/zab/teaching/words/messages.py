@@ -148,6 +148,9 @@ def _trunc_speech(trunc: m.TRUNC) -> str:
 shown(m.TRUNC, token=lambda _: Chip(tr("truncate"), "amber"), speech=_trunc_speech)
 
 
+shown(m.CurrentEpoch, on_lane=lambda record: f"CurrentEpoch {record.epoch}")
+
+
 def _newleader_speech(newleader: m.NEWLEADER) -> str:
     epoch = newleader.zxid.epoch
     return tr("I am your new leader. Enter epoch {epoch} with me.", epoch=epoch)
@@ -221,7 +224,7 @@ def _commit_speech(commit: m.COMMIT) -> str:
 shown(m.COMMIT, token=lambda sent: _commit_token(sent.zxid), speech=_commit_speech)
 
 
-shown(m.Txn, as_decision=lambda txn: tr("applies {zxid}", zxid=str(txn.zxid)))
+shown(m.Txn, on_lane=lambda txn: tr("applies {zxid}", zxid=str(txn.zxid)))
 
 
 def _inform_speech(inform: m.INFORM) -> str:
