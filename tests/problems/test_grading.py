@@ -89,7 +89,7 @@ def test_a_count_that_leaves_out_a_name_is_pointed_out():
 
 
 @pytest.mark.parametrize(
-    ("words", "advice"), [(["2pc"], "problems --list"), (["--edition", "0.5.0"], "2 for release 0.5.0")]
+    ("words", "advice"), [(["4pc"], "problems --list"), (["--edition", "0.5.0"], "2 for release 0.5.0")]
 )
 def test_a_wrong_name_or_edition_gets_short_advice(words, advice):
     result = problems(*words)
