@@ -2,7 +2,7 @@
 # chapter first, however often other pages use the word. Other spellings of a term stand beside it.
 install: [安装]
 figures: [图例]
-distribution: [集中式, 通信异常, 节点故障, 网络分区, 脑裂, 裂脑, 三态, 两军问题, 两将军问题, 故障检测器, CAP, 可用性, 分区容错性, BASE, 基本可用, 软状态, 最终一致性, 分布式架构]
+distribution: [集中式, 通信异常, 节点故障, 网络分区, 脑裂, 裂脑, 三态, 两军问题, 两将军问题, 故障检测器, CAP, 可用性, 分区容错性, BASE, 基本可用, 软状态, 最终一致性, 分布式架构, 两种架构]
 finding-a-bug: [调试, 排查错误, 反例, 模糊测试, 模型检查]
 time-and-order: [逻辑时钟, 复制状态机, 状态机复制]
 transactions: [ACID, 原子性, 隔离性, 持久性, 隔离级别, 隔离等级, 脏读, 不可重复读, 幻读, 可重复读, 串行化, 分布式事务]

@@ -2,7 +2,7 @@
 
 import pytest
 
-from consensus_lab.board.terminal import draw
+from consensus_lab.board.terminal import Foot, draw, draw_diagram
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.scenarios.free.boards import free_boards
 from consensus_lab.tui.board.model import BoardModel
@@ -32,6 +32,9 @@ class Branches(Mixes):
         for at in range(min(first, self.model.at), self.model.at + 1):
             self.model.show(at)
             slide = self.model.slide
+            diagram = draw_diagram(slide, self.model.diagram, 80, 24, status="", count="", foot=Foot(1, 1))
+            if diagram.overflow or (at > 0 and "▌" not in diagram.plain()):
+                yield f"the diagram lacks a part of round {at} after {self.done}\n{diagram.plain()}\n"
             for flaw in flaws(slide):
                 yield f"{flaw}: round {at} after {self.done}\n{draw(slide, 80, 24).plain()}\n"
 

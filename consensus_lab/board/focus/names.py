@@ -21,10 +21,11 @@ def _named(arrow: Arrow) -> Arrow:
     plain = arrow.token
     if arrow.label.split(" ")[0] == name:
         without_remark, _, _ = arrow.label.partition(" (")
-        texts = [arrow.label, without_remark, " ".join(without_remark.split(" ")[:2]), name]
-        # Half of a phrase such as "term 2" would say nothing.
-        if not any(letter.isdigit() for letter in texts[2]):
-            del texts[2]
+        with_first_field = " ".join(without_remark.split(" ")[:2])
+        has_number = any(letter.isdigit() for letter in with_first_field)  # Half of "term 2" would say nothing.
+        texts = [arrow.label, without_remark, with_first_field if has_number else name, name]
+    elif arrow.is_earlier:  # Both the name and the plain words would make an aside wider than the round's event.
+        return arrow
     else:  # The name alone would hide what matters, such as whether a reply says yes or no.
         texts = [f"{name} {plain.text}".strip()]
     # A remark such as "delayed:" stays, but a label that is part of the plain words goes with them.

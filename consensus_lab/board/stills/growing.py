@@ -125,7 +125,8 @@ class GrowingStill:
         most_messages = MOST_FOLDED_MESSAGES // 2 if fold.drawn == NO_MESSAGE else MOST_FOLDED_MESSAGES
         if round_.opener != "fold" or sum(event.kind == "message" for event in events) <= most_messages:
             if _is_exchange(events):
-                return Section(events, tr("These messages cross. Press d for their order of arrival."), True)
+                summary = tr("These messages cross. Press d for their order of arrival.")
+                return Section(events, summary, is_exchange=True)
             return Section(events)
         last_decisions = {event.lane: event for event in events if event.kind == "decision"}
         kept = [event for event in events if event.kind in FAULTS or event is last_decisions.get(event.lane)]

@@ -242,7 +242,12 @@ def _on_arrows(arrows: Sequence[Ends], text: str) -> list[tuple[int, str]]:
     stretches = [(left, right) for left, right in pairwise(ends) if right - left >= needed]
     at_left = [stretch for stretch in stretches if stretch[1] <= hub]
     at_right = [stretch for stretch in stretches if stretch[0] >= hub]
-    return [((left + right + 1 - width) // 2, text) for left, right in (*at_left[-1:], *at_right[:1])]
+    placed = []
+    for left, right in (*at_left[-1:], *at_right[:1]):
+        # On a short arrow, the spaces around the label would leave nothing of the line.
+        words = text if right - left >= width + 3 else text.strip()
+        placed.append(((left + right + 1 - width_of(words)) // 2, words))
+    return placed
 
 
 def _status_after(event: StillEvent) -> Status:
