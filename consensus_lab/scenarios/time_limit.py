@@ -440,10 +440,19 @@ def ticking_by_thread(look: Look, pause: float) -> Iterator[None]:
 def _handling(number: signal.Signals, look: Look) -> Iterator[None]:
     """In this block the signal calls `look` with the frame that it has interrupted."""
     has_ended = False
+    is_looking = False
 
     def handle(_: int, frame: FrameType | None) -> None:
-        if not has_ended:
+        nonlocal is_looking
+        # On a busy machine, the next signal may interrupt this handler. If it raised there, `_unwind` would be left
+        # half done, with a tracer that keeps every later look from trying again.
+        if has_ended or is_looking:
+            return
+        is_looking = True
+        try:
             look(frame)
+        finally:
+            is_looking = False
 
     previous_handler = signal.signal(number, handle)
     try:

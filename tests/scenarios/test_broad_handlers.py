@@ -1,5 +1,6 @@
 """A user's broad handler does not keep the time limit from stopping a loop."""
 
+import signal
 import sys
 import weakref
 from pathlib import Path
@@ -61,6 +62,21 @@ def test_a_rule_that_catches_everything_in_a_loop_is_stopped(command: str, loop:
     told = failure_of(command, LOOPS[loop])
     assert "coordinator's rule count_vote raised TimeLimit on Yes(" in told
     assert "is there a loop that never ends?" in told
+
+
+@pytest.mark.skipif(not hasattr(signal, "setitimer"), reason="needs an interval timer")
+def test_a_signal_that_arrives_while_a_rule_is_being_unwound_does_not_save_the_rule(monkeypatch) -> None:
+    """On a busy machine, the timer's next signal may come when only the innermost frame has got its tracer."""
+    settrace = sys.settrace
+
+    def interrupted_settrace(tracer) -> None:
+        monkeypatch.setattr(sys, "settrace", settrace)
+        settrace(tracer)
+        signal.raise_signal(signal.SIGALRM)
+
+    monkeypatch.setattr(sys, "settrace", interrupted_settrace)
+    assert "is there a loop that never ends?" in failure_of("check", LOOPS["bare"])
+    assert sys.settrace is settrace
 
 
 def test_no_limit_strikes_inside_of_a_finalizer() -> None:
