@@ -81,11 +81,8 @@ def draw(
     foot: Foot | None = None,
 ) -> Drawing:
     """The title, the picture, the words, the strip of rounds, and the keys or the empty rows for a `foot`."""
-    canvas = Canvas(max(width, NARROWEST))
-    canvas.failure = slide.frame.failure
-    margin = margin_of(width)
-    inner = Area(margin, 0, canvas.width - 2 * margin, height)
-    top = _draw_title(canvas, slide, inner, status, count or f"{slide.at}/{slide.last}")
+    canvas, inner = _titled_canvas(slide, width, height, status, count)
+    top = len(canvas.rows)
 
     key_lines = wrapped(keys, inner.width)
     foot = foot or Foot(rows=len(key_lines), usual_rows=len(key_lines))
@@ -103,12 +100,12 @@ def draw(
 
     words_top = len(canvas.rows)
     for y, line in enumerate(words, words_top):
-        canvas.write(margin, y, *line)
+        canvas.write(inner.left, y, *line)
     foot_top = words_top + rows_below - foot.rows
     if words_top + len(words) < foot_top and not foot.replaces_words:
         _draw_strip(canvas, slide, inner._replace(top=foot_top - 1, height=1))
     for y, text in enumerate(key_lines, foot_top):
-        canvas.write(margin, y, Span(text, "grey"))
+        canvas.write(inner.left, y, Span(text, "grey"))
     canvas.row(foot_top + foot.rows - 1)
     return Drawing(canvas.lines(), canvas.spots, words_top, canvas.overflow)
 
@@ -117,11 +114,8 @@ def draw_diagram(
     slide: Slide, diagram: GrowingDiagram, width: int, height: int, *, status: str, count: str, foot: Foot
 ) -> Drawing:
     """Like `draw`, with the run's sequence diagram in place of the board."""
-    canvas = Canvas(max(width, NARROWEST))
-    canvas.failure = slide.frame.failure
-    margin = margin_of(width)
-    inner = Area(margin, 0, canvas.width - 2 * margin, height)
-    top = _draw_title(canvas, slide, inner, status, count or f"{slide.at}/{slide.last}")
+    canvas, inner = _titled_canvas(slide, width, height, status, count)
+    top = len(canvas.rows)
 
     if diagram.still.has_notes(slide.at):  # They take the place of the narration.
         slide = slide._replace(narration="")
@@ -132,9 +126,19 @@ def draw_diagram(
     canvas.paste(diagram.draw(slide, canvas.width, height - top - len(words) - foot.rows), top)
     words_top = len(canvas.rows)
     for y, line in enumerate(words, words_top):
-        canvas.write(margin, y, *line)
+        canvas.write(inner.left, y, *line)
     canvas.row(words_top + len(words) + foot.rows - 1)
     return Drawing(canvas.lines(), canvas.spots, words_top, canvas.overflow)
+
+
+def _titled_canvas(slide: Slide, width: int, height: int, status: str, count: str) -> tuple[Canvas, Area]:
+    """A canvas that has only the title, and the area between its margins."""
+    canvas = Canvas(max(width, NARROWEST))
+    canvas.failure = slide.frame.failure
+    margin = margin_of(width)
+    inner = Area(margin, 0, canvas.width - 2 * margin, height)
+    _draw_title(canvas, slide, inner, status, count or f"{slide.at}/{slide.last}")
+    return canvas, inner
 
 
 def _size_above(rows_below: int, width: int, height: int) -> Size:
@@ -178,8 +182,8 @@ def _most_narrated_rows(slide: Slide, width: int) -> int:
     return max(len(wrapped(sentence, width)) + len(wrapped(narration, width)) for sentence, narration in texts)
 
 
-def _draw_title(canvas: Canvas, slide: Slide, area: Area, status: str, count: str) -> int:
-    """The title and the variant at the left, and the status and the count at the right. Returns the row below them."""
+def _draw_title(canvas: Canvas, slide: Slide, area: Area, status: str, count: str) -> None:
+    """The title and the variant at the left, and the status and the count at the right."""
     lines = [[Span(text, "grey", bold=True)] for text in wrapped(slide.title, area.width)] or [[]]
     # The variant has a row of its own, so that the shorter title of a branch moves nothing. A free board's title is
     # that of its variant already.
@@ -190,7 +194,6 @@ def _draw_title(canvas: Canvas, slide: Slide, area: Area, status: str, count: st
     at_right = [Span(count, "grey"), *(Span(text, "amber", bold=True) for text in wrapped(status, area.width))]
     for span in at_right:
         _write_at_right(canvas, area, span)
-    return len(canvas.rows)
 
 
 def _write_at_right(canvas: Canvas, area: Area, span: Span) -> None:
