@@ -165,7 +165,7 @@ class _Watch:
 
     def look(self, frame: FrameType | None) -> None:
         """Raise TimeLimit if the code that runs in this frame has run or waited for too long. A timer calls this."""
-        if in_debugger or _is_collecting(frame):
+        if in_debugger or _is_collecting(frame) or _is_unwinding(frame):
             return
         self._raise_again_if_caught(frame)
         previous_look = self.now
@@ -335,6 +335,14 @@ def _unwind(frames: list[FrameType], error: TimeLimit) -> NoReturn:
     for frame in frames:
         install(frame)
     raise error
+
+
+def _is_unwinding(frame: FrameType | None) -> bool:
+    """Whether this frame runs one of the functions inside `_unwind`.
+
+    We must not raise TimeLimit there. The tracer could miss the end of the last frame, and would never be removed.
+    """
+    return frame is not None and frame.f_globals is globals() and frame.f_code.co_qualname.startswith("_unwind.")
 
 
 def stopped_at(error: BaseException) -> str | None:

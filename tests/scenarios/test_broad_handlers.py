@@ -79,6 +79,26 @@ def test_a_signal_that_arrives_while_a_rule_is_being_unwound_does_not_save_the_r
     assert sys.settrace is settrace
 
 
+def test_no_limit_strikes_inside_of_the_tracer_that_unwinds_a_rule() -> None:
+    """An error there would hide the rule's end from the tracer, which would then stay installed for good."""
+    watch = time_limit._Watch(set(), in_all=1.0, roles=(), ticked=None)
+    watch.now = 2.0
+
+    class FramesWithASignal(list):
+        def clear(self) -> None:
+            watch.look(sys._getframe(1))
+            super().clear()
+
+    def rule() -> None:
+        time_limit._unwind(FramesWithASignal([sys._getframe()]), time_limit.TimeLimit("too long"))
+
+    with pytest.raises(time_limit.TimeLimit):
+        rule()
+    tracer = sys.gettrace()
+    sys.settrace(None)
+    assert tracer is None
+
+
 def test_no_limit_strikes_inside_of_a_finalizer() -> None:
     seen = []
     weakref.finalize(Exception, lambda: seen.append(time_limit._is_collecting(sys._getframe())))()
