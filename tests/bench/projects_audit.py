@@ -1,0 +1,110 @@
+"""Whether a mistake in a project fails in the stage in which it was made.
+
+``python -m tests.bench.projects audit [PROJECT [SELECTION ...]]`` prints a line for each mistake, and then a table. A
+selection is a stage such as ``3``, a part such as ``2.1``, or the name of a mistake.
+
+The folder `audit` has two files for each project.
+
+- ``answer_NN.py`` follows the handout word by word. Its constant `REACHED` names the stage or part up to which it is
+  written, and switches off all that the handout asks for later. Each of these unfinished answers must pass its stage.
+- ``mistakes_NN.toml`` lists those stages and parts under `levels`. Each ``[[mistake]]`` has a `name` and a `level`,
+  and replaces the text `old` of that level's answer by `new`. It either removes something that the stage's text asks
+  for, or is an ordinary slip. If the stage does not catch it, `survives` says why.
+"""
+
+from __future__ import annotations
+
+import re
+import sys
+import tempfile
+import tomllib
+from collections import Counter
+from pathlib import Path
+from typing import NamedTuple
+
+from consensus_lab.grading.grade import grade
+from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.grading.projects.bank import Answer, hand_in
+from consensus_lab.grading.reports import Result
+from consensus_lab.grading.runner.child_process import Start, started
+from consensus_lab.grading.runner.warm_process import warm_start
+
+FOLDER = Path(__file__).parent / "audit"
+PROJECTS = sorted(file.stem.removeprefix("mistakes_") for file in FOLDER.glob("mistakes_*.toml"))
+HONEST = "honest"
+
+
+class Attempt(NamedTuple):
+    """An answer that is written up to a stage or a part, with at most one mistake."""
+
+    project: str
+    level: str
+    name: str = HONEST
+    old: str = ""
+    new: str = ""
+    survives: str = ""
+
+    @property
+    def label(self) -> str:
+        return f"{self.project}-{self.level}-{self.name}"
+
+    @property
+    def stage(self) -> str:
+        return self.level.partition(".")[0]
+
+    @property
+    def must_pass(self) -> bool:
+        return self.name == HONEST or bool(self.survives)
+
+    def text(self) -> str:
+        whole = (FOLDER / f"answer_{self.project}.py").read_text("utf-8")
+        text = re.sub(r"(?m)^REACHED = .*", f"REACHED = {self.level}", whole)
+        if self.name == HONEST:
+            return text
+        assert text.count(self.old) == 1, f"the old text of {self.label} occurs {text.count(self.old)} times"
+        return text.replace(self.old, self.new)
+
+    def failure(self, folder: Path, start: Start = started) -> Result | None:
+        """The first test of the stage that fails. The tests of later parts do not count."""
+        book = hand_in(find_lesson(self.project), Answer("solution"), folder)
+        book.exercise.write_text(self.text(), "utf-8")
+        report = grade(book, only=self.stage, briefly=True, explain=False, start=start)
+        assert not report.errors, report.errors
+        part = self.level.partition(".")[2]
+        results = report.results[: int(part)] if part else report.results
+        return next((result for result in results if result.status != "pass"), None)
+
+
+def attempts_at(project: str) -> list[Attempt]:
+    table = tomllib.loads((FOLDER / f"mistakes_{project}.toml").read_text("utf-8"))
+    honest = [Attempt(project, level) for level in table["levels"]]
+    mistaken = [Attempt(project, **mistake) for mistake in table["mistake"]]
+    return sorted([*honest, *mistaken], key=lambda attempt: attempt.level)
+
+
+def audit(project: str, selection: set[str]) -> None:
+    planted: Counter[str] = Counter()
+    caught: Counter[str] = Counter()
+    with warm_start(find_lesson(project).folder / "test_exercise.py", 1) as start:
+        for attempt in attempts_at(project):
+            if selection and not selection & {attempt.stage, attempt.level, attempt.name}:
+                continue
+            with tempfile.TemporaryDirectory() as folder:
+                failure = attempt.failure(Path(folder), start)
+            outcome = f"fails {failure.number}: {failure.failure.reason[:90]}" if failure else "passes"
+            sign = " " if attempt.must_pass == (failure is None) else "!"
+            print(f"{sign} {attempt.label} {outcome}", flush=True)
+            if attempt.name != HONEST:
+                planted[attempt.stage] += 1
+                caught[attempt.stage] += failure is not None
+    for stage, count in planted.items():
+        print(f"project {project}, stage {stage}: {caught[stage]} of {count} mistakes fail there")
+
+
+def main(project: str = "", *selection: str) -> None:
+    for number in [project[:2]] if project else PROJECTS:
+        audit(number, set(selection))
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])  # As a script, it can audit another installed release.
