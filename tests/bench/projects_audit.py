@@ -68,7 +68,8 @@ class Attempt(NamedTuple):
         """The first test of the stage that fails. The tests of later parts do not count."""
         book = hand_in(find_lesson(self.project), Answer("solution"), folder)
         book.exercise.write_text(self.text(), "utf-8")
-        report = grade(book, only=self.stage, briefly=True, explain=False, start=start)
+        stage = book.lesson.exercise(int(self.stage))
+        report = grade(book, only=stage.name, briefly=True, explain=False, start=start)
         assert not report.errors, report.errors
         part = self.level.partition(".")[2]
         results = report.results[: int(part)] if part else report.results
