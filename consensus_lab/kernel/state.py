@@ -40,6 +40,7 @@ from types import (
 )
 from typing import Any, Generic, NamedTuple
 
+from consensus_lab.kernel.cached_calls import calls_in, empty_like, fill_cache
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 
@@ -208,6 +209,13 @@ def _viewed_bytes(view: Any) -> Iterable[Any]:
     raise _unsupported(view)
 
 
+def _cached_calls(function: Any) -> Iterable[Any]:
+    calls = calls_in(function)
+    if calls is None:
+        raise _unsupported(function)
+    return calls
+
+
 def _exception(base: Any) -> Storage:
     """The constructor of a subclass is bypassed, because it may take other arguments than those that it passes on."""
 
@@ -270,6 +278,7 @@ STORAGES: dict[type, Storage] = {
     FunctionType: Storage(_function_items, _make_function),
     MethodType: Storage(attrgetter("__func__", "__self__"), lambda _, items: MethodType(*items)),
     BuiltinFunctionType: PICKLED,
+    CACHED: Storage(_cached_calls, empty_like, fill_cache),
 }
 
 # -- the layout of a class ---------------------------------------------------------------------------------------------
@@ -470,7 +479,7 @@ def is_code(value: Any) -> bool:
     if type(value) is BuiltinFunctionType:
         return isinstance(value.__self__, ModuleType | type | None)
     if type(value) is CACHED:
-        # The cache of a method would go on calling it on the old copy of its object.
+        # The cache of a method belongs to its object, and is copied with it.
         parts = objects_in(value.__wrapped__, skip=lambda part: type(part) is CACHED or is_immutable(part))
         return all(type(part) in (FunctionType, MethodType, CellType, tuple) for part in parts)
     if type(value) is not FunctionType:

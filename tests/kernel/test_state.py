@@ -7,6 +7,7 @@ from collections import defaultdict
 from dataclasses import dataclass, field
 from functools import cache, lru_cache
 from itertools import chain, cycle, islice, repeat
+from random import Random
 from types import MappingProxyType
 from typing import Any
 
@@ -174,11 +175,37 @@ def test_an_exception_is_copied_without_calling_its_constructor():
     assert errors[0].reason.content == 0
 
 
-@pytest.mark.parametrize("value", [memoryview(bytearray(1)), cache(Box([]).__init__), lru_cache(Box().__init__)])
-def test_a_way_into_the_old_copy_is_refused_by_name(value):
+def test_a_way_into_the_old_copy_is_refused_by_name():
     for use in (Bank.clone, freeze_process):
         with pytest.raises(UnsupportedState, match=r"^Bank.ledger holds a .* Instead, "):
-            use(Bank(0, value))
+            use(Bank(0, memoryview(bytearray(1))))
+
+
+class Tickets:
+    """Its results reveal which calls the cache has answered."""
+
+    def __init__(self, decorator) -> None:
+        self.count = 0
+        self.ticket = decorator(self.draw)
+
+    def draw(self, *arguments, **keywords):
+        self.count += 1
+        return [self.count]
+
+
+@pytest.mark.parametrize("decorator", [cache, lru_cache(3), lru_cache(3, typed=True), lru_cache(0)])
+def test_a_cached_method_acts_in_each_copy_as_it_would_without_copying(decorator):
+    calls = [((), {}), ((1,), {}), ((1.0,), {}), (((1, 2),), {}), ((1, 2), {}), ((1,), {"a": 2, "b": 3})]
+    never_copied, copied = Tickets(decorator), Tickets(decorator)
+    for arguments, keywords in Random(1).choices(calls, k=60):
+        original, copied = copied, own(copied)
+        form = freeze_state(original)
+        assert freeze_state(copied) == form
+        results = [tickets.ticket(*arguments, **keywords) for tickets in (never_copied, copied)]
+        assert results[0] == results[1]
+        for result in results:
+            result.append("used")
+        assert freeze_state(original) == form != freeze_state(copied)
 
 
 @pytest.mark.parametrize("value", [memoryview(b"log"), cache(brief), cache(lambda: 1), range(3), 1j, ...])

@@ -193,6 +193,9 @@ HARMLESS = {
     "sentinel": noting("CALLS.append(1)", "TABLE[0] is NONE", "CALLS = []; NONE = object(); TABLE = [NONE]"),
     "cache": noting("x = half(len(self.votes))", "x", MEMO),
     "functools": noting("x = half(5)", "x", "@functools.cache\ndef half(n): return [n // 2]"),
+    "cached method": "class Mine(Server):\n    def half(self, n): return n // 2\n"
+    "    def count(self, yes, ctx):\n        vars(self).setdefault('f', functools.cache(self.half))\n"
+    "        ctx.note(str(self.f(5)))\n        super().count(yes, ctx)",
     "logging": voting("LOG.warning('%s at %s', yes, time.time())", "LOG = logging.getLogger('mine')"),
     "print": voting("print(time.time() - BEGAN, self)", "BEGAN = time.time()"),
     "counter": voting("global CALLS; CALLS += 1; print(CALLS)", "CALLS = 0"),
