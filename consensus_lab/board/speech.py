@@ -11,7 +11,7 @@ from typing import Any
 
 from consensus_lab.board.slide import Arrow, Bubble, Scene
 from consensus_lab.board.style import check_chip
-from consensus_lab.board.text import width_of
+from consensus_lab.board.text import name_in, width_of
 from consensus_lab.board.topics import Topics
 from consensus_lab.kernel import CLIENT
 from consensus_lab.narrator.rounds import FAILURES
@@ -75,7 +75,7 @@ def bubble_of(scene: Scene, topics: Topics, earlier_thought: Thought | None = No
     if arrow is None:
         return None
     name = arrow.technical_name
-    is_label = arrow.speech.split(" ")[0] == name  # the class has no speech, and we need not say its name twice
+    is_label = name_in(arrow.speech) == name  # the class has no speech, and we need not say its name twice
     shows_name = topics.has_name_of(arrow) and not is_label
     return Bubble(arrow.sender, arrow.speech, name if shows_name else "", to=arrow.to)
 

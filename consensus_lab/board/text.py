@@ -82,3 +82,9 @@ def digits(data: bytes, most: int) -> str:
     if len(data) <= most:
         return shown
     return f"{shown} {tr('and {count} more', count=len(data) - most)}"
+
+
+def name_in(label: str) -> str:
+    """The name of the message in a label such as ``Ack 5 0`` or ``Ack(epoch=5, index=0)``."""
+    first_word = label.partition(" ")[0]
+    return first_word.partition("(")[0] if "=" in first_word else first_word

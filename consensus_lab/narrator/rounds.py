@@ -33,6 +33,7 @@ from consensus_lab.narrator.events import (
     sends,
     starts_afresh,
 )
+from consensus_lab.narrator.own_designs import changed_field_facts, with_field_names
 from consensus_lab.narrator.values import Write
 from consensus_lab.presentation.facts import (
     DETAIL,
@@ -135,6 +136,7 @@ def caption(
         if round_.on_branch and not after.cast.groups:  # a heartbeat within a group would only distract
             facts += _heartbeat_facts(steps[number] for number in round_.numbers if number not in numbers)
         facts += _facts_from(wording.of_results or _decision_facts, before, after)
+        facts += changed_field_facts(arrivals) if wording.tells_fields else ()
 
     stopped_sender_facts = list(_stopped_sender_facts(arrivals, before))
     remarks: list[Fact] = []  # they explain where a message comes from
@@ -369,7 +371,7 @@ def _general_facts(arrival: Arrival, choice: Choice) -> Iterator[Fact]:
 
 def _short_text(message: object) -> str:
     """A message with its key fields, such as ``Prepare 1.p1``, or only its name if that text would fill half a line."""
-    text = message_text(message)
+    text = with_field_names(message)
     half_a_line = ROOM // 4  # ROOM is the length of a caption, which has two lines.
     return text if len(text) < half_a_line else type(message).__name__
 

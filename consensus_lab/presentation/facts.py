@@ -152,6 +152,7 @@ class Wording(NamedTuple):
     of_step: Callable[[Arrival], Iterable[Fact]] | None = None
     of_results: Callable[[View, View], Iterable[Fact]] | None = None
     of_record: Callable[[Any], str | None] | None = None  # "the vote for red"
+    tells_fields: bool = False  # whether captions say which fields a user's node has changed, as the board can't
 
     def say(self, event: Event) -> str | None:
         """The sentences for a round in this wording alone, for a user's ``say`` that builds on a protocol's."""

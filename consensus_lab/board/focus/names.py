@@ -19,7 +19,9 @@ def _named(arrow: Arrow) -> Arrow:
     """If a line is too short, its token first loses the message's fields. The plain words are the last resort."""
     name = arrow.technical_name
     plain = arrow.token
-    if arrow.label.split(" ")[0] == name:
+    if arrow.label.startswith(f"{name}("):  # It has the names of its fields, and can't be cut.
+        texts = [arrow.label, name]
+    elif arrow.label.split(" ")[0] == name:
         without_remark, _, _ = arrow.label.partition(" (")
         with_first_field = " ".join(without_remark.split(" ")[:2])
         has_number = any(letter.isdigit() for letter in with_first_field)  # Half of "term 2" would say nothing.

@@ -11,10 +11,11 @@ from consensus_lab.board.branch_rounds import Phase
 from consensus_lab.board.groups import arrows_between_groups
 from consensus_lab.board.slide import Arrow, Fate, Sent
 from consensus_lab.board.speech import answer_of, speech_of, token_of
+from consensus_lab.board.text import name_in
 from consensus_lab.kernel import CLIENT, Address, Disconnected, Send
-from consensus_lab.kernel.display import message_text
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.narrator.events import content_of, is_heartbeat
+from consensus_lab.narrator.own_designs import with_field_names
 from consensus_lab.presentation.picture import QUIET, Board, Standing
 from consensus_lab.scenarios.costs import left
 from consensus_lab.scenarios.stand_ins import StandIn
@@ -417,10 +418,10 @@ def _arrow_without_ends(message: Any) -> Arrow:
     `on_arrow` returns the label, for a message whose key fields would be cryptic. `name_on_arrow` returns a word that
     replaces the name, too, for a message whose name would mislead. `board.speech` explains `token` and `speech`.
     """
-    text = str(answer_of(message, "name_on_arrow") or message_text(message))
+    text = str(answer_of(message, "name_on_arrow") or with_field_names(message))
     own_label = answer_of(message, "on_arrow")
     label = text if own_label is None else str(own_label)
-    name = text.partition(" ")[0]
+    name = name_in(text)
     slot = slot_of(message)
     token = token_of(message, name, label)
     speech = speech_of(message, label)

@@ -13,8 +13,9 @@ from typing import Literal, NamedTuple
 from consensus_lab.board.speech import answer_of
 from consensus_lab.board.style import style_of
 from consensus_lab.kernel import CLIENT, Address, Disconnected, Send
-from consensus_lab.kernel.display import NOTHING, message_text, read_briefly
+from consensus_lab.kernel.display import NOTHING, read_briefly
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.own_designs import with_field_names
 from consensus_lab.presentation.facts import with_articles
 from consensus_lab.presentation.labels import is_heartbeat
 from consensus_lab.presentation.picture import Board, Chip, Grid, Standing, Tree
@@ -180,7 +181,7 @@ def messages_that_never_left(step_number: int, before: World, step: WorldStep) -
 def _label(content: object) -> str:
     """The label of a message, a record or a value. An error in a user's `on_arrow` stops nothing."""
     own_label = answer_of(content, "on_arrow")
-    return message_text(content) if own_label is None else str(own_label)
+    return with_field_names(content) if own_label is None else str(own_label)
 
 
 def message_event(sent_step: int, sender: Address, send: Send, ended_step: int, fate: Fate) -> StillEvent:

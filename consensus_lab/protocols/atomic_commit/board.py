@@ -67,7 +67,7 @@ def _describe_step(step: Arrival) -> Iterator[Fact]:
         yield step.fact("A client asks {who} to commit the transaction.")
 
 
-WORDING = Wording(_describe_step)
+WORDING = Wording(_describe_step, tells_fields=True)
 
 # What travels along the line of each message, and what its sender says with it. A
 # protocol may send a decision as an order or as news, so its words fit both.

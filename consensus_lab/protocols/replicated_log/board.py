@@ -357,4 +357,4 @@ def _result_facts(before: View, after: View) -> Iterator[Fact]:
             )
 
 
-WORDING = Wording(of_step, _result_facts)
+WORDING = Wording(of_step, _result_facts, tells_fields=True)

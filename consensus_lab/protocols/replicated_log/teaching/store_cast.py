@@ -8,10 +8,13 @@ from __future__ import annotations
 from consensus_lab.check.linearizability import MODELS, with_service
 from consensus_lab.kernel import Cast, Links, Process
 from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
+from consensus_lab.presentation.facts import Wording
 from consensus_lab.protocols.replicated_log.store import FOR_BOTH, Add, Get, OnLog, Put
 
 NAME = "key-value-store"
 Operation = Get | Put | Add
+
+WORDING = Wording(tells_fields=True)
 
 
 def mixed(number: int) -> tuple[Operation, ...]:
