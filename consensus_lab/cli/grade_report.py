@@ -13,7 +13,6 @@ import shutil
 import textwrap
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, suppress
-from itertools import groupby
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -26,14 +25,14 @@ from consensus_lab.cli import terminal_width, wrap_line
 from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.grading.failure import LOOK
 from consensus_lab.grading.lessons import Exercise
+from consensus_lab.grading.pictures.failures import details_beside
 from consensus_lab.grading.pictures.files import store_picture
 from consensus_lab.grading.reports import Report, Result, lending
 from consensus_lab.grading.workbook import Workbook, lesson_meant_instead
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.line_breaks import columns, padded
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.presentation.comparison import Action, Comparison, Panel
-from consensus_lab.presentation.facts import Names
+from consensus_lab.presentation.comparison import Comparison
 from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.sim.trace_files import command
 from consensus_lab.steps.own_rules import own_boards
@@ -78,6 +77,8 @@ TERMINAL_COLORS = {
 """The terminal's color for each tone of the board."""
 MOST_PRINTED = 10
 """The number of lines that a report shows of what a student's rules printed in a test that passed."""
+LOWEST_PAGE = 6
+"""A page of a project's report needs at least this many rows."""
 TRY_AGAIN = (
     "Some tests could not be judged, but your earlier passes still count. Try again: consensus-lab grade {typed}"
 )
@@ -95,7 +96,9 @@ def report_lines(book: Workbook, report: Report, show_all: bool, notes: Iterable
     yield title_line(book)
     for name, results in report.exercises.items():
         at_length = show_all or name == first_pending(report)  # whether a failure also shows the steps that led to it
-        yield from exercise_lines(number_of(book, name), results, show_all, at_length=at_length)
+        yield from exercise_lines(
+            number_of(book, name), results, show_all, at_length=at_length, is_stage=book.lesson.is_project
+        )
     yield from closing_lines(book, report, notes)
 
 
@@ -157,10 +160,16 @@ def lint_quietly(book: Workbook) -> list[Finding]:
 # -- one exercise ------------------------------------------------------------------------------------------------------
 
 
-def not_passed(results: tuple[Result, ...]) -> list[Result]:
-    """Return the tests that did not pass: first those that failed, then those not judged, and then those skipped."""
+def not_passed(results: tuple[Result, ...], *, is_stage: bool = False) -> list[Result]:
+    """Return the tests that did not pass: first those that failed, then those not judged, and then those skipped.
+
+    A report has its most instructive failure first. But the tests of a project's stage build on each other, so they
+    are put back into the order of their numbers.
+    """
     rank = {"unjudged": 1, "skip": 2}
     unsuccessful = [result for result in results if result.status != "pass"]
+    if is_stage:
+        unsuccessful.sort(key=lambda result: (len(result.number), result.number))  # so that 2.9 precedes 2.10
     return sorted(unsuccessful, key=lambda result: rank.get(result.status, 0))
 
 
@@ -194,21 +203,26 @@ def verdict_line(number: int, results: tuple[Result, ...]) -> str:
     return f"  {styled_verdict} {earned:>4g}/{points:<4g} {number} {name_and_title}"
 
 
-def exercise_lines(number: int, results: tuple[Result, ...], show_all: bool, *, at_length: bool) -> Iterator[str]:
+def exercise_lines(
+    number: int, results: tuple[Result, ...], show_all: bool, *, at_length: bool, is_stage: bool = False
+) -> Iterator[str]:
     """Yield the verdict on an exercise, and below it the first failure, or all of them with `show_all`.
 
-    With `at_length`, a failure also shows the steps that led to it.
+    With `at_length`, a failure also shows the steps that led to it. An unfinished stage of a project also gets a tick
+    for each test that has passed.
     """
     yield verdict_line(number, results)
     status = verdict(results)
     if status in ("error", "absent") or (status == "not begun" and not at_length):
         return
+    tick = click.style("✓ ", fg="green") if is_stage and status != "pass" else ""
     for result in results:
-        if result.status == "pass" and result.message:  # A test that passes may have a remark.
-            yield f"      {result.number} {result.name}: {result.message}"
+        if result.status == "pass" and (tick or result.message):
+            remark = f": {result.message}" if result.message else ""  # A test that passes may have one.
+            yield f"    {tick or '  '}{result.number} {result.name}{remark}"
     yield from printed_lines(results)
 
-    failures = not_passed(results)
+    failures = not_passed(results, is_stage=is_stage)
     if show_all:
         for failure in failures:
             yield from failure_lines(failure, at_length)
@@ -256,16 +270,13 @@ def failure_lines(result: Result, at_length: bool) -> Iterator[str]:
     failure = result.shown
     yield click.style(f"        {failure.headline}", bold=True)
     if at_length:
-        yield from indented(failure.details, 8)
+        yield from indented(details_beside(failure, result.picture), 8)
     elif failure.printed or failure.run:
         yield from indented([*failure.printed, *failure.difference], 10)
     else:
         yield from indented(failure.details[-1:], 8)
     if at_length and result.picture:
-        listed = {_step_number(line) for line in failure.details} - {""}
-        before = _citing_listed_steps(result.picture.before, listed)
-        yours = _citing_listed_steps(result.picture.yours, listed)
-        yield from ("", *picture_lines(result.picture._replace(before=before, yours=yours), terminal_width()), "")
+        yield from ("", *picture_lines(result.picture, terminal_width()), "")
 
 
 NUMBERED_STEP = re.compile(r"\s*(\d+)\. ")
@@ -275,22 +286,6 @@ def _step_number(line: str) -> str:
     """The number of a line such as "26. s2 restarts". Empty if the line is not a step."""
     numbered = NUMBERED_STEP.match(line)
     return numbered[1] if numbered else ""
-
-
-def _citing_listed_steps(panel: Panel, listed: set[str]) -> Panel:
-    """Give only the numbers of the steps that the report has just listed. A marked step keeps its words."""
-
-    def is_listed(action: Action) -> bool:
-        return not action.is_marked and _step_number(action.text) in listed
-
-    actions: list[Action] = []
-    for are_listed, neighbors in groupby(panel.actions, is_listed):
-        if are_listed:
-            numbers = Names(_step_number(action.text) for action in neighbors)
-            actions.append(Action("note", tr("{numbers:step|steps} {numbers} (see above)", numbers=numbers)))
-        else:
-            actions += neighbors
-    return panel._replace(actions=tuple(actions))
 
 
 def way_to_see(report: Report, result: Result) -> list[str]:
@@ -383,7 +378,8 @@ class StagePrinter(AbstractContextManager["StagePrinter"]):
     def _print_stage(self, name: str, results: tuple[Result, ...], *, at_length: bool) -> None:
         if not self._printed:
             print_lines(title_line(self._book))
-        print_lines(*exercise_lines(number_of(self._book, name), results, self._show_all, at_length=at_length))
+        number = number_of(self._book, name)
+        print_lines(*exercise_lines(number, results, self._show_all, at_length=at_length, is_stage=True))
         self._printed[name] = results
 
 
@@ -396,7 +392,11 @@ def advice(book: Workbook, report: Report) -> Iterator[str]:
     # `book.required` knows that only from the stored progress, and storing may have failed. So look at this report too.
     owed = {result.exercise for result in report.results if result.extra and not result.is_optional}
     required = [exercise for exercise in book.lesson.exercises if exercise in book.required or exercise.name in owed]
-    failures = {name: not_passed(results) for name, results in report.exercises.items() if name not in report.absent}
+    failures = {
+        name: not_passed(results, is_stage=book.lesson.is_project)
+        for name, results in report.exercises.items()
+        if name not in report.absent
+    }
 
     if report.status == "unjudged" and any(failures.values()):
         yield "  " + tr(TRY_AGAIN, typed=book.typed)  # `typed` is how a command names this workbook
@@ -614,6 +614,35 @@ class PictureParts:
             return [self.path]
         panels = self.panels if len(self.panels) < rows else self.without_speech
         return [[*panels, *self.way_to_path], self.path]
+
+
+def report_pages(result: Result, above: Sequence[str], width: int, height: int) -> list[list[str]]:
+    """Divide a project's report into the screens that the key `v` shows in turn. The first begins with `above`.
+
+    If there is hardly any room, as below a long hint, the only page is empty.
+    """
+    from consensus_lab.board.terminal.comparison import draw_section  # The renderer is slow to load.
+
+    if result.picture is None or height < LOWEST_PAGE:
+        return [[]]
+    blocks = [[row] for row in rows_of([*above, *details_beside(result.shown, result.picture)], width)]
+    for section in result.picture.sections:
+        blocks += [list(indented(map(styled_line, block))) for block in draw_section(section, width - 3)]
+    if sum(map(len, blocks)) <= height:
+        return [[row for block in blocks for row in block]]
+
+    room = height - 1  # The last row has the number of the page.
+    pages: list[list[str]] = [[]]
+    for block in blocks:
+        for start in range(0, len(block), room):  # Only a block that is higher than a page is divided.
+            rows = block[start : start + room]
+            if len(pages[-1]) + len(rows) > room:
+                pages.append([])
+            pages[-1] += rows
+    for number, page in enumerate(pages[:-1], 1):
+        page.append(INDENT + tr("Page {number} of {count}. Press v for the next.", number=number, count=len(pages)))
+    pages[-1].append(INDENT + tr("Last page. Press v for the first."))
+    return pages
 
 
 def styled_line(spans: Iterable[Span]) -> str:

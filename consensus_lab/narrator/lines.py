@@ -60,20 +60,28 @@ class Line(NamedTuple):
 def within(lines: Sequence[Line], room: int, step_count: int) -> list[str]:
     """Choose among the lines of a run with `step_count` steps, and return at most `room` lines of text.
 
+    If any step is missing, the first line says so.
+    """
+    chosen, notice = selection(lines, room, step_count)
+    return [*notice, *map(str, chosen)]
+
+
+def selection(lines: Sequence[Line], room: int, step_count: int) -> tuple[list[Line], list[str]]:
+    """The lines that `within` chooses, and its notice about the missing steps.
+
     We drop whole classes of lines, beginning with the least important `Weight`. That is easier to follow than a report
-    which shows some changes of fields and omits others. Only if that is not enough do we drop single lines. If any step
-    is missing, the first line says so.
+    which shows some changes of fields and omits others. Only if that is not enough do we drop single lines.
     """
     lines = without_repetitions(lines)
     for least_important in (Weight.PASSES_ON, Weight.CHANGE, Weight.KEY, Weight.MUST):
         chosen = [line for line in lines if line.weight <= least_important]
-        texts = [*_notice(chosen, step_count), *map(str, chosen)]
+        notice = _notice(chosen, step_count)
         # Lines below the weight KEY are shown only if the report then stays short enough to read at a glance.
         is_too_detailed = least_important > Weight.KEY and len(chosen) > AT_A_GLANCE
-        if len(texts) <= room and not is_too_detailed:
-            return texts
+        if len(notice) + len(chosen) <= room and not is_too_detailed:
+            return chosen, notice
     kept = _most_important(chosen, room - 1, ends=min(KEPT_AT_THE_ENDS, room // 3))
-    return [*_notice(kept, step_count, lacks_room=True), *map(str, kept)]
+    return kept, _notice(kept, step_count, lacks_room=True)
 
 
 def _notice(lines: Iterable[Line], step_count: int, *, lacks_room: bool = False) -> list[str]:

@@ -1,12 +1,14 @@
 """The picture of a failing exercise: the state before, what the student's code did, and what the exercise requires.
 
-It is plain data, which the process of the tests sends to the grader as JSON. `grading.pictures` makes it, and each
-renderer in `consensus_lab.board` has a module ``comparison`` that draws it.
+A project prescribes no design, so there is nothing to compare its code with. Its picture is a list of sections instead.
+
+A picture is plain data, which the process of the tests sends to the grader as JSON. `grading.pictures` makes it, and
+each renderer in `consensus_lab.board` has a module ``comparison`` that draws it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from itertools import groupby
 from typing import Any, Literal, NamedTuple, get_args
 
@@ -101,6 +103,60 @@ class CodePath(NamedTuple):
         return f"{self.heading}: {'; '.join(sentences)}."
 
 
+class Item(NamedTuple):
+    """A paragraph of a section, such as one step of a run."""
+
+    text: str
+    label: str = ""  # stands in the margin, as the number of a step does
+    remark: str = ""  # follows the text in another color, such as the fields that a step has changed
+    is_marked: bool = False
+
+
+class Change(NamedTuple):
+    """A row in a table of values."""
+
+    name: str
+    before: str
+    after: str = ""  # empty if the value has not changed
+
+
+class Section(NamedTuple):
+    """A part of a project's report, which takes the full width. Its contents are drawn in the order of these fields."""
+
+    heading: str
+    items: tuple[Item, ...] = ()
+    lines: tuple[PathLine, ...] = ()
+    changes: tuple[Change, ...] = ()
+    drawing: tuple[str, ...] = ()  # lines whose columns must stay aligned, such as a timeline of requests
+
+    def table(self) -> list[tuple[tuple[str, str, str], Tone]]:
+        """The cells and the tone of each row of the table, beginning with the heads of its columns."""
+        if not self.changes:
+            return []
+        rows: list[tuple[tuple[str, str, str], Tone]] = [(("", tr("Before"), tr("After")), "grey")]
+        for name, before, after in self.changes:
+            rows.append(((name, before, after or tr("unchanged")), "blue" if after else "ink"))
+        return rows
+
+    def in_words(self) -> str:
+        parts = [CodePath(self.heading, self.lines).in_words() if self.lines else self.heading]
+        for item in self.items:
+            text = f"{item.label} {item.text}".strip()
+            parts.append(f"{text} ({item.remark})" if item.remark else text)
+        parts += [f"{name}: {before} → {after or tr('unchanged')}" for name, before, after in self.changes]
+        return "\n".join([*parts, *self.drawing])
+
+
+def column_widths(needed: Sequence[int], room: int) -> list[int]:
+    """Share the room among the columns of a table. What a narrow column does not need goes to the wider ones."""
+    widths = list(needed)
+    narrowest_first = sorted(range(len(needed)), key=lambda column: needed[column])
+    for done, column in enumerate(narrowest_first):
+        widths[column] = min(needed[column], room // (len(needed) - done))
+        room -= widths[column]
+    return widths
+
+
 class Comparison(NamedTuple):
     """The three panels. `required` has only what the failed check demands, and says nothing about anything else."""
 
@@ -111,6 +167,13 @@ class Comparison(NamedTuple):
     reason: str = ""  # the verdict, if the picture is shown without its report
     is_whole_run: bool = False  # all nodes were real, so the failure's own run shows the harm, and no search is needed
     path: CodePath = CodePath()  # It stands below the panels.
+    sections: tuple[Section, ...] = ()  # A project has these in place of the panels and the path.
+
+    @classmethod
+    def of_project(cls, sections: Iterable[Section]) -> Comparison:
+        """The picture of a project's failing run. Empty sections are left out."""
+        filled = tuple(section for section in sections if section != Section(section.heading))
+        return cls("", Panel(), Panel(), Panel(), is_whole_run=True, sections=filled)
 
     def titled_panels(self) -> list[tuple[str, Tone, Panel]]:
         """Each panel with its heading, and with the tone of that heading and of its marks."""
@@ -154,9 +217,11 @@ class Comparison(NamedTuple):
 
     def in_words(self) -> str:
         """The whole picture as a text, for a reader who cannot see it."""
+        if self.sections:
+            return "\n".join(section.in_words() for section in self.sections)
         sentences = []
         for heading, _, panel in self.titled_panels():
-            parts = [f"{row.label} = {_row_in_words(row)}" for row in panel.without_grid().rows]
+            parts = [f"{row.label} = {row_in_words(row)}" for row in panel.without_grid().rows]
             parts += [action_in_words(action) for action in panel.actions]
             sentences.append(f"{heading}: {'; '.join(parts)}.")
         if self.path.lines:
@@ -164,7 +229,7 @@ class Comparison(NamedTuple):
         return " ".join(sentences)
 
 
-def _row_in_words(row: Row) -> str:
+def row_in_words(row: Row) -> str:
     return ", ".join(chip.text for chip in row.chips if chip.look != "gone")
 
 
@@ -185,12 +250,24 @@ def action_in_words(action: Action) -> str:
 def comparison_from_json(data: Any) -> Comparison | None:
     """Read a comparison from the lists that JSON has made of it. None if the data is anything else."""
     try:
-        subject, before, yours, required, reason, is_whole_run, *path = data  # A stored picture may lack a path.
+        subject, before, yours, required, reason, is_whole_run, *rest = data  # A stored picture may lack the rest.
         panels = (_read_panel(before), _read_panel(yours), _read_panel(required))
-        code_path = _read_path(*path) if path else CodePath()
-        return Comparison(str(subject), *panels, str(reason), bool(is_whole_run), code_path)
+        code_path = _read_path(rest[0]) if rest else CodePath()
+        sections = tuple(map(_read_section, rest[1])) if len(rest) > 1 else ()
+        return Comparison(str(subject), *panels, str(reason), bool(is_whole_run), code_path, sections)
     except (TypeError, ValueError, OverflowError):
         return None
+
+
+def _read_section(data: Any) -> Section:
+    heading, items, lines, changes, drawing = data
+    return Section(
+        str(heading),
+        tuple(Item(str(text), str(label), str(remark), bool(is_marked)) for text, label, remark, is_marked in items),
+        tuple(map(_read_path_line, lines)),
+        tuple(Change(str(name), str(before), str(after)) for name, before, after in changes),
+        tuple(map(str, drawing)),
+    )
 
 
 def _read_path(data: Any) -> CodePath:

@@ -241,11 +241,12 @@ def test_a_finished_project_runs_on_its_board(number, tmp_path):
 def test_a_failing_project_gets_a_picture_of_its_servers(tmp_path):
     project = find_lesson("20")
     bug = next(bug for bug in known_bugs(project) if "is in doubt after a crash, and never asks" in bug.what)
-    drawn = grade(hand_in(project, bug, tmp_path), only=bug.stage, briefly=True).results[0].picture
+    results = grade(hand_in(project, bug, tmp_path), only=bug.stage, briefly=True).results
+    drawn = next(result.picture for result in results if result.status == "fail")
     assert drawn.is_whole_run
-    assert "s2" in drawn.labels
+    assert "s2" in [item.label for item in drawn.sections[-1].items]
     assert "crashes" in drawn.in_words()
-    assert drawn.required.actions[0].text.startswith("every request is eventually answered")
+    assert "What must happen" not in drawn.in_words()
 
 
 def test_the_students_master_and_workers_do_their_tasks_on_the_board(tmp_path):

@@ -250,41 +250,37 @@ def texts(panel) -> list[str]:
 @pytest.mark.long
 def test_the_guess_in_a_project_cites_only_steps_that_are_shown(tmp_path):
     drawn = project_picture("20", "does not read its record Prepared", tmp_path)
-    steps = texts(drawn.before) + texts(drawn.yours)
-    guess = next(text for text in steps if "a guess" in text)
-    cited = set(re.findall(r"step (\d+)", guess))
+    guess = drawn.sections[0]
+    cited = set(re.findall(r"step (\d+)", f"{guess.heading} {guess.items[0].text}"))
     assert len(cited) == 2
-    assert cited <= {number for step in steps for number in re.findall(r"^(?:Step )?(\d+)[.,]", step)}
+    assert cited <= {item.label.rstrip(".") for item in drawn.sections[-2].items}
 
 
 @pytest.mark.long
-def test_a_suspected_step_is_drawn_with_its_message_and_its_deeds_but_is_not_marked(tmp_path):
+def test_a_projects_report_begins_with_the_guess_and_its_lines_and_values(tmp_path):
     drawn = project_picture("20", "sends its yes while its record is not on disk yet", tmp_path)
-    assert drawn.before.actions[-1].kind == "receives"
-    assert row(drawn.yours, "prepared") == [("False", "gone"), ("True", "plain")]
-    (vote,) = [action for action in drawn.yours.actions if action.kind == "sends"]
-    assert vote.text.endswith("(without waiting for the disk)")
-    assert "appends Prepared without forcing it to disk" in texts(drawn.yours)
-    assert marked(drawn.yours) == texts(drawn.yours)[-1:]
-    assert "which may be at fault" in drawn.only_changes().in_words()
-    step = re.search(r"in step (\d+)", drawn.path.heading)[1]
-    assert f"Step {step}, which may be at fault:" in texts(drawn.before)
-    assert any(line.remark.startswith("condition") and "self." in line.values for line in drawn.path.lines)
+    guess, path, values, *_, run, _ = drawn.sections
+    step = re.search(r"\(a guess\): s\d in step (\d+)", guess.heading)[1]
+    assert "appends Prepared without forcing it to disk, sends Yes (without waiting for the disk)" in guess.in_words()
+    assert f"in step {step}" in path.heading
+    assert any(line.remark.startswith("condition") and "self." in line.values for line in path.lines)
+    assert ("prepared", "False", "True") in values.changes
+    assert [item.label for item in run.items if item.is_marked] == [f"{step}."]
 
 
 @pytest.mark.soak_only(ci_runs="test_every_wrong_answer_gets_a_marked_picture_in_the_names_of_its_lesson")
-def test_a_symptom_is_not_singled_out_and_a_stall_shows_what_repeats(tmp_path):
+def test_a_symptom_is_not_called_a_fault_and_a_stall_shows_what_repeats(tmp_path):
     drawn = project_picture("21", "a leader that has lost its quorum never gives up", tmp_path)
-    assert drawn.subject == ""
+    assert drawn.sections[0].heading.startswith("A symptom appears")
     assert "at fault" not in drawn.in_words()
-    assert drawn.path.lines == ()
-    assert "Steps like these repeat until the end:" in texts(drawn.yours)
+    assert "What repeats" in drawn.in_words()
 
 
 @pytest.mark.long
 def test_the_picture_of_workers_follows_the_task_that_has_failed(tmp_path):
     drawn = project_picture("24", "deletes a task when it begins the work", tmp_path)
-    steps = "\n".join(texts(drawn.yours))
+    steps = drawn.in_words()
+    assert "What must happen" not in steps
     assert steps.index("/tasks/t1 is deleted") < steps.index("calls do for t1") < steps.index("expires")
 
 

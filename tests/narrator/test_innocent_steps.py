@@ -8,14 +8,14 @@ import pytest
 from consensus_lab.check.fuzz.schedules import SCHEDULES, Mix
 from consensus_lab.grading.findings import Refuted
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.grading.pictures.stalls import endless_part
+from consensus_lab.grading.pictures.counterexamples import picture_of_counterexample
 from consensus_lab.grading.projects.runs import survives, survives_script
 from consensus_lab.kernel import Cast, Process, Recovered, Start, invariant, message, upon
 from consensus_lab.narrator.origins import Origins
 from consensus_lab.narrator.suspects import suspect_in
 from consensus_lab.protocols.atomic_commit import Abort, Commit, cast
 from consensus_lab.scenarios.user_modules import load_module
-from consensus_lab.sim import World
+from consensus_lab.sim import Crash, Recover, World
 from consensus_lab.sim.pickers import Seeded, play
 
 FOLDER = find_lesson("commit").folder
@@ -56,9 +56,12 @@ def decided(view):
 
 def test_a_missing_timer_is_blamed_on_the_node_whose_timer_ran_out():
     start = World.of(Cast("alarm", {"a": Bystander(), "b": WakesOnce()}, eventually=(decided,)))
-    steps = play(start, Seeded(1))
+    crash = start.step(Crash("a"))
+    restart = crash.world.step(Recover("a"))
+    steps = [crash, restart, *play(restart.world, Seeded(1))]
     suspect = suspect_in(Origins(start, steps), decided.refute(steps[-1].world))
-    assert (suspect.node, suspect.number) == ("b", 1)
+    assert (suspect.node, suspect.number) == ("b", 3)
+    assert "no timer running" in suspect.reason
 
 
 @dataclass
@@ -116,8 +119,6 @@ def test_a_timer_that_is_due_after_the_deadline_is_named_and_nothing_is_said_to_
     assert "It sets the timer Overdue to 25 s" in report
     assert "What repeats" not in report
 
-    failure = refuted.value.counterexample
-    whole_run = Origins(World.of(failure.cast), failure.stall.steps)
-    panel = " ".join(action.text for action in endless_part(failure.stall, whole_run))
-    assert cause in panel
-    assert "repeat" not in panel
+    picture = picture_of_counterexample(refuted.value.counterexample, files=[]).in_words()
+    assert cause in picture
+    assert "repeat" not in picture

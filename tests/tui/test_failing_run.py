@@ -45,7 +45,7 @@ def test_a_failure_has_one_command_whose_keys_repeat_and_debug_it(tmp_path, monk
     assert arguments(session, debugs=True)[-1] == "--step=2"
 
     with terminal(tmp_path, (80, 24), str(tmp_path / trace), int(step), play=PLAY) as screen:
-        screen.wait(lambda text: "Your code" in text and "step through this run" in text)
+        screen.wait(lambda text: "A symptom appears" in text and "step through this run" in text)
         screen.keys("Enter")
         screen.wait(lambda text: "A run again" in text and "G debug" in text)
         screen.keys("G")

@@ -2,19 +2,33 @@
 
 Each panel is filled from the top down, so nothing can overlap. In the wide picture the panels stand side by side, and
 equal rows are at the same height. In the narrow one they stand below each other, and so they do for a long history.
+The sections of a project's report always take the full width.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Sequence
 from functools import partial
 from html import escape
 
 from consensus_lab.board.svg.shapes import Box, block, clean, path, rectangle, style_element, tip, write
-from consensus_lab.presentation.comparison import Action, CodePath, Comparison, Panel, PathLine, Row
+from consensus_lab.board.text import width_of
+from consensus_lab.presentation.comparison import (
+    Action,
+    CodePath,
+    Comparison,
+    Item,
+    Panel,
+    PathLine,
+    Row,
+    Section,
+    column_widths,
+)
 from consensus_lab.presentation.picture import Chip
 
 WIDE_PICTURE = 750
+WIDE_REPORT = 640  # for a project's sections, which then fit beside a laptop's editor without being scaled down
 NARROW_PICTURE = 360
 GAP = 8  # between two panels
 PADDING = 10  # between the edge of a panel and its contents
@@ -25,14 +39,17 @@ SMALL_FONT = 13
 INDEX_FONT = 11
 NODE_HEIGHT = 28
 SHORTEST_ARROW = 36
+LETTER_WIDTH = 0.55  # of a column in a drawing, as a share of the font's size
 NUMBER_WIDTH = 38  # the column of the line numbers in a path
+PIECE_OF_DRAWING = re.compile(r"[─-╿]+|[^\s─-╿]+(?: [^\s─-╿]+)*")
+"""Matches box-drawing characters, or else words with single spaces between them."""
 
 
 def comparison_svg(comparison: Comparison, width: int = WIDE_PICTURE, *, standalone: bool = False) -> str:
     """The whole picture, with the reason and the path below its panels. A `standalone` one has its style in it."""
     is_one_list = width < WIDE_PICTURE or comparison.is_history
     draw_panels = _stacked if is_one_list else _side_by_side
-    parts, bottom = draw_panels(comparison, width)
+    parts, bottom = _sections(comparison.sections, width) if comparison.sections else draw_panels(comparison, width)
     if comparison.reason:
         words = block(comparison.reason, FONT, True, width - 2 * PADDING)
         parts.append(write(words, width / 2, bottom + PADDING + words.height / 2, "ink"))
@@ -76,6 +93,17 @@ def _stacked(comparison: Comparison, width: int) -> tuple[list[str], float]:
         painter = _Painter(1, top, width - 2, tone, comparison.subject)
         for draw in painter.stages(heading, panel, comparison.labels):
             draw()
+        parts += painter.finished()
+        top = painter.y + PADDING + GAP
+    return parts, top - GAP
+
+
+def _sections(sections: Sequence[Section], width: int) -> tuple[list[str], float]:
+    parts: list[str] = []
+    top = 1.0
+    for section in sections:
+        painter = _Painter(1, top, width - 2, "ink", subject="")
+        painter.section(section)
         parts += painter.finished()
         top = painter.y + PADDING + GAP
     return parts, top - GAP
@@ -218,11 +246,83 @@ class _Painter:
         if chip.label:
             self._parts.append(write(block(chip.label, INDEX_FONT), x, box.top - INDEX_FONT / 2 - 2, "grey"))
 
+    # -- a section of a project's report -------------------------------------------------------------------------------
+
+    def section(self, section: Section) -> None:
+        self._text(section.heading, "ink", bold=True)
+        label_width = max((block(item.label, FONT, True).width for item in section.items), default=0)
+        for item in section.items:
+            self.y += SPACE
+            self._item(item, min(label_width + PADDING, self._room // 2) if item.label else 0)
+        self._path_lines(CodePath(lines=section.lines))
+        if section.changes:
+            self._table(section)
+        if section.drawing:
+            self._drawing(section.drawing)
+
+    def _drawing(self, lines: Sequence[str]) -> None:
+        """Put each piece at its column, as a terminal would. The letters shrink if the longest line needs that."""
+        column_count = max(1, *map(width_of, lines))
+        pitch = min(FONT * LETTER_WIDTH, self._room / column_count)
+        font = max(int(pitch / LETTER_WIDTH), 1)
+        self.y += SPACE
+        for line in lines:
+            for piece in PIECE_OF_DRAWING.finditer(line):
+                left = self._left + pitch * width_of(line[: piece.start()])
+                length = min(block(piece[0], font).width, pitch * width_of(piece[0]))
+                self._parts.append(
+                    f'<text class="ink" x="{left:.0f}" y="{self.y + font:.0f}" font-size="{font}" '
+                    f'textLength="{length:.0f}" lengthAdjust="spacingAndGlyphs">{escape(clean(piece[0]))}</text>'
+                )
+            self.y += font + SPACE
+
+    def _item(self, item: Item, margin: int) -> None:
+        """Draw a paragraph with its label in the margin, and its remark below it."""
+        first_part = len(self._parts)
+        top = self.y
+        left = self._left + margin
+        label = block(item.label, FONT, True)
+        self._parts.append(write(label, left - PADDING, top + label.height / 2, "ink", 1))
+        self.y += self._cell(item.text, left, self._room - margin, "ink")
+        self.y += self._cell(item.remark, left, self._room - margin, "blue")
+        if item.is_marked:
+            self._highlight(first_part, top)
+
+    def _table(self, section: Section) -> None:
+        rows = section.table()
+        gap = 2 * PADDING
+        needed = [max(block(cells[column], FONT).width for cells, _ in rows) + gap for column in range(3)]
+        if self._room < NARROW_PICTURE and sum(needed) > self._room + gap:  # Columns would break up the words.
+            for name, before, after in section.changes:
+                self.y += SPACE
+                self._item(Item(f"{name}: {before}", remark=f"→ {after}" if after else ""), margin=0)
+            return
+        widths = column_widths(needed, self._room + gap)  # The last column needs no gap after it.
+        for cells, tone in rows:
+            self.y += SPACE
+            left = self._left
+            heights = []
+            for cell, width in zip(cells, widths, strict=True):
+                heights.append(self._cell(cell, left, width - gap, tone))
+                left += width
+            self.y += max(heights)
+
+    def _cell(self, text: str, left: float, room: int, tone: str) -> int:
+        """Write a text that begins at the current height, and return how high it is."""
+        if not text:
+            return 0
+        words = block(text, FONT, False, room)
+        self._parts.append(write(words, left, self.y + words.height / 2, tone, 0))
+        return words.height
+
     # -- the path ------------------------------------------------------------------------------------------------------
 
     def code_path(self, code_path: CodePath) -> None:
         """Draw the lines of the student's code that ran, without red or green, because no line is blamed."""
         self._text(code_path.heading, "ink", bold=True)
+        self._path_lines(code_path)
+
+    def _path_lines(self, code_path: CodePath) -> None:
         for caption, lines in code_path.by_function():
             self.y += SPACE
             self._text(caption, "grey", SMALL_FONT)

@@ -1,7 +1,7 @@
 """Draws the three panels of a failing exercise in the cells of a terminal.
 
 They stand side by side, so that equal rows can be compared. In a narrow terminal they stand below each other, and so
-they do for a long history.
+they do for a long history. The sections of a project's report always take the full width.
 """
 
 from __future__ import annotations
@@ -13,7 +13,17 @@ from itertools import zip_longest
 from consensus_lab.board.terminal.canvas import Span
 from consensus_lab.board.text import WORD, printable, width_of, wrapped
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.comparison import Action, CodePath, Comparison, Panel, PathLine, Row
+from consensus_lab.presentation.comparison import (
+    Action,
+    CodePath,
+    Comparison,
+    Item,
+    Panel,
+    PathLine,
+    Row,
+    Section,
+    column_widths,
+)
 from consensus_lab.presentation.picture import Chip
 
 NARROWEST_PANEL = 19
@@ -31,6 +41,8 @@ Line = list[Span]
 
 def draw_comparison(comparison: Comparison, width: int, *, with_speech: bool = True) -> list[Line]:
     """The three panels, and the path below them. Without speech, messages have only their technical names."""
+    if comparison.sections:
+        return [line for section in comparison.sections for block in draw_section(section, width) for line in block]
     return [*_panels(comparison, width, with_speech), *draw_path(comparison.path, width)]
 
 
@@ -38,15 +50,58 @@ def draw_path(path: CodePath, width: int) -> list[Line]:
     """The lines of the student's code that ran. It has neither red nor green, because it blames no line."""
     if not path.lines:
         return []
+    return [line for block in draw_section(Section(path.heading, lines=path.lines), width) for line in block]
+
+
+def draw_section(section: Section, width: int) -> list[list[Line]]:
+    """A section as blocks of lines. A page may end after any block, so the heading is a part of the first."""
     width = min(max(width, NARROWEST_PANEL), 3 * WIDEST_PANEL + 2 * len(SEPARATOR))
-    headings = [f" {text}" for text in _wrapped_code(path.heading, width - 1)]
-    lines = [[Span(text + " " * (width - width_of(text)), "ink", bold=True, filled=True)] for text in headings]
-    margin = max(len(str(line.number)) for line in path.lines) + 3
-    for caption, stretch in path.by_function():
-        lines += [[Span(f" {text}", "grey")] for text in _wrapped_code(caption, width - 1)]
-        for line in stretch:
-            lines += _path_line(line, margin, width - margin)
+    headings = [f" {text}" for text in _wrapped_code(section.heading, width - 1)]
+    bar = [[Span(text + " " * (width - width_of(text)), "ink", bold=True, filled=True)] for text in headings]
+    label_width = max((width_of(item.label) for item in section.items), default=0)
+    blocks = [_item(item, min(label_width, width // 2), width) for item in section.items]
+    blocks += _path_blocks(CodePath(lines=section.lines), width)
+    if section.changes:
+        blocks.append(_table(section, width))
+    if section.drawing:
+        blocks.append([[Span(f" {text}")] for line in section.drawing for text in _wrapped_code(line, width - 1)])
+    first, *others = blocks or [[]]
+    return [[*bar, *first], *others]
+
+
+def _item(item: Item, label_width: int, width: int) -> list[Line]:
+    """A paragraph with its label in the margin. Its remark gets lines of its own."""
+    margin = MARK if item.is_marked else " "
+    if item.label:
+        margin += " " * (label_width - width_of(item.label)) + printable(item.label) + " "
+    room = max(width - width_of(margin), 2)
+    spans = [Span(text, bold=item.is_marked) for text in _wrapped_code(item.text, room)]
+    spans += [Span(text, "blue") for text in _wrapped_code(item.remark, room)]
+    indent = " " * width_of(margin)
+    return [[Span(indent if index else margin, bold=True), span] for index, span in enumerate(spans)]
+
+
+def _table(section: Section, width: int) -> list[Line]:
+    rows = section.table()
+    needed = [max(width_of(printable(cells[column])) for cells, _ in rows) + 2 for column in range(3)]
+    widths = column_widths(needed, width)
+    lines = []
+    for cells, tone in rows:
+        columns = [_wrapped_code(cell, room - 2) for cell, room in zip(cells, widths, strict=True)]
+        for texts in zip_longest(*columns, fillvalue=""):
+            lines.append(_grid_line([Span(text, tone, bold=tone == "blue") for text in texts], widths))
     return lines
+
+
+def _path_blocks(path: CodePath, width: int) -> list[list[Line]]:
+    """A block for each line of code. The first line in a function has that function's name above it."""
+    margin = max((len(str(line.number)) for line in path.lines), default=0) + 3
+    blocks = []
+    for caption, stretch in path.by_function():
+        above = [[Span(f" {text}", "grey")] for text in _wrapped_code(caption, width - 1)]
+        first, *others = (_path_line(line, margin, width - margin) for line in stretch)
+        blocks += [[*above, *first], *others]
+    return blocks
 
 
 def _path_line(line: PathLine, margin: int, room: int) -> list[Line]:

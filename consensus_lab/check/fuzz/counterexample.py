@@ -19,6 +19,7 @@ from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum
 from itertools import pairwise
+from typing import NamedTuple
 
 from consensus_lab.check.fuzz.shortening import Stall, changes_process
 from consensus_lab.check.story import Story
@@ -40,7 +41,7 @@ from consensus_lab.narrator.stuck import all_sleep, hopeless, last_timers, late_
 from consensus_lab.narrator.suspects import Suspect, suspect_in
 from consensus_lab.narrator.values import Detail, written
 from consensus_lab.presentation.server_logs import all_fields, fields_on_disk, parts_of
-from consensus_lab.sim import Deliver, Fire, Recover, World, WorldStep
+from consensus_lab.sim import Deliver, Fire, Pick, Recover, World, WorldStep
 from consensus_lab.sim.coverage import received_by
 
 LINES = 56
@@ -53,6 +54,17 @@ MIN_RUN_LINES = 8
 MAX_RUN_LINES = 32
 
 
+class Analysis(NamedTuple):
+    """What is known about a failed run, before it is laid out as a text or as a picture."""
+
+    narration: RunNarration  # words each step as a line
+    origins: Origins  # knows which steps have caused which
+    lines: list[Line]  # of the steps that matter
+    suspect: Suspect | None
+    entry_history: list[tuple[int, str]]  # what became of a lost log entry, as (step number, sentence)
+    outcome: list[str]  # a drawing of the contradicting answers, or the summary of a stall
+
+
 @dataclass(frozen=True)
 class Counterexample:
     """A failed run that is to be described to a reader. Both texts are already in the reader's language."""
@@ -62,29 +74,37 @@ class Counterexample:
     heading: str  # says what is wrong
     origin: str  # says where the run comes from
     stall: Stall | None = None  # only if the failure is a lack of progress
+    raising: Pick | None = None  # the step after `steps`, if a rule raises an exception in it
 
     def lines(self, room: int) -> list[str]:
         """Return the text of the counterexample in at most `room` lines."""
+        narration, origins, run_lines, suspect, entry_history, outcome = self.analysis()
+        diagnosis = _wrap(text for _, text in entry_history) + _wrap(accusation(origins, suspect))
+        caption, final_world = self.ending(origins.world_after(len(self.steps)))
+        table = end_states(final_world)
+        final_states = [caption, *table] if table else []
+        return self._fit(room, self._top(outcome), run_lines, diagnosis, final_states, narration)
+
+    def analysis(self) -> Analysis:
         start = World.of(self.cast)
         end = self.steps[-1].world if self.steps else start
-        narration = RunNarration(start, self.steps)  # words each step as a line
-        origins = Origins(start, self.steps)  # knows which steps have caused which
+        narration = RunNarration(start, self.steps)
+        origins = Origins(start, self.steps)
 
         run_lines, suspect = self._lines_and_suspect(narration, origins)
-        entry_history: list[tuple[int, str]] = []  # what became of a lost log entry, as (step number, sentence)
+        entry_history: list[tuple[int, str]] = []
         if self.stall is not None:  # the run made no progress
             entry_history = origins.fate_of_vanished()
-            picture = _summary_of_stall(self.stall, start)
+            outcome = _summary_of_stall(self.stall, start)
         else:
-            picture = _drawing(end)
+            outcome = _drawing(end)
             if self.steps and end.violations():
                 entry_history = origins.fate()
                 run_lines = _with_sources(run_lines, narration, origins, suspect)
 
         cited_numbers = [number for number, _ in entry_history]
         run_lines = _with_cited_steps(run_lines, narration, cited_numbers, suspect)
-        diagnosis = _wrap(text for _, text in entry_history) + _wrap(accusation(origins, suspect))
-        return self._fit(room, self._top(picture), run_lines, diagnosis, self._final_states(end), narration)
+        return Analysis(narration, origins, run_lines, suspect, entry_history, outcome)
 
     @staticmethod
     def _fit(
@@ -108,13 +128,6 @@ class Counterexample:
         spare = room_for_run - len(chosen)
         return top + with_second_lines(chosen, run_lines, spare, narration.in_two_lines) + bottom
 
-    def key_steps(self) -> tuple[Origins, list[Line], Suspect | None]:
-        """Return what a picture needs: the facts of the run, a line for each step that matters, and the suspect."""
-        start = World.of(self.cast)
-        origins = Origins(start, self.steps)
-        lines, suspect = self._lines_and_suspect(RunNarration(start, self.steps), origins)
-        return origins, lines, suspect
-
     def _lines_and_suspect(self, narration: RunNarration, origins: Origins) -> tuple[list[Line], Suspect | None]:
         """Return the lines of the steps that matter, and the step that most likely ran the faulty code."""
         if self.stall is not None:
@@ -133,8 +146,8 @@ class Counterexample:
         indented_picture = [fitting([f"  {line}"]) for line in picture]  # `fitting` cuts off what is too wide
         return heading + indented_picture + _wrap([self.origin])
 
-    def _final_states(self, end_of_trace: World) -> list[str]:
-        """Return a caption and a table of the servers' fields at the end of the run.
+    def ending(self, end_of_trace: World) -> tuple[str, World]:
+        """Return the caption and the world for a table of the servers' fields at the end of the run.
 
         A run without progress (`self.stall`) may have been played further than its trace shows. Then the table shows
         the servers at that later time.
@@ -146,8 +159,7 @@ class Counterexample:
         else:
             final_world = end_of_trace
             caption = tr("At the end:")
-        rows = end_states(final_world)
-        return [caption, *rows] if rows else []
+        return caption, final_world
 
 
 def in_few_lines(story: Story) -> str:
@@ -615,7 +627,14 @@ Fields = Mapping[str, object]
 
 
 def end_states(world: World) -> list[str]:
-    """Show the fields of each server in a table. A first row has the fields on which all running servers agree.
+    """Show the fields of each server in a table."""
+    rows = end_rows(world)
+    label_width = max([MARGIN - 1, *(columns(label) + 2 for label, _ in rows[1:])])
+    return [line for label, texts in rows for line in _table_row(label, texts, label_width)]
+
+
+def end_rows(world: World) -> list[tuple[str, list[str]]]:
+    """Each server with the texts of its fields. A first row has the fields on which all running servers agree.
 
     A common field is shown even if it is 0 or empty, because that may be the only sign of a missing write.
     """
@@ -633,22 +652,21 @@ def end_states(world: World) -> list[str]:
             fields_by_server[server] = key_fields | all_fields(process)
     shows_all_servers = servers == world.cast.servers
     common = _common_fields(list(fields_by_server.values())) if shows_all_servers else {}
-    label_width = max(MARGIN - 1, *(columns(server) + 2 for server in servers))
 
     def describe(fields: Fields) -> list[str]:
         return [f"{name}={written(value, world.cast.service, Detail.VALUES)}" for name, value in fields.items()]
 
     common_label = tr("all") if len(fields_by_server) == len(servers) else tr("up")
-    lines = _table_row(common_label, describe(common), label_width)
+    rows = [(common_label, describe(common))]
     for server in servers:
         if server in fields_by_server:
             differing = {name: value for name, value in fields_by_server[server].items() if name not in common}
-            lines += _table_row(server, describe(differing), label_width)
+            rows.append((server, describe(differing)))
         else:
             on_disk = _changed_fields_on_disk(world, server)
             status = tr("down (these fields are on its disk)") if on_disk else tr("down")
-            lines += _table_row(server, [status, *describe(on_disk)], label_width)
-    return lines
+            rows.append((server, [status, *describe(on_disk)]))
+    return rows
 
 
 def _representative(world: World, group: Sequence[Address]) -> Address:
@@ -681,13 +699,13 @@ def _table_row(label: str, texts: list[str], label_width: int) -> list[str]:
     """Lay out one row of the table, with a right-aligned label and then the texts. Without texts there is no row."""
     lines = []
     prefix = " " * (label_width - columns(label)) + label
-    for line in _pack(texts, WIDTH - label_width - 1):
+    for line in packed(texts, WIDTH - label_width - 1):
         lines.append(f"{prefix} {line}")
         prefix = " " * label_width  # only the first line has the label
     return lines
 
 
-def _pack(texts: list[str], width: int) -> list[str]:
+def packed(texts: list[str], width: int) -> list[str]:
     """Join the texts into a few lines. While they do not fit, drop the least important one and end with "…"."""
     lines: list[str] = []
     for text in texts:
@@ -699,7 +717,7 @@ def _pack(texts: list[str], width: int) -> list[str]:
         return lines
     least_important = max(texts, key=_priority_for_dropping)
     remaining = [text for text in texts if text not in (least_important, "…")]
-    return _pack([*remaining, "…"], width)
+    return packed([*remaining, "…"], width)
 
 
 def _priority_for_dropping(text: str) -> tuple[bool, int]:

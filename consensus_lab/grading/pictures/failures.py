@@ -8,6 +8,7 @@ from contextlib import suppress
 from functools import cache
 from pathlib import Path
 
+from consensus_lab.grading.failure import Failure
 from consensus_lab.grading.findings import NeverEnds, NotJudged, NotWritten, Refuted, SubjectCase
 from consensus_lab.grading.lessons import STEPS, Lesson
 from consensus_lab.grading.projects.used_files import companions
@@ -53,14 +54,23 @@ def picture_of(failure: Refuted, promise: str, rules: Sequence[str], lesson: Les
         if failure.counterexample is not None:
             from consensus_lab.grading.pictures.counterexamples import picture_of_counterexample
 
-            picture: Comparison | None = picture_of_counterexample(failure.counterexample, promise, files)
+            picture: Comparison | None = picture_of_counterexample(failure.counterexample, files)
         elif failure.finding is None:
             picture = _picture_of_trial(failure, promise, rules, lesson, files)
+        elif lesson.is_project:
+            picture = _picture_in_project(failure, promise, files)
         else:
             picture = _picture_of_finding(failure, promise)
         # Every report has the verdict above the picture, so the picture must not give it again.
         return picture._replace(reason="") if picture else None
     return None
+
+
+def details_beside(failure: Failure, picture: Comparison | None) -> list[str]:
+    """The details to show with this picture. A project's picture tells the run itself, so they leave that out."""
+    if picture and picture.sections:
+        return failure._replace(setting="", steps=(), account=()).details
+    return failure.details
 
 
 def _picture_of_trial(
@@ -78,6 +88,22 @@ def _picture_of_trial(
         introduced = introduced_for(lesson, trial.kind.__name__)
         picture = picture_of_case(trial, promise, rules, taught_in(lesson), introduced, files)
     return picture or picture_in_words(trial, promise, never_ends=never_ends)
+
+
+def _picture_in_project(failure: Refuted, promise: str, files: Sequence[Path]) -> Comparison | None:
+    """Draw a project's run that a script or a subject's own judge has played, and not the fuzzer."""
+    from consensus_lab.check.fuzz.counterexample import Counterexample
+    from consensus_lab.grading.pictures.counterexamples import picture_of_counterexample
+    from consensus_lab.grading.pictures.runs import in_sections
+
+    finding = failure.finding
+    assert finding is not None
+    if isinstance(failure.case, SubjectCase):
+        panels = _picture_of_finding(failure, promise)
+        return in_sections(panels) if panels else None
+    raising = finding.raised.pick if finding.raised and not finding.raised.never_ends else None
+    run = Counterexample(finding.cast, finding.steps, finding.headline, origin="", raising=raising)
+    return picture_of_counterexample(run, files)
 
 
 def _picture_of_finding(failure: Refuted, promise: str) -> Comparison | None:

@@ -48,6 +48,8 @@ class Visit:
     parts: list[ast.expr]  # the expressions whose values may be shown
     texts: dict[ast.expr, str] = field(default_factory=dict)  # the values of those that are known
     outcome: str = ""
+    has_raised: bool = False
+    is_told_by_caller: bool = False  # it returns a value that the calling line shows, too
     rounds: int = 0  # of a loop: how often it has entered its body, this time included
 
     @property
@@ -92,9 +94,29 @@ class PathTracer:
 
     def path(self, heading: str) -> CodePath:
         """The recorded path. Of a long one, the decisions are kept, and first those of the outermost function."""
-        if not self._is_complete or not self.visits:
+        kept = sorted(self.visits, key=lambda visit: (not visit.decides, visit.depth))
+        return self._path_through(kept[:MOST_LINES], heading)
+
+    def outline(self, heading: str) -> CodePath:
+        """The recorded path of a project's rule, whose own sends and writes must not give way to its many helpers.
+
+        The lines that an exception has passed through are kept first. Among the others, a decision counts as if it
+        stood one call further out. A line that runs again with the same values is shown only once.
+        """
+
+        def rank(visit: Visit) -> tuple[bool, int, int]:
+            level = visit.depth - 1 if visit.decides else visit.depth
+            return not visit.has_raised, level, visit.depth
+
+        distinct: dict[PathLine, Visit] = {}
+        for visit in sorted(self.visits, key=rank):
+            if not visit.is_told_by_caller:
+                distinct.setdefault(visit.line(), visit)
+        return self._path_through(list(distinct.values())[:MOST_LINES], heading)
+
+    def _path_through(self, kept: Sequence[Visit], heading: str) -> CodePath:
+        if not self._is_complete or not kept:
             return CodePath()
-        kept = sorted(self.visits, key=lambda visit: (not visit.decides, visit.depth))[:MOST_LINES]
         if len(kept) < len(self.visits):
             heading = tr("{heading} (only some of them)", heading=heading)
         return CodePath(heading, tuple(visit.line() for visit in self.visits if visit in kept))
@@ -152,9 +174,15 @@ class PathTracer:
         elif event == "exception":
             call.fail(argument[0])
         elif event == "return":
+            last_visit = call.visit
             call.end(argument)
             self.calls.pop()
+            calling = self.calls[-1].visit if self.calls else None
+            known_count = len(calling.texts) if calling else 0
             self._on_result(frame, event, argument)
+            # A truth value keeps its line, because the reader wants to know which comparison has decided it.
+            if last_visit and calling and not isinstance(argument, bool | None):
+                last_visit.is_told_by_caller = len(calling.texts) > known_count
 
     def _on_result(self, frame: FrameType, event: str, result: Any) -> None:
         """Note what a method or a property returns to a line of the student's."""
@@ -201,6 +229,7 @@ class _Call:
             return
         ends_loop = isinstance(self.visit.statement.node, ast.For) and issubclass(kind, StopIteration)
         if not ends_loop:
+            self.visit.has_raised = True
             self.visit.outcome = tr("raises {kind}", kind=kind.__name__)
 
     def end(self, result: object) -> None:

@@ -1,6 +1,7 @@
 """Tells the steps of a project's run in plain words, for a picture.
 
-A report has one line for each step, so it abbreviates. A panel can wrap its text, and so names every field.
+The text of a counterexample has one line for each step, so it abbreviates. A picture can wrap its text, and so names
+every field.
 """
 
 from __future__ import annotations
@@ -22,14 +23,12 @@ from consensus_lab.narrator.origins import Origins, log_index_of, values_without
 from consensus_lab.narrator.values import written
 from consensus_lab.presentation.comparison import Action, action_in_words
 from consensus_lab.presentation.server_logs import parts_of
-from consensus_lab.scenarios.causes import fields_read, writes
+from consensus_lab.scenarios.causes import writes
 from consensus_lab.sim import Crash, Deliver, Recover, Sync
 
 MOST_ITEMS = 2
 """Of more items in a list, or more records or deliveries in a step, only the first and the last are told."""
-MOST_FIELDS_READ = 3
 LONGEST_COMMAND = 24
-LONGEST_FIELD = 80
 LONGEST_VALUE = 180
 
 
@@ -71,7 +70,7 @@ class StepWords:
             return "{" + ", ".join(pairs) + "}"
         if type(value) in (list, tuple) and any(map(has_fields, value)):
             return f"[{', '.join(_ends_of([self._in_full(item) for item in value]))}]"
-        if type(value) is tuple and value and type(value[0]) is int:  # such as a student's (epoch, index)
+        if type(value) is tuple and any(type(item) is int for item in value):  # such as a student's (epoch, index)
             return f"({', '.join(map(self._in_full, value))})"
         has_own_words = self._run.service.say(value) != message_text(value)
         has_parts = has_fields(value) and "(" in written(value)  # A ballot, for example, is written as 1.s2.
@@ -82,27 +81,25 @@ class StepWords:
 
     # -- a step as one sentence ----------------------------------------------------------------------------------------
 
-    def sentence(self, number: int, *, with_sends: bool = False, with_state: bool = False) -> str:
-        """Say what made a server act in this step, and what the server did.
+    def sentence(self, number: int, *, with_sends: bool = False, is_suspect: bool = False) -> str:
+        """Say what made a server act in this step, and what the server did apart from changing its fields.
 
-        Its messages are named if it does nothing else, or `with_sends`. `with_state` adds some fields that it reads.
+        Its messages are named if it does nothing else, or `with_sends`. For the suspect, all effects are named.
         """
         step = self._run.step(number)
-        node = self._run.actor(number)
-        deeds = self.deeds(number)
-        if not with_sends:
+        deeds = self.deeds(number, with_timers=is_suspect, with_haste=is_suspect)
+        if not with_sends and not is_suspect:
+            if isinstance(step.choice, Recover) and not writes(step):
+                return self.cause(number)
             deeds = [deed for deed in deeds if deed.kind != "sends"] or deeds
         clauses = [action_in_words(deed) for deed in abridged(deeds)]
-        if isinstance(step.choice, Recover) and not with_sends and not writes(step):
-            return self.cause(number)
-        if step.rule == "no rule":
+        if step.rule == "no rule" and not isinstance(step.choice, Recover):
             clauses = [tr("has no rule for that")]
-        elif not clauses:
-            clauses = self._changes(number) or [tr("does nothing")]
-
-        state = self._state_read(number) if with_state else []
-        if state:
-            node = tr("{node}, which has {fields},", node=node, fields=tr(", ").join(state))
+        elif is_suspect and not step.asked:
+            clauses.append(tr("sends, writes and decides nothing"))
+        if not clauses:
+            return self.cause(number)
+        node = self._run.actor(number)
         return tr("{happened}: {node} {deeds}", happened=self.cause(number), node=node, deeds=tr(", ").join(clauses))
 
     def cause(self, number: int) -> str:
@@ -113,24 +110,11 @@ class StepWords:
             unwritten = self._run.world_after(number - 2).machines[crash.node].unwritten
             if len(unwritten) <= crash.kept:
                 return tr("{node} crashes (step {step}) and restarts", node=choice.node, step=number - 1)
-        return happening(choice, self.value)
-
-    def _changes(self, number: int) -> list[str]:
-        """What a step does that has no other effect: it changes fields, or it sets timers."""
-        fields = self._run.fields_after(number, self._run.actor(number))
-        names = self._run.changed_fields(number)[:MOST_ITEMS]
-        changes = [tr("sets {field} to {value}", field=name, value=self.value(fields[name])) for name in names]
-        return changes or [deed.text for deed in self.deeds(number, with_timers=True)]
-
-    def _state_read(self, number: int) -> list[str]:
-        """Some fields on which the rule of this step has acted. Collections and flags say most, and come first."""
-        run = self._run
-        fields = run.fields_after(number - 1, run.actor(number))
-        names = [name for name in fields_read(run.step(number), run.world_after(number - 1)) if name in fields]
-        names = [name for name in names if name != "state"]  # A row of the picture has the server's role.
-        names.sort(key=lambda name: type(fields[name]) is int or has_fields(fields[name]))
-        texts = [f"{name}={self.value(fields[name])}" for name in names]
-        return [text for text in texts if len(text) <= LONGEST_FIELD][:MOST_FIELDS_READ]
+        happened = happening(choice, self.value)
+        sent_in = self._run.sending_steps.get(number, number)
+        if any(sent_in < election < number for election in self._run.elections):  # The message may be out of date.
+            return tr("{happened} (sent in step {step})", happened=happened, step=sent_in)
+        return happened
 
     # -- what a step does ----------------------------------------------------------------------------------------------
 

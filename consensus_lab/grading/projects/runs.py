@@ -36,7 +36,7 @@ from consensus_lab.check.fuzz.schedules import SCHEDULES, Schedule
 from consensus_lab.check.fuzz.shortening import Player
 from consensus_lab.check.fuzz.strategies import PlannedRuns, Strategy, repeating
 from consensus_lab.check.incremental import InvariantViolated
-from consensus_lab.check.story import Disagreement
+from consensus_lab.check.story import Disagreement, Story
 from consensus_lab.grading.exercise_checks import begin, perform, script
 from consensus_lab.grading.failure import Failure as FailedTest
 from consensus_lab.grading.failure import SavedRun
@@ -47,12 +47,13 @@ from consensus_lab.grading.promises.common_errors import what_raised
 from consensus_lab.kernel import Address, Cast, Links
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.state import UnsupportedState
-from consensus_lab.kernel.trace import MICROSECOND
+from consensus_lab.kernel.trace import MICROSECOND, RAISED
 from consensus_lab.language.sentences import in_clauses, tr, translated
 from consensus_lab.scenarios.script import ScriptError
 from consensus_lab.sim import Choice, Impossible, Pick, RuleFailed, World
 from consensus_lab.sim.pickers import Seeded
 from consensus_lab.sim.printing import Printed
+from consensus_lab.sim.reading import BadChoice, read_choice
 from consensus_lab.sim.trace_files import not_kept
 
 OTHER_SEEDS = "CONSENSUS_LAB_STAGE_SEED"
@@ -432,7 +433,7 @@ def refute(
             raise _with_its_run(Refuted(parts, case=cast), finding) from None
         unsafe = Unsafe(_message_of(finding, remark), case=cast)
         unsafe.picks = [Pick(step.choice, step.world.now) for step in finding.story.trace]
-        raise _with_its_run(unsafe, finding) from None
+        raise _with_its_run(unsafe, finding, remark) from None
 
 
 def refute_run(cast: Cast, trail: Sequence[Pick], sentence: str, kind: type[Refuted] = Refuted) -> NoReturn:
@@ -443,11 +444,36 @@ def refute_run(cast: Cast, trail: Sequence[Pick], sentence: str, kind: type[Refu
         raise _with_its_run(kind(_message_of(finding)), finding) from None
 
 
-def _with_its_run(failure: Refuted, finding: Finding) -> Refuted:
-    """Give a failure its run, from which its picture is drawn."""
+def refute_exception(story: Story) -> NoReturn:
+    """Raise Refuted for a run of the model checker, after whose last step a rule raises an exception."""
+    __tracebackhide__ = True
+    guards = GUARDS.get()
+    trail = [Pick(step.choice, step.world.now) for step in story.trace]
+    if guards.broken:
+        refute_run(story.cast, trail, guards.broken)
+    with guards.resting():
+        finding = finding_of_run(story.cast, trail, in_clauses(story.ending))
+        raise _with_its_run(Refuted(_message_of(finding)), replace(finding, story=story)) from None
+
+
+def _with_its_run(failure: Refuted, finding: Finding, remark: str = "") -> Refuted:
+    """Give a failure its run, from which its picture is drawn. The `remark` says where the run comes from."""
+    story = finding.story
     headline = failure.failure.reason
-    failure.counterexample = Counterexample(finding.story.cast, finding.story.trace, headline, "", finding.stall)
+    raising = _raising_step(story)
+    failure.counterexample = Counterexample(story.cast, story.trace, headline, remark, finding.stall, raising)
     return failure
+
+
+def _raising_step(story: Story) -> Pick | None:
+    """The step after a run's trace in which a rule raises an exception. None if the run fails in another way."""
+    if story.failed.claim != RAISED or not story.failed.then:
+        return None
+    line = story.failed.then[0]
+    world = story.trace[-1].world if story.trace else World.of(story.cast)
+    with suppress(BadChoice, Impossible):
+        return Pick(read_choice(line.choice, world), line.now or None)  # A search has no clock, and stores the time 0.
+    return None
 
 
 def _refute_unwritten(failure: RuleFailed) -> None:

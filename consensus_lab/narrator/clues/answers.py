@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from consensus_lab.kernel import Address, Decide
+from consensus_lab.kernel.python_errors import followed
+from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.clues import Suspect, Suspects
 from consensus_lab.narrator.events import content_of, sends
@@ -206,12 +208,23 @@ def last_resort(run: Origins) -> Suspects:
     answers_on_timeout = isinstance(run.step(answering_step).choice, Fire)
     if answers_on_timeout and run.world_after(len(run.steps)).undisturbed:
         # Either the timer is too short, or the message that it waits for was never sent.
+        timing = _when_timer_fires(run, answering_step)
         if run.world_after(answering_step - 1).network.flight:
             reason = tr("It sets a timer that fires while a message is in flight, although nothing has failed.")
-            yield Suspect(run.step_that_set_timer(answering_step), reason, me)
+            yield Suspect(run.step_that_set_timer(answering_step), followed(reason, timing), me, other=answering_step)
         steps_so_far = run.numbers[:answering_step]  # the step numbers from 1 to `answering_step`
         arrivals = [number for number in steps_so_far if isinstance(run.step(number).choice, Deliver | Submit)]
-        yield Suspect(max(arrivals, default=0), tr("No message arrives after it until a timer fires."), me)
+        reason = tr("No message arrives after it until a timer fires.")
+        yield Suspect(max(arrivals, default=0), followed(reason, timing), me, other=answering_step)
     if run.step(run.last_rule_step).rule:
         reason = tr("It leads directly to the violation, and no earlier step stands out.")
         yield Suspect(run.last_rule_step, reason, is_symptom=True)
+
+
+def _when_timer_fires(run: Origins, number: int) -> str:
+    """Say how long the timer of this step has run."""
+    set_at = run.world_after(run.step_that_set_timer(number)).now
+    seconds = (run.world_after(number).now - set_at) / MICROSECOND
+    timer = type(content_of(run.step(number).choice)).__name__
+    sentence = "{node}'s timer {timer} fires in step {step}, {seconds} s after it was set."
+    return tr(sentence, node=run.actor(number), timer=timer, step=number, seconds=f"{round(seconds, 3):g}")

@@ -41,7 +41,10 @@ def _symptoms(run: Origins, waiting: Address) -> Suspects:
     """Yield the steps in which the stall shows. The rule that should have prevented it has often run much earlier."""
     end = len(run.steps)
     yield from _entry_given_up(run, waiting)
-    yield from _no_timer_left(run, waiting)
+    if run.world_after(end).undisturbed:  # Nothing was lost, so no server needs a timer to try anything again.
+        yield from _dead_end(run)
+    else:
+        yield from _no_timer_left(run, waiting)
     yield from _waits_too_long(run, waiting)
     leaders = [server for server in run.servers if server != waiting and run.leads(server, after=end)]
     # If a client waits, any server may be the one that its leader needs for a majority.
@@ -129,6 +132,13 @@ def _first_missing_entry(run: Origins, server: Address) -> Announced | None:
         if is_log_entry and not run.has_entry(server, answer, after=end) and run.can_locate(answer):
             return answer
     return None
+
+
+def _dead_end(run: Origins) -> Suspects:
+    """Suspect the last rule of a run that falls silent before any answer, such as the one that counts the last vote."""
+    if run.world_after(len(run.steps)).quiet and not run.answers:
+        for number in _steps_with_a_rule(run)[:1]:
+            yield Suspect(number, tr("No message was lost, but no rule runs after this step."))
 
 
 def _no_timer_left(run: Origins, waiting: Address) -> Suspects:

@@ -31,9 +31,10 @@ class FailureScreen(SheetScreen):
 
     def sheet(self, width: int, height: int) -> Sheet:
         panels = Sheet()
-        panels.lines += [[Span(" "), *line] for line in draw_comparison(self._picture, width - 2)]
-        panels.lines.append([])
-        panels.say(self._picture.reason, width, bold=True)
+        drawn = [[Span(" "), *line] for line in draw_comparison(self._picture, width - 2)]
+        verdict = Sheet().say(self._picture.reason, width, bold=True).lines
+        # A project's report is longer than the screen, so its verdict would be out of sight below it.
+        panels.lines += [*verdict, [], *drawn] if self._picture.sections else [*drawn, [], *verdict]
         keys = Sheet().say(tr("⏎ step through this run   A run again   G debug   q quit"), width, "grey")
         return panels.above(keys, height)
 

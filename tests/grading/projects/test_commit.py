@@ -88,3 +88,10 @@ def test_a_server_that_knows_the_decision_is_told_that_it_has_not_announced_it(t
     message = grade(book, only="NoFaults", briefly=True).results[0].message
     assert "never announced a decision with ctx.decide" in message.splitlines()[0]
     assert "Waiting for" not in message
+
+
+def test_a_server_that_gives_up_too_early_is_told_how_late_begin_was(tmp_path: Path):
+    book = start(COMMIT, tmp_path)
+    book.write(COMMIT.read("solution.py").replace("WAIT_FOR_BEGIN = 5.0", "WAIT_FOR_BEGIN = 1.0"))
+    reason = grade(book, only="Loss", briefly=True).results[0].failure.reason
+    assert "Begin takes almost the full 3 seconds" in reason

@@ -1,17 +1,23 @@
 """What a student reads about a first log, which has a fixed leader, no timers and no disk."""
 
 import re
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
 
+from consensus_lab.check.fuzz.schedules import SCHEDULES
 from consensus_lab.cli import main
 from consensus_lab.cli.grade_report import advice
+from consensus_lab.grading.findings import Refuted
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.grading.projects.runs import survives
 from consensus_lab.grading.reports import Report
 from consensus_lab.grading.workbook import Workbook, start
+from consensus_lab.protocols.replicated_log import cast
+from consensus_lab.scenarios.user_modules import load_module
 
 pytestmark = pytest.mark.long
 
@@ -106,18 +112,20 @@ def output_of(*arguments: str) -> str:
 
 
 def test_a_stall_without_a_leader_blames_no_rule_that_never_ran(book: Workbook):
-    told = output_of("grade", ".", "2")
-    assert "No running server is the leader, and s2 has no timer running" in told
+    servers = cast(3, server=load_module(book.exercise).Server)
+    with pytest.raises(Refuted) as refuted:
+        survives(servers, replace(SCHEDULES["calm"], minority_down=True))
+    told = str(refuted.value)
+    assert re.search(r"No running server is the leader, and s\d has no timer running", told)
     assert "this rule" not in told
 
 
-def test_the_state_before_does_not_show_a_crash_that_comes_later(book: Workbook):
+def test_a_stage_tells_its_run_once_and_after_the_step_to_begin_at(book: Workbook):
     told = output_of("grade", ".", "4")
-    assert "8. ✗ s2 crashes (step 7)" in told
-    assert re.search(r"│ +steps 8, ", told), "the crash is in the second panel"
-    assert "s2 down" not in told
-    assert "that no server has on disk" in told
-    assert "grade it alone" not in told
+    opening, run = told.split("The run with s1")
+    assert "The lines of your code that ran in step" in opening
+    assert re.search(r"\d\. ✗ s\d crashes", run)
+    assert not re.search("What must happen|see above|The run, shortened|grade it alone", told)
 
 
 def test_several_failed_stages_can_be_graded_one_by_one(book: Workbook):

@@ -15,10 +15,11 @@ from typing import Any
 
 import pytest
 
-from consensus_lab.board.svg.comparison import NARROW_PICTURE, WIDE_PICTURE, comparison_svg
+from consensus_lab.board.svg.comparison import NARROW_PICTURE, WIDE_PICTURE, WIDE_REPORT, comparison_svg
 from consensus_lab.board.svg.export import Rendition
 from consensus_lab.grading.credit.signed_log import SignedLog, signed_events
 from consensus_lab.grading.grade import grade
+from consensus_lab.grading.pictures.failures import details_beside
 from consensus_lab.grading.reports import Result
 from consensus_lab.grading.runner.child_process import Running, lab_options
 from consensus_lab.grading.runner.events import Events
@@ -89,7 +90,7 @@ def _test_entry(result: Result, traces: dict[str, str], editor: Json | None) -> 
     failure = result.shown
     folder = f"{Path.cwd()}/"
     sentence = failure.headline.replace(folder, "")
-    details = textwrap.dedent("\n".join(failure.details)).replace(folder, "")
+    details = textwrap.dedent("\n".join(details_beside(failure, result.picture))).replace(folder, "")
     file, line_number = _place_in_students_code([sentence, details])
     editor_lines: list[int] = []
     if editor:
@@ -114,7 +115,7 @@ def _drawn_picture(picture: Comparison, editor: Json | None) -> Json:
     if editor:
         picture = _with_editors_lines(picture, editor)
     return {
-        "wide": comparison_svg(picture, WIDE_PICTURE),
+        "wide": comparison_svg(picture, WIDE_REPORT if picture.sections else WIDE_PICTURE),
         "narrow": comparison_svg(picture, NARROW_PICTURE),
         "is_whole_run": picture.is_whole_run,
     }
