@@ -47,6 +47,9 @@ def loses_many(world):
     senders, receivers = world.shuffled([[victim], world.servers])
     world.cut(senders, receivers)
     yield world.one_of(Wait(0.05), world.steps(10), world.steps(40), world.steps(200))
+    # The last step may have been a retry. Lose that one too, so that the server has to
+    # wait for its whole delay after the repair.
+    yield Wait(0.05)
 
 
 class Copies:

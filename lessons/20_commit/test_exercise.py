@@ -216,11 +216,32 @@ def commits(server):
     plays(played, "calm", seeds=2, shrinks=False)
 
 
+def waits_long_enough(server):
+    """Allow no abort when nothing fails, but everything takes as long as it may.
+
+    Stage 1 has such runs too, but an answer gets its timers and records only later.
+    """
+    __tracebackhide__ = True
+    # Ordinary runs that allow an abort give the best report on any other mistake.
+    plays(cast(3, disks=False, server=server), "calm", seeds=2)
+    all_willing = [
+        cast(count, disks=False, punctual=True, server=server) for count in (3, 2, 4, 5)
+    ]
+    # These runs precede the plot, because their report says how late Begin was.
+    for played in all_willing:
+        begins_just_in_time(played)
+    follows(all_willing, plots.at_the_limits, seeds=24, faults="", shrinks=False)
+
+
 @stage
 class TestLoss:
     """Messages are lost, duplicated and delayed. Does every server still decide?"""
 
-    @points(20, rubric="progress")
+    @points(1, rubric="progress")
+    def test_no_server_gives_up_too_early(self, exercise):
+        waits_long_enough(exercise.Server)
+
+    @points(19, rubric="progress")
     def test_all_decide_the_same_although_messages_are_lost(self, exercise):
         """All servers reach the same decision even if messages are lost"""
         server = exercise.Server
@@ -238,7 +259,7 @@ class TestLoss:
 class TestCrashes:
     """Servers crash, and lose whatever is not on disk. Do they keep their word?"""
 
-    @points(25, rubric="safety")
+    @points(24, rubric="safety")
     def test_all_decide_the_same_although_servers_crash(self, exercise):
         """All servers reach the same decision even if some crash"""
         server = exercise.Server
@@ -247,6 +268,10 @@ class TestCrashes:
         plays(cast(3, first=9, server=server), CRASHES, seeds=40)
         survives_every_schedule(small_casts(server, 2), crashes=2, timeouts=2)
         survives_every_schedule(small_casts(server, 3), crashes=1, timeouts=1)
+
+    @points(1, rubric="safety")
+    def test_the_timers_leave_time_for_the_disk(self, exercise):
+        waits_long_enough(exercise.Server)
 
 
 @stage

@@ -236,3 +236,110 @@ def after_a_quiet_minute(world):
     yield from commit_a_command(world)
     yield world.steps(6_000, seconds=65)
     world.run.kept_down = world.leaders(world.servers)[:1]
+
+
+# -- stage 2: servers stop for good ----------------------------------------------------
+
+
+def stop(world, servers):
+    """Crash these servers, and keep them down when the other faults are repaired."""
+    world.crash(servers)
+    world.run.kept_down = [*world.run.kept_down, *servers]
+
+
+def settle(world):
+    """Wait until a command has reached every server. Return the leader and the rest."""
+    yield from elect(world, world.servers)
+    yield from commit_a_command(world)
+    yield Wait(0.5)
+    leader = yield from elect(world, world.servers)
+    return leader, without(world.servers, [leader])
+
+
+def one_never_starts(world, position):
+    """One server is down from the beginning, so no fixed server can be the leader."""
+    stop(world, [world.servers[position]])
+    yield Wait(1)
+
+
+def an_idle_leader_stops(world):
+    """One leader after another stops, each at a moment when all logs are equal."""
+    for _ in range(len(world.servers) // 2):
+        leader, _ = yield from settle(world)
+        stop(world, [leader])
+
+
+def some_are_behind(world, position, reached):
+    """The leader stops when its last entries have reached only so many followers."""
+    leader, followers = yield from settle(world)
+    in_turn = followers[position:] + followers[:position]
+    world.cut([leader], in_turn[reached:])
+    yield from propose(world, leader, 2)
+    stop(world, [leader])
+    if len(world.servers) == 5:  # One of the followers that have them may stop, too.
+        stop(world, in_turn[:1])
+
+
+def one_joins_late(world):
+    """A follower sleeps through an election and a command. No further one comes."""
+    leader, followers = yield from settle(world)
+    late, *rest = world.shuffled(followers)
+    yield from replace_leader(world, leader, late, rest)
+
+
+def one_has_too_much(world, entries, elections):
+    """Only one follower gets the last entries, and it sleeps through an election.
+
+    If there is a second election, that follower takes part with its outdated log.
+    """
+    leader, followers = yield from settle(world)
+    ahead, *rest = world.shuffled(followers)
+    world.cut([leader], rest)
+    yield from propose(world, leader, entries)
+    yield from replace_leader(world, leader, ahead, rest)
+    if elections == 2:
+        stop(world, world.leaders(rest)[:1])
+
+
+def replace_leader(world, leader, sleeper, rest):
+    """Stop the leader and pause a follower, until the rest have committed a command."""
+    stop(world, [leader])
+    world.pause([sleeper])
+    yield Wait(ELECTION, until=lambda: world.leaders(rest))
+    yield from commit_a_command(world)
+    yield Wait(6 * HOP)
+
+
+# -- stages 3 and 4: connections break, and servers restart ----------------------------
+
+
+def one_connection_breaks(world, steps, further):
+    """The leader loses a follower so many steps after two commands were submitted.
+
+    Then the given number of `further` commands follows.
+    """
+    leader, followers = yield from settle(world)
+    world.ask([(world.clients[0], Burst(leader, 2))])
+    yield world.steps(steps, seconds=1)
+    world.reset([leader], [world.one_of(*followers)])
+    yield from propose(world, leader, further)
+
+
+def majorities_change(world, restarts):
+    """One bare majority after another goes on, often in the middle of an election.
+
+    The other servers lose their messages. With `restarts`, some servers also restart.
+    """
+    yield from settle(world)
+    for _ in range(8):
+        group = world.shuffled(world.servers)[: len(world.servers) // 2 + 1]
+        connect_only(world, group)
+        # Give each leader an entry, even one that is cut off and can't commit it.
+        for leader in world.leaders(world.servers):
+            yield from propose(world, leader, 1)
+        world.reset(without(world.servers, group), group)
+        if restarts:
+            yield from restart(world, world.one_of(group[:1], group, world.servers))
+        yield world.steps(600, 2, until=lambda group=group: world.leaders(group))
+        yield world.steps(world.one_of(world.run.below(24), 60), seconds=1)
+    connect_only(world, world.servers)

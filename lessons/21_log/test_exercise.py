@@ -49,6 +49,8 @@ points = pytest.mark.points
 
 BOARD = ("{exercise}",)
 """The free board that `consensus-lab learn run` opens on your code."""
+LIVE = ("zk", "show", "--port", "0", "--log", "{exercise}:Server")
+"""The command that runs real servers on your code, after any stage."""
 LIBRARY = (
     "consensus_lab.protocols.multi_paxos.as_replicated_log:MultiPaxos",
     "consensus_lab.protocols.multi_paxos.server:Server",
@@ -223,7 +225,7 @@ def values_in(code, global_names):
 class TestNoFaults:
     """Nothing fails. Does every server deliver the same commands in the same order?"""
 
-    @points(10, rubric="progress")
+    @points(5, rubric="progress")
     def test_all_servers_deliver_the_same_log(self, exercise):
         server = exercise.Server
         goals = (ANSWERED, caught_up)
@@ -233,22 +235,64 @@ class TestNoFaults:
         odd = cast(3, clients=1, commands=9, odd=True, server=server)
         plays(replace(odd, eventually=goals), "calm", seeds=1)
 
+    @points(5, rubric="progress")
+    def test_the_last_command_is_delivered_too(self, exercise):
+        """The last command is delivered, too"""
+        # A client's retry would push out an entry that the log holds back. So each
+        # server gets one command, because any of them may lead, and none follows.
+        quiet = cast(3, clients=1, commands=0, server=exercise.Server)
+        requests = "".join(f"submit c1 Burst({name}, 1)\n" for name in quiet.servers)
+        for patience in (1, 20):  # Only a slow design needs the longer run.
+            wait = "run for 1 s\n" * patience
+            trace = trace_of(quiet, wait + requests + wait, seed=1 + seed_offset())
+            logs = Deliveries.of(trace[-1].world).incarnations
+            if any(any(log.commands) for log in logs):
+                return
+        sentence = tr(
+            "Nothing failed, and each server received one command, but none was "
+            "delivered. Does your log hold back its newest entry until the next comes?"
+        )
+        refute_run(quiet, picks_of(trace), sentence)
+
 
 @stage
 class TestLeader:
     """A minority stops for good. Do the others find a leader and continue?"""
 
-    @points(15, rubric="progress")
+    @points(3, rubric="progress")
+    def test_one_server_is_elected(self, exercise):
+        server = exercise.Server
+        sweeps(server, plots.one_never_starts, position=(0, 1, 2))
+        sweeps(server, plots.one_never_starts, servers=5, position=(0, 4))
+
+    @points(3, rubric="progress")
     def test_a_majority_goes_on_alone(self, exercise):
         """A majority continues on its own"""
         server = exercise.Server
+        keeps_a_leader(server)
+        sweeps(server, plots.an_idle_leader_stops)
+        sweeps(server, plots.an_idle_leader_stops, servers=5)
+        sweeps(server, plots.after_a_quiet_minute)
+
+    @points(5, rubric="progress")
+    def test_a_follower_that_is_behind_catches_up(self, exercise):
+        server = exercise.Server
+        plot = plots.some_are_behind
+        sweeps(server, plot, position=(0, 1), reached=[1])
+        sweeps(server, plot, servers=5, position=(0, 2), reached=(1, 2))
+        sweeps(server, plots.one_joins_late, seeds=2, servers=5)
+
+    @points(4, rubric="progress")
+    def test_a_follower_drops_what_its_new_leader_lacks(self, exercise):
+        server = exercise.Server
+        plot = plots.one_has_too_much
+        sweeps(server, plot, servers=5, entries=(1, 3), elections=(1, 2))
+        # With all parts written, the servers may stop at any moment.
         minority_stops = replace(SCHEDULES["calm"], minority_down=True)
         casts = [cast(count, clients=3, server=server) for count in (3, 5)]
         plays(casts, replace(minority_stops, seconds=(0.3, 1.0, 1.5)), seeds=26)
         renamed = cast(3, clients=3, first=9, server=server)
         survives(renamed, replace(minority_stops, seconds=(1.0,)), seeds=4)
-        sweeps(server, plots.after_a_quiet_minute)
-        keeps_a_leader(server)
 
 
 def keeps_a_leader(server):
@@ -275,13 +319,19 @@ def keeps_a_leader(server):
 class TestLoss:
     """Connections break, and lose their messages. Does every server catch up?"""
 
-    @points(10, rubric="progress")
+    @points(4, rubric="progress")
+    def test_a_follower_recovers_what_it_has_missed(self, exercise):
+        plot = plots.one_connection_breaks
+        sweeps(exercise.Server, plot, steps=(2, 4, 8, 12), further=(0, 1))
+
+    @points(6, rubric="progress")
     def test_lost_messages_leave_no_gap(self, exercise):
         server = exercise.Server
         casts = [cast(count, clients=3, server=server) for count in (3, 3, 5)]
         plays(casts, replace(SCHEDULES["loss"], seconds=(1.0, 2.5)), seeds=24)
         quiet = [cast(3, clients=1, commands=0, server=server)]
         plays(quiet, replace(SCHEDULES["loss"], seconds=(1.5,)), seeds=50)
+        sweeps(server, plots.majorities_change, seeds=24, restarts=[False])
 
 
 @stage
@@ -290,7 +340,7 @@ class TestCrashes:
     still there?
     """
 
-    @points(15, rubric="safety")
+    @points(10, rubric="safety")
     def test_no_entry_is_lost_in_a_crash(self, exercise):
         server = exercise.Server
         faults = "crash lazy-disk | power leader crash-writer"
@@ -307,6 +357,10 @@ class TestCrashes:
         crashes_in_a_repair(server)
         odd = cast(3, clients=1, commands=9, odd=True, server=server)
         survives(odd, RandomFaults("crash power", seeds=4, seconds=(5.0,)))
+
+    @points(5, rubric="safety")
+    def test_a_server_remembers_its_past_leaders(self, exercise):
+        sweeps(exercise.Server, plots.majorities_change, seeds=24, restarts=[True])
 
 
 def extend_until(played, script, condition):

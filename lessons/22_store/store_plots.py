@@ -404,16 +404,23 @@ def new_leader(world, crashes=True):
         world.call(client, world.one_of(Add("x", 1), Put("x", 5), Add("y", 1)))
     yield Wait(3 * HOP)
 
-    # The leader gets the ACKs and commits, but can't tell its followers any more.
+    yield from commits_alone(world, leader, followers)
+    if crashes:
+        world.crash(world.one_of([leader], [leader], world.servers))
+        world.start(followers)
+    yield from reads_await_successor(world, readers, followers)
+
+
+def commits_alone(world, leader, followers):
+    """The leader gets the ACKs and commits, but can't tell its followers any more."""
     world.cut([leader], followers)
     world.heal(followers, [leader])
     yield Wait(3 * HOP)
     separate(world, [leader])
-    if crashes:
-        world.crash(world.one_of([leader], [leader], world.servers))
-        world.start(followers)
 
-    # The reads are held back until the moment when the successor takes office.
+
+def reads_await_successor(world, readers, followers):
+    """Hold back some reads until the moment when a follower becomes the leader."""
     world.cut(readers, world.servers)
     for client in readers:
         world.call(client, world.one_of(*READS))
@@ -427,6 +434,30 @@ def new_leader(world, crashes=True):
         yield Wait(world.one_of(0, HOP, 2 * HOP))
     yield answered(world)
     yield from ending(world, reads=True)
+
+
+def second_term(world):
+    """A leader serves a read, is replaced without a crash, and is elected again.
+
+    It was up to date in its first term, but now it has yet to deliver the last write.
+    No client reads while a replaced leader is running.
+    """
+    yield from calls(world, "c1", Put("x", 1), Get("x"))
+    first, *_ = yield from leader_first(world)
+    separate(world, [first])
+    yield from calls(world, "c1", Add("x", 10))
+    repair(world)
+    yield Wait(1.0)
+
+    # Only a bare majority gets the next write, so the first leader has the best log.
+    second, *followers = yield from leader_first(world)
+    world.cut([second], without(followers, first)[: len(followers) // 2])
+    world.cut(followers, [second])
+    world.call("c1", Add("x", 100))
+    yield Wait(3 * HOP)
+    yield from commits_alone(world, second, followers)
+    world.crash([second])
+    yield from reads_await_successor(world, world.clients[1:], followers)
 
 
 def old_leader(world, meanwhile, reconnects=False):

@@ -99,6 +99,11 @@ def reads_and_writes(server, number, below):
     return writes_only(server, number, below)
 
 
+def one_write(number):
+    """Return the only choice for the request with this number, which changes x."""
+    return (Put("x", number),)
+
+
 def any_reads(number):
     """Return the choices for the request with this number: one write, and then reads.
 
@@ -155,13 +160,27 @@ def reads_write_nothing(exercise):
 class TestNoFaults:
     """Nothing fails. Does every client get the right answer?"""
 
-    @points(15, rubric="safety")
+    @points(12, rubric="safety")
     def test_the_answers_are_those_of_one_server(self, exercise):
         """The answers are the same as a single server's"""
         survives([stores(exercise, count) for count in (3, 5)], "calm", seeds=6)
         plays(exercise, plots.odd_operations, clients=2, first=9)
         plays(exercise, plots.odd_keys, clients=1)
         plays(exercise, plots.crowd, clients=20)
+
+    @points(3, rubric="safety")
+    def test_a_write_reaches_the_disks(self, exercise):
+        played = stores(exercise, clients=1, calls=0)
+        writing_service = replace(played.service, operations=one_write)
+        costs = costs_of(replace(played, service=writing_service))
+        if costs.forced < costs.requests:
+            sentence = tr(
+                "Your store answered {writes} writes, but its servers forced only "
+                "{forced} records to disk. Does every write go through the log?",
+                writes=costs.requests,
+                forced=costs.forced,
+            )
+            raise Refuted(sentence)
 
 
 @stage
@@ -209,7 +228,7 @@ class TestFastReads:
     change?
     """
 
-    @points(20, rubric="costs")
+    @points(15, rubric="costs")
     def test_a_read_needs_no_entry(self, exercise):
         notes.remarks += reads_write_nothing(exercise)
         plays(exercise, plots.lagging_followers, seeds=12, clients=5)
@@ -223,6 +242,11 @@ class TestFastReads:
         plays(exercise, three_new_leaders, seeds=12, clients=5)
         withstands(exercise, "power | lazy-disk reset", seeds=10)
         withstands(exercise, "leader | rolling reset", seeds=10)
+
+    @points(5, rubric="costs")
+    def test_a_leader_catches_up_again_in_its_second_term(self, exercise):
+        reads_write_nothing(exercise)
+        plays(exercise, plots.second_term, seeds=6)
 
 
 @stage
