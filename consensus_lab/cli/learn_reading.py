@@ -10,7 +10,8 @@ import click
 from consensus_lab.cli import in_rows
 from consensus_lab.cli.grade_report import rows_of, styled_line
 from consensus_lab.grading.lessons import Exercise, Lesson
-from consensus_lab.grading.tasks import task_of
+from consensus_lab.grading.reports import Report
+from consensus_lab.grading.tasks import StagePart, experiment_after, parts_of, task_of
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
@@ -32,6 +33,7 @@ class Reading:
     text: str
     is_whole_handout: bool = False
     page: int = 0
+    ticks: str = ""  # the line that names this part of a stage among the others
 
     @classmethod
     def of_handout(cls, lesson: Lesson) -> Reading | None:
@@ -49,6 +51,19 @@ class Reading:
         return cls(section) if section else None
 
     @classmethod
+    def of_task(cls, book: Workbook, stage: Exercise, report: Report | None = None) -> Reading | None:
+        """Return the text of a stage's first open part, or its whole section if it has no parts."""
+        parts = parts_of(stage, _handout(book.lesson))
+        if not parts:
+            return cls.of_stage(book.lesson, stage)
+        results = report.exercises.get(stage.name, ()) if report else ()
+        passed = {result.number for result in results if result.status == "pass"}
+        reached = book.reached(report).get(stage.name, 0)
+        # Once all parts have been written, the open one is the first that fails now.
+        open_parts = parts[reached:] or [part for part in parts if part.number not in passed] or parts[-1:]
+        return cls(open_parts[0].text, ticks=_ticks(parts, open_parts[0], passed))
+
+    @classmethod
     def to_begin(cls, book: Workbook) -> Reading | None:
         """Return the section of the next stage, if the project opens with one and the learner has not tried it yet."""
         if not opens_with_first_stage(book.lesson):
@@ -58,7 +73,7 @@ class Reading:
             is_new = book.verdicts[book.next.name] == "untested" if is_later_stage else is_untouched(book)
         except BadInput:
             return None  # The grading will report what is wrong with the file.
-        return cls.of_stage(book.lesson, book.next) if is_new else None
+        return cls.of_task(book, book.next) if is_new else None
 
     def press(self, key: str) -> bool:
         """Turn the page, and return whether the key was meant for that."""
@@ -77,7 +92,7 @@ class Reading:
         if not self.is_whole_handout:
             place = tr("Stage {number} of {count}", number=stage.number, count=len(book.lesson.exercises))
             title = click.style(f"{book.lesson.title}   ", bold=True) + click.style(place, dim=True)
-            heading = [title, where_to_write(book)]
+            heading = [title, self.ticks or where_to_write(book)]
             keys.insert(1, tr("w whole handout"))
         elif Reading.of_stage(book.lesson, stage):
             keys.insert(1, tr("t task"))
@@ -97,9 +112,38 @@ class Reading:
         return [*heading, *pages[self.page], *_footer([_page_label(self.page + 1, len(pages)), *keys], width)]
 
     def _rows(self, width: int) -> list[str]:
-        from consensus_lab.tui.steps.prose import prose  # It loads Textual.
+        return _styled_rows(ANCHOR.sub("", self.text), width)
 
-        return [styled_line(spans) for spans in prose(ANCHOR.sub("", self.text), width).lines]
+
+def _styled_rows(markdown: str, width: int) -> list[str]:
+    from consensus_lab.tui.steps.prose import prose  # It loads Textual.
+
+    return [styled_line(spans) for spans in prose(markdown, width).lines]
+
+
+def _handout(lesson: Lesson) -> str:
+    whole = Reading.of_handout(lesson)
+    return whole.text if whole else ""
+
+
+def _ticks(parts: list[StagePart], current: StagePart, passed: set[str]) -> str:
+    """Return a line such as ``✓ 2.1   [· 2.2 A majority continues]   · 2.3``."""
+    labels = []
+    for part in parts:
+        has_passed = part.number in passed
+        label = f"{'✓' if has_passed else '·'} {part.number}"
+        if part == current:
+            label = f"[{label} {part.title}]"
+        labels.append(click.style(label, fg="green" if has_passed else None, bold=part == current))
+    return "   ".join(labels)
+
+
+def live_offer(lesson: Lesson, stage: Exercise, width: int) -> list[str]:
+    """Return the offer to run real servers after this stage, with what to try there. Most projects have none."""
+    if not lesson.live_command:
+        return []
+    offer = click.style(tr("Run real servers on your code: press z."), bold=True)
+    return [offer, *_styled_rows(experiment_after(stage, _handout(lesson)), width)]
 
 
 def where_to_write(book: Workbook) -> str:

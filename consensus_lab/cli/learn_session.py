@@ -20,7 +20,7 @@ import click
 from consensus_lab.cli import grade_report, in_rows, paragraphs, terminal_width
 from consensus_lab.cli.grade_report import INDENT, rows_of, short_failure, with_blank_line
 from consensus_lab.cli.learn_quiz import PredictionQuiz
-from consensus_lab.cli.learn_reading import Reading, reading_keys, where_to_write
+from consensus_lab.cli.learn_reading import Reading, live_offer, reading_keys, where_to_write
 from consensus_lab.grading.grade import GraderFailed, grade
 from consensus_lab.grading.lessons import Exercise, Lesson, lessons
 from consensus_lab.grading.projects.used_files import companions
@@ -36,10 +36,18 @@ from consensus_lab.presentation.comparison import Comparison
 from consensus_lab.steps.earlier_work import fill_in, filled_in, filler_of
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.first_attempts import can_take_attempt, give_attempt
-from consensus_lab.steps.first_stages import opens_with_first_stage, outlook
-from consensus_lab.steps.own_rules import board_for, own_boards
-from consensus_lab.steps.path import is_optional, lesson_after, offered_projects, side_lessons, system_for
+from consensus_lab.steps.first_stages import opens_with_first_stage
+from consensus_lab.steps.own_rules import board_for, live_command, own_boards
+from consensus_lab.steps.path import (
+    is_optional,
+    lesson_after,
+    offered_projects,
+    side_lessons,
+    stops_after_project,
+    system_for,
+)
 from consensus_lab.steps.searchable import can_search
+from consensus_lab.tui.screens import again
 from consensus_lab.tui.screens.again import in_terminal
 from consensus_lab.tui.screens.single_keys import ReadKey, single_keys
 from consensus_lab.tui.steps.child_commands import run_own_system, workbooks_beside
@@ -125,11 +133,21 @@ class LearnSession:
         if self.questions is not None and not self.questions.open_indexes and not self.has_passed:
             # All answers in the quiz are right, but the exercise still fails. Hide the quiz to show that failure.
             self.questions = None
+        name = self.exercise.name
+        has_advanced = self.book.reached(self.report).get(name, 0) > self.book.reached().get(name, 0)
         storage_error = self.book.remember_report(self.report)
         if grades_all and not self.book.is_finished:
             self.exercise = self.book.next  # Go to the first stage that no longer passes.
         if storage_error:
             self.below = [tr("Your progress was not saved: {not_stored}", not_stored=storage_error)]
+        elif has_advanced and not self.has_passed and not grades_all:
+            # The next part fails only because it is not written yet, so its text helps more than its failure.
+            task = self._task_text
+            self.reading = task if task and task.ticks else None
+
+    @property
+    def _task_text(self) -> Reading | None:
+        return Reading.of_task(self.book, self.exercise, self.report)
 
     @property
     def is_absent(self) -> bool:
@@ -175,8 +193,7 @@ class LearnSession:
             return False
         self.reading = None
         if key in ("t", "w"):
-            lesson = self.book.lesson
-            self.reading = Reading.of_stage(lesson, self.exercise) if key == "t" else Reading.of_handout(lesson)
+            self.reading = self._task_text if key == "t" else Reading.of_handout(self.book.lesson)
             return False
         if self.questions is not None and self.questions.press(key):
             # The quiz writes each choice into the student's file. If the file has changed, it must be graded again.
@@ -256,7 +273,7 @@ class LearnSession:
         next_exercise = self._next_open_exercise()
         if next_exercise is not None:
             self._go_to(next_exercise)
-            return self.open_reading(Reading.of_stage(self.book.lesson, next_exercise))
+            return self.open_reading(self._task_text)
         if self._has_stale_stages():
             self.grades_all_next = True
             self.report = None
@@ -314,6 +331,9 @@ class LearnSession:
 
     def _run_own_system(self) -> bool:
         """Run real servers on all of the student's lessons. Return whether the student has picked a lesson there."""
+        if self.book.lesson.live_command:
+            again.open_screen(live_command(self.book))
+            return False
         system = system_for(self.book.lesson)
         place = run_own_system(system, self._folders()) if system else None
         if place is None:
@@ -357,7 +377,7 @@ class LearnSession:
         keys in, pass `has_keys=False`, and the failure is shown in full.
         """
         width, height = shutil.get_terminal_size()
-        if self.reading is not None:
+        if self.reading is not None and (has_keys or self.report is None):
             yield from self.reading.lines(self.book, self.exercise, self._quit_label, width, height)
             return
         title = self._title()
@@ -452,7 +472,9 @@ class LearnSession:
         if not self.book.once_passed:  # The student has passed nothing yet.
             yield from (*how_to_begin(self.book).splitlines(), "")
         if lesson.is_project:
-            yield from (self._stages_line(), "")
+            task = self._task_text
+            yield from filter(None, [self._stages_line(), task.ticks if task else ""])
+            yield ""
         # Once a stage of a project is graded, its verdict line repeats the question. Omit it here to save room.
         if not lesson.is_project or self.report is None:
             # `asked` names what to write, as in "Acceptor.promise".
@@ -523,7 +545,7 @@ class LearnSession:
             yield tr(sentence)
         else:
             yield from self._after_the_last_pass()
-        yield from filter(None, [outlook(self.book.lesson)])
+        yield from live_offer(self.book.lesson, self.exercise, terminal_width())
 
     def _after_the_last_pass(self) -> Iterator[str]:
         """Say that the lesson is finished, and offer the next one and any extra stages."""
@@ -535,6 +557,9 @@ class LearnSession:
         is_project = self.book.lesson.is_project
         if not next_lesson:
             yield tr("Passed. That was the last lesson of the course.")
+        elif stops_after_project(self.book.lesson):
+            sentence = "Passed. You have finished this project. Press n to return to the path: {title}."
+            yield tr(sentence, title=next_lesson.title)
         elif is_project:
             sentence = "Passed. You have finished this project. Press n for the next one: {title}."
             yield tr(sentence, title=next_lesson.title)
@@ -588,6 +613,8 @@ class LearnSession:
         if system is not None:
             offer = translated(system.offer)
             yield f"z {offer[0].lower()}{offer[1:]}"
+        if self.book.lesson.live_command and self.book.once_passed:
+            yield tr("z real servers")
         yield from (tr("l list"), tr("r reset"), self._quit_label)
 
     @property

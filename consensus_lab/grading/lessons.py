@@ -176,6 +176,11 @@ class Lesson:
         return names_in(self._project_tests, "COMMAND")
 
     @property
+    def live_command(self) -> tuple[str, ...]:
+        """The words of the command that runs real servers after any stage of a project. Its tests list them in LIVE."""
+        return names_in(self._project_tests, "LIVE")
+
+    @property
     def required(self) -> tuple[Exercise, ...]:
         """The exercises that a student must do: all but the extra ones."""
         return tuple(exercise for exercise in self.exercises if not exercise.extra)

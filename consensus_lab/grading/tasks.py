@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 import re
 import textwrap
-from typing import Any
+from typing import Any, NamedTuple
 
 from consensus_lab.grading import is_of_grader
 from consensus_lab.grading.lessons import Exercise, Lesson, find_lesson
@@ -22,6 +22,7 @@ RECIPE_LIMITS = (
     "pause. Retry in a loop rather than by recursion, and prefer `self.zk.new_name()` to a random name."
 )
 """What the code of a ZooKeeper client can't use. It is shown with the calls of every such exercise."""
+REAL_SERVERS = re.compile(r"^## (?:On real servers|.*\{#on-real-servers\})\n((?:(?!## ).*\n)*)", re.MULTILINE)
 
 
 def heading_pattern(exercise: Exercise) -> str:
@@ -43,6 +44,32 @@ def task_of(exercise: Exercise, readme: str) -> str:
     item_text = item[1] if item else ""
     first_paragraph, _, rest = item_text.partition("\n\n")
     return f"{first_paragraph.strip()}\n\n{textwrap.dedent(rest)}"
+
+
+class StagePart(NamedTuple):
+    """A piece of a project's stage. The heading ``#### 2.1 Title`` begins the text for the stage's test 2.1."""
+
+    number: str
+    title: str
+    text: str
+
+
+def parts_of(stage: Exercise, handout: str) -> list[StagePart]:
+    """Return the parts of a stage's section, if it has any. Text above the first heading belongs to the first part."""
+    heading = rf"^#### ({stage.number}\.\d+) (.*?)(?: \{{#[\w-]+\}})?\n"
+    introduction, *pieces = re.split(heading, task_of(stage, handout), flags=re.MULTILINE)
+    parts: list[StagePart] = []
+    for number, title, text in zip(pieces[::3], pieces[1::3], pieces[2::3], strict=True):
+        whole_text = text if parts else introduction + text
+        parts.append(StagePart(number, title, whole_text.strip()))
+    return parts
+
+
+def experiment_after(stage: Exercise, handout: str) -> str:
+    """Return what to try on real servers after a stage: its row in the handout's section "On real servers"."""
+    section = REAL_SERVERS.search(handout)
+    row = section and re.search(rf"^\|[^|\d]*{stage.number} *\|(.*)\|", section[1], re.MULTILINE)
+    return row[1].strip() if row else ""
 
 
 def available_calls(lesson: Lesson, exercise: Exercise, handout: str) -> str:

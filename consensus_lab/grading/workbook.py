@@ -16,7 +16,7 @@ import tomllib
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
-from itertools import count
+from itertools import count, takewhile
 from pathlib import Path
 from typing import Any, Literal
 
@@ -105,6 +105,7 @@ class Workbook:
     #   passed       the exercises that passed when they were last graded
     #   skipped      the warm-ups that the student has skipped
     #   unsafe       the optional stages of a project that have found a fault in the required work, or were cut short
+    #   reached      by stage of a project: how many of its first tests have ever passed together
     #   hints        by exercise: how many hints were shown
     #   versions     by exercise: a checksum of the code with which it passed
     #   points       by exercise: the points that it earned when it was last graded, if all of its tests ran
@@ -147,9 +148,11 @@ class Workbook:
         return ""
 
     @property
-    def blank(self) -> dict[str, list[str]]:
+    def blank(self) -> dict[str, object]:
         """The entries of state.json that erase the student's results, for a lesson that starts over."""
-        entries: dict[str, list[str]] = {"passed": []}
+        entries: dict[str, object] = {"passed": []}
+        if "reached" in self.progress:
+            entries["reached"] = {}
         for name in ("skipped", "unsafe"):
             if name in self.progress:
                 entries[name] = []
@@ -179,6 +182,8 @@ class Workbook:
             still_unsafe = set(old.get("unsafe", ())) - decided
             newly_unsafe = {result.exercise for result in report.results if result.extra and not result.is_optional}
             entries["unsafe"] = sorted(still_unsafe | newly_unsafe)
+        if self.lesson.is_project:
+            entries["reached"] = self.reached(report)
         # A version is a checksum of the exercise's code.
         passing_versions = {name: version for name, version in report.versions.items() if name in report.passed}
         entries["versions"] = old.get("versions", {}) | passing_versions
@@ -195,6 +200,18 @@ class Workbook:
         entries["differences"] = old_values("differences") | _differences_in(report)
         entries["judged"] = old_values("judged") | report.judged
         return self.remember(**entries)
+
+    def reached(self, report: Report | None = None) -> dict[str, int]:
+        """For each stage, how many of its first tests have ever passed together, in this report or an earlier one.
+
+        This chooses the part of the handout to show. It never falls, because a half-written part often breaks the
+        earlier ones, and its text must not vanish then.
+        """
+        counts = dict(self.progress.get("reached", {}))
+        for name, results in report.exercises.items() if report else ():
+            first_passes = list(takewhile(lambda result: result.status == "pass", results))
+            counts[name] = max(counts.get(name, 0), len(first_passes))
+        return counts
 
     @property
     def required(self) -> tuple[Exercise, ...]:
@@ -656,7 +673,7 @@ def _is_valid_entry(name: str, value: object) -> bool:
             return _is_list_of_strings(value)
         case "points":
             return isinstance(value, dict) and all(isinstance(points, int | float) for points in value.values())
-        case "hints":
+        case "hints" | "reached":
             return _is_dict_of_counts(value)
         case "judged":
             return isinstance(value, dict) and all(_is_dict_of_counts(counts) for counts in value.values())

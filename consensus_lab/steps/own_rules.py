@@ -347,6 +347,12 @@ def own_command(book: Workbook) -> list[str]:
     return [word.format_map(files) for word in book.lesson.command]
 
 
+def live_command(book: Workbook) -> list[str]:
+    """The words of the command that runs real servers after any stage of a project. Raises BadInput."""
+    files = _files_of_project(book)
+    return [word.format_map(files) for word in book.lesson.live_command]
+
+
 # -- the functions that the written file calls -------------------------------------------------------------------------
 
 

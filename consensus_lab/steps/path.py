@@ -40,6 +40,7 @@ class Project:
 
     lesson: str  # the name of its folder
     offer: str = ""  # if the stop's ending invites the learner to its first stage; show it through `translated`
+    leads_to: str = ""  # the project that builds on it; without one, an offered project leads back to the path
 
 
 @dataclass(frozen=True)
@@ -162,6 +163,22 @@ def stops_after(work: Unit | Lesson) -> tuple[Stop, ...]:
     return () if index is None else path[index + 1 :]
 
 
+def stops_after_project(project: Lesson) -> tuple[Stop, ...]:
+    """The rest of the path, if this project leads back to it."""
+    return _detours(stops()).get(project.name, ())
+
+
+def _detours(path: tuple[Stop, ...]) -> dict[str, tuple[Stop, ...]]:
+    """The projects that lead back to the path, each with the stops that are still ahead."""
+    detours = {}
+    for index, stop in enumerate(path):
+        ahead = path[index + 1 :]
+        for project in stop.projects:
+            if project.offer and not project.leads_to and any(later.lesson for later in ahead):
+                detours[project.lesson] = ahead
+    return detours
+
+
 # -- from unit to unit -------------------------------------------------------------------------------------------------
 
 
@@ -234,12 +251,15 @@ def path_lessons() -> list[Lesson]:
 
 def lesson_after(lesson: Lesson) -> Lesson | None:
     """The next lesson of the path. After the last one come the remaining side trips, and then all other lessons."""
-    on_path = _lessons_named([stop.lesson for stop in stops_after(lesson)])
-    if on_path:
-        return on_path[0]
     path = stops()
+    sequels = [project.leads_to for stop in path for project in stop.projects if project.lesson == lesson.name]
+    ahead = stops_after(lesson) or stops_after_project(lesson)
+    following = _lessons_named([*sequels, *(stop.lesson for stop in ahead)])
+    if following:
+        return following[0]
     last = max((index for index, stop in enumerate(path) if stop.lesson), default=0)
-    mentioned = _lessons_at(path)
+    # A project that leads back to the path must not follow its end, or the course would go in a circle.
+    mentioned = [*_lessons_at(path), *(other for other in course() if other.name in _detours(path))]
     order = [*_lessons_at(path[last:]), *(other for other in course() if other not in mentioned)]
     if lesson in order:
         order = order[order.index(lesson) + 1 :]

@@ -123,7 +123,11 @@ def test_the_next_lesson_follows_the_path_and_ends_with_the_projects():
     while following := lesson_after(visited[-1]):
         assert following not in visited
         visited.append(following)
-    assert [number_of(lesson) for lesson in visited] == [0, 1, 2, 3, 5, 6, 7, 9, 8, *range(12, 17), *range(20, 25)]
+    assert [number_of(lesson) for lesson in visited] == [0, 1, 2, 3, 5, 6, 7, 9, 8, *range(12, 17), 21, 23, 24]
+
+
+def test_the_commit_project_leads_back_to_the_path():
+    assert lesson_after(find_lesson("20_commit")).name == "02_three_phase_commit"
 
 
 def test_a_kit_with_some_of_the_lessons_leads_through_those(monkeypatch):

@@ -15,7 +15,7 @@ from typing import Any
 
 from consensus_lab.grading.exercise_text import class_block
 from consensus_lab.grading.lessons import SOLUTIONS, Exercise, Lesson
-from consensus_lab.grading.tasks import available_calls, task_of
+from consensus_lab.grading.tasks import available_calls, experiment_after, parts_of, task_of
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.old_versions.blanks import CHECKSUMS
@@ -26,9 +26,9 @@ from consensus_lab.site.browser.completions import members_of
 from consensus_lab.site.handouts import CHAPTERS, convert_markdown, opens_on_editor, whole_handout
 from consensus_lab.steps.earlier_work import filler_of
 from consensus_lab.steps.files import Step, steps_of
-from consensus_lab.steps.first_stages import opens_with_first_stage, outlook
+from consensus_lab.steps.first_stages import opens_with_first_stage
 from consensus_lab.steps.own_rules import own_boards
-from consensus_lab.steps.path import destination_of, stops, system_for, units_with
+from consensus_lab.steps.path import destination_of, lesson_after, stops, stops_after_project, system_for, units_with
 from consensus_lab.steps.searchable import can_search
 from consensus_lab.work.assignments import tasks_of
 from consensus_lab.work.unit_progress import units_of
@@ -57,6 +57,7 @@ def described(lesson: Lesson) -> dict[str, Any]:
     handout = with_title.partition("\n")[2]
     shipped_code = lesson.read("exercise.py")
     namespace = vars(load_module(lesson.folder / "exercise.py"))
+    classes = re.findall(r"^class (\w+)", shipped_code, re.MULTILINE)
     # The page stores this version with a student's text. It depends only on code, so all languages share it.
     version = hashlib.sha256((shipped_code + lesson.read("test_exercise.py")).encode()).hexdigest()[:12]
     return {
@@ -66,7 +67,9 @@ def described(lesson: Lesson) -> dict[str, Any]:
         "project": lesson.is_project,
         "opens_on_editor": opens_on_editor(lesson),
         "opens_with_first_stage": opens_with_first_stage(lesson),
-        "outlook": outlook(lesson),
+        "class_to_write": classes[-1] if lesson.is_project and classes else "",
+        "live_command": _live_command(lesson),
+        "onward": _link_after(lesson),
         "playable": "consensus-lab play exercise.py " in handout,
         # The buttons that end the lesson, such as "Run my Raft". A browser cannot run a project's own command.
         "own_boards": [] if lesson.command else [[board.offer, board.number] for board in own_boards(lesson)],
@@ -124,6 +127,21 @@ def _link_to_system(lesson: Lesson) -> dict[str, str] | None:
     return {"address": stop.address(), "label": translated(system.offer)}
 
 
+def _live_command(lesson: Lesson) -> str:
+    """Return the command that runs real servers on a project's downloaded file, or "" if there is none."""
+    words = [word.replace("{exercise}", "exercise.py") for word in lesson.live_command]
+    return " ".join(["consensus-lab", *words]) if words else ""
+
+
+def _link_after(lesson: Lesson) -> dict[str, str] | None:
+    """Return where a project leads that the path has offered. Any other lesson leads to the site's next page."""
+    following = lesson_after(lesson) if opens_with_first_stage(lesson) else None
+    if following is None:
+        return None
+    ahead = stops_after_project(lesson)
+    return {"address": ahead[0].address() if ahead else f"lesson-{following.short}.html", "title": following.title}
+
+
 def _described_exercise(lesson: Lesson, exercise: Exercise, handout: str) -> dict[str, Any]:
     """Return what the page shows of one exercise."""
     task = TABLES_OF_CHOICES.sub("", task_of(exercise, handout))
@@ -135,6 +153,10 @@ def _described_exercise(lesson: Lesson, exercise: Exercise, handout: str) -> dic
         calls_html = ""  # The stage's section names the few calls that it needs.
     else:
         calls_html = as_html(available_calls(lesson, exercise, handout), "calls")
+    parts = []
+    for part in parts_of(exercise, handout) if lesson.is_project else ():
+        html = FOLDED_HTML.sub("", as_html(part.text, "task"))
+        parts.append({"number": part.number, "title": part.title, "html": html})
     hints = []
     for hint in lesson.hints(exercise):
         heading, _, body = hint.partition("\n")
@@ -148,6 +170,8 @@ def _described_exercise(lesson: Lesson, exercise: Exercise, handout: str) -> dic
         "warmUp": exercise.warm_up,
         "kind": CLICKABLE_KINDS.get(exercise.base, "code"),
         "task": FOLDED_HTML.sub("", as_html(task, "task")),
+        "parts": parts,
+        "experiment": as_html(experiment_after(exercise, handout), "experiment"),
         "calls": calls_html,
         "hints": hints,
         "isSearchable": can_search(lesson, exercise),

@@ -42,13 +42,23 @@
   }
 
   /**
+   * Which parts of a stage pass now, and how many of the first have ever passed together: see `Workbook.reached`.
+   * @param {{status: string}[]} tests @param {number} reachedBefore
+   */
+  function progressOfParts(tests, reachedBefore) {
+    const ticks = tests.map(({ status }) => status === "pass");
+    const firstFailure = [...ticks, false].indexOf(false);
+    return { ticks, reached: Math.max(reachedBefore, firstFailure) };
+  }
+
+  /**
    * As on the command line, an exercise that could not be judged keeps its old mark.
    * @param {any} lesson @param {any} record @param {any} report @param {Record<string, string>} files those that were graded
    */
   function remember(lesson, record, report, files) {
     rememberPoints(lesson, record, report.offered);
     if (lesson.uses.length > 0) record.uses = lesson.uses; // Pages that don't load the lesson need it for the stamps.
-    for (const { name, extra } of lesson.exercises) {
+    for (const { name, extra, parts } of lesson.exercises) {
       /** @type {any[]} */
       const tests = report.tests.filter((/** @type {any} */ test) => test.exercise === name);
       const has = (/** @type {string[]} */ ...kinds) => tests.some(({ status }) => kinds.includes(status));
@@ -57,7 +67,9 @@
       // A step stops at the first failure. One of the skipped tests might have halved the points, so none are claimed.
       const earned = has("skip") ? 0 : report.exercises[name].earned;
       const written = tests.some((test) => test.status !== "pass" && test.written);
+      const reachedBefore = record.marks[name]?.reached ?? 0;
       record.marks[name] = { passed, earned, extra, written, ...stampsOf(lesson, name, files), version: report.versions[name] };
+      if (parts?.length) Object.assign(record.marks[name], progressOfParts(tests, reachedBefore));
       if (has("skip")) record.marks[name].partial = true;
       if (extra && tests.some((test) => test.unsafe)) record.marks[name].unsafe = true;
       if (!passed) continue;

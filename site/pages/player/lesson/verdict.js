@@ -31,7 +31,7 @@
     }
 
     // `graded` are the exercises that were asked for. Among several, a failed extra stage is no failure, unless it is unsafe.
-    show(report, files, graded) {
+    show(report, files, graded, reachedBefore = Infinity) {
       const { bench } = this, counted = graded.filter(({ extra }) => !extra || graded.length === 1);
       const tests = report.tests.filter((test) => counted.some(({ name }) => name === test.exercise)), failed = report.failures.filter((test) => tests.includes(test) || test.unsafe);
       const sum = (values) => lab.storage.rounded(values.reduce((total, value) => total + value, 0));
@@ -43,9 +43,18 @@
       const all = bench.lesson.project ? lab.tr("All stages") : lab.tr("All exercises");
       this.about = [graded.length > 1 && all, named && bench.nameOf(about)].filter(Boolean).join(" · ");
       Object.assign(this, { report, files, points, installed: installed && make("p.work-aside", installed, " ", lab.tr("A browser cannot start them. Hand in your work as it is, and your teacher's grader will also run those tests.")) });
-      if (first) this.failure(distinct(failed.filter((test) => test.exercise === first.exercise && test.written === first.written)), 0);
+      const newPart = first && graded.length === 1 && about === bench.exercise && bench.task.partOpenedSince(reachedBefore);
+      if (newPart) this.nextPart(newPart, () => this.show(report, files, graded));
+      else if (first) this.failure(distinct(failed.filter((test) => test.exercise === first.exercise && test.written === first.written)), 0);
       else if (!tests.length) this.put(make("h2", lab.tr("Not graded")), null, this.installed);
       else this.success(tests);
+    }
+
+    // The next part fails only because it is not written yet, so its text helps more than its failure.
+    nextPart({ number, title }, showFailure) {
+      const heading = make("h2.work-good", `✓ ${lab.tr("On to part {number}", { number })}`);
+      this.put(heading, button("work-why.work-plain", lab.tr("See how it fails now"), showFailure), make("p", title));
+      this.bench.showTab("task");
     }
 
     success(tests) {
@@ -61,7 +70,7 @@
             : lab.tr("You have finished this lesson. Download your work to keep it or to hand it in.")];
       const remarks = [...new Set([this.report.survived, ...tests.map((test) => test.sentence), words])].filter(Boolean);
       this.put(make("h2.work-good", `✓ ${lab.tr("Passed")} · ${this.points}`), [bench.task.isSolved && bench.task.solutionButton(), button("work-next.work-primary", label, act)],
-        remarks.map((remark) => make("p", withCode(remark))), !next && !changed && ownBoard(bench), !next && !changed && nextPage(), this.installed, warnings(this.report), prints(this.report));
+        remarks.map((remark) => make("p", withCode(remark))), realServers(bench), !next && !changed && ownBoard(bench), !next && !changed && nextPage(bench.lesson.onward), this.installed, warnings(this.report), prints(this.report));
     }
 
     failure(failures, at) {
@@ -91,9 +100,16 @@
     return buttons.length > 0 && make("div.work-row", ...buttons);
   }
 
-  function nextPage() {
-    const link = document.querySelector(".md-footer__link--next"), title = link?.querySelector(".md-ellipsis")?.textContent.trim();
-    return title && make("div.work-row", make("a.work-onward.work-plain", { href: link.href }, lab.tr("Next in the course: {title}", { title })));
+  function realServers({ lesson, exercise }) {
+    if (!lesson.live_command) return null;
+    const invitation = lab.tr("Real servers can run on this code. Download exercise.py, and type this with the installed program:");
+    return make("div.work-live", make("p", invitation), listing(lesson.live_command), lab.lesson.built(exercise.experiment));
+  }
+
+  function nextPage(onward) {
+    const link = document.querySelector(".md-footer__link--next");
+    const { address, title } = onward ?? { address: link?.href, title: link?.querySelector(".md-ellipsis")?.textContent.trim() };
+    return title && make("div.work-row", make("a.work-onward.work-plain", { href: address }, lab.tr("Next in the course: {title}", { title })));
   }
 
   // A misspelt rule fails all its tests with the same words.

@@ -41,6 +41,7 @@
       const { lesson, work } = this;
       const first = wanted ?? lesson.exercises.find(({ name }) => name === work.record.at) ?? lesson.exercises[0];
       if (anchor === null) this.choose(first); else this.select(first); // on a phone, the editor would scroll the anchor away
+      if (anchor === null && lesson.class_to_write) this.editor.showClass(lesson.class_to_write);
       const beginsWithHandout = !wanted && !lesson.opens_on_editor && !lesson.opens_with_first_stage && work.files[MAIN] === lesson.shipped;
       if (beginsWithHandout) this.showTab("handout");
       if (anchor !== null) this.showHandout(anchor);
@@ -226,8 +227,9 @@
       lab.lesson.stopSearch(this.engine.grader);
       try {
         const report = await this.engine.grade(files, all ? "" : this.exercise.name);
+        const reachedBefore = this.task.reached;
         this.work.change((record) => marks.remember(this.lesson, record, report, files));
-        this.verdict.show(report, files, graded);
+        this.verdict.show(report, files, graded, reachedBefore);
       } catch (error) {
         this.verdict.none(error);
       }
