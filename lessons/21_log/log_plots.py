@@ -281,10 +281,24 @@ def some_are_behind(world, position, reached):
 
 
 def one_joins_late(world):
-    """A follower sleeps through an election and a command. No further one comes."""
+    """A follower sleeps through an election and two commands. No further one comes."""
     leader, followers = yield from settle(world)
     late, *rest = world.shuffled(followers)
     yield from replace_leader(world, leader, late, rest)
+    yield from commit_a_command(world)
+    yield Wait(6 * HOP)
+
+
+def a_command_comes_early(world):
+    """A command reaches a new leader at the moment of its election."""
+    leader, followers = yield from settle(world)
+    stop(world, [leader])
+    world.cut(world.clients, followers)
+    for follower in followers:
+        world.ask([(world.clients[0], Burst(follower, 1))])
+    yield Wait(ELECTION, until=lambda: world.leaders(followers))
+    world.flush(world.clients, followers)
+    yield Wait(6 * HOP)
 
 
 def one_has_too_much(world, entries, elections):
@@ -342,4 +356,31 @@ def majorities_change(world, restarts):
             yield from restart(world, world.one_of(group[:1], group, world.servers))
         yield world.steps(600, 2, until=lambda group=group: world.leaders(group))
         yield world.steps(world.one_of(world.run.below(24), 60), seconds=1)
+    connect_only(world, world.servers)
+
+
+def disconnect(world, one, other):
+    """Break a connection, and let both ends learn that before the link is cut."""
+    world.reset([one], [other])
+    world.flush([one], [other])
+    world.flush([other], [one])
+
+
+def two_rivals(world, position, first, second):
+    """Two servers can't reach each other, and take turns with the one between them.
+
+    One is elected and then interrupted after `first` seconds, the other after `second`.
+    Then each gets the shared server again, and may finish what it has begun.
+    """
+    shared = world.servers[position]
+    rivals = world.shuffled(without(world.servers, [shared]))
+    for rival, seconds in zip(rivals, (first, second), strict=True):
+        yield from elect(world, [rival, shared])
+        yield Wait(seconds)
+        disconnect(world, rival, shared)
+    for rival in rivals:
+        connect_only(world, [rival, shared])
+        yield Wait(0.3)
+        yield from propose(world, rival, 1)
+        disconnect(world, rival, shared)
     connect_only(world, world.servers)

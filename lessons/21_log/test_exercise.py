@@ -287,6 +287,7 @@ class TestLeader:
         server = exercise.Server
         plot = plots.one_has_too_much
         sweeps(server, plot, servers=5, entries=(1, 3), elections=(1, 2))
+        sweeps(server, plots.a_command_comes_early, seeds=2)
         # With all parts written, the servers may stop at any moment.
         minority_stops = replace(SCHEDULES["calm"], minority_down=True)
         casts = [cast(count, clients=3, server=server) for count in (3, 5)]
@@ -319,12 +320,12 @@ def keeps_a_leader(server):
 class TestLoss:
     """Connections break, and lose their messages. Does every server catch up?"""
 
-    @points(4, rubric="progress")
+    @points(3, rubric="progress")
     def test_a_follower_recovers_what_it_has_missed(self, exercise):
         plot = plots.one_connection_breaks
         sweeps(exercise.Server, plot, steps=(2, 4, 8, 12), further=(0, 1))
 
-    @points(6, rubric="progress")
+    @points(4, rubric="progress")
     def test_lost_messages_leave_no_gap(self, exercise):
         server = exercise.Server
         casts = [cast(count, clients=3, server=server) for count in (3, 3, 5)]
@@ -332,6 +333,28 @@ class TestLoss:
         quiet = [cast(3, clients=1, commands=0, server=server)]
         plays(quiet, replace(SCHEDULES["loss"], seconds=(1.5,)), seeds=50)
         sweeps(server, plots.majorities_change, seeds=24, restarts=[False])
+
+    @points(3, rubric="progress")
+    def test_rival_leaders_do_no_harm(self, exercise):
+        server = exercise.Server
+        leads = (0.035, 0.05, 0.065, 0.08)  # about two to five message delays
+        plot = plots.two_rivals
+        positions = (0, 1, 2)
+        sweeps(server, plot, seeds=3, position=positions, first=leads, second=leads)
+        reelects(server, seeds=2)
+
+
+def reelects(server, seeds):
+    """Elect a former leader again, and let answers from its earlier term tempt it."""
+    __tracebackhide__ = True
+    sweeps(
+        server,
+        plots.answers_of_a_past_reign,
+        seeds=seeds,
+        servers=5,
+        is_late=(True, False),
+        is_replaced=(True, False),
+    )
 
 
 @stage
@@ -499,14 +522,7 @@ class TestAimedFaults:
         resists(server, partial(many_commands, limits_of(server)), steps=15_000)
         faults = "cut-writer cut-answerer | hold skew crash-sender"
         withstands(server, faults, seeds=12, seconds=(5.0,))
-        sweeps(
-            server,
-            plots.answers_of_a_past_reign,
-            seeds=6,
-            servers=5,
-            is_late=(True, False),
-            is_replaced=(True, False),
-        )
+        reelects(server, seeds=6)
 
     @points(10, rubric="safety")
     def test_two_servers_stand_at_once(self, exercise):

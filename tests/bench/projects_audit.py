@@ -9,7 +9,8 @@ The folder `audit` has two files for each project.
   written, and switches off all that the handout asks for later. Each of these unfinished answers must pass its stage.
 - ``mistakes_NN.toml`` lists those stages and parts under `levels`. Each ``[[mistake]]`` has a `name` and a `level`,
   and replaces the text `old` of that level's answer by `new`. It either removes something that the stage's text asks
-  for, or is an ordinary slip. If the stage does not catch it, `survives` says why.
+  for, or is an ordinary slip. It counts as caught if it fails its part, or a later part of the same stage. If the
+  stage does not catch it, `survives` says why.
 """
 
 from __future__ import annotations
@@ -83,21 +84,42 @@ def attempts_at(project: str) -> list[Attempt]:
     return sorted([*honest, *mistaken], key=lambda attempt: attempt.level)
 
 
+def first_failure(attempt: Attempt, passable_levels: list[str], start: Start) -> Result | None:
+    """Keep a mistake while the answer grows to the end of its stage, and return the first failure on the way."""
+    for level in passable_levels:
+        grown = attempt._replace(level=level)
+        if grown.stage != attempt.stage or level < attempt.level:
+            continue
+        with tempfile.TemporaryDirectory() as folder:
+            failure = grown.failure(Path(folder), start)
+        if failure:
+            return failure
+    return None
+
+
+def judged(attempt: Attempt, levels: list[str], start: Start) -> Result | None:
+    """Grade an attempt, and print the outcome. An unexpected one is marked with an exclamation mark."""
+    failure = first_failure(attempt, levels, start)
+    outcome = f"fails {failure.number}: {failure.failure.reason[:90]}" if failure else "passes"
+    sign = " " if attempt.must_pass == (failure is None) else "!"
+    print(f"{sign} {attempt.label} {outcome}", flush=True)
+    return failure
+
+
 def audit(project: str, selection: set[str]) -> None:
+    attempts = attempts_at(project)
+    chosen = [each for each in attempts if not selection or selection & {each.stage, each.level, each.name}]
+    stages = {attempt.stage for attempt in chosen}
     planted: Counter[str] = Counter()
     caught: Counter[str] = Counter()
     with warm_start(find_lesson(project).folder / "test_exercise.py", 1) as start:
-        for attempt in attempts_at(project):
-            if selection and not selection & {attempt.stage, attempt.level, attempt.name}:
-                continue
-            with tempfile.TemporaryDirectory() as folder:
-                failure = attempt.failure(Path(folder), start)
-            outcome = f"fails {failure.number}: {failure.failure.reason[:90]}" if failure else "passes"
-            sign = " " if attempt.must_pass == (failure is None) else "!"
-            print(f"{sign} {attempt.label} {outcome}", flush=True)
+        # A level at which even the honest answer fails, as in a release without parts, says nothing about a mistake.
+        honest = [attempt for attempt in attempts if attempt.name == HONEST and attempt.stage in stages]
+        passable_levels = [attempt.level for attempt in honest if not judged(attempt, [attempt.level], start)]
+        for attempt in chosen:
             if attempt.name != HONEST:
                 planted[attempt.stage] += 1
-                caught[attempt.stage] += failure is not None
+                caught[attempt.stage] += judged(attempt, passable_levels, start) is not None
     for stage, count in planted.items():
         print(f"project {project}, stage {stage}: {caught[stage]} of {count} mistakes fail there")
 

@@ -164,7 +164,7 @@ class Server(Process):
                 self.history.append(record)
             case NewEpoch():
                 self.accepted_epoch = record.epoch
-            case NewLeader():
+            case NewLeader() if HAS_RIVALS:
                 self.current_epoch = record.epoch
             case Truncate():
                 del self.history[record.keep - self.snapshot.index :]
@@ -301,7 +301,7 @@ class Server(Process):
             self.become(State.LOOKING)
             return
         self.waited = 0  # the leader is alive
-        ctx.reply(Ack(self.current_epoch, self.length()))
+        ctx.reply(Ack(self.accepted_epoch, self.length()))
 
     @upon(Disconnected)
     def disconnect(self, lost, ctx):
