@@ -21,8 +21,8 @@ from consensus_lab.narrator.runs import origin
 from consensus_lab.narrator.values import written
 from consensus_lab.presentation.facts import Names
 from consensus_lab.presentation.server_logs import PLACES, Fields, all_fields, fields_on_disk, opened, parts_of
-from consensus_lab.scenarios.causes import Causes
-from consensus_lab.sim import Deliver, World, WorldStep
+from consensus_lab.scenarios.causes import Causes, writes
+from consensus_lab.sim import Deliver, Recover, World, WorldStep
 from consensus_lab.sim.network import Envelope
 
 COMMAND_WIDTH = 20
@@ -200,6 +200,15 @@ class Origins(Causes):
             server for server in self.servers if self.has_entry(server, entry, after=entry.announced_in, on_disk=True)
         ]
 
+    def servers_with_entry_in_log(self, entry: Announced) -> list[Address]:
+        """The servers that have the entry when it is delivered, even if only in memory."""
+        return [server for server in self.servers if self.has_entry(server, entry, after=entry.announced_in)]
+
+    @cached_property
+    def involves_disks(self) -> bool:
+        """Whether a node writes a record or restarts. A project's first stages need no disk, so it is not at fault."""
+        return any(isinstance(step.choice, Recover) or writes(step) for step in self.steps)
+
     def leads(self, me: Address, *, after: int) -> bool:
         """Whether a node is up and believes that it leads, after the step with the number `after`."""
         processes = self.world_after(after).processes
@@ -327,9 +336,11 @@ class Origins(Causes):
         return sorted(events, key=lambda event: event[0])
 
     def _delivery_sentence(self, entry: Announced) -> str:
-        """Say which server delivers an entry, and which servers have the entry on disk at that moment."""
-        holders = self.servers_with_entry_on_disk(entry)
+        """Say which server delivers an entry, and which servers have the entry at that moment."""
         values = self._sentence_values(entry.decided_in, entry)
+        if not self.involves_disks and self.can_locate(entry):
+            return tr(IN_LOGS, **values, nodes=Names(self.servers_with_entry_in_log(entry)))
+        holders = self.servers_with_entry_on_disk(entry)
         if holders:
             return tr(ON_DISKS, **values, nodes=Names(holders))
         if self.can_locate(entry):
@@ -348,6 +359,7 @@ class Origins(Causes):
 
 
 ON_DISKS = "In step {step}, {node} delivers {command} at index {index}. At that moment it is on disk at {nodes}."
+IN_LOGS = "In step {step}, {node} delivers {command} at index {index}. At that moment it is in the log at {nodes}."
 ON_NO_DISK = "In step {step}, {node} delivers {command} at index {index}. At that moment no disk could restore it."
 UNSEEN = "In step {step}, {node} delivers {command} at index {index}. The report cannot find it in any log."
 ELECTED = "In step {step}, {node} becomes the leader without {command} at index {index}."

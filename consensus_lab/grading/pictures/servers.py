@@ -184,7 +184,7 @@ class ServerRows:
         if not commands:
             return self._words.value(entry)
         remarks = [f"{name} {self._words.value(part)}" for name, part in parts.items() if _is_term(str(name), part)]
-        if not is_on_disk:
+        if not is_on_disk and self._run.involves_disks:
             remarks.append(tr("not on disk"))
         command = command_text(commands[0])
         return f"{command} ({tr(', ').join(remarks)})" if remarks else command

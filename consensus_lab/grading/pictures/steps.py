@@ -183,6 +183,8 @@ class StepWords:
 
     def _with_copies(self, number: int, value: object, delivery: str) -> str:
         """Add to the delivery of a disputed entry which servers have that entry on disk."""
+        if not self._run.involves_disks:
+            return delivery
         for entry in self._run.conflict or ():
             if (entry.decided_in, entry.value) == (number, value) and self._run.can_locate(entry):
                 holders = self._run.servers_with_entry_on_disk(entry)

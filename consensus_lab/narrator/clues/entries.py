@@ -158,10 +158,11 @@ def _is_inherited_entry(run: Origins, entry: Announced, new_leader: Address) -> 
 
 
 def _delivered_without_majority(run: Origins, entry: Announced) -> Suspects:
-    """Suspect the step that let an entry be delivered as committed while at most half of the servers had it on disk."""
+    """Suspect the step that let an entry be delivered as committed while at most half of the servers had stored it."""
     if not run.can_locate(entry):
         return
-    count = len(run.servers_with_entry_on_disk(entry))
+    holders = run.servers_with_entry_on_disk(entry) if run.involves_disks else run.servers_with_entry_in_log(entry)
+    count = len(holders)
     cluster = run.cluster_of(run.actor(entry.decided_in))
     is_on_majority = 2 * count > len(cluster)
     if is_on_majority:
@@ -174,7 +175,10 @@ def _delivered_without_majority(run: Origins, entry: Announced) -> Suspects:
     sender_delivers_too = log_index_of(entry.value) in indexes_of_sender
     obeys_leader = run.leads(sender, after=sent_in) and not sender_delivers_too and _was_told_to_commit(run, entry)
     culprit = sent_in if obeys_leader else entry.decided_in
-    if count:
+    if not run.involves_disks:
+        sentence = "It allows an entry to be delivered that only {count} of {all} servers have in their logs."
+        reason = tr(sentence, count=count, all=len(cluster))
+    elif count:
         sentence = "It allows an entry to be delivered that only {count} of {all} servers have on disk."
         reason = tr(sentence, count=count, all=len(cluster))
     else:

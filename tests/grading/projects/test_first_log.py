@@ -18,6 +18,7 @@ from consensus_lab.grading.reports import Report
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.protocols.replicated_log import cast
 from consensus_lab.scenarios.user_modules import load_module
+from tests.bench.projects_audit import attempts_at
 
 pytestmark = pytest.mark.long
 
@@ -152,3 +153,12 @@ def test_the_first_hint_of_each_stage_leads_to_the_other_protocols(book: Workboo
     for stage in book.lesson.exercises:
         first_hint = " ".join(book.lesson.hints(stage)[0].split())
         assert f"step {stage.number} of `raft.md`" in first_hint
+
+
+def test_a_log_without_a_disk_is_not_blamed_for_that_until_a_server_restarts(tmp_path: Path):
+    hasty = next(attempt for attempt in attempts_at("21") if attempt.name == "one-ack-still-is-enough")
+    book = start(find_lesson("21_log"), tmp_path)
+    book.write(hasty.text())
+    report = output_of("grade", str(book.exercise), "2")
+    assert "only 2 of 5 servers have in their logs" in report
+    assert not re.search("no disk|on disk", report)
