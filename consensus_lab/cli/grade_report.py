@@ -616,8 +616,10 @@ class PictureParts:
         return [[*panels, *self.way_to_path], self.path]
 
 
-def report_pages(result: Result, above: Sequence[str], width: int, height: int) -> list[list[str]]:
-    """Divide a project's report into the screens that the key `v` shows in turn. The first begins with `above`.
+def report_pages(
+    result: Result, above: Sequence[str], width: int, height: int, *, below: Sequence[str] = ()
+) -> list[list[str]]:
+    """Divide a project's report, with the lines `above` and `below` it, into the screens that `v` shows in turn.
 
     If there is hardly any room, as below a long hint, the only page is empty.
     """
@@ -628,6 +630,7 @@ def report_pages(result: Result, above: Sequence[str], width: int, height: int) 
     blocks = [[row] for row in rows_of([*above, *details_beside(result.shown, result.picture)], width)]
     for section in result.picture.sections:
         blocks += [list(indented(map(styled_line, block))) for block in draw_section(section, width - 3)]
+    blocks += [[row] for row in rows_of(below, width)]
     if sum(map(len, blocks)) <= height:
         return [[row for block in blocks for row in block]]
 

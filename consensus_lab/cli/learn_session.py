@@ -170,7 +170,7 @@ class LearnSession:
         if self.report is None:
             return None
         results = self.report.exercises.get(self.exercise.name, ())
-        failures = grade_report.not_passed(results)
+        failures = grade_report.not_passed(results, is_stage=self.book.lesson.is_project)
         return failures[0] if failures else None
 
     def _read_files(self) -> bytes:
@@ -428,6 +428,10 @@ class LearnSession:
         headline = INDENT + click.style(failure.shown.headline, bold=True)
         cause = [f"{INDENT}{failure.number} {failure.name}", headline]
         notes = list(grade_report.indented([*self.report.errors, *self.report.notes]))
+        if self._picture.sections:  # A project's report is too long to abridge, so it has pages.
+            above = [*self._place_in_project(), verdict, *cause]
+            pages = grade_report.report_pages(failure, above, width, free_rows, below=notes)
+            return pages[self.presses_of_v % len(pages)]
         parts = grade_report.PictureParts(self._picture, width)
         more = INDENT + tr("Press v for the whole picture.")
         with_all_panels = (
@@ -472,9 +476,7 @@ class LearnSession:
         if not self.book.once_passed:  # The student has passed nothing yet.
             yield from (*how_to_begin(self.book).splitlines(), "")
         if lesson.is_project:
-            task = self._task_text
-            yield from filter(None, [self._stages_line(), task.ticks if task else ""])
-            yield ""
+            yield from (*self._place_in_project(), "")
         # Once a stage of a project is graded, its verdict line repeats the question. Omit it here to save room.
         if not lesson.is_project or self.report is None:
             # `asked` names what to write, as in "Acceptor.promise".
@@ -486,6 +488,13 @@ class LearnSession:
         if self.is_absent:
             yield from with_blank_line(grade_report.offer_absent_exercises(self.book))
         yield from with_blank_line(self.news)
+
+    def _place_in_project(self) -> Iterator[str]:
+        """Yield the line with the stages, and below it the line with the current stage's parts, if it has any."""
+        yield self._stages_line()
+        task = self._task_text
+        if task is not None and task.ticks:
+            yield task.ticks
 
     def _stages_line(self) -> str:
         """Return a line such as ``✓ 1   ✓ 2   [· 3 Crashes]   · 4   + 5``: passed, current, still to do, and extra."""
@@ -522,7 +531,10 @@ class LearnSession:
             yield from short_failure(failure, width, rows_for_failure)
             yield from more
         elif results:
-            yield from grade_report.exercise_lines(self.exercise.number, results, show_all=False, at_length=True)
+            is_stage = self.book.lesson.is_project
+            yield from grade_report.exercise_lines(
+                self.exercise.number, results, show_all=False, at_length=True, is_stage=is_stage
+            )
             if failure:
                 # Tell the student which command shows this failure.
                 yield from grade_report.way_to_see(self.report, failure)
@@ -629,7 +641,7 @@ class LearnSession:
     def _keys_for_a_failure(self) -> Iterator[str]:
         if self._play_command():
             yield tr("o open the screen where it fails")
-        if self._picture:
+        if self._picture and not self._picture.sections:  # A report with several pages names this key itself.
             yield tr("v picture")
         if self._picture and self._picture.is_whole_run:
             yield tr("b watch this whole run")

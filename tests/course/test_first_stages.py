@@ -13,9 +13,11 @@ from consensus_lab.cli.grade_report import rows_of, shortened_pass
 from consensus_lab.cli.learn_reading import FORWARD, Reading
 from consensus_lab.cli.learn_session import LearnSession
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons, recognized
+from consensus_lab.grading.tasks import parts_of
 from consensus_lab.grading.workbook import start
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.site.handouts import page
+from tests.bench.projects_audit import Attempt
 
 PROJECTS = [lesson for lesson in lessons() if lesson.is_project]
 FIRST_COMMIT = """\
@@ -118,19 +120,67 @@ def test_the_whole_handout_is_one_key_away_and_can_be_read_to_its_end():
 
 
 @pytest.mark.long
-def test_a_passed_stage_says_where_this_ends_and_leads_to_the_next_section():
+def test_a_passed_stage_leads_to_the_next_section():
     session = opened(find_lesson("commit"))
     assert not session.is_saved
     session.book.write(FIRST_COMMIT)
     assert session.is_saved
     session.grade()
-    assert "in project 23, real servers run" in shown(session)
+    assert "Press n for stage 2" in shown(session)
+    assert "press z" not in shown(session)
     assert not press(session, "n")
     assert "Give each of these waits a timer" in shown(session)
     assert not session.is_saved
     assert "Give each of these waits a timer" in " ".join(Reading.to_begin(session.book).text.split())
     session.grade()
     assert Reading.to_begin(session.book) is None
+
+
+def save(session: LearnSession, text: str) -> str:
+    session.book.write(text)
+    session.grade()
+    return shown(session)
+
+
+@pytest.mark.long
+def test_a_stage_shows_its_first_open_part_and_ticks_the_earlier_ones():
+    session = opened(find_lesson("log"))
+    assert "press z" in save(session, Attempt("21", "1").text())
+    press(session, "n")
+    assert "[· 2.1 One server is elected] · 2.2" in shown(session)
+    assert "Ping" not in shown(session)
+
+    screen = save(session, Attempt("21", "2.1").text())
+    assert "✓ 2.1 [· 2.2 A majority continues on its own] · 2.3" in screen
+    assert "Ping(last)" in screen
+    assert "FollowMe" not in screen
+
+    # A half-written part breaks the one before it. The report is about that one, but the task stays.
+    screen = save(session, Attempt("21", "2.1").text().replace("FOLLOWING, ctx.sender", "FOLLOWING, 1 + None"))
+    assert "· 2.1 [· 2.2" in screen
+    assert "2.1 One server is elected s" in screen
+    assert "raises an exception" in screen
+    press(session, "v")
+    assert "raises an exception in step" not in shown(session)
+    press(session, "t")
+    assert "Ping(last)" in shown(session)
+
+
+@pytest.mark.parametrize("language", ["en", "zh"])
+@pytest.mark.parametrize("stage", [2, 3])
+def test_each_test_of_a_stage_with_parts_has_a_text_of_one_screen(stage: int, language: str):
+    session = opened(find_lesson("log"))
+    lesson = session.book.lesson
+    session.exercise = lesson.exercise(stage)
+    tests = lesson.read("test_exercise.py").split("\n@stage")[stage].count("def test_")
+    with speaking(language):
+        parts = parts_of(session.exercise, Reading.of_handout(lesson).text)
+        assert [part.number for part in parts] == [f"{stage}.{number}" for number in range(1, tests + 1)]
+        for reached, part in enumerate(parts):
+            session.book.remember(reached={session.exercise.name: reached})
+            press(session, "t")
+            assert f"[· {part.number} {part.title}]" in shown(session)
+            assert "←→" not in shown(session)
 
 
 @pytest.mark.parametrize("language", ["en", "zh"])
