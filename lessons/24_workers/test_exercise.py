@@ -10,6 +10,8 @@ from consensus_lab.grading.projects import stage
 from consensus_lab.zookeeper.teaching.exercises.recipes.workers.games import (
     Trouble,
     is_thrifty,
+    notices_free_workers,
+    takes_over_while_starting,
     withstands,
 )
 from consensus_lab.zookeeper.teaching.exercises.servers.workers.trial import (
@@ -40,9 +42,13 @@ class TestOneWorker:
 class TestSideBySide:
     """Several workers. Do they work at the same time, and is the count still right?"""
 
-    @points(15, rubric="progress")
+    @points(13, rubric="progress")
     def test_workers_share_the_tasks(self, exercise):
         withstands(exercise.Program, Trouble(workers=3), runs=50)
+
+    @points(2, rubric="progress")
+    def test_the_first_free_worker_gets_the_next_task(self, exercise):
+        notices_free_workers(exercise.Program)
 
 
 @stage
@@ -69,12 +75,16 @@ class TestWorkersFail:
 class TestMastersFail:
     """The master crashes or is paused. Does exactly one other take its place?"""
 
-    @points(20, rubric="safety")
+    @points(18, rubric="safety")
     def test_another_master_goes_on(self, exercise):
         """Another master takes over"""
         mortal = ("worker", "master")
         trouble = Trouble(masters=3, workers=3, losses=True, mortal=mortal)
         withstands(exercise.Program, trouble, runs=60)
+
+    @points(2, rubric="safety")
+    def test_a_master_that_is_still_starting_takes_over(self, exercise):
+        takes_over_while_starting(exercise.Program)
 
 
 @stage

@@ -85,7 +85,7 @@ def warm():
 @pytest.mark.parametrize("design", [REFERENCE, INBOXES], ids=["reference", "inboxes"])
 def test_a_right_design_gets_all_points_and_is_told_what_it_has_survived(design, warm):
     report = graded(WORKERS, design, start=warm)
-    assert [(result.status, result.message) for result in report.results] == [("pass", "")] * 7
+    assert [(result.status, result.message) for result in report.results] == [("pass", "")] * 9
     assert (report.score, report.max_score, report.borrowed) == (100, 100, ())
     told = survived(summed(report.judged.values()))
     assert "crashed nodes" in told
@@ -95,8 +95,8 @@ def test_a_right_design_gets_all_points_and_is_told_what_it_has_survived(design,
 @pytest.mark.soak(in_ci=["SideBySide"], covering="sharing out tasks")
 @pytest.mark.parametrize("stage", SIMULATED)
 def test_a_design_with_another_tree_passes(stage: str, warm):
-    (result,) = graded(WORKERS, INBOXES, only=stage, start=warm).results
-    assert (result.status, result.message) == ("pass", "")
+    results = graded(WORKERS, INBOXES, only=stage, start=warm).results
+    assert {(result.status, result.message) for result in results} == {("pass", "")}
 
 
 def test_every_known_bug_has_a_cause_here():
@@ -117,7 +117,7 @@ def test_every_known_bug_has_a_cause_here():
 @pytest.mark.parametrize("name", CAUSES)
 def test_a_known_bug_is_refuted_with_its_cause_by_a_run_that_can_be_opened(name: str, warm, tmp_path: Path):
     book = hand_in(WORKERS, BUGS[name], tmp_path)
-    (result,) = grade(book, only=BUGS[name].stage, briefly=True, start=warm).results
+    result = grade(book, only=BUGS[name].stage, briefly=True, start=warm).results[0]
     what, when, *_ = result.message.splitlines()
     assert CAUSES[name] in what
     if name in LOSSES:
@@ -158,7 +158,7 @@ def test_a_process_that_is_started_by_hand_says_what_it_needs(capsys, tmp_path: 
 @pytest.mark.long
 def test_a_lost_update_is_told_by_the_reads_and_writes_of_the_count_with_their_steps(warm, tmp_path: Path):
     bug = BUGS["CountsWithoutVersion"]
-    (result,) = grade(hand_in(WORKERS, bug, tmp_path), only=bug.stage, briefly=True, start=warm).results
+    result = grade(hand_in(WORKERS, bug, tmp_path), only=bug.stage, briefly=True, start=warm).results[0]
     reads = re.findall(r"(\d+)\. (c\d) asks for the data of /count: '0'", result.message)
     assert len({client for _, client in reads}) == result.message.count("/count becomes '1'") == 2
     assert not re.search("deliver|zxid|children", result.message)

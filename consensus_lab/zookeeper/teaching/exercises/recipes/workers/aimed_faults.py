@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from consensus_lab.zookeeper.teaching.exercises.recipes.game import ClientMove, FaultPoint, Game, Move, acts_left
 from consensus_lab.zookeeper.teaching.exercises.recipes.run import Step
-from consensus_lab.zookeeper.teaching.exercises.recipes.workers import MASTER
+from consensus_lab.zookeeper.teaching.exercises.recipes.workers import MASTER, WORKER
 from consensus_lab.zookeeper.teaching.exercises.recipes.workers.cases import StageCase
 from consensus_lab.zookeeper.teaching.exercises.recipes.workers.promises import outside_do
 
@@ -174,6 +174,26 @@ def _disturb_write(game: Game, case: StageCase, victim: str) -> None:
         game.advance(victim)
 
 
+# -- one worker that finishes slowly -----------------------------------------------------------------------------------
+
+
+def each_worker_finishes(program: type, case: StageCase) -> Iterator[Game]:
+    """Play one game for each worker, in which it finishes its task while the other stays busy and a third task waits.
+
+    The master reacts completely to each of the worker's requests. So it sees every intermediate state of the tree, and
+    must notice the worker's last write as well as its first.
+    """
+    workers = [client for client in case.clients if case.roles[client] == WORKER]
+    for worker in workers:
+        game = play_with_slow_work(Game(program, case), [*case.starts, *case.tasks[:3]])
+        game.advance(worker)  # It returns from `do`.
+        play_with_slow_work(game, paused_client=worker)
+        while game.error is None and worker in outside_do(game.run):
+            game.advance(worker)
+            play_with_slow_work(game, paused_client=worker)
+        yield game.finish()
+
+
 # -- processes that crash or lose their sessions -----------------------------------------------------------------------
 
 
@@ -250,5 +270,27 @@ def _pause_at_each_step(program: type, case: StageCase, pause: _Pause) -> Iterat
             # takes over when it should, and no earlier.
             later_moves = [case.tasks[1], _crash("c1"), case.tasks[2]]
         yield play_with_slow_work(game, later_moves).finish()
+        if not has_more_steps:
+            break
+
+
+def crashes_while_standby_starts(program: type, case: StageCase) -> Iterator[Game]:
+    """Play games in which the only master crashes after a second one has taken 0, 1, 2 ... of its first steps.
+
+    No third master can step in, so whatever the second has seen of the first may be gone at its next request.
+    """
+    first_master_starts, second_master_starts, *workers_start = case.starts  # The masters are c1 and c2.
+    first_task, second_task, third_task = case.tasks[:3]
+    for steps_before_crash in range(MOST_PAUSE_POSITIONS):
+        game = play_with_slow_work(Game(program, case), [first_master_starts, *workers_start, first_task])
+        game.move(second_master_starts)
+        for _ in range(steps_before_crash):
+            game.advance("c2")
+        has_more_steps = "c2" in game.run.busy()
+        if not has_more_steps:
+            # The second master has finished starting. A task shows whether it leaves the work to the first.
+            play_with_slow_work(game, [second_task])
+        game.move(_crash("c1"))
+        yield play_with_slow_work(game, [third_task]).finish()
         if not has_more_steps:
             break

@@ -16,7 +16,10 @@ from consensus_lab.zookeeper.teaching.exercises.recipes.disturbances import alwa
 from consensus_lab.zookeeper.teaching.exercises.recipes.game import ClientMove, Game
 from consensus_lab.zookeeper.teaching.exercises.recipes.promise import Act, CaseRandom
 from consensus_lab.zookeeper.teaching.exercises.recipes.run import Step
+from consensus_lab.zookeeper.teaching.exercises.recipes.workers import MASTER, WORKER
 from consensus_lab.zookeeper.teaching.exercises.recipes.workers.aimed_faults import (
+    crashes_while_standby_starts,
+    each_worker_finishes,
     each_write_disturbed,
     failures_of_processes,
     play_with_slow_work,
@@ -28,7 +31,7 @@ from consensus_lab.zookeeper.teaching.exercises.recipes.workers.random_games imp
 from consensus_lab.zookeeper.teaching.exercises.recipes.workers.retelling import retold
 from consensus_lab.zookeeper.teaching.exercises.zookeeper_run import READS, WRITES
 
-__all__ = ["Trouble", "is_thrifty", "withstands"]
+__all__ = ["Trouble", "is_thrifty", "notices_free_workers", "takes_over_while_starting", "withstands"]
 
 UNUSUAL_TASKS = {
     # These come in pairs, whose names are easy to confuse.
@@ -60,6 +63,20 @@ def withstands(program: type, trouble: Trouble, runs: int) -> None:
     __tracebackhide__ = True
     # `wins` requires that the program passes every game, and `retold` describes a failed one for the report.
     wins(program, _games_of_stage(program, trouble, runs), rule=program.__name__, retell=retold)
+
+
+def notices_free_workers(program: type) -> None:
+    """Require that a waiting task goes to whichever worker finishes first. Raises Refuted or NotWritten."""
+    __tracebackhide__ = True
+    case = StageCase(Trouble(workers=2), CaseRandom(seed=0, size=0))
+    wins(program, each_worker_finishes(program, case), rule=program.__name__, retell=retold)
+
+
+def takes_over_while_starting(program: type) -> None:
+    """Require that a master takes over if the active one crashes while it starts. Raises Refuted or NotWritten."""
+    __tracebackhide__ = True
+    case = StageCase(Trouble(masters=2, workers=2, mortal=(WORKER, MASTER)), CaseRandom(seed=0, size=0))
+    wins(program, crashes_while_standby_starts(program, case), rule=program.__name__, retell=retold)
 
 
 def is_thrifty(program: type) -> None:
