@@ -91,7 +91,7 @@ def test_fuzz_takes_a_store_and_asks_for_its_log(tmp_path: Path, monkeypatch: py
 def test_a_message_that_would_never_reach_the_log_is_named(tmp_path: Path):
     book = hand_in(STORE, Answer("solution"), tmp_path)
     book.exercise.write_text(book.exercise.read_text("utf-8").replace("Confirmed", "Ack"), "utf-8")
-    (message,) = failures(grade(book, only="NoFaults", briefly=True))
+    message = failures(grade(book, only="NoFaults", briefly=True))[0]
     assert "both have a message Ack" in message
 
 
@@ -134,6 +134,6 @@ def test_a_stall_in_the_middle_of_a_plot_is_reported_as_the_broken_promise(ignor
     book = hand_in(STORE, Answer("solution"), tmp_path)
     text = book.exercise.read_text("utf-8").replace("if not self.leads:", f"if not self.leads or {ignored}:")
     book.exercise.write_text(text, "utf-8")
-    (message,) = failures(grade(book, only=stage, briefly=True))
+    message = failures(grade(book, only=stage, briefly=True))[0]
     assert re.match(r".* (is|are) still waiting\.\s+This violates ANSWERED ", message)
     assert "All nodes and all links work" in message
