@@ -23,7 +23,7 @@ def words_on_the_site(slide):
     [
         ("paxos/duel", 7, ("1.p1", "1.p2")),
         ("paxos/adversary", 8, ("1.p2", "2.p1")),
-        ("paxos/distinguished-crashes", 10, ("1.p1", "1.p2")),
+        ("paxos/distinguished-crashes", 11, ("1.p1", "1.p2")),
         ("multi-paxos/two-leaders", 7, ("1.s1", "2.s2")),
         ("multi-paxos/old-entry-new-ballot", 10, ("2.s2", "3.s1")),
         ("election/vote-of-an-earlier-round", 5, ("round 1", "round 2")),

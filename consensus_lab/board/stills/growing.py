@@ -25,6 +25,8 @@ from consensus_lab.presentation.picture import PENCIL
 from consensus_lab.scenarios.narration import NO_MESSAGE, Fold
 
 FAULTS = ("down", "cut")
+ROUNDS_IN_SIGHT = 20
+"""About as many rounds as a terminal has room for."""
 MOST_FOLDED_MESSAGES = 16
 """If an author has folded more messages than this into one round, their sentence stands for them.
 
@@ -77,7 +79,10 @@ class GrowingStill:
         """What a reader must know about the signs in the diagram, and about what its author has left out."""
         planned = self.planned
         texts = [f"[ ] {chip.text}" for chip in planned.legend if chip.look == "solid"] if planned else []
-        if not self.has_notes(at) and any(event.kind == "write" for event in self.section(at).events):
+        # The board uses the same sign for a record that is still being written, so explain it while it may be in sight.
+        recent = range(max(at - ROUNDS_IN_SIGHT, 0), at + 1)
+        has_write = any(event.kind == "write" for round_ in recent for event in self.section(round_).events)
+        if has_write and not self.has_notes(at):
             texts.append(f"{PENCIL} {tr('saved to disk')}")
         if self.without_lane:
             texts.append(tr("Not drawn: {nodes}. Press d to see everything.", nodes=tr(", ").join(self.without_lane)))

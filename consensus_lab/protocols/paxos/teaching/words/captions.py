@@ -83,6 +83,11 @@ def _request_facts(step: Arrival, value: object) -> Iterator[Fact]:
         )
 
 
+EARLIER_PROMISE = (
+    "{who} receives the earlier {senders:promise|promises} from {senders} for {ballot}."
+)
+
+
 def _promise_facts(step: Arrival) -> Iterator[Fact]:
     """Describe a promise that reaches a proposer. If it does not count, say why.
 
@@ -91,10 +96,10 @@ def _promise_facts(step: Arrival) -> Iterator[Fact]:
     proposer = step.old
     ballot = step.message.ballot
     vote = step.message.accepted
+    usual = "{senders} {senders:promises|promise} ballot {ballot}."
+    sentence = EARLIER_PROMISE if proposer.ballot > ballot else usual
     # An outdated promise, whose sender has made a higher one, has its own sentence.
-    yield old_promise(step) or step.fact(
-        "{senders} {senders:promises|promise} ballot {ballot}.", ballot=brief(ballot)
-    )
+    yield old_promise(step) or step.fact(sentence, ballot=brief(ballot))
     if vote:
         # The vote's ballot is named, because it decides between two reported values.
         yield step.fact(
@@ -182,11 +187,7 @@ def old_promise(step: Arrival) -> Fact | None:
             DETAIL,
             ballot=ballot,
         )
-    return step.fact(
-        "{who} receives the earlier {senders:promise|promises} from {senders} for "
-        "{ballot}.",
-        ballot=ballot,
-    )
+    return step.fact(EARLIER_PROMISE, ballot=ballot)
 
 
 def _acceptor_facts(step: Arrival) -> Iterator[Fact]:
