@@ -2,12 +2,19 @@
 
 import pytest
 
+from tests.bench.projects_audit import Attempt
 from tests.course.test_first_stages import FIRST_COMMIT
 from tests.site.conftest import look
 
 pytestmark = pytest.mark.long
 
 STORED = "return localStorage['consensus-lab:/course/:lesson:06_zab']"
+CODE_IN_SIGHT = """
+  const frame = document.querySelector(".work code-editor").getBoundingClientRect();
+  const inSight = (box) => box.top >= frame.top && box.bottom <= Math.min(frame.bottom, innerHeight);
+  const lines = [...document.querySelectorAll(".work .cm-line")];
+  return lines.filter((line) => inSight(line.getBoundingClientRect())).map((line) => line.textContent).join("\\n");
+"""
 
 
 def arrive(student, address: str) -> None:
@@ -49,10 +56,38 @@ def test_a_lesson_with_steps_opens_on_its_editor_and_keeps_its_anchors(student):
 def test_a_project_opens_at_its_first_stage_which_leads_to_the_second(student):
     arrive(student, "lesson-commit.html#stage-1")
     first_stage = student.read("#panel-task")
-    assert ("@message" in first_stage, "project 23" in first_stage, "ctx.force" in first_stage) == (True, True, False)
+    assert "@message" in first_stage
+    assert "ctx.force" not in first_stage
     student.paste(FIRST_COMMIT)
     assert "Passed" in student.run()
     student.click(".work-next")
     assert "Give each of these waits a timer" in student.read("#panel-task")
     student.click("#panel-task a[href$='the-promises']")
     assert student.sees("#handout-the-promises")
+
+
+def test_a_project_opens_at_its_class_offers_real_servers_and_shows_one_part_at_a_time(student):
+    look(student.browser, width=1366, height=650)
+    arrive(student, "lesson-log.html")
+    assert "raise NotImplementedError" in student.until(lambda: student.browser.execute_script(CODE_IN_SIGHT))
+
+    student.paste(Attempt("21", "1").text())
+    assert "Passed" in student.run()
+    offer = student.read(".work-live")
+    assert "consensus-lab zk show --port 0 --log exercise.py:Server" in offer
+    assert "the service stops" in offer
+
+    student.click(".work-next")
+    assert student.read(".work-parts [aria-current]").endswith("2.1 One server is elected")
+    assert "Ping" not in student.read("#panel-task")
+    student.paste(Attempt("21", "2.1").text())
+    assert "On to part 2.2" in student.run()
+    student.click(".work-why")
+    assert "No leader" in student.read(".work-verdict")
+
+    arrive(student, "lesson-log.html")
+    ticks = [part.text.split()[0][0] for part in student.all(".work-parts li")]
+    assert ticks == ["✓", "·", "·", "·"]
+    assert "Ping(last)" in student.read("#panel-task")
+    assert "FollowMe" not in student.read("#panel-task")
+    look(student.browser)

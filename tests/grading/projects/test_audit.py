@@ -1,0 +1,52 @@
+"""An unfinished answer passes as far as it is written, and a mistake fails in the stage in which it was made.
+
+tests/bench/projects_audit.py describes the answers and their mistakes.
+"""
+
+from pathlib import Path
+
+import pytest
+
+from consensus_lab.grading.runner.child_process import started
+from tests.bench.projects_audit import HONEST, PROJECTS, Attempt, attempts_at, first_failure
+
+ATTEMPTS = [attempt for project in PROJECTS for attempt in attempts_at(project)]
+IN_CI = [
+    *(f"21-{level}-honest" for level in ("1", "2.1", "2.2", "2.3", "2.4", "3.1", "3.3")),
+    "21-1-newest-entry-is-held-back",
+    "21-2.3-no-synchronization",
+    "21-2.4-no-truncation",
+    "21-3.2-old-ack-counts",
+    "21-3.2-epochs-are-shared",
+    "20-2-honest",
+    "20-2-waits_three_seconds_for_the_request",
+    "20-3-no_time_for_the_disk",
+    "22-1-honest",
+    "22-1-bypasses_the_log",
+    "22-4-stays_ready",
+    "24-2-honest",
+    "24-2-watches_only_the_last_worker",
+    "24-5-reads_a_vanished_master",
+]
+
+
+def levels_to_grade(attempt: Attempt) -> list[str]:
+    if attempt.name == HONEST:
+        return [attempt.level]
+    return [other.level for other in ATTEMPTS if other.project == attempt.project and other.name == HONEST]
+
+
+@pytest.mark.soak(in_ci=IN_CI, covering="the first parts of the log, and mistakes that passed their stage in 0.9.0")
+@pytest.mark.parametrize("attempt", ATTEMPTS, ids=lambda attempt: attempt.label)
+def test_an_answer_fails_its_stage_only_for_a_mistake(attempt: Attempt, tmp_path: Path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    failure = first_failure(attempt, levels_to_grade(attempt), started)
+    if attempt.must_pass:
+        assert failure is None
+    else:
+        assert failure.status == "fail"
+
+
+def test_every_mistake_fits_its_answer():
+    for attempt in ATTEMPTS:
+        compile(attempt.text(), attempt.label, "exec")
