@@ -57,6 +57,7 @@ class Followed(Protocol):
     splits: list[Split]
     warnings: list[str]
     wrong_trees: dict[Address, str]  # those of the warnings that say that a user's rules have left a wrong tree
+    awaits_restarts: bool  # set by a caller that can start the servers again, so that their end is not the run's
     has_violation: bool  # whether an invariant was found to be violated
     start_time: float  # the time of `start`, in seconds since 1970
     complete_until: float  # the time up to which `news` has repeated all events, in seconds since 1970

@@ -102,15 +102,16 @@ class Following:
         self._merging.after_step = self._fold_early
         self.captions = self._folding.captions
         self.splits = self._folding.splits
+        self.awaits_restarts = False
         self.has_violation = False
         self.complete_until = time.time()
         self.start_time = self._merging.began / SECOND
 
     def goes_on(self) -> bool:
-        """Return whether a server still runs, so that more steps may come."""
+        """Return whether a server still runs or may be restarted, so that more steps may come."""
         if self._has_ended:
             return False
-        return bool(self._running) or self.lags() or self._folding.is_in_burst
+        return self.awaits_restarts or bool(self._running) or self.lags() or self._folding.is_in_burst
 
     def lags(self) -> bool:
         """Return whether the last call of `news` has left events for the next one."""

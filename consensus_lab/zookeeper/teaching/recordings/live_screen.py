@@ -47,6 +47,7 @@ def show_ensemble(
     `classes` have the user's rules for the election and ZAB, if the caller has started the servers and so knows them.
     """
     followed = follow(folder, classes)
+    followed.awaits_restarts = real is not None
     feed = Feed(followed)
     for _ in range(FETCHES_BEFORE_OPENING):
         feed.fetch()

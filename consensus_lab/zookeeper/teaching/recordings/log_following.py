@@ -132,6 +132,7 @@ class FollowingLog:
         self.splits = self._folding.splits  # It stays empty, because here a partition is a step.
         self.warnings: list[str] = []
         self.wrong_trees: dict[Address, str] = {}  # These servers run the library's tree.
+        self.awaits_restarts = False
         self.has_violation = False  # This cast has no invariants.
         self.complete_until = time.time()
         self.start_time = self._began / SECOND
@@ -155,9 +156,10 @@ class FollowingLog:
         self._lines = kept
 
     def goes_on(self) -> bool:
-        """Return whether a server still runs, so that more steps may come."""
+        """Return whether a server still runs or may be restarted, so that more steps may come."""
         has_running_server = any(mirror.mode != STOPPED for mirror in running(self._world, Mirror).values())
-        return bool(self._readers) and (has_running_server or bool(self._lines) or self._folding.is_in_burst)
+        has_untold_steps = bool(self._lines) or self._folding.is_in_burst
+        return bool(self._readers) and (self.awaits_restarts or has_running_server or has_untold_steps)
 
     def lags(self) -> bool:
         """A server writes so few lines that each call of `news` reads them all."""

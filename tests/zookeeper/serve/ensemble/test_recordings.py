@@ -373,9 +373,21 @@ def running(tmp_path: Path) -> Path:
     return tmp_path
 
 
+def test_a_run_stays_live_without_servers_if_the_viewer_can_restart_them(running: Path) -> None:
+    for path in RECORDED:
+        (running / path.stem / "heard.jsonl").write_text(path.read_text())
+    followed = Following(running)
+    while followed.news() or followed.lags():
+        pass
+    assert not followed.goes_on()
+    followed.awaits_restarts = True
+    assert followed.goes_on()
+
+
 def test_a_run_is_no_longer_called_live_when_a_recording_is_full(running: Path, monkeypatch) -> None:
     monkeypatch.setattr(recording, "MOST_BYTES", 1000)
     followed = Following(running)
+    followed.awaits_restarts = True
     assert followed.goes_on()
     assert followed.news()
     assert not followed.goes_on()
