@@ -513,6 +513,8 @@ class LearnSession:
                 sign = "·"
             label = f"[{sign} {stage.number} {stage.name}]" if is_current else f"{sign} {stage.number}"
             labels.append(click.style(label, fg="green" if has_passed else None, bold=is_current))
+        if any(verdicts[name] != "passed" for name in self.book.once_passed if name in verdicts):
+            labels.append(click.style(tr("? passed earlier"), dim=True))
         return "   ".join(labels)
 
     def _result(self, width: int, free_rows: int | None) -> Iterator[str]:

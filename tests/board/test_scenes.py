@@ -194,7 +194,7 @@ def test_a_bubble_gives_the_meaning_and_the_name_once_it_is_introduced(line, nam
 
 def test_a_message_without_words_of_its_own_shows_its_initials_and_its_label():
     scene = told(ASK + ANSWER, default_board).scene(3)
-    assert (scene.arrows[0].token.text, scene.bubble.text, scene.bubble.name) == ("PA", "PositiveAnswer 7", "")
+    assert (scene.arrows[0].token.text, scene.bubble.text, scene.bubble.name) == ("PA", "PositiveAnswer(token=7)", "")
 
 
 @pytest.mark.parametrize("method", [lambda _: 1 / 0, lambda _: 7, lambda _: Chip("?", "mauve")])

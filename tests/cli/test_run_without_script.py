@@ -85,10 +85,11 @@ def test_a_run_without_a_goal_names_the_timer_that_it_does_not_wait_for():
 @pytest.mark.parametrize(
     ("senders_for_b", "caption"),
     [
-        ("pq", "a and b receive Offer red from p, and receive Offer blue from q."),
+        ("pq", "a and b receive Offer(color=red) from p, and receive Offer(color=blue) from q."),
         (
             "qp",
-            "a receives Offer red from p, then Offer blue from q. b receives Offer blue from q, then Offer red from p.",
+            "a receives Offer(color=red) from p, then Offer(color=blue) from q. "
+            "b receives Offer(color=blue) from q, then Offer(color=red) from p.",
         ),
     ],
 )

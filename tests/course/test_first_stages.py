@@ -152,18 +152,19 @@ def test_a_stage_shows_its_first_open_part_and_ticks_the_earlier_ones():
 
     screen = save(session, Attempt("21", "2.1").text())
     assert "✓ 2.1 [· 2.2 A majority continues on its own] · 2.3" in screen
-    assert "Ping(last)" in screen
+    assert "Ping(epoch, last)" in screen
     assert "FollowMe" not in screen
 
     # A half-written part breaks the one before it. The report is about that one, but the task stays.
     screen = save(session, Attempt("21", "2.1").text().replace("FOLLOWING, ctx.sender", "FOLLOWING, 1 + None"))
     assert "· 2.1 [· 2.2" in screen
+    assert "+ 8 ? passed earlier" in screen
     assert "2.1 One server is elected s" in screen
     assert "raises an exception" in screen
     press(session, "v")
     assert "raises an exception in step" not in shown(session)
     press(session, "t")
-    assert "Ping(last)" in shown(session)
+    assert "Ping(epoch, last)" in shown(session)
 
 
 @pytest.mark.parametrize("language", ["en", "zh"])

@@ -24,6 +24,7 @@ from tests.zookeeper.shell.test_show import listens, sees, show
 
 LOG = find_lesson("21_log")
 LAST_PARTS = {2: "2.4", 3: "3.3"}
+NO_ANSWER = re.compile("ConnectionLoss|session has expired")
 NEVER_SHORTER = "without stage 8 the log never gets shorter"
 
 
@@ -33,9 +34,7 @@ def sentence_after(stage: int, file: str = "README.md") -> str:
 
 def answer_to(stage: int) -> str:
     """An answer with only what the handout has asked for up to the end of this stage."""
-    text = Attempt("21", LAST_PARTS.get(stage, str(stage))).text()
-    # Before stage 4, the handout lets a restarted server stay silent. It must serve here, to show what it has lost.
-    return text.replace("isinstance(why, Recovered) and not HAS_DISK", "False")
+    return Attempt("21", LAST_PARTS.get(stage, str(stage))).text()
 
 
 class Board:
@@ -48,7 +47,7 @@ class Board:
     def type(self, command: str, *answer: str) -> None:
         self.untried.discard(command)
         self.terminal.keys(command, "Enter")
-        sees(self.terminal, f"› {command}", *answer)
+        sees(self.terminal, *answer)
 
     def roles(self, pattern: str) -> re.Match[str]:
         """Wait until the line with the servers' present roles matches this pattern."""
@@ -59,14 +58,24 @@ class Board:
         """Wait until all three servers serve, and return the number of their leader."""
         return self.roles(r"(?<=now: )(?=(?:s\d (?:leader|follower)(?:; |\n)){3}).*s(\d) leader")[1]
 
-    def write(self) -> None:
-        self.type("create /pizza hot", "Created /pizza")
+    def write(self, node: str = "/pizza hot") -> None:
+        """Create a node. On a busy machine a server may drop its client, who then tries again, as a learner would."""
+        path = node.split()[0]
+        done = re.compile(f"Created {path}|already exists: {path}")
+        for _ in range(5):
+            self.type(f"create {node}")
+            if done.search(self.terminal.wait(lambda text: done.search(text) or NO_ANSWER.search(text))):
+                return
+            self.type("status")  # Its lines take the place of the failure.
+            self.terminal.wait(lambda text: not NO_ANSWER.search(text))
+        pytest.fail(f"the servers never accepted the write:\n{self.terminal.glass()}")
 
-    def restart_all(self) -> None:
-        self.type("kill 1 2 3")
-        self.roles("s1 down; s2 down; s3 down")
-        self.type("start 1 2 3")
-        self.leader()
+    def start_in_vain(self, server: str) -> None:
+        """Start a server, and see that it still doesn't serve after the others have committed another write."""
+        self.type(f"start {server}")
+        self.roles(f"s{server} looking")
+        self.write("/pasta cold")
+        assert re.search(f"now: .*s{server} looking", self.terminal.glass())
 
     def hosts(self) -> list[str]:
         return re.findall(r"127\.0\.0\.1:\d+", self.terminal.glass())[:3]
@@ -77,15 +86,14 @@ class Board:
             return reader.retry(reader.exists, "/pizza") is not None
 
 
-def a_server_takes_over_but_nothing_is_saved(board: Board) -> None:
+def another_server_takes_over(board: Board) -> None:
     board.write()
     old = board.leader()
     board.type("kill leader")
     board.roles(rf"s[^{old}] leader")
     board.type("get /pizza")
     board.terminal.wait(lambda text: re.search(r"› get /pizza\n hot\n", text))
-    board.restart_all()
-    assert not board.has_pizza_at("1")
+    board.start_in_vain(old)
 
 
 def a_server_catches_up(board: Board) -> None:
@@ -95,13 +103,17 @@ def a_server_catches_up(board: Board) -> None:
     board.type("heal")
     board.leader()
     assert board.has_pizza_at("1")
-    board.restart_all()
-    assert not board.has_pizza_at("1")
+    board.type("kill 1")
+    board.roles("s1 down")
+    board.start_in_vain("1")
 
 
 def the_data_survives(board: Board) -> None:
     board.write()
-    board.restart_all()
+    board.type("kill 1 2 3", "at most 0 of 3", "now: s1 down; s2 down; s3 down")
+    board.type("start 1 2 3")
+    board.leader()
+    board.terminal.wait(lambda text: "● live" in text and "✗ down" not in text)  # The picture has not ended.
     assert board.has_pizza_at("1")
 
 
@@ -115,14 +127,12 @@ def an_isolated_leader_catches_up(board: Board) -> None:
     assert board.has_pizza_at(old)
 
 
-def a_paused_leader_catches_up(board: Board) -> None:
+def a_paused_leader_steps_down(board: Board) -> None:
     old = board.leader()
     board.type("pause leader")
     board.roles(rf"s[^{old}] leader")
-    board.write()
     board.type(f"resume {old}")
     board.roles(f"s{old} follower")
-    assert board.has_pizza_at(old)
 
 
 def kazoo_writes(board: Board) -> None:
@@ -141,11 +151,11 @@ def a_majority_is_needed(board: Board) -> None:
 
 
 EXPERIMENTS = {
-    2: a_server_takes_over_but_nothing_is_saved,
+    2: another_server_takes_over,
     3: a_server_catches_up,
     4: the_data_survives,
     5: an_isolated_leader_catches_up,
-    6: a_paused_leader_catches_up,
+    6: a_paused_leader_steps_down,
     7: kazoo_writes,
     8: a_majority_is_needed,
 }

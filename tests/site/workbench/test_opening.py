@@ -68,7 +68,7 @@ def test_a_project_opens_at_its_first_stage_which_leads_to_the_second(student):
 
 def test_a_project_opens_at_its_class_offers_real_servers_and_shows_one_part_at_a_time(student):
     look(student.browser, width=1366, height=650)
-    arrive(student, "lesson-log.html")
+    arrive(student, "lesson-log.html#stage-1")
     assert "raise NotImplementedError" in student.until(lambda: student.browser.execute_script(CODE_IN_SIGHT))
 
     student.paste(Attempt("21", "1").text())
@@ -85,9 +85,9 @@ def test_a_project_opens_at_its_class_offers_real_servers_and_shows_one_part_at_
     student.click(".work-why")
     assert "No leader" in student.read(".work-verdict")
 
-    arrive(student, "lesson-log.html")
+    student.visit("lesson-log")
     ticks = [part.text.split()[0][0] for part in student.all(".work-parts li")]
     assert ticks == ["✓", "·", "·", "·"]
-    assert "Ping(last)" in student.read("#panel-task")
+    assert "Ping(epoch, last)" in student.read("#panel-task")
     assert "FollowMe" not in student.read("#panel-task")
     look(student.browser)
