@@ -160,16 +160,10 @@ def lint_quietly(book: Workbook) -> list[Finding]:
 # -- one exercise ------------------------------------------------------------------------------------------------------
 
 
-def not_passed(results: tuple[Result, ...], *, is_stage: bool = False) -> list[Result]:
-    """Return the tests that did not pass: first those that failed, then those not judged, and then those skipped.
-
-    A report has its most instructive failure first. But the tests of a project's stage build on each other, so they
-    are put back into the order of their numbers.
-    """
+def not_passed(results: tuple[Result, ...]) -> list[Result]:
+    """Return the tests that did not pass: first those that failed, then those not judged, and then those skipped."""
     rank = {"unjudged": 1, "skip": 2}
     unsuccessful = [result for result in results if result.status != "pass"]
-    if is_stage:
-        unsuccessful.sort(key=lambda result: (len(result.number), result.number))  # so that 2.9 precedes 2.10
     return sorted(unsuccessful, key=lambda result: rank.get(result.status, 0))
 
 
@@ -222,7 +216,7 @@ def exercise_lines(
             yield f"    {tick or '  '}{result.number} {result.name}{remark}"
     yield from printed_lines(results)
 
-    failures = not_passed(results, is_stage=is_stage)
+    failures = not_passed(results)
     if show_all:
         for failure in failures:
             yield from failure_lines(failure, at_length)
@@ -392,11 +386,7 @@ def advice(book: Workbook, report: Report) -> Iterator[str]:
     # `book.required` knows that only from the stored progress, and storing may have failed. So look at this report too.
     owed = {result.exercise for result in report.results if result.extra and not result.is_optional}
     required = [exercise for exercise in book.lesson.exercises if exercise in book.required or exercise.name in owed]
-    failures = {
-        name: not_passed(results, is_stage=book.lesson.is_project)
-        for name, results in report.exercises.items()
-        if name not in report.absent
-    }
+    failures = {name: not_passed(results) for name, results in report.exercises.items() if name not in report.absent}
 
     if report.status == "unjudged" and any(failures.values()):
         yield "  " + tr(TRY_AGAIN, typed=book.typed)  # `typed` is how a command names this workbook

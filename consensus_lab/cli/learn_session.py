@@ -170,7 +170,7 @@ class LearnSession:
         if self.report is None:
             return None
         results = self.report.exercises.get(self.exercise.name, ())
-        failures = grade_report.not_passed(results, is_stage=self.book.lesson.is_project)
+        failures = grade_report.not_passed(results)
         return failures[0] if failures else None
 
     def _read_files(self) -> bytes:

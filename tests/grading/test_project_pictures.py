@@ -168,9 +168,9 @@ def test_the_sections_survive_json_and_stay_inside_their_svg(width):
     assert all(0 <= int(left) <= width - int(length) for left, length in texts)
 
 
-def test_a_stage_ticks_its_passed_tests_and_shows_the_first_failure_in_order():
+def test_a_stage_ticks_its_passed_tests_and_shows_the_first_failure():
     passed = replace(FAILED, status="pass", message="")
-    results = (replace(FAILED, number="2.10"), passed, replace(FAILED, number="2.2"))
+    results = (passed, replace(FAILED, number="2.2"), replace(FAILED, number="2.10"))
     lines = exercise_lines(2, results, show_all=False, at_length=True, is_stage=True)
     _, tick, failure, _, others = (click.unstyle(line).strip() for line in lines)
     assert (tick, failure) == ("✓ 2.1 It decides", "2.2 It decides")

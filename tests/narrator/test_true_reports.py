@@ -230,7 +230,7 @@ def check(reports):
 def test_reports_on_a_beginners_code_are_true(server, stage, reports, first_seed, amount, monkeypatch):
     for seed in range(first_seed, first_seed + amount(8, soak=60)):
         monkeypatch.setenv("CONSENSUS_LAB_STAGE_SEED", str(seed))
-        fail(server, stage)
+        fail(server, stage, "all_decide_the_same")
     assert len({report for _, report in reports}) > 1
     check(reports)
 

@@ -157,6 +157,9 @@ def results_of(lesson: Lesson, runs: Iterable[Events]) -> Iterator[Result]:
             tests_seen[name] += 1
             number = f"{exercise_numbers[name]}.{tests_seen[name]}"
             results.append(_result_of(entry, number, events.ended[entry["id"]], lesson.is_project))
+        if lesson.is_project:  # The tests of a stage build on each other, so they keep their order.
+            yield from results
+            continue
         for _, same_exercise in groupby(results, key=lambda result: result.exercise):
             # The sort is stable, so it only moves the tests in which a property was violated to the front.
             yield from sorted(same_exercise, key=lambda result: events.ended[result.id].broke_requirement, reverse=True)

@@ -18,7 +18,7 @@ IS_THRIFTY = REACHED >= 7
 COMPACTS = REACHED >= 8
 
 State = Enum("State", "LOOKING FOLLOWING LEADING")
-Phase = Enum("Phase", "DISCOVERY SYNCHRONISATION BROADCAST")
+Phase = Enum("Phase", "DISCOVERY SYNC BROADCAST")
 
 
 @message
@@ -57,6 +57,7 @@ class FollowMe:
 
 @message
 class Ping:
+    epoch: int
     last: tuple
 
 
@@ -265,7 +266,7 @@ class Server(Process):
         elif PINGS and self.waited > 8:
             self.become(State.LOOKING)
         elif PINGS and self.leads:
-            ctx.broadcast(self.audience(), Ping(self.last()))
+            ctx.broadcast(self.audience(), Ping(self.epoch, self.last()))
 
     def campaign(self, ctx):
         if self.waited >= 2:
@@ -295,7 +296,7 @@ class Server(Process):
 
     @upon(Ping, when=State.FOLLOWING)
     def answer_ping(self, ping, ctx):
-        if not self.expects(Phase.BROADCAST, ctx):
+        if not self.expects(Phase.BROADCAST, ctx, ping.epoch):
             return
         if REJOINS and ping.last != self.last():
             self.become(State.LOOKING)
@@ -344,7 +345,7 @@ class Server(Process):
     # -- synchronization
 
     def report_history(self, epoch, ctx):
-        self.phase = Phase.SYNCHRONISATION
+        self.phase = Phase.SYNC
         self.waited = 0
         ctx.reply(AckEpoch(epoch, self.current_epoch, self.last()))
 
@@ -358,7 +359,7 @@ class Server(Process):
         elif HAS_RIVALS and (promise.current_epoch, promise.last) > self.rank():
             self.become(State.LOOKING)
         elif self.is_quorum(self.promised):
-            self.phase = Phase.SYNCHRONISATION
+            self.phase = Phase.SYNC
             self.waited = 0
             self.save(NewLeader(self.epoch, self.last()), ctx)
             for follower in self.promised:
@@ -375,7 +376,7 @@ class Server(Process):
 
     def is_meant(self, news, ctx):
         fits = news.last == self.last() or not HAS_RIVALS
-        return fits and self.expects(Phase.SYNCHRONISATION, ctx, news.epoch)
+        return fits and self.expects(Phase.SYNC, ctx, news.epoch)
 
     @upon(Diff, when=State.FOLLOWING)
     def catch_up(self, diff, ctx):
