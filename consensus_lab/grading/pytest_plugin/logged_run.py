@@ -34,7 +34,7 @@ from consensus_lab.grading.pytest_plugin.submission import NoClass, Unloadable, 
 from consensus_lab.grading.runner.control import suspect_error, typo_in
 from consensus_lab.grading.runner.events import Ending
 from consensus_lab.grading.runner.imports import import_ahead, import_from_source
-from consensus_lab.grading.runner.process_limits import Watchdog, limit_memory
+from consensus_lab.grading.runner.process_limits import SPAN_TO_EXPLAIN, Watchdog, limit_memory
 from consensus_lab.installation import command_to_install
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.debugging import breakpoints
@@ -217,11 +217,10 @@ class LoggedRun:
             if call.excinfo and report.failed:
                 self._note_failure(item, call.excinfo.value)
         if call.excinfo and call.when == "call":
-            # Each of these has a time limit of its own. Together they could outlast the watchdog, and the real failure
-            # would then be reported as an endless loop.
-            self._watchdog.renew()
+            # Each of these has a time limit of its own, but can overshoot it on a run with megabytes of commands.
+            # If the watchdog struck here, the real failure would be reported as an endless loop.
+            self._watchdog.renew(SPAN_TO_EXPLAIN)
             self._store_case(item, call.excinfo.value)
-            self._watchdog.renew()
             self._draw_failure(item, call.excinfo.value)
             self._watchdog.renew()
         return report

@@ -29,6 +29,8 @@ except ImportError:  # on Windows and in a browser
 MEGABYTE = 1 << 20
 SPAN = 3
 """The process is ended if it uses this many seconds of CPU time without renewing its watchdog, as in a long C call."""
+SPAN_TO_EXPLAIN = 20
+"""The same limit while a failure is stored and drawn. The verdict is known then, and must not be lost to a picture."""
 SPAN_BY_THE_CLOCK = 30.0
 """The limit in wall-clock seconds where CPU time cannot be limited. It is longer, to allow for a busy machine."""
 CHARGED = -8
@@ -93,6 +95,7 @@ class Watchdog:
 
     def __init__(self, stack: Path) -> None:
         self._stack = stack.open("w", encoding="utf-8")
+        self._span = SPAN
         if time_limit.in_browser():
             signal.signal(signal.SIGXCPU, _abort_worker)
         elif resource is not None:
@@ -101,9 +104,10 @@ class Watchdog:
             resource.setrlimit(resource.RLIMIT_CORE, (0, hard))
             faulthandler.register(signal.SIGXCPU, self._stack, all_threads=False, chain=True)
 
-    def renew(self) -> None:
-        """Give the process at least SPAN more seconds. The system's limit is a whole number, so it is rounded up."""
-        self._allow(int(_charged_time()) + 1 + SPAN)
+    def renew(self, span: int = SPAN) -> None:
+        """Give the process at least `span` more seconds. The system's limit is a whole number, so it is rounded up."""
+        self._span = span
+        self._allow(int(_charged_time()) + 1 + span)
 
     def rest(self) -> None:
         """Switch the watchdog off until the next `renew`."""
@@ -118,7 +122,7 @@ class Watchdog:
             # In a browser, a timer of the web worker sends the signal instead.
             time_limit.web_worker.timer(signal.SIGXCPU.value, 0)  # This cancels the running timer.
             if seconds >= 0:
-                time_limit.web_worker.timer(signal.SIGXCPU.value, 1 + SPAN)
+                time_limit.web_worker.timer(signal.SIGXCPU.value, 1 + self._span)
         elif resource is not None:
             # On Unix, the system limits the CPU time. Negative `seconds` lift that limit as far as is allowed.
             _, hard = resource.getrlimit(resource.RLIMIT_CPU)

@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+from consensus_lab.grading.pictures.failures import PATIENCE
 from consensus_lab.grading.runner import process_limits
 
 
@@ -18,3 +19,15 @@ def test_the_watchdog_counts_from_the_time_that_the_system_has_charged(monkeypat
         patched.setattr(time, "clock_gettime", {-8: 27.5}.__getitem__)
         watchdog.renew()
     assert allowed[0] >= 27.5 + process_limits.SPAN
+
+
+def test_a_failure_has_far_more_time_for_its_picture_than_the_picture_may_take(monkeypatch):
+    allowed: list[int] = []
+    watchdog = object.__new__(process_limits.Watchdog)
+    monkeypatch.setattr(watchdog, "_allow", allowed.append)
+    monkeypatch.setattr(process_limits, "_charged_time", lambda: 10.0)
+    watchdog.renew(process_limits.SPAN_TO_EXPLAIN)
+    watchdog.renew()
+    while_explaining, afterward = allowed
+    assert while_explaining >= 10 + 5 * PATIENCE
+    assert afterward == 11 + process_limits.SPAN
