@@ -121,7 +121,7 @@ def in_raft(right, wrong):
         ("21", "frozenset({self.me})", "self.votes_granted | {self.me}", "start_election", "asks again"),
         ("21", "None, ctx)\n            self.step_down(ctx)", "None, ctx)", "", "remains the leader"),
         ("21", "save_entries(index,", "save_entries(self.last_log_index + 1,", "append_entries", "itself lacks"),
-        ("21", "append(Entry(self.current_term, None),", "replicate_to_all(None,", "count_vote", "the logs agree"),
+        ("21", "self.begin_term(ctx)", "self.replicate_to_all(None, ctx)", "count_vote", "the logs agree"),
     ],
     ids=["no counts", "old votes", "no step down", "no cut", "no empty entry"],
 )
