@@ -23,7 +23,7 @@ from consensus_lab.grading.exercise_text import (
 )
 from consensus_lab.grading.runner.events import Ending, Events
 from consensus_lab.grading.workbook import Workbook, writing
-from consensus_lab.kernel.python_errors import explained, followed
+from consensus_lab.kernel.python_errors import explained, followed, may_stand_for
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import nearest, read_text
 from consensus_lab.sim.trace_files import write_whole
@@ -104,7 +104,8 @@ class JudgedFile:
         sentence = f"{self._original.exercise}, line {flaw.line}: {flaw.message}"
         if isinstance(flaw.error, NameError) and flaw.error.name:
             other_words = set(re.findall(r"\w+", self.remainder.text)) - {flaw.error.name}
-            similar = nearest(flaw.error.name, sorted(other_words))
+            candidates = [word for word in sorted(other_words) if may_stand_for(flaw.error.name, word)]
+            similar = nearest(flaw.error.name, candidates)
             if similar:
                 return followed(sentence, tr("Did you mean {name}?", name=similar[0]))
         return explained(sentence, flaw.error)

@@ -13,6 +13,8 @@ import traceback
 import unicodedata
 from collections.abc import Iterator
 from difflib import get_close_matches
+from enum import Enum, EnumType
+from types import FrameType
 
 from consensus_lab.kernel.context import CALLS
 from consensus_lab.kernel.process import Process
@@ -120,48 +122,88 @@ def followed(sentence: str, advice: str) -> str:
 
 
 def _advice_on_name(error: AttributeError | NameError) -> str:
-    """Guess what is behind an unknown name, from similar names and from the way in which its line uses it."""
-    intended = _intended_name(error)
-    is_undefined = type(error) is NameError and bool(error.name)
-    frames = traceback.extract_tb(error.__traceback__)
-    line = (frames[-1].line or "") if frames else ""
-    is_used_as_module = is_undefined and error.name in sys.stdlib_module_names and f"{error.name}." in line
-    if is_used_as_module and not intended.startswith(("self.", "ctx.")):
-        return tr("If you meant Python's module, add the line `import {name}`.", name=error.name)
-    if intended:
-        return tr("Did you mean {name}?", name=intended)
-    if not is_undefined:
-        return ""
-    cannot_be_text = re.search(rf"\b{error.name}[.(\[]|^(except|raise|await)\b[ (\w,]*\b{error.name}\b", line)
-    if cannot_be_text:
-        return tr("The name {name} is not defined here.", name=error.name)
-    return tr("The name {name} is not defined here. If you meant a string, put it in quotes.", name=error.name)
-
-
-def _intended_name(error: AttributeError | NameError) -> str:
-    """Guess what an unknown name should have been: a member of `self` or `ctx`, or else a similar name."""
-    name = error.name
+    """Say what an unknown name was probably meant to be. The result is empty if nothing fits."""
     frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
+    name = error.name
     if not name or not frames:
         return ""
+    variables = _variables_at_end_of(frames)
+    if isinstance(error, AttributeError):
+        intended = _intended_attribute(error.obj, name, variables)
+        return tr("Did you mean {name}?", name=intended) if intended else ""
+
     frame = frames[-1]
-    variables = frame.f_locals
-    # Which of `self` and `ctx` has a member of this name?
-    owners = [owner for owner in ("self", "ctx") if owner in variables and name in dir(variables[owner])]
-    if isinstance(error, NameError):
-        known_names = [*variables, *frame.f_globals, *frame.f_builtins]
+    line = traceback.extract_tb(error.__traceback__)[-1].line or ""
+    owners = _owners_of(name, variables, frame.f_globals)
+    is_used_as_module = name in sys.stdlib_module_names and f"{name}." in line
+    if is_used_as_module and "self" not in owners:
+        return tr("If you meant Python's module, add the line `import {name}`.", name=name)
+    if len(owners) > 1:  # a guess could lead to code that runs, and silently reads the wrong value
+        return tr("Several objects here have .{name}, so write the one that you mean before the dot.", name=name)
+    intended = f"{owners[0]}.{name}" if owners else _similar(name, [*variables, *frame.f_globals, *frame.f_builtins])
+    return tr("Did you mean {name}?", name=intended) if intended else ""
+
+
+def _variables_at_end_of(frames: list[FrameType]) -> dict[str, object]:
+    """The variables of the last frame. A lambda or a generator also gets those of the function around it."""
+    innermost = frames[-1].f_code.co_qualname
+    variables: dict[str, object] = {}
+    for frame in frames:
+        if frame is frames[-1] or innermost.startswith(f"{frame.f_code.co_qualname}.<locals>."):
+            variables.update(frame.f_locals)
+    return variables
+
+
+def _owners_of(name: str, variables: dict[str, object], module: dict[str, object]) -> list[str]:
+    """The variables, their fields and the module's enums that have this attribute, such as `heard.vote` for `sid`."""
+    reachable = dict(variables)
+    for variable, value in variables.items():
+        reachable.update({f"{variable}.{field}": held for field, held in _fields_of(value).items()})
+    owners = [owner for owner, value in reachable.items() if _has_own_attribute(value, name)]
+    enums = [enum for enum, value in module.items() if isinstance(value, EnumType) and name in value.__members__]
+    return owners + enums
+
+
+def _fields_of(value: object) -> dict[str, object]:
+    """The public fields of an object. Its properties are left out, because reading one would run code."""
+    if dataclasses.is_dataclass(value):
+        names = [field.name for field in dataclasses.fields(value)]
     else:
-        known_names = dir(error.obj)
-        # Students mix up `self` and `ctx`. For an attribute of any other object, neither is a good guess.
-        if error.obj is not variables.get("self") and error.obj is not variables.get("ctx"):
-            owners = []
-    if name in known_names:  # the name exists, so it is not misspelled
+        names = list(getattr(value, "_fields", ()))  # those of a named tuple
+    fields = {name: getattr(value, name, None) for name in names} | dict(getattr(value, "__dict__", {}))
+    return {name: held for name, held in fields.items() if not name.startswith("_")}
+
+
+def _has_own_attribute(value: object, name: str) -> bool:
+    """Python's own attributes don't count. Whoever writes `count` or `value` does not mean a list's or an enum's."""
+    if isinstance(value, Enum) or name not in dir(value):
+        return False
+    return not any(name in vars(base) for base in type(value).__mro__ if base.__module__ == "builtins")
+
+
+def _intended_attribute(owner: object, name: str, variables: dict[str, object]) -> str:
+    """What was probably meant instead of an attribute that `owner` lacks."""
+    if name in dir(owner):  # the name exists, so it is not misspelled
         return ""
-    if owners:
-        return f"{owners[0]}.{name}"
-    public_names = [known for known in known_names if not known.startswith("_")]
-    similar = get_close_matches(name, public_names, n=1, cutoff=0.75)
+    # Students mix up `self` and `ctx`. For an attribute of any other object, neither is a good guess.
+    for written, other in (("self", "ctx"), ("ctx", "self")):
+        if written in variables and owner is variables[written] and name in dir(variables.get(other)):
+            return f"{other}.{name}"
+    return _similar(name, dir(owner))
+
+
+def _similar(name: str, known_names: list[str]) -> str:
+    """The known name of which this one is probably a misspelling, if there is one."""
+    if name in known_names:
+        return ""
+    candidates = [known for known in known_names if not known.startswith("_") and may_stand_for(name, known)]
+    similar = get_close_matches(name, candidates, n=1, cutoff=0.75)
     return similar[0] if similar else ""
+
+
+def may_stand_for(written: str, known: str) -> bool:
+    """Whether a known name may be suggested. Whoever writes `ballot` wants a value, and not the class `Ballot`."""
+    return not (written[0].islower() and known[0].isupper())
 
 
 def _advice_on_character(character: str) -> str:

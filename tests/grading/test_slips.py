@@ -58,7 +58,9 @@ def said_of(code):
         ("a, b = names", "Is an await missing?"),
         ("seats.quorum", "before .quorum has no such attribute"),
         ("seats.server", "before .server has no such attribute"),
-        ("A1", "put it in quotes"),
+        ("def rule(request): seat\nrule(request)", "Did you mean request.seat?"),
+        ("def rule(request): max([1], key=lambda _: seat)\nrule(request)", "Did you mean request.seat?"),
+        ("def rule(old, new): seat\nrule(request, request)", "Several objects here have .seat,"),
         ("def rule(): seats += 1\nrule()", "seats is used before"),
         ("None.seat", "is None"),
         ("booked.add(1)", "Use |= or -="),
@@ -104,7 +106,18 @@ def test_an_error_of_python_gets_its_likely_cause_or_its_meaning(code, advice):
     assert advice in said_of(code)[0]
 
 
-@pytest.mark.parametrize("code", ["raise AttributeError", "raise ValueError('no')", "raise NameError", "assert seats"])
+@pytest.mark.parametrize(
+    "code",
+    [
+        "raise AttributeError",
+        "raise ValueError('no')",
+        "raise NameError",
+        "assert seats",
+        "A1",
+        "def rule(seats): index\nrule(seats)",
+        "del request\nrequest",  # only the class Request is similar
+    ],
+)
 def test_nothing_is_guessed_about_other_errors(code):
     assert said_of(code)[0] == ""
 

@@ -114,12 +114,11 @@ def test_a_name_of_the_client_that_is_not_imported_gets_its_import(answer):
     ("line", "advice"),
     [
         ("uuid.uuid4()", "If you meant Python's module, add the line `import uuid`."),
-        ("frobnicate(1)", "The name frobnicate is not defined here."),
-        ("raise Frobnicated", "The name Frobnicated is not defined here."),
-        ("print(A1)", "The name A1 is not defined here. If you meant a string, put it in quotes."),
+        ("frobnicate(1)", ""),
+        ("raise Frobnicated", ""),
     ],
 )
-def test_only_a_name_that_could_be_a_string_is_to_be_put_in_quotes(answer, line, advice):
+def test_only_a_name_that_is_used_as_a_module_is_to_be_imported(answer, line, advice):
     with pytest.raises(NameError) as raised:
         answer("Counter", "add(self)", line).add(None).send(None)
     assert advice_on(raised.value) == advice
