@@ -107,6 +107,7 @@ class Process:
         error = TypeError(f"{type(self).__name__} found {record!r} in its journal, but has no restore() for it")
         # The report should point to the class that lacks the method, and not to this line.
         error.place = f"class {type(self).__name__}"  # type: ignore[attr-defined]
+        error.unreadable_record = record  # type: ignore[attr-defined]
         raise error
 
     @classmethod

@@ -6,6 +6,8 @@ from collections.abc import Iterable
 from difflib import get_close_matches
 from pathlib import Path
 
+from consensus_lab.grading.findings import plain_reason
+from consensus_lab.kernel import Process
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import WrongReturn, is_users_file, last_own_line, where_raised
 from consensus_lab.kernel.python_errors import explained
@@ -21,7 +23,9 @@ def what_raised(failure: RuleFailed, description: str = "") -> str:
     error = failure.__cause__ or failure
     process_class = type(failure.process)
     defined_names = vars(process_class)
-    if failure.rule == "restore" and "has no restore()" in str(error):
+    if failure.rule == "restore" and hasattr(error, "unreadable_record"):
+        if process_class.restore is not Process.restore:
+            return plain_reason(_wrote_unreadable(error.unreadable_record), process_class.__name__)
         why = tr("After a crash, a node reads its journal with restore(self, record).")
         return f"{why} {missing_rule(process_class, 'restore', defined_names)}"
 
@@ -43,13 +47,24 @@ def it_raised(error: BaseException, files: set[str]) -> str:
         return translated(str(error))  # these errors are already sentences for the student
     error_text = f"{type(error).__name__}: {error}".removesuffix(": ")
     frame = last_own_line(error, files)
+    if frame is None and hasattr(error, "unreadable_record"):
+        return _wrote_unreadable(error.unreadable_record)
     if frame is None:
         return tr(
             "the calling code could not continue with what it returned or left behind ({error}).", error=error_text
         )
     place = tr("{file}, line {number}", file=Path(frame.filename).name, number=frame.lineno)
-    sentence = tr("it raised {error} ({place}), so it does not finish its work.", error=error_text, place=place)
+    sentence = tr("it raised {error} ({place}).", error=error_text, place=place)
     return explained(sentence, error)
+
+
+def _wrote_unreadable(record: object) -> str:
+    """Describe a record that `Process.restore` has rejected, such as a message's field in place of the message."""
+    return tr(
+        "it wrote a value of type {kind} to disk, which restore() cannot read after a crash. "
+        "Check what you pass to ctx.force or ctx.append.",
+        kind=type(record).__name__,
+    )
 
 
 def missing_rule(student_class: type, rule: str, defined_names: Iterable[str]) -> str:
