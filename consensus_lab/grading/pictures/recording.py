@@ -113,7 +113,7 @@ class Recording:
             moment.journal_before = tuple(node.journal)
             moment.timers_before = tuple(node.timers)
             with suppress(Exception):  # The student's code may have put anything into the fields.
-                moment.facts = facts_of_case(node.process, message, ctx.sender)
+                moment.facts = self.trial.facts or facts_of_case(node.process, message, ctx.sender)
         with self._during(moment):
             node.process.receive(message, ctx)
 

@@ -114,6 +114,7 @@ class Trial:
         self.reason = ""  # the sentences of that check
         self.why = ""  # those of them that explain the requirement, if the check gives them separately
         self.mistake = ""  # the plain sentence with which a screen begins, if the check gives one
+        self.facts: list[str] = []  # replaces `facts_of_case`, if the node's state does not tell what matters
         # While a failing case is recorded, this function takes each step of the judged node.
         self.on_step: Callable[[SingleNode, Any, Context], None] | None = None
 

@@ -88,6 +88,13 @@ def reaction(step: Arrival) -> str | None:
     if old.state is not State.LOOKING:
         return tr("I already have a leader, so this vote comes too late.")
     number = new.logical_clock
+    if old.logical_clock < number != heard.election_epoch:  # a learner's rule may do so
+        return tr(
+            "This vote is from round {number}, and I move from round {own} to {new}.",
+            number=heard.election_epoch,
+            own=old.logical_clock,
+            new=number,
+        )
     if number > old.logical_clock:
         return tr(
             "I was in round {own}, but this vote is from round {number}. I join it.",

@@ -225,13 +225,18 @@ def _require_still_waiting(
     trial: Trial, node: SingleNode, tx: str, missing_voter: Address
 ) -> None:
     """Require that a coordinator which lacks a vote keeps its first timer running."""
-    why = tr("{node} has not voted and may still vote no.", node=missing_voter)
+    why = tr("{node} has not voted, so the outcome is still open.", node=missing_voter)
     mistake = ""
     if m.Commit(tx) in node.turn.decided:
         mistake = tr(
             "Your coordinator committed before {node} had voted.", node=missing_voter
         )
         why = tr("{node} may still vote no.", node=missing_voter)
+    elif m.Abort(tx) in node.turn.decided:
+        mistake = tr(
+            "Your coordinator aborted before {node} had voted.", node=missing_voter
+        )
+        why = tr("{node} may still vote yes.", node=missing_voter)
     require_undecided(node, why, mistake)
     why = tr("A vote is missing, so VotesOverdue must keep running.")
     node.runs(m.VotesOverdue(tx), seconds=None, why=why)  # It must still be running.

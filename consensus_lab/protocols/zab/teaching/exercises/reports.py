@@ -69,14 +69,6 @@ def _hidden_of_peer(peer: Peer) -> tuple[str, ...]:
 def _facts_of_packet(peer: Peer, packet: object, sender: Address) -> list[str]:
     """Compare the epoch or the zxid of a packet with those that the server has."""
     match packet:
-        case m.FOLLOWERINFO():
-            epochs = tr(
-                "{node} has accepted epoch {epoch}, and the leader has accepted {own}",
-                node=sender,
-                epoch=packet.zxid.epoch,
-                own=peer.accepted_epoch,
-            )
-            return [epochs]
         case m.ACKEPOCH() if peer.outstanding:
             zxids = short(list(peer.outstanding))
             return [tr("proposed, but not committed yet: {zxids}", zxids=zxids)]

@@ -174,7 +174,11 @@ def chooses_the_epoch_after(
     )
     node = _student_server(trial, size, log="", accepted=(str(leader_epoch),) * size)
     _elect(node)
+    # The leader keeps no list of the reports, and any of them may decide the epoch.
+    trial.facts = [tr("the leader has accepted epoch {epoch}", epoch=leader_epoch)]
     for follower, epoch in zip(node.others, reported[1:], strict=False):
+        report = tr("{node} has accepted epoch {epoch}", node=follower, epoch=epoch)
+        trial.facts = [*trial.facts, report]
         _register(node, follower, epoch)
     why = tr(
         "It must be the first epoch after all accepted epochs. A server's promise "
