@@ -95,8 +95,10 @@ class Increment(Counter):
             )
             try:
                 results = await writes.create(receipt, ephemeral=True).commit()
-                if isinstance(results[0], Exception):
-                    raise results[0]
+                for result in results:
+                    # A valid write that was rolled back gets an error with the code OK.
+                    if getattr(result, "code", Code.OK) != Code.OK:
+                        raise result
                 is_done = True
             except BadVersionError:
                 is_done = False

@@ -34,6 +34,7 @@ from consensus_lab.zookeeper.recipes.reading import Reader
 from consensus_lab.zookeeper.recipes.services import LoadBalancer
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from tests.patience import PATIENCE
+from tests.zookeeper.recipes.taught import solution
 from tests.zookeeper.serve.serving import serving
 
 Story = Callable[[ZooKeeper], Awaitable[None]]
@@ -122,6 +123,16 @@ def test_recipes_need_no_rights_outside_their_own_nodes(play: Any) -> None:
         for refused in (Lock(zk, "/other").acquire(), Queue(zk, "/work").put(b"1"), Counter(zk, "/work").add(1)):
             with pytest.raises(NoAuthError):
                 await refused
+
+    play(story)
+
+
+def test_the_lessons_counter_says_why_its_receipt_was_refused(play: Any) -> None:
+    async def story(zk: ZooKeeper) -> None:
+        await zk.create("/counter")
+        await zk.set_acls("/", READ_ACL_UNSAFE)
+        with pytest.raises(NoAuthError):
+            await solution("07_znodes", "Increment")(zk, "/counter").add(1)
 
     play(story)
 
