@@ -4,15 +4,16 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
-from itertools import pairwise
+from itertools import pairwise, zip_longest
 
 from consensus_lab.board.terminal import Span
 from consensus_lab.board.terminal.canvas import colored
-from consensus_lab.language.line_breaks import WIDE, breaks
+from consensus_lab.language.line_breaks import WIDE, breaks, columns
 from consensus_lab.language.typed_commands import runnable
 from consensus_lab.tui.board.sheet import MARGIN, Line, Sheet
 
 CODE_TONE = "teal"
+COLUMN_GAP = 3
 FENCE = re.compile(r"^[ \t]*```.*\n?", re.MULTILINE)
 LINK = re.compile(r"\[([^]]+)]\([^)\s]+\)")
 MARKED = re.compile(r"`(?P<code>[^`]+)`|\*\*(?P<strong>.+?)\*\*|(?<!\*)\*(?P<emphasis>[^*\s][^*]*)\*")
@@ -33,8 +34,7 @@ def prose(markdown: str, width: int, *, is_tight: bool = False) -> Sheet:
 
 def paragraph(text: str, width: int, tone: str = "ink", *, bold: bool = False, label: str = "") -> Sheet:
     """One paragraph of Markdown. A `label`, such as a bullet, hangs at its left."""
-    one_line = " ".join(BREAK_IN_CHINESE.sub("", runnable(text)).split())
-    return _wrapped(_spans(LINK.sub(r"\1", one_line), tone, bold), width, Span(label, tone, bold))
+    return _wrapped(_marked_up(text, tone, bold=bold), width, Span(label, tone, bold))
 
 
 def verbatim(text: str, width: int, tone: str = CODE_TONE) -> Sheet:
@@ -73,13 +73,43 @@ def _text(block: str, width: int) -> Sheet:
 
 
 def _table(block: str, width: int) -> Sheet:
-    """A table becomes a list of its rows, because a narrow window has no room for columns."""
+    """A table keeps its columns if they fit the window. Otherwise it becomes a list of its rows."""
+    header, _ruler, *rows = [*block.splitlines(), "", ""]
+    body = [_cells(row) for row in rows if row]
+    aligned = _aligned(_cells(header), body)
+    if body and all(_columns_of(line) <= width - MARGIN for line in aligned):
+        return Sheet(aligned)
     sheet = Sheet()
-    _header, _ruler, *rows = [*block.splitlines(), "", ""]
-    for row in filter(None, rows):
-        cells = [cell.strip().replace(r"\|", "|") for cell in re.split(r"(?<!\\)\|", row)]
+    for cells in body:
         sheet.add(paragraph(": ".join(filter(None, cells)), width, label="• "))
     return sheet
+
+
+def _cells(row: str) -> list[str]:
+    between_bars = re.split(r"(?<!\\)\|", row.strip().removeprefix("|").removesuffix("|"))
+    return [cell.strip().replace(r"\|", "|") for cell in between_bars]
+
+
+def _aligned(header: list[str], body: list[list[str]]) -> list[Line]:
+    """One line for each row of a table, however long that makes it."""
+    rows = [[_marked_up(cell, "ink", bold=True) for cell in header]]
+    for cells in body:
+        rows.append([_marked_up(cell, "ink", bold=False) for cell in cells])
+    lines = [[Span(" " * MARGIN)] for _ in rows]
+    for column in zip_longest(*rows, fillvalue=Line()):
+        start = max(map(_columns_of, lines)) + COLUMN_GAP
+        for line, cell in zip(lines, column, strict=True):
+            line += [Span(" " * (start - _columns_of(line))), *cell]
+    return lines
+
+
+def _columns_of(line: Line) -> int:
+    return sum(columns(span.text) for span in line)
+
+
+def _marked_up(text: str, tone: str, *, bold: bool) -> Line:
+    one_line = " ".join(BREAK_IN_CHINESE.sub("", runnable(text)).split())
+    return _spans(LINK.sub(r"\1", one_line), tone, bold)
 
 
 def _spans(text: str, tone: str, bold: bool) -> Line:

@@ -37,7 +37,7 @@ def walk_at(step: str, lesson: Lesson = LESSON) -> Walk:
 
 def letters(text: str) -> str:
     """A text without markup and line breaks."""
-    return re.sub(r"[\s*`]", "", text)
+    return re.sub(r"[\s*`|]|---", "", text)
 
 
 def every_page(walk: Walk) -> Iterator[None]:
