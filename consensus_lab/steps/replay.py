@@ -46,8 +46,15 @@ class Replay:
 
     @property
     def shows_harm(self) -> bool:
-        """Whether this run may stand beside the verdict of a failed test. Without a step, it would explain nothing."""
+        """Whether this run may be shown for a rule that has failed a test. Without a step, it would explain nothing."""
         return bool(self.deck.steps) and (bool(self.harm) or self.is_stuck)
+
+    @property
+    def harm_in_words(self) -> str:
+        """The violated invariant or the stall, as a sentence. Empty if the run has neither."""
+        if self.is_stuck:
+            return tr("With your rule, the story does not get past the point where it was stuck.")
+        return self.harm
 
 
 class Unrepeatable(BadInput):

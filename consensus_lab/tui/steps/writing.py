@@ -3,8 +3,8 @@
 The page has two modes. In the editor, keys type text. Outside it, single letters show the hints and the other panels.
 Escape leaves the editor, and so does a run that passes. Enter returns to it, or goes on once the rule has passed.
 
-After a failed test, the board shows only runs in which the rule does harm: the step's story, or a run that the learner
-has asked to search for. If there is neither, there is no board, and the picture is the failing case in the report.
+The page shows one run at a time, because different runs use the same names for their nodes and values. After a failed
+test, that is the failing case in the report. "Run it until it breaks" replaces the report with a run that ends in harm.
 """
 
 from __future__ import annotations
@@ -373,6 +373,7 @@ class WritingScreen(ExerciseScreen):
         self._reports.clear()
         self.draft.notice = verdict.store_in(self.draft.book)
         self.action_show("result")
+        self.projector = None
         if verdict.has_passed:
             self.action_leave_editor()
             if self.walk.step.replayed_story:
@@ -402,24 +403,10 @@ class WritingScreen(ExerciseScreen):
         self._show_story()
 
     def _show_story(self) -> None:
-        """Once both the verdict and the story are there, play the story, unless it would contradict the verdict."""
-        verdict = self.verdict
-        story = self.films.story
-        if verdict is None or story is None:
-            return
-        if not (self.walk.step.replayed_story and (verdict.has_passed or story.shows_harm)):
-            self.projector = None
-            return
-        self._play_story(story)
-        failure = verdict.failure
-        is_reading = self.panel != "result" or self.panel_top > 0 or self._run_version != self.draft.changes
-        if failure is not None and not (is_reading or failure.shown.printed):
-            self.action_show("board")
-
-    def _play_story(self, story: Film) -> None:
-        """A failed test names the nodes and values of its own case, so the title warns that this is another run."""
+        """Play the story once it is there and the rule has passed."""
         has_passed = self.verdict is not None and self.verdict.has_passed
-        self._play(tr("A run on your rule") if has_passed else tr("Another run: the story on your rule"), story)
+        if has_passed and self.walk.step.replayed_story and self.films.story is not None:
+            self._play(tr("A run on your rule"), self.films.story)
 
     def _play(self, title: str, film: Film) -> None:
         self.projector = Projector(title, film, is_playing=True)
@@ -447,8 +434,7 @@ class WritingScreen(ExerciseScreen):
         assert self.films.story is not None
         assert self._replayer is not None
         if self.films.story.shows_harm:
-            self._play_story(self.films.story)
-            self.action_show("board")
+            self._show_harm(self.films.story)
         elif self.films.found is not None:
             self._take_found(self.films.found)
         else:
@@ -459,12 +445,13 @@ class WritingScreen(ExerciseScreen):
         self.films.is_searching = False
         self.films.found = film
         if film.shows_harm:
-            picture = self._failure.picture if self._failure else None
-            if picture is not None and picture.is_whole_run:  # The search may have found the test's own run.
-                self._play(tr("A whole run with your rule"), film)
-            else:
-                self._play(tr("Another run, in which your rule does harm"), film)
-            self.action_show("board")
+            self._show_harm(film)
+
+    def _show_harm(self, film: Film) -> None:
+        self._play(tr("A run in which your rule does harm"), film)
+        self.panel = "task"  # It takes the report's place in a wide window, where the board is not a panel.
+        self.panel_top = 0
+        self.action_show("board")
 
     def _stop_searching(self) -> None:
         if self.films.is_searching and self._replayer is not None:
@@ -518,7 +505,9 @@ class WritingScreen(ExerciseScreen):
 
     @property
     def _is_wide(self) -> bool:
-        return self.size.width >= WIDE and self.projector is not None
+        """Whether the board stands beside the panels. It never stands beside a failed test, which is another run."""
+        shows_failure = self.panel == "result" and self.verdict is not None and self.verdict.failure is not None
+        return self.size.width >= WIDE and self.projector is not None and not shows_failure
 
     @property
     def _shows_board(self) -> bool:
@@ -646,13 +635,7 @@ class WritingScreen(ExerciseScreen):
 
     def _board(self, width: int, rows: int) -> Sheet:
         assert self.projector is not None
-        mistake = Sheet()
-        # The story takes the place of the report, unless the window is wide enough for both.
-        failure = self.verdict.failure if self.verdict is not None else None
-        if failure is not None and self.films.found is None and not self._is_wide:
-            sentence = without_folder(failure.shown.headline, self._judged)
-            mistake.say(tr("In a test: {mistake}", mistake=sentence), width, bold=True)
-        return mistake.add(self.projector.sheet(width, rows - len(mistake.lines), self.motion.progress))
+        return self.projector.sheet(width, rows, self.motion.progress)
 
     def _status(self, width: int) -> Sheet:
         sheet = Sheet().say(self.draft.warning, width, "amber").say(self.draft.notice, width, "amber")

@@ -53,7 +53,7 @@ def write_the_rule(card: StepOnPage, lesson: Lesson, step: Step, *, errs: bool) 
     if errs:
         assert card.run().startswith("✗")
         assert not card.all(".step-onward")
-        card.find(".step-result :is(.step-failed, .tp-board) svg")
+        card.find(".step-result .step-failed svg")
         assert not card.out_of_sight("code-editor", VERDICT, ".step-result-title")
 
     card.write(lesson.solution(step.exercise_in(lesson)).rule)

@@ -14,7 +14,7 @@ from consensus_lab.steps.methods import is_unwritten, method_in, with_method
 from consensus_lab.work.reader import opened
 from tests.site.conftest import drain, look
 from tests.site.player import wait_for_picture
-from tests.site.steps.learner import FIELD, PASTE, WITHOUT_PYTHON, Place, StepOnPage
+from tests.site.steps.learner import FIELD, PASTE, VERDICT, WITHOUT_PYTHON, Place, StepOnPage
 from tests.site.waiting import until
 from tests.site.workbench.student import Student
 from tests.work.students import answer, hand_in
@@ -122,8 +122,25 @@ def run_it_until_it_breaks(card: StepOnPage) -> None:
 
     card.write(f"{INQUIRE}    self.conclude(Abort(self.tx), ctx)")
     assert card.run().startswith("✗")
-    assert "the story on your rule" in card.read(".step-result-title")
-    card.find(".step-result .tp-broken")
+    see_one_run_at_a_time(card)
+
+
+def see_one_run_at_a_time(card: StepOnPage) -> None:
+    """The rule fails a test, and also does harm in the story."""
+    for width in (800, 1280):
+        look(card.browser, width=width)
+        about_the_case = card.read(f"{VERDICT} .step-words > div > p")
+        card.find(".step-failed svg")
+        assert not card.all(".step-result trace-player")
+
+        card.click(".step-harm")
+        card.find(".step-result .tp-broken")
+        assert not card.all(".step-failed")
+        assert about_the_case not in card.verdict
+        assert card.read(f"{VERDICT} .step-words > div > p")
+
+        card.click(".step-switch")
+        assert about_the_case in card.verdict
 
 
 def pass_while_a_figure_is_taken_over(newcomer, card: StepOnPage) -> None:

@@ -223,8 +223,9 @@ async def test_a_teachers_lesson_with_its_own_protocol_runs_on_the_learners_rule
         learner = Learner(pilot)
         still_faulty = learner.screen.draft.text + "    pass"  # Untouched, it would not count as the learner's.
         assert "Your rule fails a test" in await learner.run(still_faulty)
+        await learner.press("escape", "f")
         assert learner.screen.projector.film.slides[-1].scene.alarm, "the faulty rule does its harm again"
-        assert "mine with your rules" in await learner.press("escape", "n", "enter")
+        assert "mine with your rules" in await learner.press("n", "enter")
 
 
 @pytest.mark.soak_only(ci_runs="test_only_the_tests_give_a_verdict_and_it_holds_only_for_the_text_that_they_ran")
@@ -235,6 +236,7 @@ async def test_the_editor_and_the_run_on_the_rule_speak_chinese() -> None:
             shown = await learner.run(STEP.start + "    # 先提交\n")
             assert "你的规则没有通过测试" in shown
             assert "# 先提交" in saved()
+            await learner.press("escape", "f")
             assert all(not slide.sentence.isascii() for slide in learner.screen.projector.film.slides)
 
 

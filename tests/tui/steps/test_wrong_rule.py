@@ -1,4 +1,4 @@
-"""What the screen shows after a failed test: one sentence, one picture, and the way to a run that ends in harm."""
+"""What the screen shows after a failed test: one run's sentence and picture, and the way to a run that ends in harm."""
 
 from __future__ import annotations
 
@@ -13,23 +13,47 @@ pytestmark = pytest.mark.long
 
 OFFER = "run it until it breaks"
 FAILING_CASE = "What must happen"
+HARM = "A run in which your rule does harm"
 SEARCHING = "Searching for a run"
 DOES_NOTHING = HEADER + "    pass"
 ZAB = find_lesson("zab")
 TWO_ACKS = "def may_commit(self, zxid):\n    return zxid == min(self.outstanding) and len(self.outstanding[zxid]) >= 2"
 
 
-@pytest.mark.soak(in_ci=["size0"], covering="one size of window")
-@pytest.mark.parametrize("size", [(80, 24), (160, 45)])
 @on_screen
-async def test_the_story_is_the_picture_only_if_it_shows_harm(size):
-    async with in_editor(size) as learner:
-        shown = await learner.run(STEP.start)
-        mistake = learner.screen.verdict.failure.shown.headline
-        assert "the story on your rule" in shown
-        assert mistake[:40] in shown
+async def test_the_sentence_and_the_picture_come_from_one_run_at_every_width():
+    async with in_editor((160, 45)) as learner:
+
+        async def on_each_width() -> list[str]:
+            screens = []
+            for columns in (80, 160):
+                await learner.pilot.resize_terminal(columns, 45)
+                screens.append(await learner.press())
+            return screens
+
+        await learner.run(STEP.start)
+        mistake = learner.screen.verdict.failure.shown.headline[:40]
+        assert learner.screen.projector is None
+        for shown in await on_each_width():
+            assert mistake in shown
+            assert FAILING_CASE in shown
+
+        await learner.press("escape", "f")
+        assert learner.screen.projector.film is learner.screen.films.story, "the story shows the harm without a search"
         assert learner.screen.projector.film.slides[-1].scene.alarm
-        assert mistake[:40] in await learner.press("x"), "it stays in sight during the repair"
+        assert mistake not in learner.sees()
+        await learner.pilot.resize_terminal(80, 45)
+        await learner.press("b")
+        for shown in await on_each_width():
+            assert HARM in shown
+            assert mistake not in shown
+            assert FAILING_CASE not in shown
+
+        await learner.press("r")
+        for shown in await on_each_width():
+            assert mistake in shown
+            assert HARM not in shown
+        assert mistake in await learner.press("e", "x"), "it stays in sight during the repair"
 
         shown = await learner.run(DOES_NOTHING)
         assert learner.screen.projector is None
@@ -46,7 +70,9 @@ async def test_one_key_finds_a_whole_run_that_ends_at_the_harm():
     async with in_editor((100, 30), ZAB, "when-to-commit") as learner:
         assert OFFER in await learner.run(TWO_ACKS)
         await learner.press("escape", "f")
-        assert "Another run, in which your rule does harm" in await learner.wait()
+        shown = await learner.wait()
+        assert HARM in shown
+        assert FAILING_CASE not in shown
         slides = learner.screen.projector.film.slides
         shown = await learner.press(*["right"] * len(slides))
         assert "2 of 4 disks" in shown

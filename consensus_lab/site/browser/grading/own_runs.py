@@ -32,7 +32,7 @@ def harm(workbook: Workbook, exercise: str) -> Json:
     deck = found.run.deck
     opening_step = deck.cursor_of(max(found.run.first - 1, 0))
     # This draws all renditions, because a later request for another one would have to search again.
-    return exported_run(deck, prints=True) | {"step": opening_step}
+    return exported_run(deck, prints=True) | {"step": opening_step, "sentence": found.sentence}
 
 
 def figure_answer(workbook: Workbook, question: Json) -> Any:

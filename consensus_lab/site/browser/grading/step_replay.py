@@ -65,7 +65,8 @@ def replayed(workbook: Workbook, step: str, rendition: Rendition | None = None) 
         return {"note": str(error)}
     if run is None:
         return None
-    return exported_run(run.deck, run.first, rendition) | {"showsHarm": run.shows_harm, "note": run.error}
+    words = {"showsHarm": run.shows_harm, "sentence": run.harm_in_words, "note": run.error}
+    return exported_run(run.deck, run.first, rendition) | words
 
 
 def simulated(workbook: Workbook, story: str, rendition: Rendition | None = None) -> dict[str, Any]:

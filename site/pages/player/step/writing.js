@@ -1,12 +1,14 @@
 // The last part of a step, "Write the rule". The editor holds one method of the lesson's exercise.py.
 //
 // Only the exercise's tests give a verdict. The story on the reader's rule is only a picture, because a rule that does
-// nothing also survives most stories. So a story without harm is shown only after a pass, and a failed rule then gets the
-// picture of its failing case.
+// nothing also survives most stories. So a story without harm is shown only after a pass.
+//
+// The verdict's sentence and the picture always come from one run, because different runs use the same names for their
+// nodes and values. A failed rule gets its failing case, and "Run it until it breaks" replaces both.
 (function (lab) {
   "use strict";
 
-  const { make, button, fill, built, shapesOf, marks } = lab.lesson;
+  const { make, button, fill, built, shapesOf, marks, withCode } = lab.lesson;
   const { Bar, methods, report: wording, storedRun, showRun, play, bringIntoView, scrollDown, reasonOf } = lab.step;
   const MAIN = "exercise.py";
   const REPLAY = "consensus_lab.site.browser.grading.step_replay:replayed";
@@ -18,6 +20,9 @@
    * @property {any} test the failed test, with its picture
    * @property {Record<string, string>} files the files that were graded
    * @property {any} run the story if it shows harm, or else the search's answer; null before the search
+   * @property {HTMLElement} account the part of the verdict that is about the run in the picture
+   * @property {any[]} words what `account` says about the failing case
+   * @property {number | null} line the line of the editor at which that case has failed
    */
 
   /** Whether one edit has removed several lines, as typing over a selection does. @param {string} before @param {string} after */
@@ -285,7 +290,7 @@
       this.#isRunning = true;
       lab.lesson.stopSearch(this.engine.grader);
       this.#save();
-      this.solution.querySelector(".step-result")?.remove(); // It would stand between the editor and the verdict.
+      this.#removeRunOfSolution(); // It would stand between the editor and the verdict.
       this.editor?.markLine(null);
       this.board.style.minHeight = `${this.board.offsetHeight}px`; // so that the page does not jump between two runs
       fill(this.board);
@@ -303,13 +308,12 @@
         const judged = { ...files, [MAIN]: text };
         const lines = new wording.Lines(text, this.facts.name, typed);
         const replay = await this.#replay(judged);
-        if (replay?.showsHarm) this.#playOnBoard(this.#titleOfReplay, replay);
         const editor = { ...lines.range, top: lines.top };
         const report = await this.engine.grader.grade(judged, { only: this.facts.name, briefly: true, editor });
         this.desk.change((/** @type {any} */ record) => marks.remember(lesson, record, report, files));
         if (report.exercises[this.facts.name]?.passed) {
           this.#showSuccess(report);
-          if (replay && !replay.showsHarm) this.#playOnBoard(this.#titleOfReplay, replay);
+          if (replay) this.#playOnBoard(this.#titleOfReplay, replay);
         } else {
           this.#showFailure({ ...report, advice }, judged, replay);
         }
@@ -350,9 +354,6 @@
 
     get #titleOfReplay() { return this.facts.isSameRun ? lab.tr("The same run, on your rule") : lab.tr("A run on your rule"); }
 
-    /** A failed test names the nodes and values of its own case, so this title warns that the story is another run. */
-    get #titleOfHarmfulReplay() { return lab.tr("Another run: the story on your rule"); }
-
     /** @param {string} title @param {any} run @param {any[]} offers */
     async #playOnBoard(title, run, ...offers) {
       const holder = make("div");
@@ -389,45 +390,40 @@
     #showFailure(report, files, replay) {
       const test = report.failures.find((/** @type {any} */ failure) => failure.written) ?? report.failures[0];
       if (!test) throw new Error(lab.tr("A browser cannot run the tests of this exercise."));
-      const { words, line } = wording.failure(this, report, test, files[MAIN]);
-      const goToLine = line && this.editor && button("step-line.step-link", lab.tr("Go to line {line}", { line }), () => this.editor.goToLine(line));
-      this.bar.show(test.status === "unjudged" || !test.written ? "plain" : "bad", words, [goToLine]);
-      this.bar.words.firstChild.append(make("span.step-old", lab.tr("The code has changed since then.")));
-      if (this.#seen === this.graded) this.editor?.markLine(line);
-
-      const story = replay?.showsHarm ? replay : null;
-      const failure = this.editor && test.written && test.picture && { test, files, run: story };
-      if (story) {
-        // It is playing already, so only its title changes.
-        const title = make("strong", this.#titleOfHarmfulReplay);
-        fill(this.board.querySelector(".step-result-title"), title, failure && this.#buttonToFailingCase(failure));
-      } else if (failure) {
-        this.#showFailingCase(failure);
-      }
-    }
-
-    /** @param {Failure} failure */
-    #titleOfHarm({ test, run }) {
-      if (run.showsHarm) return this.#titleOfHarmfulReplay;
-      // If the test has played a whole run, the search may have found the same one.
-      return test.picture.is_whole_run ? lab.tr("A whole run with your rule") : lab.tr("Another run, in which your rule does harm");
-    }
-
-    /** @param {Failure} failure */
-    #buttonToFailingCase(failure) {
-      return button("step-switch.step-link", lab.tr("The failed test"), () => this.#showFailingCase(failure));
+      const { words: [heading, ...words], line } = wording.failure(this, report, test, files[MAIN]);
+      heading.append(make("span.step-old", lab.tr("The code has changed since then.")));
+      const account = make("div");
+      this.bar.show(test.status === "unjudged" || !test.written ? "plain" : "bad", [heading, account]);
+      this.#removeRunOfSolution();
+      this.#showFailingCase({ test, files, run: replay?.showsHarm ? replay : null, account, words, line });
     }
 
     /** @param {Failure} failure */
     #showFailingCase(failure) {
-      const { test, run } = failure;
+      const { test, run, line } = failure;
+      fill(failure.account, failure.words);
+      fill(this.bar.actions, line && this.editor && button("step-line.step-link", lab.tr("Go to line {line}", { line }), () => this.editor.goToLine(line)));
+      if (this.#seen === this.graded) this.editor?.markLine(line);
+
+      fill(this.board);
+      const isOffered = run ? Boolean(run.deck) : lab.lesson.mayFindHarm(this.exercise, test);
+      if (!this.editor || !test.written || !(test.picture || isOffered)) return;
       const note = make("p.step-note", { role: "status", hidden: "" });
       const picture = make("div.work-comparison");
-      const isOffered = run ? Boolean(run.deck) : lab.lesson.mayFindHarm(this.exercise, test);
       const offer = isOffered && button("step-harm.step-plain", lab.tr("Run it until it breaks"), () => this.#runUntilItBreaks(failure, offer, note));
-      fill(this.board, make("div.step-result-title", make("strong", lab.tr("The failed test")), offer), make("div.step-failed", note, picture));
-      lab.lesson.drawComparison(picture, test.picture);
+      const title = test.picture && make("strong", lab.tr("The failed test"));
+      fill(this.board, make("div.step-result-title", title, offer), make("div.step-failed", note, picture));
+      if (test.picture) lab.lesson.drawComparison(picture, test.picture);
       this.#bringResultIntoView();
+    }
+
+    /** All that the verdict says about the failing case makes way, together with its picture. @param {Failure} failure */
+    #showHarm(failure) {
+      fill(failure.account, make("p", withCode(failure.run.sentence)));
+      fill(this.bar.actions);
+      this.editor?.markLine(null);
+      const back = button("step-switch.step-link", lab.tr("The failed test"), () => this.#showFailingCase(failure));
+      this.#playOnBoard(lab.tr("A run in which your rule does harm"), failure.run, back);
     }
 
     /**
@@ -450,7 +446,7 @@
       }
       if (!note.isConnected) return; // The reader has moved on.
       if (failure.run.deck) {
-        this.#playOnBoard(this.#titleOfHarm(failure), failure.run, this.#buttonToFailingCase(failure));
+        this.#showHarm(failure);
       } else {
         offer.remove();
         note.textContent = failure.run.sentence;
@@ -479,9 +475,12 @@
       }
     }
 
+    #removeRunOfSolution() { this.solution.querySelector(".step-result")?.remove(); }
+
     /** This run stands beside the rule, and not below the verdict, which is about the reader's own code. */
     async #playSolution() {
       const run = await storedRun(`${this.card.facts.files}.rule.js`);
+      if (this.bar.tone === "bad") return; // In a wide window, it would stand beside the sentence of a failed test.
       const holder = make("div");
       const title = this.facts.isSameRun ? lab.tr("The same run, on this rule") : lab.tr("A run on this rule");
       this.solution.append(make("div.step-result", make("div.step-result-title", make("strong", title)), holder));
