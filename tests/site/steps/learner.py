@@ -24,6 +24,7 @@ VISIBLE = """
 WITHOUT_PYTHON = "ConsensusLab.Grader.prototype.warmUp = () => new Promise(() => {});"
 """Keeps a page from starting Python ahead of time, in a test that runs no code."""
 LAPTOP = {"width": 1366, "height": 650}
+TABLET = {"width": 1024, "height": 730}
 OUT_OF_SIGHT = """
   const outOfSight = (frame, selectors) => selectors.flatMap((selector) => {
     const { top, bottom } = frame.querySelector(selector).getBoundingClientRect();

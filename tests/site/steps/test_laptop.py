@@ -1,4 +1,4 @@
-"""Every step fits a small laptop's window, and the result of each move fits a phone.
+"""Every step fits the window of a small laptop and of a tablet, and the result of each move fits a phone.
 
 test_core_path.py checks the laptop's window for the verdicts of tests, which need Python.
 """
@@ -7,7 +7,7 @@ import pytest
 
 from consensus_lab.steps.units import units
 from tests.site.conftest import look
-from tests.site.steps.learner import LAPTOP, OUT_OF_SIGHT, PATIENCE, WITHOUT_PYTHON
+from tests.site.steps.learner import LAPTOP, OUT_OF_SIGHT, PATIENCE, TABLET, WITHOUT_PYTHON
 
 pytestmark = pytest.mark.long
 
@@ -59,17 +59,27 @@ def steps_by_page() -> dict[str, list[str]]:
     return pages
 
 
-@pytest.mark.parametrize("page", steps_by_page())
-def test_the_picture_is_in_sight_with_the_moves_and_the_code_with_its_button(newcomer, address, page):
-    look(newcomer, **LAPTOP)
-    newcomer.set_script_timeout(PATIENCE)
-    newcomer.get(f"{address}{page}.html")
-    newcomer.execute_script(WITHOUT_PYTHON)
+def assert_all_steps_fit(browser, address: str, page: str, window: dict[str, int]) -> None:
+    look(browser, **window)
+    browser.set_script_timeout(PATIENCE)
+    browser.get(f"{address}{page}.html")
+    browser.execute_script(WITHOUT_PYTHON)
     misfits = []
     for name in steps_by_page()[page]:
-        misfits += newcomer.execute_script(OUT_OF_SIGHT + VISIT, name)
+        misfits += browser.execute_script(OUT_OF_SIGHT + VISIT, name)
     assert not misfits, "\n".join(misfits)
-    assert newcomer.execute_script("return document.documentElement.scrollWidth") <= LAPTOP["width"]
+    assert browser.execute_script("return document.documentElement.scrollWidth") <= window["width"]
+
+
+@pytest.mark.parametrize("page", steps_by_page())
+def test_the_picture_is_in_sight_with_the_moves_and_the_code_with_its_button(newcomer, address, page):
+    assert_all_steps_fit(newcomer, address, page, LAPTOP)
+
+
+@pytest.mark.soak(in_ci=["locks"], covering="tall pictures, and an editor with two methods")
+@pytest.mark.parametrize("page", steps_by_page())
+def test_a_tablet_shows_as_much_as_a_laptop(newcomer, address, page):
+    assert_all_steps_fit(newcomer, address, page, TABLET)
 
 
 # As a reader does, this scrolls down to a move. The run then plays, and its end is reached only afterwards.

@@ -4,13 +4,13 @@ import pytest
 from selenium.webdriver.common.keys import Keys
 
 from tests.site.conftest import look
-from tests.site.steps.learner import LAPTOP, WITHOUT_PYTHON, Place, StepOnPage
+from tests.site.steps.learner import LAPTOP, TABLET, WITHOUT_PYTHON, Place, StepOnPage
 from tests.site.waiting import until
 
 pytestmark = pytest.mark.long
 
-WIDTHS = (390, 768, 959, 960, 1219, 1220, 1366, 1599, 1600, 1920)
-"""The theme's layout changes at 960, 1220 and 1600 pixels."""
+WIDTHS = (390, 768, 959, 960, 999, 1000, 1024, 1219, 1220, 1366, 1599, 1600, 1920)
+"""The theme's layout changes at 960, 1220 and 1600 pixels, and a card gets two columns at 1000."""
 SHOWN_MENUS = """
   const isShown = (menu) => menu.checkVisibility({ opacityProperty: true }) && menu.getBoundingClientRect().right > 0;
   const menus = [...document.querySelectorAll(".md-sidebar__scrollwrap")].filter(isShown);
@@ -44,6 +44,15 @@ def test_no_card_reaches_into_a_menu_at_any_width(newcomer, wide_card):
         look(newcomer, width=width, height=650)
         assert newcomer.execute_script(MENUS_UNDER_CARDS) == 0, width
         assert newcomer.execute_script("return document.documentElement.scrollWidth") <= width
+
+
+def test_a_tablet_gets_two_columns_and_opens_both_menus_with_one_button(newcomer, wide_card):
+    look(newcomer, **TABLET)
+    picture = wide_card.find(".step-viewpoint svg").rect
+    assert picture["x"] + picture["width"] <= wide_card.find(".step-moves").rect["x"]
+    until(lambda: newcomer.execute_script(MENUS_ON_TOP) == 0)
+    Place(newcomer, "body").find(".md-header__button[for=__drawer]").click()
+    until(lambda: newcomer.execute_script(MENUS_ON_TOP) == 2)
 
 
 def test_a_click_or_the_keyboard_opens_a_folded_menu_above_the_card(newcomer, wide_card):
