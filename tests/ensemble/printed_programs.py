@@ -14,6 +14,7 @@ from concurrent.futures import Future
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 from consensus_lab.site.build import SOURCES
@@ -144,7 +145,9 @@ class KazooLock:
         self.is_suspended = threading.Event()
         is_suspended = self.is_suspended
 
-        class Connected(threading.Event):
+        class Event(threading.Event):
+            """Of the program's two events, only `connected` is ever cleared or awaited."""
+
             def clear(self) -> None:
                 super().clear()
                 is_suspended.set()
@@ -160,7 +163,11 @@ class KazooLock:
 
         self._names: dict[str, Any] = {"__name__": "listing"}
         exec(code.replace(ADDRESS, case.hosts), self._names)
-        self._names.update(connected=Connected(), write=write)
+        self._names.update(threading=SimpleNamespace(Event=Event), write=write)
+        self.start()
+
+    def start(self) -> None:
+        """Call `main`. A later call finds the module's variables as the earlier one has left them."""
         self.ending = in_thread(self._run)
 
     def _run(self) -> str | None:

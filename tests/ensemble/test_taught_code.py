@@ -10,6 +10,7 @@ import asyncio
 import inspect
 import runpy
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from functools import cache, partial
 from pathlib import Path
 from typing import Any
@@ -17,6 +18,7 @@ from typing import Any
 import pytest
 from kazoo.exceptions import LockTimeout
 
+from consensus_lab.zookeeper.client import CreateMode, NoNodeError
 from consensus_lab.zookeeper.connect import connect
 from consensus_lab.zookeeper.recipes.basics import children_of
 from consensus_lab.zookeeper.recipes.locks import Lock
@@ -210,39 +212,57 @@ def writes_with(token: int) -> list[tuple[int, int]]:
     return [(item, token) for item in range(3)]
 
 
-async def kazoo_tokens_rise(code: str, case: Case) -> None:
-    for token in (0, 1):
-        program = KazooLock(code, case)
-        assert await program.ending is None
-        assert program.remaining_reports() == writes_with(token)
+async def token_of_a_whole_run(program: KazooLock) -> int:
+    assert await program.ending is None
+    writes = program.remaining_reports()
+    _, token = writes[0]
+    assert writes == writes_with(token)
+    return token
+
+
+async def kazoo_works_twice_in_one_process(code: str, case: Case) -> None:
+    program = KazooLock(code, case)
+    first_token = await token_of_a_whole_run(program)
+    program.start()
+    assert await token_of_a_whole_run(program) > first_token
     assert await case.bystander.get_children("/stock-lock") == []
 
 
-async def suspended_in_its_first_write(code: str, case: Case) -> KazooLock:
+async def kazoo_tokens_rise_under_a_container(code: str, case: Case) -> None:
+    await case.bystander.create_node("/stock-lock", b"", None, CreateMode.CONTAINER)
+    first_token = await token_of_a_whole_run(KazooLock(code, case))
+    with suppress(NoNodeError):  # The server does this at its next check, for which we don't wait.
+        await case.bystander.delete("/stock-lock")
+    assert await token_of_a_whole_run(KazooLock(code, case)) > first_token
+
+
+async def suspended_in_its_first_write(code: str, case: Case) -> tuple[KazooLock, int]:
+    """Return the program and its token."""
     program = KazooLock(code, case, stops_at_first_write=True)
     try:
-        assert await program.reports.get() == (0, 0)
+        item, token = await program.reports.get()
+        assert item == 0
         case.is_reachable = False
         case.hang_up()
         await in_thread(program.is_suspended.wait)
     finally:
         program.may_go_on.set()
     assert await program.reports.get() == "pauses"
-    return program
+    return program, token
 
 
 async def kazoo_pauses_while_suspended(code: str, case: Case) -> None:
-    program = await suspended_in_its_first_write(code, case)
+    program, token = await suspended_in_its_first_write(code, case)
     assert not await Lock(case.bystander, "/stock-lock").acquire(blocking=False)
     assert program.remaining_reports() == []
     case.is_reachable = True
     assert await program.ending is None
-    assert program.remaining_reports() == writes_with(0)[1:]
+    assert program.remaining_reports() == writes_with(token)[1:]
     assert await case.bystander.get_children("/stock-lock") == []
 
 
 async def kazoo_stops_when_lost(code: str, case: Case) -> None:
-    program = await suspended_in_its_first_write(code, case)
+    program, _ = await suspended_in_its_first_write(code, case)
     (session,) = {(each.session, each.password) for each in case.connections if each.has_sent_requests}
     async with connect(case.servers.leader, timeout=600, client_id=session):
         pass  # Closing the session ends it, as its timeout would.
@@ -265,7 +285,13 @@ async def kazoo_gives_up_waiting(code: str, case: Case) -> None:
 @pytest.mark.soak(in_ci=["apache-pages", "ours-zh"], covering="each kind of server, and each edition")
 @pytest.mark.parametrize("edition", LANGUAGES)
 def test_the_kazoo_lock_does_what_its_page_says(servers: RelayedEnsemble, edition: str) -> None:
-    for scenario in (kazoo_tokens_rise, kazoo_pauses_while_suspended, kazoo_stops_when_lost, kazoo_gives_up_waiting):
+    for scenario in (
+        kazoo_works_twice_in_one_process,
+        kazoo_tokens_rise_under_a_container,
+        kazoo_pauses_while_suspended,
+        kazoo_stops_when_lost,
+        kazoo_gives_up_waiting,
+    ):
         play(Case(servers, fault=None), partial(scenario, kazoo_listing(edition)))
 
 
@@ -282,8 +308,7 @@ def test_the_kazoo_lock_survives_a_fault_or_waits_for_itself(servers: RelayedEns
         if case.watched:  # Nobody else is in line. Don't wait for the program's timeout.
             waited.append(case)
             await case.bystander.delete(case.watched[0])
-        assert await program.ending is None
-        assert program.remaining_reports() == writes_with(token=len(case.watched))
+        await token_of_a_whole_run(program)
         assert await case.bystander.get_children("/stock-lock") == []
 
     cases = strike_each_request(servers, Fault[fault], scenario)
