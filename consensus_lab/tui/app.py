@@ -374,7 +374,8 @@ class SteppingApp(KeysInOrder):
         """Return the place of the lesson that the learner has picked there, if any. Raises BadInput."""
         from consensus_lab.tui.steps.child_commands import run_own_system
 
-        return self._lend_terminal(partial(run_own_system, system, self.progress.folders), system.command)
+        # The system's own command would have to name each of the learner's files, which the start page finds itself.
+        return self._lend_terminal(partial(run_own_system, system, self.progress.folders), ["play"])
 
     def _lend_terminal(self, run: Callable[[], Place | None], words: Sequence[str]) -> Place | None:
         """Call `run` while the screen is suspended. Raises BadInput, with the command `words` if it has no terminal."""

@@ -11,9 +11,11 @@ from consensus_lab.cli.learn import unit_or_workbooks
 from consensus_lab.cli.learn_session import LearnSession
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.grading.workbook import Workbook, start
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.methods import is_unwritten, method_in, starting_method, with_method
+from consensus_lab.steps.path import stops
 from consensus_lab.steps.preferences import Preferences
 from consensus_lab.steps.units import listed_units, unit_named
 from consensus_lab.tui.board.start import StartPage
@@ -119,6 +121,18 @@ async def test_the_search_finds_a_step_and_a_story_leads_back_to_it() -> None:
         assert "esc: back to the steps" in screen_text(app)
         await typed(app, pilot, "escape")
         assert app.screen.walk.step.name == "paused-holder"
+
+
+@pytest.mark.long
+@on_screen
+async def test_without_a_terminal_real_servers_name_the_command_that_finds_the_learners_work() -> None:
+    """The screen of these tests cannot be suspended, just like that of `play --web`."""
+    systems = [stop.own_system for stop in stops() if stop.own_system]
+    assert systems
+    async with running(open_session(), (80, 24), view="start") as (app, _):
+        for system in systems:
+            with pytest.raises(BadInput, match=r"needs a terminal: consensus-lab play$"):
+                app.run_own_system(system)
 
 
 def test_a_name_means_a_folder_before_a_unit_and_a_unit_before_a_lesson():
