@@ -56,7 +56,7 @@ class _OwnBoard(LiveStory):
 def first_picture(workbook: Workbook, number: int) -> Json:
     """Return the free board that runs the exercise with this number, before anything has happened, for the player."""
     board = own_board(workbook.runnable(), workbook.lesson.exercise(number), may_be_unwritten=True)
-    notice = notice_of_missing_rules(workbook.text)
+    notice = notice_of_missing_rules(workbook.lesson, workbook.text)
     return with_prints(board.perform()) | {"step": 0, "title": board.title, "notice": notice}
 
 

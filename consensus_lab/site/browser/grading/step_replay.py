@@ -13,6 +13,7 @@ from consensus_lab.grading.exercise_text import (
     set_aside_broken,
     with_needs_of,
 )
+from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
 from consensus_lab.site.browser.lesson_boards import exported_run
@@ -21,6 +22,7 @@ from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.methods import blocking_flaw, hand_in_notice, missing_def_advice
 from consensus_lab.steps.own_rules import FILE, class_in_role, own_board, parts_of
 from consensus_lab.steps.replay import Unrepeatable, replay, story_of
+from consensus_lab.work.written import rule_names
 
 
 def with_imports(workbook: Workbook, exercise: str) -> dict[str, str]:
@@ -74,7 +76,7 @@ def simulated(workbook: Workbook, story: str, rendition: Rendition | None = None
     lesson = workbook.lesson
     text = workbook.text
     workbook.exercise.write_text(set_aside_broken(text).text, encoding="utf-8")
-    notice = notice_of_missing_rules(text)
+    notice = notice_of_missing_rules(lesson, text)
 
     code = ExerciseCode(lesson, text)
     parts = [part for part in parts_of(lesson) if code.written_rules(part.exercise.name)]
@@ -91,7 +93,7 @@ def simulated(workbook: Workbook, story: str, rendition: Rendition | None = None
     return exported_run(run.deck, rendition=rendition) | words
 
 
-def notice_of_missing_rules(text: str) -> str:
+def notice_of_missing_rules(lesson: Lesson, text: str) -> str:
     """Return a sentence on the half-written code that a run leaves out, or "" if there is none."""
-    names = tr(", ").join(set_aside_broken(text).lost)
+    names = rule_names(lesson, list(set_aside_broken(text).lost))
     return tr("Your {names} is left out, because Python cannot run it yet.", names=names) if names else ""

@@ -8,10 +8,11 @@
   /** @typedef {{why: string, time: number, exercise?: string, files: Record<string, string>, text: string}} Version */
 
   /** @param {Version} version */
-  function titleOf({ why, exercise, time }) {
+  function titleOf({ why, exercise, time, files, text }) {
+    const isWholeFile = text === files["exercise.py"];
     /** @type {Record<string, string>} */
     const reasons = {
-      passed: lab.tr("{exercise} passed", { exercise }),
+      passed: isWholeFile ? lab.tr("{exercise} passed", { exercise }) : lab.tr("Passed its tests"), // A step shows no class.
       conflict: lab.tr("Written in two tabs at once"),
       damaged: lab.tr("A damaged record"),
       open: lab.tr("Before a file was opened"),

@@ -99,7 +99,9 @@ def test_the_board_the_site_the_servers_and_fill_agree(tmp_path: Path, file: str
     if isinstance(expected, str):
         assert on_board == on_site == expected
     else:
-        assert on_board == expected == {rule.name for rule in RULES if rule.name in on_site}
+        used, _, left_out = on_site.partition("other rules.")
+        assert on_board == expected == {rule.name for rule in RULES if rule.name in used}
+        assert "NumberingLeader" not in left_out, "a step's editor shows the rule, but not its class"
         ensemble = write(tmp_path, "forward")
         fill_in(ensemble, [book])
         assert ('"NumberingLeader"' in ensemble.text) == ("next_epoch" in expected)
