@@ -20,6 +20,7 @@ from consensus_lab.scenarios.catalogue import RECIPE
 from consensus_lab.scenarios.descriptor import descriptor_of
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.sim import Submit
+from consensus_lab.sim.conditions import Conditions
 from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.handed_out import missing_for_students
 from consensus_lab.steps.methods import starting_method, with_method
@@ -74,7 +75,9 @@ def _problems_of_runs(lesson: Lesson, step: Step, *, searches: bool) -> Iterator
 
 def _problems_of_story(step: Step) -> Iterator[str]:
     story = story_of(step.story)
-    does_harm = bool(story.violations) or misses_goal(story.end, step.goal)
+    # A livelock lasts only as long as the story's timing does. Its random faults must not go on, however.
+    timing = Conditions(latency=story.scenario.conditions.latency, disk=story.scenario.conditions.disk)
+    does_harm = bool(story.violations) or misses_goal(story.end, step.goal, timing)
     if step.harmless and does_harm:
         yield f"the story {step.story} does harm, although the step says harmless = true"
     if not step.harmless and not does_harm:

@@ -9,6 +9,7 @@ from consensus_lab.kernel.trace import MICROSECOND
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.claims import BadClaim, Claim, read_claim
 from consensus_lab.sim import World, WorldStep
+from consensus_lab.sim.conditions import CALM, Conditions
 from consensus_lab.sim.moves import StartHeartbeats
 from consensus_lab.sim.pickers import Seeded, steps_of
 
@@ -18,22 +19,22 @@ MOST_STEPS = 5_000
 """If a run takes this many steps before that time is up, it is not judged, and so does not count as stalled."""
 
 
-def calm_steps(world: World) -> Iterator[WorldStep]:
+def calm_steps(world: World, conditions: Conditions = CALM) -> Iterator[WorldStep]:
     """Continue a run without new faults, repairs or requests. The heartbeats that a story leaves out are sent, too."""
     world = replace(world, requests=())
     if world.cast.heartbeats and world.refusal(StartHeartbeats()) is None:
         step = world.step(StartHeartbeats())
         yield step
         world = step.world
-    yield from steps_of(world, Seeded(1), steps=MOST_STEPS)
+    yield from steps_of(world, Seeded(1, conditions), steps=MOST_STEPS)
 
 
-def reaches(goal: Claim, world: World) -> bool | None:
+def reaches(goal: Claim, world: World, conditions: Conditions = CALM) -> bool | None:
     """Whether the goal holds now or within PATIENCE seconds of a calm run. None if that takes too many steps."""
     if goal.holds(world):
         return True
     deadline = world.now + PATIENCE * MICROSECOND  # MICROSECOND is the number of microseconds in a second
-    for count, step in enumerate(calm_steps(world), 1):
+    for count, step in enumerate(calm_steps(world, conditions), 1):
         if step.now > deadline:
             return False
         if goal.holds(step.world):
@@ -43,9 +44,9 @@ def reaches(goal: Claim, world: World) -> bool | None:
     return False
 
 
-def misses_goal(world: World, goal: str) -> bool:
+def misses_goal(world: World, goal: str, conditions: Conditions = CALM) -> bool:
     """Whether a run that ends in this world has stalled. An empty goal is never missed. Raises BadInput."""
     try:
-        return bool(goal) and reaches(read_claim(goal), world) is False
+        return bool(goal) and reaches(read_claim(goal), world, conditions) is False
     except BadClaim as error:
         raise BadInput(f"the goal {goal!r} cannot be checked: {error}") from None

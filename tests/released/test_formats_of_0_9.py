@@ -1,6 +1,7 @@
 """A file of each format that 0.9.0 offered anew opens whole. That release's own code has written them all."""
 
 import json
+import shutil
 import zipfile
 from pathlib import Path
 
@@ -8,6 +9,12 @@ import pytest
 
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.scenarios.scenario import load_scenario
+from consensus_lab.steps.preferences import Preferences
+from consensus_lab.steps.units import unit_named
+from consensus_lab.tui.board.path_picture import BEGUN, DONE
+from consensus_lab.tui.steps import PREFIX
+from consensus_lab.tui.steps.entries import path_map
+from consensus_lab.tui.steps.progress import ENDING, Place, Progress
 from consensus_lab.work.assignments import Assignment
 from consensus_lab.work.reader import opened
 from tests.cli.test_commands import invoke
@@ -49,3 +56,42 @@ def test_the_units_keep_their_points(tmp_path: Path, monkeypatch: pytest.MonkeyP
     monkeypatch.chdir(tmp_path)
     invoke("grade", str(PACK), "--path", "--json", "report.json")
     assert json.loads(Path("report.json").read_bytes())["units"] == PATH["units"]
+
+
+# -- someone who had finished Paxos before it got its step on livelock -------------------------------------------------
+
+PAXOS = unit_named("paxos")
+
+
+@pytest.fixture
+def progress(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Progress:
+    work = shutil.copytree(STORED / PAXOS.name, tmp_path / "last" / "term" / PAXOS.name)
+    settings = json.loads((STORED / "screen.json").read_bytes())
+    settings["work"][PAXOS.name] = str(work / "exercise.py")
+    (tmp_path / "screen.json").write_text(json.dumps(settings), "utf-8")
+    monkeypatch.chdir(tmp_path)
+    return Progress(Preferences(tmp_path / "screen.json"))
+
+
+def test_a_finished_unit_keeps_its_mark_and_shows_its_new_step_as_unread(progress: Progress):
+    assert progress.statuses(PAXOS.main)[-2:] == ["written", "new"]
+    assert path_map(progress).rows[PREFIX + PAXOS.name].mark == DONE
+
+
+def test_every_way_to_continue_a_finished_unit_still_leads_to_its_ending(progress: Progress):
+    (lesson,) = PAXOS.lessons
+    ending = Place(lesson, ENDING)
+    assert progress.next_place() == ending
+
+    progress.visit(Place(find_lesson("election"), "a-missing-write"))
+    assert progress.place_in(PAXOS) == progress.place_in_lesson(lesson) == ending
+
+    progress.continue_in([progress.folders.open(lesson)], export=None)
+    assert progress.next_place() == ending
+
+
+def test_a_unit_is_open_again_when_a_rule_has_changed(progress: Progress):
+    book = progress.folders.open(PAXOS.lessons[0])
+    book.write(book.text.replace("ctx.force(accept)", "pass"))
+    assert path_map(progress).rows[PREFIX + PAXOS.name].mark == BEGUN
+    assert [step.name for _, step in progress.open_steps(PAXOS.main)] == ["keep-the-promise", "livelock"]

@@ -1,5 +1,6 @@
 """The home page: the tour, the paths, and the map with the reader's progress. Also the cluster of the second path."""
 
+import json
 import re
 from collections import defaultdict
 
@@ -18,6 +19,7 @@ from consensus_lab.site.page_frame import closing
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.units import has_steps, unit_named
 from tests.board.svg.reading import Reading
+from tests.conftest import REPO
 from tests.patience import PATIENCE
 from tests.site.conftest import look
 from tests.site.waiting import until
@@ -221,6 +223,19 @@ def test_the_main_button_continues_after_the_rules_that_have_passed(newcomer, ad
     assert after_passing("zab") == ("Continue: Your ZooKeeper", "zab.html#run-my-zookeeper")
     newcomer.execute_script("ConsensusLab.course.noteWork({ unit: '01_two_phase_commit' })")
     assert after_passing("zab")[1] == "three-phase-commit.html", "it follows the last work, and not the furthest"
+
+
+def test_whoever_had_finished_paxos_before_its_step_on_livelock_has_still_finished_it(newcomer, address):
+    lesson = find_lesson("paxos")
+    read = json.loads((REPO / "tests/released/0.9.0/screen.json").read_bytes())["read"]
+    earlier_steps = [steps_of(lesson).named(key.partition("/")[2]) for key in read]
+    assert steps_of(lesson).main[-1] not in earlier_steps
+    opened(newcomer, address + "index.html")
+    newcomer.execute_script("ConsensusLab.course.noteWork({ unit: arguments[0] })", lesson.name)
+    store_passes(newcomer, lesson.name, [step.exercise for step in earlier_steps])
+    assert newcomer.find_elements(By.CSS_SELECTOR, ".map .course-ticked[href='paxos.html']")
+    assert in_menu(newcomer, ".course-ticked") == ["paxos"]
+    assert newcomer.find_element(By.CSS_SELECTOR, ".home-continue").get_dom_attribute("href") == "election.html"
 
 
 def test_a_protocols_chapter_links_to_its_playground():

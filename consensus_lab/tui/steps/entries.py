@@ -177,11 +177,7 @@ def _row_with_steps(unit: Unit, progress: Progress) -> StartRow:
     # Like the heading of a step, the row leaves out "Going further", so that the main way can be completed.
     main = unit.main or unit.all
     statuses = progress.statuses(main)
-    open_steps = [
-        step
-        for (_, step), status in zip(main, statuses, strict=True)
-        if status == "new" or (step.exercise and status != "written")
-    ]
+    open_steps = [step for _, step in progress.open_steps(main)]
     if set(statuses) <= {"new"}:
         mark, status = NOT_BEGUN, counted(len(main), "step")
     else:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from itertools import dropwhile
+from itertools import compress, dropwhile
 from pathlib import Path
 from typing import Literal, NamedTuple
 
@@ -71,6 +71,21 @@ class Progress:
                 statuses.append("read" if each.key in read else "new")
         return statuses
 
+    def open_steps(self, main: Sequence[LessonStep]) -> list[LessonStep]:
+        """Which of a unit's main steps are still to do. The unit is finished if there are none.
+
+        The steps after the last exercise keep nobody from finishing, so a release can add one and take no mark away.
+        The site has the same rule, in `site/pages/player/progress.js`.
+        """
+        is_open = [
+            status != "written" if step.exercise else status == "new"
+            for (_, step), status in zip(main, self.statuses(main), strict=True)
+        ]
+        last_exercise = max((index for index, each in enumerate(main) if each.step.exercise), default=len(main))
+        if not any(is_open[: last_exercise + 1]):
+            return []
+        return list(compress(main, is_open))
+
     def mark_read(self, lesson: Lesson, step: Step) -> None:
         self._preferences.remember("read", sorted(self._read | {LessonStep(lesson, step).key}))
 
@@ -134,20 +149,15 @@ class Progress:
         # Watching a story leaves no trace in the work, so the steps before the last begun one count as read.
         last = max((index for index, each in enumerate(unit.main) if is_begun(each)), default=0)
         self._preferences.remember("read", sorted(self._read | {each.key for each in unit.main[: last + 1]}))
-        self.visit(self._first_open(unit.main[last:]) or Place.of_unit(unit, ENDING))
-
-    def _first_open(self, steps: Sequence[LessonStep]) -> Place | None:
-        for (lesson, step), status in zip(steps, self.statuses(steps), strict=True):
-            if status == "new" or (step.exercise and status != "written"):
-                return Place(lesson, step.name)
-        return None
+        ahead = [each for each in self.open_steps(unit.main) if each in unit.main[last:]]
+        self.visit(_place_of_first(ahead) or Place.of_unit(unit, ENDING))
 
     def place_in(self, unit: Unit) -> Place:
         """Where to continue a unit: where the learner has left it, or at its first open step. Raises BadInput."""
         last = self.last_place
         if last is not None and last.step != CONTENTS and last.unit == unit:
             return last
-        return self._first_open(unit.main) or Place.of_unit(unit, ENDING)
+        return _place_of_first(self.open_steps(unit.main)) or Place.of_unit(unit, ENDING)
 
     def place_in_lesson(self, lesson: Lesson) -> Place:
         """The same for a lesson, whose steps may be in several units. Raises BadInput."""
@@ -157,8 +167,8 @@ class Progress:
         its_units = units_with(lesson)
         if not its_units:
             return Place(lesson)
-        steps = [each for unit in its_units for each in unit.main if each.lesson == lesson]
-        return self._first_open(steps) or Place.of_unit(its_units[-1], ENDING)
+        steps = [each for unit in its_units for each in self.open_steps(unit.main) if each.lesson == lesson]
+        return _place_of_first(steps) or Place.of_unit(its_units[-1], ENDING)
 
     def next_place(self) -> Place | None:
         """Where to continue: at the last place, or on the path. None if there is no lesson. Raises BadInput."""
@@ -181,8 +191,8 @@ class Progress:
             return None
         later = dropwhile(lambda stop: all(each.lesson != lesson.name for each in stop.projects), stops())
         names = [stop.unit for stop in later][1:]
-        open_steps = (self._first_open(unit.main) for unit in path_units() if unit.name in names)
-        return next(filter(None, open_steps), None)
+        places = (_place_of_first(self.open_steps(unit.main)) for unit in path_units() if unit.name in names)
+        return next(filter(None, places), None)
 
     def _own_path(self) -> list[Unit]:
         """The path from its second entrance on, if all of the learner's work is there. Otherwise the whole path."""
@@ -203,6 +213,10 @@ class Progress:
         if book is None or not book.is_finished or following is None:
             return lesson
         return self._first_unfinished(for_learner(following))
+
+
+def _place_of_first(steps: Sequence[LessonStep]) -> Place | None:
+    return Place(steps[0].lesson, steps[0].step.name) if steps else None
 
 
 def learners_units() -> list[Unit]:

@@ -62,6 +62,7 @@
       return unit.tasks.findIndex(([lesson, , exercise], index) => {
         if (exercise) return !this.#hasPassed(lesson, exercise);
         // Merely watching a step leaves no record, so it counts once the reader has reached the last exercise or gone on.
+        // `Progress.open_steps` in the terminal agrees that the steps after the last exercise keep nobody from finishing.
         const rest = unit.tasks.slice(index);
         return rest.some(([, , laterExercise]) => laterExercise) && !rest.some((later) => this.#hasTried(later));
       });
