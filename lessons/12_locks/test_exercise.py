@@ -138,7 +138,7 @@ class TestSturdyLock:
         note = tr(
             "If two tasks share a client, one can take the other's node for its own, "
             "and then both hold the lock. Begin the node's name with "
-            "self.zk.new_name(), which differs in each call."
+            "self.zk.new_name(), which differs in each call, and look for that name."
         )
         with for_a_note(note):
             keeps_in_each(
