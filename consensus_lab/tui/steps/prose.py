@@ -92,7 +92,7 @@ def _cells(row: str) -> list[str]:
 
 def _aligned(header: list[str], body: list[list[str]]) -> list[Line]:
     """One line for each row of a table, however long that makes it."""
-    rows = [[_marked_up(cell, "ink", bold=True) for cell in header]]
+    rows = [[_marked_up(cell, "ink", bold=True) for cell in header]] if any(header) else []
     for cells in body:
         rows.append([_marked_up(cell, "ink", bold=False) for cell in cells])
     lines = [[Span(" " * MARGIN)] for _ in rows]

@@ -185,5 +185,11 @@ def test_markdown_loses_its_markup_but_none_of_its_words():
         "```\nif a:\n    b\n```",
     ]
     text = "\n\n".join(blocks)
-    expected = [" A b c*d", "", " • one link two", "", " • a | b: c", "", "   if a:", "       b"]
+    expected = [" A b c*d", "", " • one link two", "", "    a | b   c", "", "   if a:", "       b"]
     assert prose(text, 40).plain().split("\n") == expected
+
+
+def test_a_table_that_is_too_wide_becomes_a_list():
+    table = "| call | result |\n|--|--|\n| `exists(path)` | the node's stat |"
+    assert prose(table, 40).plain().split("\n") == ["    call           result", "    exists(path)   the node's stat"]
+    assert prose(table, 33).plain().split() == ["•", "exists(path):", "the", "node's", "stat"]
