@@ -111,6 +111,7 @@ class Workbook:
     #   points       by exercise: the points that it earned when it was last graded, if all of its tests ran
     #   failed       by exercise: a checksum of the code with which it failed when it was last graded
     #   differences  by exercise: the lines that say where it first acted differently from the library's solution
+    #   shortcomings by exercise: the notes with which it passed when it was last graded (see `grading.for_a_note`)
     #   judged       by exercise: how many runs, cases and faults its tests have played (see `grading.judged`)
     #
     # A file that a newer version has written is left as it is, and so is one that cannot be replaced. If the file is
@@ -198,6 +199,7 @@ class Workbook:
         passed = (self.once_passed - decided) | set(report.passed)
         entries["passed"] = [exercise.name for exercise in self.lesson.exercises if exercise.name in passed]
         entries["differences"] = old_values("differences") | _differences_in(report)
+        entries["shortcomings"] = old_values("shortcomings") | report.shortcomings
         entries["judged"] = old_values("judged") | report.judged
         return self.remember(**entries)
 
@@ -237,6 +239,13 @@ class Workbook:
         if not self.once_passed:
             return frozenset()
         return frozenset(name for name, verdict in self.verdicts.items() if verdict == "passed")
+
+    @property
+    def shortcomings(self) -> dict[str, tuple[str, ...]]:
+        """What the exercises that have passed still lack for real use. A note holds only as long as its pass does."""
+        stored = self.progress.get("shortcomings", {})
+        passed = self.passed if stored else frozenset()
+        return {name: tuple(notes) for name, notes in stored.items() if notes and name in passed}
 
     @property
     def once_passed(self) -> frozenset[str]:
@@ -679,7 +688,7 @@ def _is_valid_entry(name: str, value: object) -> bool:
             return isinstance(value, dict) and all(_is_dict_of_counts(counts) for counts in value.values())
         case "versions" | "failed":
             return isinstance(value, dict) and all(isinstance(checksum, str) for checksum in value.values())
-        case "differences":
+        case "differences" | "shortcomings":
             return isinstance(value, dict) and all(_is_list_of_strings(lines) for lines in value.values())
     return True
 

@@ -83,11 +83,17 @@ def files_of_record(lesson: str, record: Record) -> Files:
         "versions": {name: marks[name]["version"] for name in passed},
         "points": {name: earned for name, earned in points.items() if isinstance(earned, int | float)},
         "failed": {name: mark["version"] for name, mark in marks.items() if name not in passed},
+        "shortcomings": _shortcomings_in(marks),
         "hints": {name: count for name, count in hints.items() if isinstance(count, int)}
         if isinstance(hints, dict)
         else {},
     }
     return files | {PROGRESS: json.dumps(progress).encode()}
+
+
+def _shortcomings_in(marks: Mapping[str, Record]) -> dict[str, list[str]]:
+    notes = {name: mark.get("shortcomings") for name, mark in marks.items()}
+    return {name: list(map(str, sentences)) for name, sentences in notes.items() if isinstance(sentences, list)}
 
 
 def write_files(files: Files, folder: Path) -> None:

@@ -115,7 +115,7 @@
 
     fillIn(text, earlier) { return this.#onFiles("filled", { files: { "exercise.py": text }, earlier }); }
 
-    folder(files, { passed = [], hints = {}, versions = {} } = {}) { return this.#onFiles("folder", { files, passed, hints, versions }).then(zipped); }
+    folder(files, { passed = [], hints = {}, versions = {}, shortcomings = {} } = {}) { return this.#onFiles("folder", { files, passed, hints, versions, shortcomings }).then(zipped); }
 
     pack(files, { student, passed = [], marks = {} }) { return this.#onFiles("packed", { files, student, passed, marks }).then(zipped); }
 

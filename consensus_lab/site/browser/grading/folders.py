@@ -61,13 +61,20 @@ def filled(workbook: Workbook, earlier: dict[str, str]) -> Json:
     return filler(workbook.lesson, workbook.text, files)._asdict()
 
 
-def folder(workbook: Workbook, passed: Sequence[str], hints: dict[str, int], versions: dict[str, str]) -> Json:
+def folder(
+    workbook: Workbook,
+    passed: Sequence[str],
+    hints: dict[str, int],
+    versions: dict[str, str],
+    shortcomings: dict[str, list[str]] | None = None,
+) -> Json:
     """Return a zip of the student's folder for download, with the progress that the page has stored.
 
     `passed` names the passed exercises, and `hints` counts the opened hints. `versions` identifies the code with
-    which each exercise has passed.
+    which each exercise has passed, and `shortcomings` has the notes on those passes.
     """
-    workbook.remember(passed=list(passed), hints=hints, versions=workbook.versions | versions)
+    versions = workbook.versions | versions
+    workbook.remember(passed=list(passed), hints=hints, versions=versions, shortcomings=shortcomings or {})
     student_folder = workbook.exercise.parent
     buffer = io.BytesIO()
     with zipfile.ZipFile(buffer, "w", zipfile.ZIP_DEFLATED) as archive:

@@ -74,11 +74,14 @@ def merged_record(facts: Json, ours: Json, theirs: Json) -> Json:
 def _side_of(book: Workbook, files: Texts) -> Json:
     """Describe a lesson's folder as the browser would."""
     versions = book.versions
-    marks = {}
+    shortcomings = book.shortcomings
+    marks: Json = {}
     for name, (passed, points) in Copy.of(book).verdicts.items():
         marks[name] = {"passed": passed, "written": not passed, "earned": points or 0, "version": versions[name]}
         if points is None:
             marks[name]["partial"] = True
+        if name in shortcomings:
+            marks[name]["shortcomings"] = list(shortcomings[name])
     own_files = {name: text for name, text in files.items() if name not in book.lesson.modules}
     return {"files": own_files, "marks": marks, "oncePassed": book.once_passed, "hints": book.progress.get("hints", {})}
 
