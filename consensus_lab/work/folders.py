@@ -12,7 +12,7 @@ from itertools import chain, count
 from pathlib import Path
 from uuid import uuid4
 
-from consensus_lab.grading.lessons import DEFINED, HOMES, SOLUTIONS, Lesson, named_in
+from consensus_lab.grading.lessons import DEFINED, HOMES, SOLUTIONS, Lesson, lessons, named_in
 from consensus_lab.grading.projects.used_files import own_modules
 from consensus_lab.grading.workbook import ORIGINAL, PRIVATE, Workbook, local_copy, start, writing
 from consensus_lab.language.bad_input import BadInput
@@ -102,6 +102,11 @@ class Folders:
         written = (file for file in files if not _is_blank(lesson, file))
         writable = (file for file in files if is_writable(file))
         return Workbook(lesson, next(chain(written, writable, files)))
+
+    def files_of_lessons(self) -> list[str]:
+        """The absolute paths of the learner's files for the built-in lessons, without the projects."""
+        books = [self.find(lesson) for lesson in lessons() if not lesson.is_project]
+        return [os.path.abspath(book.exercise) for book in books if book is not None]
 
     def open(self, lesson: Lesson) -> Workbook:
         """The learner's copy of a lesson, which is created if necessary. Raises BadInput."""

@@ -513,13 +513,18 @@ ensemble_options = together(
     ),
     peer_option,
     click.option(
+        "--mine",
+        is_flag=True,
+        help="Run the rules of all lessons that you have begun on this computer, wherever their folders are.",
+    ),
+    click.option(
         "--log",
         metavar="FILE.py:CLASS",
         help="Replicate writes with this log instead of the library's ZAB. Give a class like the one in project 21, "
         "or a protocol such as multi-paxos.",
     ),
 )
-"""The options of `zk show` and `zk ensemble`. Apart from --peer, they are the parameters of `_ensemble`."""
+"""The options of `zk show` and `zk ensemble`. Apart from --peer and --mine, they are the parameters of `_ensemble`."""
 
 
 @command.subcommand(
@@ -527,6 +532,7 @@ ensemble_options = together(
     "zk show",
     "zk show --guided --peer 06_zab",
     "zk show --lock --peer 12_locks",
+    "zk show --whole --mine",
     "zk show --peer 06_zab",
     "zk show --log multi-paxos",
 )
@@ -541,8 +547,15 @@ ensemble_options = together(
     is_flag=True,
     help="Like --guided, but real clients compete for your lock from lesson 12. Name your work with --peer.",
 )
+@click.option(
+    "--whole",
+    is_flag=True,
+    help="The end of the course: your lock runs on your servers, while their leader and its holder are killed.",
+)
 @click.option("--choice-file", type=PATH, hidden=True)  # The steps read from it which lesson to open afterwards.
-def show(peers: tuple[str, ...], guided: bool, lock: bool, choice_file: Path | None, **options: Any) -> None:
+def show(
+    peers: tuple[str, ...], mine: bool, guided: bool, lock: bool, whole: bool, choice_file: Path | None, **options: Any
+) -> None:
     """Start real servers and watch them on the board, all in this terminal.
 
     At the prompt, you can type `zk shell` requests such as `create /pizza hot`, and `zk ensemble` faults such as `kill
@@ -557,8 +570,11 @@ def show(peers: tuple[str, ...], guided: bool, lock: bool, choice_file: Path | N
         fail("zk show needs a terminal; without one, use 'consensus-lab zk ensemble'", ExitCode.BAD_INPUT)
     if options["size"] + options["observers"] == 1:
         raise BadInput("a standalone server sends no messages for the board to show: use --size 2 or more")
-    if guided or lock:
-        _show_guided(peers, choice_file, options, with_lock=lock)
+    is_unnamed = not (peers or mine or choice_file)
+    peers = _with_own_work(peers) if mine else peers
+    if guided or lock or whole:
+        option = "--whole" if whole else "--lock" if lock else "--guided"
+        _show_guided(option, peers, choice_file, options, is_unnamed=is_unnamed)
         return
     own = _own_rules(peers) if peers else None
     with _ensemble(own=own, **options) as local:
@@ -571,25 +587,50 @@ def show(peers: tuple[str, ...], guided: bool, lock: bool, choice_file: Path | N
             click.echo("shutting down all servers")
 
 
-def _show_guided(peers: tuple[str, ...], choice_file: Path | None, options: dict[str, Any], *, with_lock: bool) -> None:
+def _show_guided(
+    option: str, peers: tuple[str, ...], choice_file: Path | None, options: dict[str, Any], *, is_unnamed: bool
+) -> None:
+    """Lead through the visit that an option such as --lock stands for."""
     from consensus_lab.zookeeper.teaching.own_server.own_lock import lock_in
     from consensus_lab.zookeeper.teaching.visit.opening import open_lesson, visit
 
     if options["size"] != 3 or options["observers"] or options["log"] is not None:
-        option = "--lock" if with_lock else "--guided"
         raise BadInput(f"{option} needs three servers that run ZAB: leave out --size, --observers and --log")
     if not _is_given("port"):
         options["port"] = None  # any free ports
     own = _own_rules(peers)
-    lock = lock_in(peers) if with_lock else None
+    own.is_unnamed = is_unnamed
+    lock = None if option == "--guided" else lock_in(peers)
     _name_files(own, lock)
+    keep_command = _ensemble_command(peers) if option == "--whole" else ""
     with _ensemble(own=own, **options) as local, exit_on(ServeError):
-        local.follows_requests = not with_lock
+        local.follows_requests = lock is None
         local.prepare()
         click.echo(tr("Your three servers are starting …"))
-        lesson, exercise = visit(local, own, lock)
+        lesson, exercise = visit(local, own, lock, keep_command=keep_command)
     if lesson:
         open_lesson(lesson, exercise, choice_file)
+
+
+def _own_files() -> tuple[str, ...]:
+    from consensus_lab.work.folders import Folders
+
+    return tuple(Folders.of_user().files_of_lessons())
+
+
+def _with_own_work(peers: tuple[str, ...]) -> tuple[str, ...]:
+    """The files that --mine stands for, and then those of --peer, which take precedence. Raises BadInput."""
+    own_files = _own_files()
+    if not own_files:
+        raise BadInput("--mine has found no lesson that you have begun here: name a folder or an export with --peer")
+    return (*own_files, *peers)
+
+
+def _ensemble_command(peers: tuple[str, ...]) -> str:
+    """The command that runs servers on the same rules without a screen."""
+    if peers and peers == _own_files():
+        return "consensus-lab zk ensemble --mine"
+    return " ".join(["consensus-lab zk ensemble", *(f"--peer {shell_word(peer)}" for peer in peers)])
 
 
 def _abbreviated(connect_string: str) -> str:
@@ -604,6 +645,7 @@ def _abbreviated(connect_string: str) -> str:
     "Run several servers on this machine, without a board.",
     "zk ensemble",
     "zk ensemble --size 5 --observers 1",
+    "zk ensemble --mine",
     "zk ensemble --peer 06_zab --peer 08_watches",
     "zk ensemble --peer my_zab.py:CommittingLeader",
     "zk ensemble --trace class.trace",
@@ -617,7 +659,7 @@ def _abbreviated(connect_string: str) -> str:
     help="Do not record what the servers do. This prevents `play --attach` from following them.",
 )
 @click.option("--requests", is_flag=True, help="Record each request's path through the servers, for `zk follow`.")
-def ensemble(no_record: bool, requests: bool, peers: tuple[str, ...], **options: Any) -> None:
+def ensemble(no_record: bool, requests: bool, peers: tuple[str, ...], mine: bool, **options: Any) -> None:
     """Run a whole ensemble on this machine, with one process per server, for a class or to try out a program.
 
     The command prints the client address and the leader. To inject a fault, type one of the commands below and press
@@ -635,6 +677,7 @@ def ensemble(no_record: bool, requests: bool, peers: tuple[str, ...], **options:
 
     if no_record and options["trace"] is not None:
         raise BadInput("--trace needs the servers' recordings: leave out --no-record or --trace")
+    peers = _with_own_work(peers) if mine else peers
     own = _own_rules(peers, is_standalone=options["size"] + options["observers"] == 1) if peers else None
     with _ensemble(own=own, **options) as local:
         local.records = not no_record
@@ -683,7 +726,8 @@ def _ensemble(
         from consensus_lab.zookeeper.serve.on_log.ensemble import LogEnsemble
         from consensus_lab.zookeeper.serve.on_log.main import load_log
 
-        only_for_zab = {"--peer": own, "--observers": observers, "--trace": trace, "--size 1": size == 1}
+        rules_option = "--mine" if _is_given("mine") else "--peer"
+        only_for_zab = {rules_option: own, "--observers": observers, "--trace": trace, "--size 1": size == 1}
         conflicting = [option for option, value in only_for_zab.items() if value]
         if conflicting:
             named = " and ".join(conflicting)

@@ -50,28 +50,46 @@ def with_suspects(sentence: str, suspects: Sequence[WrittenRule]) -> str:
     return tr(advice, sentence=sentence, rules=names_of(doubtful))
 
 
-def has_failed(rule: str, own: OwnRules) -> bool:
-    return rule in own.written and own.written[rule].verdict == "failed"
+def has_known_flaw(rule: str, own: OwnRules) -> bool:
+    """Whether the tests have found a mistake in the learner's version of this rule. No page may then praise it."""
+    written = own.written.get(rule)
+    return written is not None and (written.verdict == "failed" or bool(written.shortcomings))
 
 
 def caveats(rule: str, own: OwnRules) -> list[str]:
     """The notes for a page on which this rule has done right, so that it doesn't contradict the rule's verdict."""
-    if not has_failed(rule, own):
+    if not has_known_flaw(rule, own):
         return []
-    return [tr("Your rule {rule} did no harm here, but it has failed its tests.", rule=f"{rule}()")]
+    shortcomings = own.written[rule].shortcomings
+    if not shortcomings:
+        return [tr("Your rule {rule} did no harm here, but it has failed its tests.", rule=f"{rule}()")]
+    sentence = "Your rule {rule} did no harm here, but it is not ready for real use. {note}"
+    return [tr(sentence, rule=f"{rule}()", note=shortcomings[0])]
 
 
 def disclaimer(rules: Iterable[WrittenRule], most_names: int = 4) -> str:
-    """A sentence for the end of a run, about the rules that have not passed their tests. Empty if all have."""
+    """The sentences for the end of a run, about the rules that are not sound. Empty if all are."""
+    rules = list(rules)
     doubtful = [rule for rule in rules if rule.verdict != "passed"]
     doubtful.sort(key=lambda rule: rule.verdict != "failed")
-    if not doubtful:
-        return ""
-    names = [rule.name for rule in doubtful[:most_names]]
-    if len(doubtful) > most_names:
-        names.append(tr("and {count} more", count=len(doubtful) - most_names))
-    sentence = "This visit does not vouch for your rules that have not passed their tests: {rules}."
-    return tr(sentence, rules=tr(", ").join(names))
+    sentences = []
+    if doubtful:
+        sentence = "This visit does not vouch for your rules that have not passed their tests: {rules}."
+        sentences.append(tr(sentence, rules=_first_names(doubtful, most_names)))
+    return " ".join([*sentences, *unready(rules)])
+
+
+def unready(rules: Iterable[WrittenRule]) -> list[str]:
+    """A sentence that names the rules which have passed with a note, if there are any."""
+    with_notes = [rule for rule in rules if rule.shortcomings]
+    return [tr("Not ready for real use: {rules}.", rules=names_of(with_notes))] if with_notes else []
+
+
+def _first_names(rules: Sequence[WrittenRule], most_names: int) -> str:
+    names = [rule.name for rule in rules[:most_names]]
+    if len(rules) > most_names:
+        names.append(tr("and {count} more", count=len(rules) - most_names))
+    return tr(", ").join(names)
 
 
 def summary_of(mishaps: Iterable[Mishap]) -> str:

@@ -12,7 +12,7 @@ from typing import NamedTuple
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Tone
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS
-from consensus_lab.zookeeper.teaching.own_server.blame import caveats, has_failed, whose
+from consensus_lab.zookeeper.teaching.own_server.blame import caveats, has_known_flaw, unready, whose
 from consensus_lab.zookeeper.teaching.own_server.written import OwnRules
 
 CLIENTS = ("c1", "c2", "c3", "c4")
@@ -77,7 +77,7 @@ def leader_killed(old: str, new: str, holder: str, waiter: str) -> Outcome:
 
 
 def reply_lost(own: OwnRules, client: str) -> Outcome:
-    if has_failed("stand_in_line", own):
+    if has_known_flaw("stand_in_line", own):
         sentence = tr(
             "A server created {client}'s ticket, and then closed the connection instead of replying. This time, "
             "{client} is in line exactly once.",
@@ -124,10 +124,11 @@ def released(own: OwnRules, old: str, new: str) -> Outcome:
         new=new,
     )
     doubtful = [rule.name for rule in own.written.values() if rule.verdict != "passed"]
-    if not doubtful:
-        return Outcome(sentence, "green")
-    note = "One run can miss a mistake, and these rules have not passed their tests: {rules}."
-    return Outcome(sentence, notes=[tr(note, rules=tr(", ").join(doubtful))])
+    notes = unready(own.written.values())
+    if doubtful:
+        note = "One run can miss a mistake, and these rules have not passed their tests: {rules}."
+        notes.insert(0, tr(note, rules=tr(", ").join(doubtful)))
+    return Outcome(sentence, "ink" if notes else "green", notes)
 
 
 def _credited(sentence: str, rule: str, own: OwnRules) -> Outcome:

@@ -128,7 +128,12 @@ LOCK_PARTS = (
 )
 """The parts of "Run my lock". They are described like a server's, but run in the clients and in their store."""
 
+LOCK = ServerPart(
+    "lock", "Lock", "lets one client in at a time", tuple(rule for part in LOCK_PARTS for rule in part.rules)
+)
+"""The same rules as one part, which the picture of the whole ZooKeeper has above the server."""
+
 GIVEN_LOCK_RULE = ServerRule("wait_until_gone", "12_locks", "ExclusiveLock")
 """Its step supplies this rule, so it is never listed as missing. A learner's own version still runs."""
 
-LOCK_RULES = (*(rule for part in LOCK_PARTS for rule in part.rules), GIVEN_LOCK_RULE)
+LOCK_RULES = (*LOCK.rules, GIVEN_LOCK_RULE)

@@ -57,15 +57,22 @@ MOST_STEPS = 2_000
 """This ends the same wait if a lock asks the servers again and again."""
 
 
-def played(book: Workbook, actions: Sequence[str], verdicts: Mapping[str, Verdict] | None = None) -> Json:
+def played(
+    book: Workbook,
+    actions: Sequence[str],
+    verdicts: Mapping[str, Verdict] | None = None,
+    shortcomings: Mapping[str, Sequence[str]] | None = None,
+) -> Json:
     """Return what follows from the last of these actions, or from the start. Raises BadInput.
 
-    `verdicts` are those that the page has stored, by the name of the exercise.
+    `verdicts` and `shortcomings` are those that the page has stored, by the name of the exercise.
     """
     own = OwnLock()
     own.add_workbook(book)
     for name, rule in own.written.items():
-        own.written[name] = rule._replace(verdict=(verdicts or {}).get(rule.exercise, rule.verdict))
+        verdict = (verdicts or {}).get(rule.exercise, rule.verdict)
+        notes = (shortcomings or {}).get(rule.exercise, rule.shortcomings)
+        own.written[name] = rule._replace(verdict=verdict, shortcomings=tuple(notes))
     run = LockRun(own)
     script = {
         "kill-holder": (tr("Kill the holder"), run.kill_holder),

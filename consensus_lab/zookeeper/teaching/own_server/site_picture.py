@@ -3,7 +3,7 @@
 from typing import Any
 
 from consensus_lab.language.sentences import translated
-from consensus_lab.zookeeper.teaching.own_server.parts import PARTS, REPEATED, ServerPart, ServerRule
+from consensus_lab.zookeeper.teaching.own_server.parts import LOCK, PARTS, REPEATED, ServerPart, ServerRule
 
 PLACES = {
     "sessions": (1, 1, ""),
@@ -20,6 +20,12 @@ PLACES = {
 def boxes() -> list[dict[str, Any]]:
     """Return the parts in the format of `player/step/system.js`, in the current language."""
     return [box_of(part, *PLACES[part.name]) for part in PARTS]
+
+
+def boxes_with_lock() -> list[dict[str, Any]]:
+    """The same, below the lock, which stands where the clients are."""
+    lock = box_of(LOCK, 1, PLACES["request-path"][1], "")
+    return [lock, *(box | {"row": box["row"] + 1} for box in boxes())]
 
 
 def box_of(part: ServerPart, row: int, column: int, lines: str) -> dict[str, Any]:

@@ -7,7 +7,7 @@ file has to be run, because only the bases of its classes tell which of them bel
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import ClassVar, Literal, NamedTuple
@@ -43,6 +43,12 @@ class WrittenRule(NamedTuple):
     exercise: str  # the name of its class
     file: str
     verdict: Verdict
+    shortcomings: tuple[str, ...] = ()  # the notes with which it has passed, if it is not ready for real use
+
+    @property
+    def is_sound(self) -> bool:
+        """Whether it may be praised."""
+        return self.verdict == "passed" and not self.shortcomings
 
     @property
     def asked(self) -> ServerRule:
@@ -60,18 +66,20 @@ class OwnRules:
     notes: list[str] = field(default_factory=list)  # sentences about the rules that are left out
     broken: list[ServerRule] = field(default_factory=list)  # the rules that Python cannot load
     files: list[str] = field(default_factory=list)  # those that have given rules, if the user has not named them
+    is_unnamed: bool = False  # whether the user has named no work, so that we don't know what they have written
 
     def of(self, part: ServerPart) -> list[WrittenRule]:
         return [self.written[rule.name] for rule in part.rules if rule.name in self.written]
 
     def next_rule(self, part: ServerPart) -> ServerRule | None:
-        """The rule of this part to work on: a broken one, one that has not passed its tests, or an unwritten one."""
+        """The rule of this part to work on: a broken one, one that is not sound, or an unwritten one."""
         broken = [rule for rule in part.rules if rule in self.broken]
         failed = [rule.asked for rule in self.of(part) if rule.verdict == "failed"]
         untested = [rule.asked for rule in self.of(part) if rule.verdict == "untested"]
+        with_notes = [rule.asked for rule in self.of(part) if rule.shortcomings]
         unwritten = [rule for rule in part.rules if rule.name not in self.written]
         unwritten.sort(key=_is_further)
-        return next(iter(broken + failed + untested + unwritten), None)
+        return next(iter(broken + failed + untested + with_notes + unwritten), None)
 
     def classes(self) -> list[type]:
         """Run the learner's code, and return its classes without their unwritten rules.
@@ -123,9 +131,7 @@ class OwnRules:
         """Lines that say whose rules each part of the server runs."""
         lines = [f"{len(self.written)} of yours, and {len(RULES) - len(self.written)} of the library's"]
         for part in PARTS:
-            names = [
-                rule.name if rule.verdict == "passed" else f"{rule.name} ({rule.verdict})" for rule in self.of(part)
-            ]
+            names = [_with_standing(rule) for rule in self.of(part)]
             if names:
                 lines.append(f"{part.title.lower()}: {', '.join(names)}")
         other_classes = [source.class_name for source in self.sources if not source.rules]
@@ -170,14 +176,13 @@ class OwnRules:
                 file = f"{answers.lesson}/{EXERCISE_FILE}"
                 if answers.archive.export is None:  # Only work from the browser is repaired on the site.
                     file = os.path.abspath(work.source / file)
-                self._add_work(book.lesson, file, read_text(book.exercise), book.verdicts, helpers)
+                self._add_work(book, file, helpers)
             if self.sources != sources_before and answers.shown != work.source:
                 self.files.append(str(answers.shown))
 
     def add_workbook(self, book: Workbook) -> None:
         if book.lesson.name in self._lessons:
-            file = os.path.abspath(book.exercise)
-            self._add_work(book.lesson, file, read_text(book.exercise), book.verdicts, helpers={})
+            self._add_work(book, os.path.abspath(book.exercise), helpers={})
 
     def _add_class(self, reference: str) -> None:
         """Add a whole class. It is put on top of the earlier ones, so its rules can call theirs with ``super()``."""
@@ -188,10 +193,11 @@ class OwnRules:
             if rule.name in source.rules:
                 self.written[rule.name] = WrittenRule(rule.name, rule.lesson, kind.__name__, source.file, "untested")
 
-    def _add_work(
-        self, lesson: Lesson, file: str, text: str, verdicts: Mapping[str, Verdict], helpers: dict[str, str]
-    ) -> None:
-        code = ExerciseCode(lesson, text)
+    def _add_work(self, book: Workbook, file: str, helpers: dict[str, str]) -> None:
+        lesson = book.lesson
+        code = ExerciseCode(lesson, read_text(book.exercise))
+        verdicts = book.verdicts
+        shortcomings = book.shortcomings
         asked_rules = [rule for rule in self.ASKED if rule.lesson == lesson.name]
         for exercise in dict.fromkeys(rule.exercise for rule in asked_rules):
             names = [rule.name for rule in asked_rules if rule.exercise == exercise]
@@ -205,7 +211,7 @@ class OwnRules:
             written_names = [name for name in code.written_rules(exercise) if name in names]
             verdict = verdicts.get(exercise, "untested")
             for name in written_names:
-                self._choose(WrittenRule(name, lesson.name, exercise, file, verdict))
+                self._choose(WrittenRule(name, lesson.name, exercise, file, verdict, shortcomings.get(exercise, ())))
             running = tuple(name for name in written_names if self.written[name].file == file)
             if running:
                 left_out = tuple(name for name in names if name not in running)
@@ -269,6 +275,12 @@ def unit_with(lesson: str, exercise: str) -> Unit:
     """The unit in whose steps this exercise is written."""
     step = step_with(lesson, exercise)
     return unit_of(find_lesson(lesson), step.name if step else "")
+
+
+def _with_standing(rule: WrittenRule) -> str:
+    if rule.shortcomings:
+        return f"{rule.name} (not ready for real use)"
+    return rule.name if rule.is_sound else f"{rule.name} ({rule.verdict})"
 
 
 def _is_further(rule: ServerRule) -> bool:

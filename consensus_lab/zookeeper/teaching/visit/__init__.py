@@ -5,4 +5,7 @@ below a picture from `playback`, and opens and ends with the picture of `parts_p
 
 `zk show --lock`, or "Run my lock", uses the same servers and screen. Its experiments are in `lock_script`, and act on
 the processes of `lock_contest`.
+
+`zk show --whole`, or "Run my whole ZooKeeper", ends the course. `whole_script` chains experiments of both visits, and
+`whole_screen` shows them and then `whole_page`.
 """

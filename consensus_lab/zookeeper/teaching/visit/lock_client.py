@@ -11,6 +11,7 @@ import json
 import os
 import sys
 import traceback
+from collections import Counter
 from collections.abc import Callable, Sequence
 from functools import partial
 from pathlib import Path
@@ -71,7 +72,7 @@ class Report(NamedTuple):
     token: int = -1
     writes: int = 0  # how many writes it has sent to the store, each with its token
     mistake: Sequence[Any] = ()  # the fields of a `Mistake`
-    called: Sequence[str] = ()  # the names of the lock's rules that it has called
+    calls: Sequence[tuple[str, int]] = ()  # for each rule of the lock that it has called: its name, and how often
 
 
 class LockUser:
@@ -82,6 +83,7 @@ class LockUser:
         self._orders = orders
         self._output = output
         self._last = Report()
+        self._calls: Counter[str] = Counter()
 
     def report(self, **changes: Any) -> None:
         """Tell the parent of these changes, and of those in the connection."""
@@ -91,6 +93,7 @@ class LockUser:
             watched=[path for table in zk.cnxn.watch_manager.watches.values() for path in table],
             has_asked_often=zk.requests_sent >= MANY_REQUESTS,
             events=zk.events_heard,
+            calls=list(self._calls.items()),
             **changes,
         )
         if zk.client_state is KeeperState.EXPIRED_SESSION:
@@ -122,9 +125,10 @@ class LockUser:
             self.report(phase="failed", mistake=Mistake.of(error))
 
     def _call(self, name: str, rule: Callable[..., object], /, *arguments: object, **keywords: object) -> object:
-        """Call a rule, and report that first. The visit must not blame a rule that has never run."""
-        if name not in self._last.called:
-            self.report(called=[*self._last.called, name])
+        """Call a rule. Its first call is reported at once, because the rule may never return."""
+        self._calls[name] += 1
+        if self._calls[name] == 1:
+            self.report()
         return rule(*arguments, **keywords)
 
     async def _hold(self, token: int) -> None:

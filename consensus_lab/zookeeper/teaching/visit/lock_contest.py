@@ -8,7 +8,8 @@ from __future__ import annotations
 import asyncio
 import json
 import time
-from collections.abc import Callable, Iterator
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import asdict
 from pathlib import Path
 from typing import NamedTuple
@@ -93,8 +94,9 @@ class Contender(Child):
 class Contest:
     """The clients and their store. The owner must call `close`. Raises BadInput if the lock cannot be loaded."""
 
-    def __init__(self, servers: Servers, own: OwnLock) -> None:
+    def __init__(self, servers: Servers, own: OwnLock, names: Sequence[str] = CLIENTS) -> None:
         self.servers = servers
+        self._names = names
         self.own = own
         _, self._store_class = lock_and_store(own.sources)
         self.clients: list[Contender] = []
@@ -103,13 +105,14 @@ class Contest:
     def reset(self) -> None:
         """End the clients of an earlier run, and begin with an empty store."""
         self.close()
-        self.clients = [Contender(name, self.servers.ensemble.folder) for name in CLIENTS]
+        self.clients = [Contender(name, self.servers.ensemble.folder) for name in self._names]
         self.path = "/lock"
         self.line: list[LockNode] = []  # in the order of their creation
         self.read_at = 0.0  # when the line was last read
         self.modes: dict[int, str] = {}  # of the servers that run, such as "leader"
         self.writes: list[StoreWrite] = []
         self._store = self._store_class(fenced=True)
+        self._store_calls = 0  # It asks its rule `takes` once for each write.
         self._store_mistake: Mistake | None = None
         self._reader: Client | None = None
 
@@ -134,12 +137,12 @@ class Contest:
         for client in self.clients:
             client.kill()
 
-    def called_rules(self) -> set[str]:
-        """The names of the rules that the clients and the store have called so far."""
-        called = {name for client in self.clients for name in client.report.called}
-        if self.writes or self._store_mistake is not None:
-            called.add("takes")
-        return called
+    def rule_calls(self) -> Counter[str]:
+        """How often the clients and the store have called each of the learner's rules so far."""
+        calls = Counter(takes=self._store_calls)
+        for client in self.clients:
+            calls.update(dict(client.report.calls))
+        return Counter({name: count for name, count in calls.items() if count and name in self.own.written})
 
     def owner_of(self, node: LockNode) -> Contender | None:
         return next((client for client in self.clients if node.session and client.report.session == node.session), None)
@@ -180,6 +183,7 @@ class Contest:
 
     def _write(self, client: str, token: int) -> None:
         ctx = Context("store", client)
+        self._store_calls += 1
         try:
             with rule_limit():
                 self._store.write(Write(client, token), ctx)

@@ -39,17 +39,8 @@ class LockVisit:
 
     async def run(self) -> bool:
         """Lead through the experiments, and return whether the lock has come through all of them."""
-        c1, c2, c3, c4 = self._contest.clients
         try:
-            await self._introduce()
-            await self._compete(c1, c2, c3)
-            await self._kill_holder(c1, c2, c3)
-            await self._kill_leader(c2, c3)
-            await self._lose_reply(c4)
-            await self._pause_holder(c2, c3)
-            await self._resume(c2, c3)
-            await self._release(c3, c4)
-            await self._show_program()
+            await self._experiments()
         except (Harm, *SETBACKS) as error:
             await self._tell_of_setback(error)
             return False
@@ -57,15 +48,31 @@ class LockVisit:
             await self._servers.close_client()
         return True
 
+    async def _experiments(self) -> None:
+        c1, c2, c3, c4 = self._contest.clients
+        await self._introduce()
+        await self._compete(c1, c2, c3)
+        await self._tell(lock_words.in_line(self._contest.own, c1.name), tr("Enter: kill the holder"))
+        outcome = await self._kill_holder(c1, c2, c3)
+        await self._tell(outcome, tr("Enter: kill the servers' leader"))
+        outcome = await self._kill_leader(c2, c3)
+        await self._tell(outcome, tr("Enter: let a fourth client ask, and lose its reply"))
+        await self._lose_reply(c4)
+        await self._pause_holder(c2, c3)
+        await self._resume(c2, c3)
+        await self._release(c3, c4)
+        await self._show_program()
+
     @property
     def _written(self) -> dict[str, WrittenRule]:
         return {**self._contest.own.written, **self._servers.own.written}
 
     def _suspects(self, guard: str = "") -> list[WrittenRule]:
-        called = self._contest.called_rules() | set(+self._servers.ensemble.rule_calls())
+        called = self._contest.rule_calls() + self._servers.ensemble.rule_calls()
         return suspects_among(self._written.values(), called, guard)
 
-    async def _tell_of_setback(self, error: Exception) -> None:
+    async def _blame(self, error: Exception) -> tuple[str, list[WrittenRule]]:
+        """Say why the experiments have ended early, and return the suspects with the likeliest first."""
         sentence = await setback_sentence(self._servers, error)
         if self._servers.show.failure:
             suspects = [rule for rule in self._written.values() if rule.name == self._servers.show.failed_rule]
@@ -73,6 +80,10 @@ class LockVisit:
             guard = error.rule if isinstance(error, Harm) else ""
             suspects = self._suspects(guard)
             sentence = with_suspects(sentence, [rule for rule in suspects if rule.name != guard])
+        return sentence, suspects
+
+    async def _tell_of_setback(self, error: Exception) -> None:
+        sentence, suspects = await self._blame(error)
         notes = [summary_of(self._mishaps)] if self._mishaps else []
         await self._audience.tell(Page(sentence, self._last_button(suspects), tone="red", is_setback=True, notes=notes))
 
@@ -118,9 +129,8 @@ class LockVisit:
         await self._until_it_holds(first)
         for client in others:
             await self._join_line(client)
-        await self._tell(lock_words.in_line(self._contest.own, first.name), tr("Enter: kill the holder"))
 
-    async def _kill_holder(self, holder: Contender, successor: Contender, last: Contender) -> None:
+    async def _kill_holder(self, holder: Contender, successor: Contender, last: Contender) -> Outcome:
         assert holder.process is not None
         activity = tr(
             "{old} is dead, but the servers can't tell a dead client from a slow one. They wait for its session's "
@@ -141,11 +151,9 @@ class LockVisit:
             notes.append(tr("{client} has no watch, and keeps asking the servers instead.", client=last.name))
             self._mishaps.append(Mishap(tr("waiting without a watch"), self._suspects("wait_until_gone")))
         outcome = lock_words.holder_killed(self._contest.own, holder.name, successor.name)
-        if notes:
-            outcome = Outcome(outcome.sentence, "amber", notes)
-        await self._tell(outcome, tr("Enter: kill the servers' leader"))
+        return Outcome(outcome.sentence, "amber", notes) if notes else outcome
 
-    async def _kill_leader(self, holder: Contender, waiter: Contender) -> None:
+    async def _kill_leader(self, holder: Contender, waiter: Contender) -> Outcome:
         servers = self._servers
         contest = self._contest
         old = await servers.leader_of(servers.numbers)
@@ -166,8 +174,7 @@ class LockVisit:
             raise Harm(tr("{client}'s ticket is gone, although it has not released the lock.", client=holder.name))
         holder.tell("write")
         _refuse_rejection(await self._next_write(holder))
-        outcome = lock_words.leader_killed(address_of(old), address_of(new), holder.name, waiter.name)
-        await self._tell(outcome, tr("Enter: let a fourth client ask, and lose its reply"))
+        return lock_words.leader_killed(address_of(old), address_of(new), holder.name, waiter.name)
 
     async def _lose_reply(self, client: Contender) -> None:
         control = self._servers.ensemble.control

@@ -12,10 +12,12 @@ from pathlib import Path
 import click
 
 from consensus_lab import tui
+from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.escaping import one_line
 from consensus_lab.language.sentences import tr
 from consensus_lab.steps.preferences import Preferences
 from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble
+from consensus_lab.zookeeper.teaching.own_server.lock_words import CLIENTS
 from consensus_lab.zookeeper.teaching.own_server.own_lock import OwnLock
 from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, unit_with
 from consensus_lab.zookeeper.teaching.recordings.live_screen import THREAD_TURN
@@ -23,20 +25,30 @@ from consensus_lab.zookeeper.teaching.visit.audience import Page
 from consensus_lab.zookeeper.teaching.visit.lock_contest import Contest
 from consensus_lab.zookeeper.teaching.visit.lock_script import LockVisit
 from consensus_lab.zookeeper.teaching.visit.servers import Servers, running, temporary_servers
+from consensus_lab.zookeeper.teaching.visit.whole_script import CONTENDERS
 
 
-def visit(ensemble: LocalEnsemble, own: OwnRules, lock: OwnLock | None = None) -> tuple[str, str]:
+def visit(
+    ensemble: LocalEnsemble, own: OwnRules, lock: OwnLock | None = None, *, keep_command: str = ""
+) -> tuple[str, str]:
     """Run a prepared ensemble until the learner leaves. Return the lesson and the exercise to open next, if any.
 
-    With a `lock`, the visit is about that. Raises ServeError and BadInput, and SystemExit if the screen fails.
+    With a `lock`, the visit is about that. With a `keep_command` too, it is "Run my whole ZooKeeper", whose last page
+    prints that command. Raises ServeError and BadInput, and SystemExit if the screen fails.
     """
     os.environ.setdefault("TEXTUAL_FPS", "240")  # See `tui.follow`. It must come before Textual is imported.
     sys.setswitchinterval(THREAD_TURN)
     with tui.refusing_input(), running(ensemble, own) as servers, ThreadPoolExecutor(max_workers=1) as executor:
         from consensus_lab.zookeeper.teaching.visit.screen import VisitApp
+        from consensus_lab.zookeeper.teaching.visit.whole_screen import WholeApp
 
-        with closing(Contest(servers, lock)) if lock else nullcontext() as contest:
-            app = VisitApp(servers, executor, Preferences.of_user(), contest)
+        names = CONTENDERS if keep_command else CLIENTS
+        with closing(Contest(servers, lock, names)) if lock else nullcontext() as contest:
+            app: VisitApp
+            if contest and keep_command:
+                app = WholeApp(contest, executor, Preferences.of_user(), keep_command)
+            else:
+                app = VisitApp(servers, executor, Preferences.of_user(), contest)
             app.run()
         click.echo(tr("Your servers are shutting down."))
     if app.return_code:
@@ -78,5 +90,7 @@ def open_lesson(name: str, exercise: str, choice_file: Path | None) -> None:
 
     if choice_file is not None:
         choice_file.write_text(f"{name}\n{exercise}", encoding="utf-8")
+    elif find_lesson(name).is_project:
+        open_screen(["learn", find_lesson(name).short])
     else:
         open_screen(["learn", "steps", unit_with(name, exercise).name])

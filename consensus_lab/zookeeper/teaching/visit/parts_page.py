@@ -1,4 +1,7 @@
-"""Draws one server as its seven parts, each with a mark for every rule, and lists the rules of the chosen part."""
+"""Draws one server as its seven parts, each with a mark for every rule, and lists the rules of the chosen part.
+
+The course's last page (`whole_page`) has the same picture, with the lock on top.
+"""
 
 from __future__ import annotations
 
@@ -42,11 +45,14 @@ LINKS = (
 SEATED_PARTS = sorted(PARTS, key=lambda part: list(SEATS).index(part.name))
 """The parts in reading order. Their keys are the digits from 1."""
 MARKS = {
-    "passed": Span("✓", "green", bold=True),
     "failed": Span("✗", "red", bold=True),
     "untested": Span("?", "amber", bold=True),
+    "noted": Span("!", "amber", bold=True),
+    "passed": Span("✓", "green", bold=True),
+    "idle": Span("○", "grey"),
     "library": Span("·", "grey"),
 }
+"""The mark of each status of a rule, the worst first."""
 WIDEST_BOX = 28
 BOX_HEIGHT = 4
 BOX_GAP = 3
@@ -79,9 +85,7 @@ def parts_page(
     sheet.add(_picture(own, calls, chosen, width, spacing))
     sheet = sheet.to(len(sheet.lines) + 1)
     if chosen is not None:
-        sheet.add(_rules_of(chosen, own, calls, width))
-        rule = own.next_rule(chosen)
-        return sheet.say(whereabouts(rule), width, "grey") if rule else sheet
+        return sheet.add(rules_sheet(chosen, own, calls, width))
     doubts = "" if calls is None else disclaimer(rule for rule in own.written.values() if rule.name not in blamed)
     sheet.add(_remarks(own, doubts, width))
     if not (trouble or doubts):  # Otherwise there is no room for the notes, which the first page has shown.
@@ -92,6 +96,8 @@ def parts_page(
 
 def _summary(own: OwnRules, calls: Calls) -> str:
     written = len(own.written)
+    if own.is_unnamed:
+        return tr("You have named no work with --mine or --peer, so this server runs on the library's rules.")
     if not written:
         sentence = "You have not written any of the server's {total} rules yet, so it runs on the library's."
         return tr(sentence, total=len(RULES))
@@ -104,8 +110,16 @@ def _summary(own: OwnRules, calls: Calls) -> str:
     return tr(sentence, written=written, total=len(RULES))
 
 
-def _status(own: OwnRules, rule: str) -> str:
-    return own.written[rule].verdict if rule in own.written else "library"
+def status_of(rule: str, own: OwnRules, calls: Calls = None) -> str:
+    """A key of `MARKS`. With `calls`, a rule gets no tick unless it has run."""
+    written = own.written.get(rule)
+    if written is None:
+        return "library"
+    if written.shortcomings:
+        return "noted"
+    if written.verdict == "passed" and calls is not None and not calls.get(rule):
+        return "idle"
+    return written.verdict
 
 
 def _remarks(own: OwnRules, doubts: str, width: int) -> Sheet:
@@ -114,10 +128,11 @@ def _remarks(own: OwnRules, doubts: str, width: int) -> Sheet:
         "passed": tr("yours, passed its tests"),
         "failed": tr("yours, failed its tests"),
         "untested": tr("yours, not tested"),
+        "noted": tr("yours, with a note"),
         "library": tr("the library's"),
     }
-    in_use = {_status(own, rule.name) for rule in RULES}
-    legend = [Span(f"{mark.text} {meanings[status]}", mark.tone) for status, mark in MARKS.items() if status in in_use]
+    in_use = {status_of(rule.name, own) for rule in RULES}
+    legend = legend_of(meanings, in_use)
     sheet = Sheet().flow([(entry, None) for entry in legend], width)
     if doubts:
         sheet.say(doubts, width, "amber")
@@ -126,16 +141,25 @@ def _remarks(own: OwnRules, doubts: str, width: int) -> Sheet:
     return sheet
 
 
-def _rules_of(part: ServerPart, own: OwnRules, calls: Calls, width: int) -> Sheet:
+def legend_of(meanings: Mapping[str, str], in_use: Collection[str]) -> list[Span]:
+    """The marks of the statuses that are in use, each with its meaning."""
+    statuses = [status for status in meanings if status in in_use]
+    return [Span(f"{MARKS[status].text} {meanings[status]}", MARKS[status].tone) for status in statuses]
+
+
+def rules_sheet(part: ServerPart, own: OwnRules, calls: Calls, width: int, *, marks_idle: bool = False) -> Sheet:
+    """The rules of one part, and the one to work on next."""
     entries = []
     for rule in part.rules:
-        mark = MARKS[_status(own, rule.name)]
+        mark = MARKS[status_of(rule.name, own, calls if marks_idle else None)]
         text = f"{mark.text} {rule.name}"
         if calls is not None and rule.name in own.written:
             text += f" ×{calls.get(rule.name, 0)}"
         entries.append((Span(text, mark.tone), None))
     job = tr("{part}: {job}", part=translated(part.title), job=translated(part.job))
-    return Sheet().say(job, width, "blue", bold=True).flow(entries, width)
+    sheet = Sheet().say(job, width, "blue", bold=True).flow(entries, width)
+    next_rule = own.next_rule(part)
+    return sheet.say(whereabouts(next_rule), width, "grey") if next_rule else sheet
 
 
 def whereabouts(rule: ServerRule) -> str:
@@ -152,32 +176,74 @@ def whereabouts(rule: ServerRule) -> str:
 # -- the picture -------------------------------------------------------------------------------------------------------
 
 
+class PartsPicture:
+    """The boxes of a server's parts on a canvas. The caller draws what is around them.
+
+    If it `marks_idle`, only the rules that were called get a tick, and only their parts get a color.
+    """
+
+    def __init__(
+        self, own: OwnRules, calls: Calls, chosen: ServerPart | None, width: int, *, marks_idle: bool = False
+    ) -> None:
+        self.canvas = Canvas(width)
+        self._own = own
+        self._calls = calls
+        self._chosen = chosen
+        self._marks_idle = marks_idle
+        self._box_width = max(min((width - 2 * MARGIN - 2 * BOX_GAP) // 3, WIDEST_BOX), 8)
+        self._left = max((width - 3 * self._box_width - 2 * BOX_GAP) // 2, 0)
+
+    def seat(self, column: int, top: int) -> Area:
+        return Area(self._left + column * (self._box_width + BOX_GAP), top, self._box_width, BOX_HEIGHT)
+
+    def draw_server(self, top: int, spacing: int) -> dict[str, Area]:
+        """Return the boxes by the names of their parts."""
+        boxes = {}
+        for number, part in enumerate(SEATED_PARTS, 1):
+            column, row = SEATS[part.name]
+            boxes[part.name] = self.seat(column, top + row * (BOX_HEIGHT + spacing))
+            self.draw_part(part, number, boxes[part.name])
+        for first, second in LINKS:
+            draw_link(self.canvas, boxes[first], boxes[second])
+        return boxes
+
+    def draw_part(self, part: ServerPart, number: int, box: Area) -> None:
+        """A part has the color of the worst status of its rules."""
+        statuses = [status_of(rule.name, self._own, self._calls if self._marks_idle else None) for rule in part.rules]
+        tone = next(mark.tone for status, mark in MARKS.items() if status in statuses)
+        is_credited = bool(self._own.of(part)) and not (self._marks_idle and self._calls_in(part) == 0)
+        is_chosen = part == self._chosen
+        draw_frame(self.canvas, box, "blue" if is_chosen else tone, is_heavy=is_chosen)
+        title = shortened(translated(part.title), box.width - 6)
+        name = Span(f" {number} {title} ", tone if is_credited else "ink", bold=True, filled=is_credited)
+        write_centered(self.canvas, box, box.top + 1, [name])
+        marks = [MARKS[status] for status in statuses]
+        words = shortened(self._words_on(part), max(box.width - len(marks) - 3, 1))
+        write_centered(self.canvas, box, box.top + 2, [*marks, Span(f" {words}", tone, bold=is_credited)])
+        self.canvas.spots.append(Spot(*box, Pressed(f"choose({number})")))
+
+    def _calls_in(self, part: ServerPart) -> int:
+        return sum((self._calls or {}).get(rule.name, 0) for rule in self._own.of(part))
+
+    def _words_on(self, part: ServerPart) -> str:
+        written = self._own.of(part)
+        if not written:
+            return tr("the library's")
+        if self._calls is not None:
+            return counted(self._calls_in(part), "call")
+        return tr("yours") if len(written) == len(part.rules) else tr("partly yours")
+
+    def sheet(self) -> Sheet:
+        return Sheet(self.canvas.lines(), self.canvas.spots)
+
+
 def _picture(own: OwnRules, calls: Calls, chosen: ServerPart | None, width: int, spacing: int) -> Sheet:
-    canvas = Canvas(width)
-    box_width = max(min((width - 2 * MARGIN - 2 * BOX_GAP) // 3, WIDEST_BOX), 8)
-    left = max((width - 3 * box_width - 2 * BOX_GAP) // 2, 0)
-    boxes = {}
-    for number, part in enumerate(SEATED_PARTS, 1):
-        column, row = SEATS[part.name]
-        top = 1 + spacing + row * (BOX_HEIGHT + spacing)
-        box = Area(left + column * (box_width + BOX_GAP), top, box_width, BOX_HEIGHT)
-        boxes[part.name] = box
-        draw_frame(canvas, box, "blue" if part is chosen else _tone_of(part, own), is_heavy=part is chosen)
-        _draw_contents(canvas, box, number, part, own, calls)
-        canvas.spots.append(Spot(*box, Pressed(f"choose({number})")))
-    for first, second in LINKS:
-        _draw_link(canvas, boxes[first], boxes[second])
-    entrance = boxes["request-path"]
+    picture = PartsPicture(own, calls, chosen, width)
+    entrance = picture.draw_server(1 + spacing, spacing)["request-path"]
     clients = entrance._replace(top=0, height=1)
-    write_centered(canvas, clients, 0, [Span(tr("clients"), "grey")])
-    _draw_link(canvas, clients, entrance)
-    return Sheet(canvas.lines(), canvas.spots)
-
-
-def _tone_of(part: ServerPart, own: OwnRules) -> str:
-    """A part has the color of the worst verdict on the learner's rules in it."""
-    statuses = {_status(own, rule.name) for rule in part.rules}
-    return next(MARKS[status].tone for status in ("failed", "untested", "passed", "library") if status in statuses)
+    write_centered(picture.canvas, clients, 0, [Span(tr("clients"), "grey")])
+    draw_link(picture.canvas, clients, entrance)
+    return picture.sheet()
 
 
 def draw_frame(canvas: Canvas, box: Area, tone: str, is_heavy: bool) -> None:
@@ -186,32 +252,13 @@ def draw_frame(canvas: Canvas, box: Area, tone: str, is_heavy: bool) -> None:
         canvas.put(box.left, y, signs[0] + signs[1] * (box.width - 2) + signs[2], tone)
 
 
-def _draw_contents(canvas: Canvas, box: Area, number: int, part: ServerPart, own: OwnRules, calls: Calls) -> None:
-    written = own.of(part)
-    tone = _tone_of(part, own)
-    title = shortened(translated(part.title), box.width - 6)
-    name = Span(f" {number} {title} ", tone if written else "ink", bold=True, filled=bool(written))
-    write_centered(canvas, box, box.top + 1, [name])
-    if not written:
-        words = tr("the library's")
-    elif calls is not None:
-        words = counted(sum(calls.get(rule.name, 0) for rule in written), "call")
-    elif len(written) == len(part.rules):
-        words = tr("yours")
-    else:
-        words = tr("partly yours")
-    marks = [MARKS[_status(own, rule.name)] for rule in part.rules]
-    words = shortened(words, max(box.width - len(marks) - 3, 1))
-    write_centered(canvas, box, box.top + 2, [*marks, Span(f" {words}", tone, bold=bool(written))])
-
-
 def write_centered(canvas: Canvas, box: Area, y: int, spans: Sequence[Span]) -> None:
     x = box.center - length_of(spans) // 2
     for span in spans:
         x = canvas.put(x, y, *span)
 
 
-def _draw_link(canvas: Canvas, first: Area, second: Area) -> None:
+def draw_link(canvas: Canvas, first: Area, second: Area) -> None:
     if first.top == second.top:
         canvas.put(first.right, first.top + 1, "─" * BOX_GAP, "grey")
         return

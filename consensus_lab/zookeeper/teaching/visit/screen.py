@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import time
 from collections import Counter
+from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from math import inf
 from pathlib import Path
@@ -27,8 +28,8 @@ from consensus_lab.tui.live import HURRY, MOST_BEHIND, LiveApp, LiveBoard
 from consensus_lab.tui.steps.layout import Offer, WordRoom, heading, key_row, picture_page
 from consensus_lab.tui.steps.prose import paragraph, verbatim
 from consensus_lab.zookeeper.teaching.own_server.blame import summary_of, with_suspects
-from consensus_lab.zookeeper.teaching.own_server.parts import REPEATED, RULES, ServerPart
-from consensus_lab.zookeeper.teaching.own_server.written import WrittenRule, unit_with
+from consensus_lab.zookeeper.teaching.own_server.parts import LOCK_RULES, REPEATED, RULES, ServerPart
+from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, WrittenRule, unit_with
 from consensus_lab.zookeeper.teaching.recordings.feed import Window
 from consensus_lab.zookeeper.teaching.recordings.following import lost
 from consensus_lab.zookeeper.teaching.recordings.live_screen import recent_requests
@@ -52,6 +53,8 @@ HURRIED_ROUND_SECONDS = 0.3
 CALM_ROUNDS = 4
 """So many rounds before a sentence are played slowly. They show one write."""
 WORD_ROOM = WordRoom(usual=4, for_question=5)
+LOCK_WORD_ROWS = 7
+"""The picture of the lock is lower than the board, and leaves so many rows."""
 
 
 class VisitApp(LiveApp):
@@ -81,7 +84,10 @@ class VisitApp(LiveApp):
 
     def on_mount(self) -> None:
         # Textual calls the base classes' `on_mount` after this one, and the board must be pushed first.
-        self.call_next(self.push_screen, VisitScreen() if self.contest else PartsScreen(calls=None))
+        self.call_next(self.push_screen, self._first_screen())
+
+    def _first_screen(self) -> GuideScreen:
+        return LockScreen(self.contest) if self.contest else PartsScreen(calls=None)
 
     def look(self) -> None:
         if not any(isinstance(screen, GuideScreen) for screen in self.screen_stack):
@@ -164,23 +170,68 @@ class GuideScreen(SheetScreen):
         self.app.push_screen(BlankScreen())
 
 
-class PartsScreen(GuideScreen):
-    """The picture of the server's parts."""
+class ChoosingScreen(GuideScreen):
+    """A picture of parts, among which the learner chooses. Enter then opens the step of the part's next rule."""
 
     BINDINGS: ClassVar[list[BindingType]] = [
-        *(Binding(str(number), f"choose({number})") for number in range(1, len(SEATED_PARTS) + 1)),
+        *(Binding(str(number), f"choose({number})") for number in range(1, 10)),
         Binding("right,tab", "move(1)"),
         Binding("left,shift+tab", "move(-1)"),
         Binding("escape", "back"),
-        Binding("v", "visit"),
-        Binding("pagedown,right_square_bracket", "click"),
     ]
 
-    def __init__(self, calls: Calls) -> None:
+    def __init__(self, own: OwnRules, parts: Sequence[ServerPart]) -> None:
         super().__init__()
-        self.calls = calls
+        self.own = own
+        self.parts = parts
         self.chosen: ServerPart | None = None
-        self._trouble, self._suspects = ("", []) if calls is None else _trouble_of(self.app.servers, self.app.setback)
+        self._suspects: Sequence[WrittenRule] = []
+
+    def _button(self) -> Offer:
+        if self.chosen is not None:
+            _, lesson, exercise = self.own.next_rule(self.chosen) or self.chosen.rules[0]
+            title = unit_with(lesson, exercise).title
+            return tr("Enter: open “{title}”", title=title), f"lesson({lesson!r}, {exercise!r})"
+        for culprit in self._suspects:
+            if culprit.asked in (*RULES, *REPEATED, *LOCK_RULES):  # Otherwise no lesson has its code.
+                action = f"lesson({culprit.lesson!r}, {culprit.exercise!r})"
+                return tr("Enter: repair rule {rule}", rule=culprit.name), action
+        return self._way_on()
+
+    def _way_on(self) -> Offer:
+        """What Enter does if no part is chosen, and nothing needs a repair."""
+        return tr("Enter: stop the servers, and go on"), "app.quit"
+
+    async def action_forward(self) -> None:
+        _, action = self._button()
+        await self.app.run_action(action, self)
+
+    def action_choose(self, number: int) -> None:
+        if number <= len(self.parts):
+            self.chosen = self.parts[number - 1]
+
+    def action_move(self, by: int) -> None:
+        index = 0 if self.chosen is None else self.parts.index(self.chosen) + by
+        self.chosen = self.parts[index % len(self.parts)]
+
+    def action_back(self) -> None:
+        self.chosen = None
+
+    def action_lesson(self, name: str, exercise: str) -> None:
+        self.app.chosen_lesson = name
+        self.app.chosen_exercise = exercise
+        self.app.exit()
+
+
+class PartsScreen(ChoosingScreen):
+    """The picture of the server's parts."""
+
+    BINDINGS: ClassVar[list[BindingType]] = [Binding("v", "visit"), Binding("pagedown,right_square_bracket", "click")]
+
+    def __init__(self, calls: Calls) -> None:
+        super().__init__(self.app.servers.own, SEATED_PARTS)
+        self.calls = calls
+        self._trouble, self._suspects = ("", []) if calls is None else trouble_of(self.app.servers, self.app.setback)
 
     def sheet(self, width: int, height: int) -> Sheet:
         main = self._button()
@@ -193,21 +244,12 @@ class PartsScreen(GuideScreen):
         _, main_action = main
         keys = key_row(main, [(words, action) for words, action in others if action != main_action], width)
         blamed = [rule.name for rule in self._suspects if rule.name in self._trouble]
-        page = parts_page(self.app.servers.own, self.calls, self.chosen, width, height, self._trouble, blamed)
+        page = parts_page(self.own, self.calls, self.chosen, width, height, self._trouble, blamed)
         return page.above(keys, height)
 
-    def _button(self) -> Offer:
-        own = self.app.servers.own
-        if self.chosen is not None:
-            _, lesson, exercise = own.next_rule(self.chosen) or self.chosen.rules[0]
-            title = unit_with(lesson, exercise).title
-            return tr("Enter: open “{title}”", title=title), f"lesson({lesson!r}, {exercise!r})"
-        for culprit in self._suspects:
-            if culprit.asked in (*RULES, *REPEATED):  # Otherwise no lesson has its code.
-                action = f"lesson({culprit.lesson!r}, {culprit.exercise!r})"
-                return tr("Enter: repair rule {rule}", rule=culprit.name), action
+    def _way_on(self) -> Offer:
         if self.app.has_visited:
-            return tr("Enter: stop the servers, and go on"), "app.quit"
+            return super()._way_on()
         if self.calls is None and not self._has_seen_visit():
             return tr("Enter: visit your servers"), "visit"
         return tr("Enter: type your own commands"), "app.prompt"
@@ -217,21 +259,10 @@ class PartsScreen(GuideScreen):
         preferences = self.app.preferences
         return preferences.get(VISITED) is True and preferences.get(VISITED_RULES) == len(self.app.servers.own.written)
 
-    async def action_forward(self) -> None:
-        _, action = self._button()
-        await self.app.run_action(action, self)
-
     def action_click(self) -> None:
         """A clicker starts the visit even if the teacher has rehearsed it, and it never stops the servers."""
         if not self.app.has_visited:
             self.action_visit()
-
-    def action_choose(self, number: int) -> None:
-        self.chosen = SEATED_PARTS[number - 1]
-
-    def action_move(self, by: int) -> None:
-        index = 0 if self.chosen is None else SEATED_PARTS.index(self.chosen) + by
-        self.chosen = SEATED_PARTS[index % len(SEATED_PARTS)]
 
     def action_back(self) -> None:
         if self.chosen is None:
@@ -241,14 +272,12 @@ class PartsScreen(GuideScreen):
     def action_visit(self) -> None:
         self.app.switch_screen(VisitScreen())
 
-    def action_lesson(self, name: str, exercise: str) -> None:
-        self.app.chosen_lesson = name
-        self.app.chosen_exercise = exercise
-        self.app.exit()
 
+def trouble_of(servers: Servers, setback: str, blamed: Sequence[WrittenRule] = ()) -> tuple[str, list[WrittenRule]]:
+    """Say what has gone wrong on the learner's servers so far, and return the suspects with the likeliest first.
 
-def _trouble_of(servers: Servers, setback: str) -> tuple[str, list[WrittenRule]]:
-    """Say what has gone wrong on the learner's servers so far, and return the suspects with the likeliest first."""
+    `blamed` are the suspects of the `setback`, if its experiment has named any.
+    """
     sentences = [summary_of(servers.mishaps)] if servers.mishaps else []
     suspects = [rule for mishap in servers.mishaps for rule in mishap.suspects]
     followed = servers.feed.followed
@@ -263,7 +292,7 @@ def _trouble_of(servers: Servers, setback: str) -> tuple[str, list[WrittenRule]]
             suspects.insert(0, servers.own.written[failed_rule])
     elif setback:
         sentences += [tr("The visit broke off before its end."), one_line(setback)]
-        suspects += servers.suspects()
+        suspects += blamed or servers.suspects()
     elif violations and not sentences:  # Only the picture has noticed it.
         suspects = servers.suspects()
         sentences.append(with_suspects(one_line(violations[0]).rstrip(".。") + tr("."), suspects))
@@ -277,12 +306,12 @@ class VisitScreen(GuideScreen):
         Binding("right,pagedown,right_square_bracket", "forward"),
         Binding("left,pageup,left_square_bracket", "back"),
         Binding("escape", "app.prompt"),
-        Binding("r", "again"),
     ]
 
     def __init__(self) -> None:
         super().__init__()
         self.playback = Playback(self.app.servers)
+        self.contest: Contest | None = None  # while its picture is in sight, instead of the board
         self.page: Page | None = None  # None while the servers work, and until the picture has caught up with them
         self._next_page: Page | None = None
         self._experiment = ""
@@ -302,11 +331,7 @@ class VisitScreen(GuideScreen):
         self._size_of_pages = (0, 0)
 
     def on_mount(self) -> None:
-        if self.app.contest is not None:
-            self.set_interval(LOOK_EVERY, self._follow_contest)
-            self.run_worker(self._visit_lock(self.app.contest))
-            return
-        self.set_interval(BEAT, self._play)
+        self._beat = self.set_interval(BEAT, self._play)
         self.run_worker(self._visit())  # Textual cancels it when this screen goes.
 
     async def _visit(self) -> None:
@@ -317,18 +342,19 @@ class VisitScreen(GuideScreen):
         if not (visit.setback or self.app.servers.mishaps):
             self.app.preferences.remember(VISITED, True)
             self.app.preferences.remember(VISITED_RULES, len(self.app.servers.own.written))
-        if isinstance(self.app.screen, BlankScreen):
-            self.app.pop_screen()
-        if self.app.screen is self:  # The learner may just have left for the prompt.
+        if self._is_in_sight():
             self.app.show_parts()
 
-    async def _visit_lock(self, contest: Contest) -> None:
-        visit = LockVisit(contest, self)
-        await visit.run()
-        if visit.suspect is not None:
-            self.app.chosen_lesson = visit.suspect.lesson
-            self.app.chosen_exercise = visit.suspect.exercise
-        self.app.exit()
+    def _is_in_sight(self) -> bool:
+        """End a blank screen. The learner may also just have left for the prompt."""
+        if isinstance(self.app.screen, BlankScreen):
+            self.app.pop_screen()
+        return self.app.screen is self
+
+    def _turn_to_lock(self, contest: Contest) -> None:
+        self.contest = contest
+        self._beat.stop()
+        self._beat = self.set_interval(LOOK_EVERY, self._follow_contest)
 
     # -- what the script calls -----------------------------------------------------------------------------------------
 
@@ -344,9 +370,9 @@ class VisitScreen(GuideScreen):
 
     async def tell(self, page: Page) -> None:
         self.playback.until = time.time()
-        if self.app.contest is None:
+        self._count_calls()
+        if self.contest is None:
             self._next_page = page
-            self._count_calls()
         else:
             self.page = page  # The picture of the lock is never behind.
         self.draw()
@@ -357,9 +383,12 @@ class VisitScreen(GuideScreen):
     def _count_calls(self) -> None:
         self._new_calls = Counter()
         if self.playback.servers is self.app.servers:
-            calls = self.app.servers.ensemble.rule_calls()
+            calls = self._rule_calls()
             self._new_calls = calls - self._calls
             self._calls = calls
+
+    def _rule_calls(self) -> Counter[str]:
+        return self.app.servers.ensemble.rule_calls()
 
     # -- playing and drawing -------------------------------------------------------------------------------------------
 
@@ -382,14 +411,6 @@ class VisitScreen(GuideScreen):
 
     def action_back(self) -> None:
         self._pages_back = min(self._pages_back + 1, len(self._earlier_pages))
-
-    def action_again(self) -> None:
-        """Repeat the experiments on the lock. Each builds on the one before, so they start from the first."""
-        if self.app.contest is not None and self.page is not None:
-            self.page = None
-            self._forget_pages()
-            self.app.contest.reset()
-            self.run_worker(self._visit_lock(self.app.contest), exclusive=True)
 
     def _forget_pages(self) -> None:
         self._earlier_pages = []
@@ -437,16 +458,15 @@ class VisitScreen(GuideScreen):
         return self._present_page(self._keys(width), width, height)
 
     def _keys(self, width: int) -> Sheet:
-        if self.app.contest is None:
-            others = [(tr("esc type your own commands"), "app.prompt")]
-        else:
-            others = [(tr("r start again"), "again")] if self.page else []
-        others.append((tr("q leave"), "app.quit"))
+        others = [*self._other_keys(), (tr("q leave"), "app.quit")]
         return key_row((self.page.button if self.page else "…", "forward"), others, width)
 
+    def _other_keys(self) -> list[Offer]:
+        return [(tr("esc type your own commands"), "app.prompt")]
+
     def _present_page(self, keys: Sheet, width: int, height: int) -> Sheet:
-        if self.app.contest is not None:
-            return self._sheet_of_lock(self.app.contest, keys, width, height)
+        if self.contest is not None:
+            return self._sheet_of_lock(self.contest, keys, width, height)
         if self.playback.servers is self.app.servers:
             head = heading(self._experiment, tr("Your ZooKeeper, on real servers"), width)
         else:
@@ -490,8 +510,13 @@ class VisitScreen(GuideScreen):
             sheet.add(paragraph(page.sentence, width, page.tone, bold=True))
         for note in page.notes:
             sheet.say(one_line(note), width)
-        free_rows = max(WORD_ROOM.usual - len(sheet.lines), 0 if page.notes else 1)
-        return sheet.say(_credits(self._new_calls, width, free_rows), width, "grey")
+        word_rows = WORD_ROOM.usual if self.contest is None else LOCK_WORD_ROWS
+        free_rows = max(word_rows - len(sheet.lines), 0 if page.notes else 1)
+        return sheet.say(_credits(self._credited(), width, free_rows), width, "grey")
+
+    def _credited(self) -> list[tuple[str, int]]:
+        """The rules that have run since the last page, each with its calls. The last ones may not fit."""
+        return self._new_calls.most_common()
 
     def _last_command(self, width: int) -> Sheet:
         """The last command and its answer. As at the prompt, a write's answer does not wait for the picture."""
@@ -518,9 +543,44 @@ class VisitScreen(GuideScreen):
         return one_line(servers.show.failure) or "".join(doubts[-1:])
 
 
-def _credits(calls: Counter[str], width: int, rows: int) -> str:
+class LockScreen(VisitScreen):
+    """The audience of "Run my lock"."""
+
+    BINDINGS: ClassVar[list[BindingType]] = [Binding("r", "again")]
+    contest: Contest
+
+    def __init__(self, contest: Contest) -> None:
+        super().__init__()
+        self.contest = contest
+
+    async def _visit(self) -> None:
+        self._turn_to_lock(self.contest)
+        visit = LockVisit(self.contest, self)
+        await visit.run()
+        if visit.suspect is not None:
+            self.app.chosen_lesson = visit.suspect.lesson
+            self.app.chosen_exercise = visit.suspect.exercise
+        self.app.exit()
+
+    def action_again(self) -> None:
+        """Repeat the experiments. Each builds on the one before, so they start from the first."""
+        if self.page is not None:
+            self.page = None
+            self._forget_pages()
+            self.contest.reset()
+            self.run_worker(self._visit(), exclusive=True)
+
+    def _other_keys(self) -> list[Offer]:
+        return [(tr("r start again"), "again")] if self.page else []
+
+    def _rule_calls(self) -> Counter[str]:
+        """Its pages credit the lock's rules in their sentences, and leave the servers' rules out."""
+        return Counter()
+
+
+def _credits(calls: Sequence[tuple[str, int]], width: int, rows: int) -> str:
     """A sentence that names the learner's rules that have just run, or as many of them as fit."""
-    entries = [f"{rule} ×{count}" for rule, count in calls.most_common()]
+    entries = [f"{rule} ×{count}" for rule, count in calls]
     for shown in range(len(entries), 0, -1):
         listed = (
             entries if shown == len(entries) else [*entries[:shown], tr("and {count} more", count=len(entries) - shown)]

@@ -21,7 +21,7 @@ from consensus_lab.protocols.zab.messages import address_of
 from consensus_lab.zookeeper.client import ConnectionLoss, NoNodeError
 from consensus_lab.zookeeper.connect.client import Client
 from consensus_lab.zookeeper.shell.text import refusal
-from consensus_lab.zookeeper.teaching.own_server.blame import caveats, has_failed, with_suspects
+from consensus_lab.zookeeper.teaching.own_server.blame import caveats, has_known_flaw, with_suspects
 from consensus_lab.zookeeper.teaching.recordings.znodes import short
 from consensus_lab.zookeeper.teaching.visit.audience import SETBACKS, Audience, Page, setback_sentence
 from consensus_lab.zookeeper.teaching.visit.servers import COMMIT_RULE, POLL_EVERY, Servers, spare_servers, unused_path
@@ -90,7 +90,8 @@ class Visit:
         leader = await self._elect()
         path = await self._write(leader)
         if self._shows_tree:
-            await self._use_tree(leader, path)
+            await self._use_tree(leader, path, tr("Enter: kill the leader"))
+            self._audience.turn_to(self._servers, tr("Kill the leader"))
         killed = await self._kill_and_read(path)
         await self._write_without(killed)
         await self._restart(killed)
@@ -98,12 +99,11 @@ class Visit:
             await self._cut_off_leader()
         await self._invite_clients()
 
-    async def _use_tree(self, leader: int, path: str) -> None:
+    async def _use_tree(self, leader: int, path: str, last_button: str) -> None:
         servers = self._servers
         client = await servers.client_at([leader])
         async with servers.second_client(leader) as other:
-            await TreeVisit(servers, self._audience, client, other, path).run(tr("Enter: kill the leader"))
-        self._audience.turn_to(servers, tr("Kill the leader"))
+            await TreeVisit(servers, self._audience, client, other, path).run(last_button)
 
     async def _cut_off_leader(self) -> None:
         servers = self._servers
@@ -330,7 +330,7 @@ class Visit:
             sentence = tr("{new} has taken over without `{path}`, so {rule} has lost a confirmed write.", **names)
             if servers is self._servers:
                 self._note_mishap(tr("a confirmed write was lost"), COMMIT_RULE)
-        elif has_failed(COMMIT_RULE, servers.own):
+        elif has_known_flaw(COMMIT_RULE, servers.own):
             tone = "ink"
             sentence = tr(
                 "{new} has taken over without `{path}`, but the client was never told that it was safe.", **names

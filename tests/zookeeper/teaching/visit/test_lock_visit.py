@@ -131,7 +131,7 @@ async def test_the_visit_outlives_its_own_session_and_blames_only_rules_that_hav
         contest = visitor.app.contest
         await visitor.lose_sessions(*(client.report.session for client in contest.clients))
         contest.clients[0].tell("acquire")
-        await contest.until(contest.called_rules, "No rule was called.")
+        await contest.until(contest.rule_calls, "No rule was called.")
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(servers, "PATIENCE", 0)
             await visitor.enter()

@@ -13,11 +13,14 @@ import psutil
 from textual.pilot import Pilot
 
 from consensus_lab.steps.preferences import Preferences
+from consensus_lab.zookeeper.teaching.own_server.lock_words import CLIENTS
 from consensus_lab.zookeeper.teaching.own_server.own_lock import OwnLock
 from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, Verdict, rules_in
 from consensus_lab.zookeeper.teaching.visit.lock_contest import Contest
-from consensus_lab.zookeeper.teaching.visit.screen import PartsScreen, VisitApp
+from consensus_lab.zookeeper.teaching.visit.screen import ChoosingScreen, PartsScreen, VisitApp
 from consensus_lab.zookeeper.teaching.visit.servers import temporary_servers
+from consensus_lab.zookeeper.teaching.visit.whole_screen import WholeApp
+from consensus_lab.zookeeper.teaching.visit.whole_script import CONTENDERS
 from tests.conftest import REPO
 from tests.patience import PATIENCE
 from tests.tui.screens import screen_text
@@ -82,7 +85,7 @@ class Visitor:
     async def enter(self, *expected: str, tone: str = "", key: str = "enter") -> str:
         """Press the key, wait for the next page, and return its text, which must have these words and this tone."""
         await self.pilot.press(key)
-        await self.until(lambda: isinstance(self.app.screen, PartsScreen) or self.app.screen.page)
+        await self.until(lambda: isinstance(self.app.screen, ChoosingScreen) or self.app.screen.page)
         text = self.text
         assert all(words in text for words in expected), screen_text(self.app)
         assert not any(words in text for words in ("0x", "too small", "lost track")), screen_text(self.app)
@@ -93,16 +96,19 @@ class Visitor:
 
 @asynccontextmanager
 async def visiting(
-    own: OwnRules, size: tuple[int, int] = (80, 24), lock: OwnLock | None = None
+    own: OwnRules, size: tuple[int, int] = (80, 24), lock: OwnLock | None = None, *, is_whole: bool = False
 ) -> AsyncIterator[Visitor]:
     """Leaving the block checks that no process is left."""
     children_before = set(psutil.Process().children())
     with (
         temporary_servers(own) as servers,
         ThreadPoolExecutor(max_workers=1) as executor,
-        closing(Contest(servers, lock)) if lock else nullcontext() as contest,
+        closing(Contest(servers, lock, CONTENDERS if is_whole else CLIENTS)) if lock else nullcontext() as contest,
     ):
-        app = VisitApp(servers, executor, Preferences(), contest)
+        if is_whole:
+            app = WholeApp(contest, executor, Preferences(), "consensus-lab zk ensemble --mine")
+        else:
+            app = VisitApp(servers, executor, Preferences(), contest)
         async with app.run_test(size=size) as pilot:
             visitor = Visitor(app, pilot)
             await visitor.until(lambda: isinstance(app.screen, PartsScreen) or getattr(app.screen, "page", None))

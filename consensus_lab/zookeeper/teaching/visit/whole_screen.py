@@ -1,0 +1,92 @@
+"""The screens of `zk show --whole`: the experiments of `whole_script`, and then the course's last page."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
+
+from consensus_lab.language.sentences import tr
+from consensus_lab.steps.path import next_project
+from consensus_lab.steps.preferences import Preferences
+from consensus_lab.tui.board.sheet import Sheet
+from consensus_lab.tui.steps.layout import Offer, key_row
+from consensus_lab.work.folders import Folders
+from consensus_lab.zookeeper.teaching.own_server.written import WrittenRule
+from consensus_lab.zookeeper.teaching.visit.lock_contest import Contest
+from consensus_lab.zookeeper.teaching.visit.screen import ChoosingScreen, GuideScreen, VisitApp, VisitScreen, trouble_of
+from consensus_lab.zookeeper.teaching.visit.whole_page import WholeRun, whole_page
+from consensus_lab.zookeeper.teaching.visit.whole_script import Handover, TreeExperiments
+
+
+class WholeApp(VisitApp):
+    """`keep_command` runs the same servers without a screen."""
+
+    contest: Contest
+
+    def __init__(
+        self, contest: Contest, executor: ThreadPoolExecutor, preferences: Preferences, keep_command: str
+    ) -> None:
+        super().__init__(contest.servers, executor, preferences, contest)
+        self.keep_command = keep_command
+
+    def _first_screen(self) -> GuideScreen:
+        return WholeVisitScreen()
+
+
+class WholeVisitScreen(VisitScreen):
+    """It shows the servers' board first, and the picture of the lock afterwards."""
+
+    app: WholeApp
+
+    async def _visit(self) -> None:
+        servers, contest = self.app.servers, self.app.contest
+        tree = TreeExperiments(servers, self, self.app.executor)
+        handover = Handover(contest, self)
+        await tree.run()
+        if tree.is_complete:
+            self._turn_to_lock(contest)
+            await handover.run()
+        trouble, suspects = trouble_of(servers, tree.setback or handover.setback, handover.suspects)
+        own = replace(
+            servers.own,
+            written=servers.own.written | contest.own.written,
+            broken=[*servers.own.broken, *contest.own.broken],
+        )
+        run = WholeRun(own, self._rule_calls(), handover.events, trouble, self.app.keep_command)
+        if self._is_in_sight():
+            self.app.switch_screen(LastScreen(run, suspects))
+
+    def _rule_calls(self) -> Counter[str]:
+        return super()._rule_calls() + self.app.contest.rule_calls()
+
+    def _credited(self) -> list[tuple[str, int]]:
+        """Some rules run for every request. The rare ones say more about an experiment, so they come first."""
+        return sorted(self._new_calls.items(), key=lambda entry: self._calls[entry[0]])
+
+    def _other_keys(self) -> list[Offer]:
+        return []
+
+
+class LastScreen(ChoosingScreen):
+    """The course's last page. Its counts are those at the end of the experiments."""
+
+    def __init__(self, run: WholeRun, suspects: Sequence[WrittenRule]) -> None:
+        super().__init__(run.own, run.parts)
+        self.run = run
+        self._suspects = suspects
+        self._project = next_project(Folders(self.app.preferences).find)
+
+    def sheet(self, width: int, height: int) -> Sheet:
+        others = [(tr("1-{last} parts", last=len(self.parts)), "move(1)")]
+        if self.chosen is not None:
+            others.append((tr("esc back"), "back"))
+        others.append((tr("q leave"), "app.quit"))
+        keys = key_row(self._button(), others, width)
+        return whole_page(self.run, self.chosen, width, height).above(keys, height)
+
+    def _way_on(self) -> Offer:
+        if self._project is None:
+            return super()._way_on()
+        return tr("Enter: write a whole protocol, in a project"), f"lesson({self._project.name!r}, '')"
