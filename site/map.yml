@@ -250,6 +250,16 @@ run-my-lock:
     <circle class="open" cx="10" cy="36" r="8"/> <path class="lost" d="M6 32l8 8m0-8l-8 8"/>
     <path d="M34 26V18a8 8 0 0 1 16 0V26"/> <rect class="full" x="28" y="26" width="28" height="21" rx="3"/>
     <path d="M60 36L69 36M64.7 33.4L69 36L64.7 38.6"/> <circle class="marked" cx="80" cy="36" r="7"/>
+run-my-whole-zookeeper:
+  en: Everything that you wrote runs at once.
+  zh: 你写的一切同时运行起来。
+  emblem: >-
+    <path d="M39 11V7a5 5 0 0 1 10 0V11"/> <rect class="marked" x="35" y="11" width="18" height="12" rx="2"/>
+    <path class="faint" d="M44 23V32M14 32V28H74V32"/> <rect class="wash" x="2" y="32" width="24" height="21" rx="3"/>
+    <rect class="wash" x="32" y="32" width="24" height="21" rx="3"/>
+    <rect class="wash" x="62" y="32" width="24" height="21" rx="3"/> <path d="M8 39h12M38 39h12M68 39h12"/>
+    <circle class="full" cx="14" cy="46" r="3"/> <circle class="full" cx="44" cy="46" r="3"/>
+    <circle class="full" cx="74" cy="46" r="3"/>
 tree-server:
   en: Which writes reach the tree?
   zh: 哪些写入能进入数据树？

@@ -105,6 +105,7 @@ extra:
       - player/step/writing.js
       - player/step/clicking.js
       - player/step/card.js
+      - player/step/onward.js
       - player/step/ending.js
       - player/step/trial.js
       - player/step/system.js

@@ -3,11 +3,12 @@
 The steps follow it from unit to unit. `learn` grades whole lessons, so it follows the path from lesson to lesson.
 """
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from typing import TypeVar
 
 from consensus_lab.grading.lessons import PATH, Lesson, course, lessons
+from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import translated
 from consensus_lab.scenarios.descriptor import OwnSystem, descriptor, from_toml
 from consensus_lab.steps.units import Unit, has_steps, listed_units, units
@@ -219,9 +220,12 @@ def unit_after(unit: Unit) -> Unit | None:
 
 
 def side_units(unit: Unit) -> list[Unit]:
-    """The units that are offered as side trips at the end of this one."""
+    """The units that are offered as side trips at the end of this one, with those of a real system that follows."""
     stop = stop_of(unit)
-    return _units_named(stop.side_units) if stop else []
+    if stop is None:
+        return []
+    systems = [following for following in stops_after(unit)[:1] if following.system]
+    return _units_named([name for each in (stop, *systems) for name in each.side_units])
 
 
 def system_stop_for(unit: Unit) -> Stop | None:
@@ -296,6 +300,22 @@ def last_project() -> Lesson | None:
     """The project in which the others end, which hangs off the last stop. None in a kit that stops before it."""
     names = [project.lesson for stop in stops()[-1:] for project in stop.projects if not project.offer]
     return next(iter(_lessons_named(names)), None)
+
+
+def next_project(find: Callable[[Lesson], Workbook | None]) -> Lesson | None:
+    """Where the path's end leads: to the last project, or first to an unfinished one on which that builds.
+
+    `find` returns the learner's copy of a lesson.
+    """
+    goal = last_project()
+    if goal is None:
+        return None
+    for earlier in course():
+        if earlier.is_project and earlier.name in goal.uses:
+            book = find(earlier)
+            if book is None or not book.is_finished:
+                return earlier
+    return goal
 
 
 def _lessons_at(path: tuple[Stop, ...]) -> list[Lesson]:

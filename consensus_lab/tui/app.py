@@ -348,8 +348,10 @@ class SteppingApp(KeysInOrder):
             return
         if walk is None:
             self._show_start_page(name, returns=False)
-        else:
-            self.show_steps(walk)
+            return
+        if system:
+            walk.return_to(system, origin=None)
+        self.show_steps(walk)
 
     def enter_lesson(self, place: Place) -> Walk | None:
         """Return the walk that begins at a place. A lesson without steps runs in `learn` instead. Raises BadInput."""

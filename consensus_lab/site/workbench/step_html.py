@@ -31,7 +31,7 @@ from consensus_lab.site.workbench.step_markers import (
     unit_in_marker,
 )
 from consensus_lab.site.workbench.step_runs import has_run_of_solution, round_of_harm, stem_of
-from consensus_lab.site.workbench.way_onward import way_onward
+from consensus_lab.site.workbench.way_onward import way_onward, way_to_card
 from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.own_rules import PART, OwnBoard, own_boards
 from consensus_lab.steps.path import Stop, destination_of, stops_after, system_stop_for
@@ -237,7 +237,8 @@ def ending_html(unit_argument: str) -> str:
             if step.further and not unit.whole_lesson:  # Its method's name would mean nothing to the reader yet.
                 names["title"] = translated(step.title)
             rules.append(names | {"further": step.further, "isOnBoard": exercise in on_board})
-    if system_stop and system_stop.program:  # Its card follows, and shows the rules of the main steps.
+    system = system_stop.own_system if system_stop else None
+    if system and system.simulation:  # Its card follows, and shows the rules of the main steps.
         rules = [rule for rule in rules if rule["further"]]
     assigned = [
         {"lesson": lesson.name, "name": step.exercise, "step": step.name, "title": translated(step.title)}
@@ -249,16 +250,15 @@ def ending_html(unit_argument: str) -> str:
     facts: Json = {"lesson": home.name, "lessons": lesson_names, "rules": rules}
     facts |= {"assigned": assigned, "hasExercises": any(step.exercise for _, step in unit.all)}
 
-    ahead = stops_after(unit)
+    next_system = system_stop if system_stop in stops_after(unit) else None
     if board:
         # An offer such as "Run my ZAB" must not be taken for the real servers of the next card.
-        is_ambiguous = system_stop in ahead
-        offer = tr("{offer}, in the simulator", offer=board.offer) if is_ambiguous else board.offer
+        offer = tr("{offer}, in the simulator", offer=board.offer) if next_system else board.offer
         facts["board"] = {"offer": offer, "number": board.number}
-    facts["onward"] = {} if system_stop else way_onward(unit)  # The system's card follows, and leads on.
+    facts["onward"] = way_to_card(next_system) if next_system else way_onward(unit)
     text = f'{diagram_html(unit.diagram)}<div class="step-ending">{_paragraphs(in_paragraphs(unit.ending))}</div>'
     ending = _element("lesson-ending", _anchor_of_ending(unit), facts, text)
-    return f"{ending}\n\n{_system_html(unit, system_stop, ahead)}" if system_stop else ending
+    return f"{ending}\n\n{_system_html(unit, system_stop)}" if system_stop else ending
 
 
 def _board_of(unit: Unit, system_stop: Stop | None) -> tuple[Lesson, OwnBoard | None]:
@@ -274,8 +274,8 @@ def _board_of(unit: Unit, system_stop: Stop | None) -> tuple[Lesson, OwnBoard | 
     return unit.lessons[0], None
 
 
-def _system_html(unit: Unit, stop: Stop, ahead: Sequence[Stop]) -> str:
-    """Return the card of a real system. If the path has passed its stop, the card returns without the simulation."""
+def _system_html(unit: Unit, stop: Stop) -> str:
+    """Return the card of a real system. If the path has passed its stop, the card returns as a side trip."""
     system = stop.own_system
     assert system is not None
     subject = descriptor(stop.system)
@@ -283,21 +283,25 @@ def _system_html(unit: Unit, stop: Stop, ahead: Sequence[Stop]) -> str:
     _add_where_to_write([source for part in parts for rule in part["rules"] for source in rule["sources"]])
     command = " ".join(["consensus-lab", *system.command, system.work_option])
     facts: Json = {"lesson": unit.lessons[0].name, "parts": parts, "command": command, "isServer": not stop.program}
-    facts |= {"heading": title_of_stop(stop), "onward": way_onward(unit)}
+    is_stop = stop in stops_after(unit)
+    facts |= {"heading": title_of_stop(stop), "isStop": is_stop, "onward": way_onward(unit) if is_stop else {}}
     anchor = stop.anchor
-    if stop not in ahead:
+    start = tr("Run this command in the folder of the download. It starts the servers, and guides your first visit.")
+    if not is_stop:
         anchor = f"{stop.anchor}-after-{unit.name}"
     elif system.simulation:
         facts["simulation"] = subject.absolute(system.simulation)
-    else:
+    elif system.story:
         facts |= {"story": system.story, "title": translated(load_scenario(system.story).title)}
+    else:  # No simulation has shown what is going to happen.
+        start = tr("Run this command in the folder of the download. {about}", about=translated(system.about))
 
-    heading = translated(system.offer)
+    offer = translated(system.offer)
+    facts["offer"] = offer
     why = tr("A browser cannot start real servers, so they need [the installed program](install.md#install).")
     export = tr("In the editor of any lesson, press **More** and then **Export all progress**.")
-    start = tr("Run this command in the folder of the download. It starts the servers, and guides your first visit.")
     html = (
-        f'<div class="system-real"><p><b>{escape(heading)}{tr(".")}</b> {_inline(why)}</p>'
+        f'<div class="system-real"><p><b>{escape(offer)}{tr(".")}</b> {_inline(why)}</p>'
         f"<ol><li>{_inline(export)}</li>"
         f"<li>{_inline(start)}<pre><code>{escape(command)} consensus-lab-progress.json</code></pre></li></ol></div>"
     )

@@ -1,6 +1,6 @@
 """Where the ending of a unit leads: to one next place, and to the side trips and projects of its stop.
 
-`wayOnward` in `player/step/ending.js` shows this below the ending's last card.
+`player/step/onward.js` shows this below an ending, and below the card of a real system.
 """
 
 from __future__ import annotations
@@ -38,6 +38,7 @@ class WayOnward(TypedDict, total=False):
     lastProject: Link
     chapterGoesOn: bool  # whether the path leaves this chapter after its first part
     endsPath: bool
+    isBelow: bool  # whether `next` is the card that follows on the same page
 
 
 def way_onward(unit: Unit) -> WayOnward:
@@ -60,6 +61,11 @@ def way_onward(unit: Unit) -> WayOnward:
         way["projects"] = [Link(address=_first_stage(project), label=offer) for offer, project in offers]
         way |= _where_the_projects_end()
     return way
+
+
+def way_to_card(stop: Stop) -> WayOnward:
+    """An ending leads to the real system below it, whose card then has the whole `way_onward`."""
+    return {"next": _next(f"#{stop.anchor}", title_of_stop(stop)), "isBelow": True}
 
 
 def _next(address: str, title: str) -> Link:

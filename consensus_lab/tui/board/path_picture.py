@@ -106,9 +106,14 @@ class PathPicture:
     def _boxes(self, room: int) -> Sheet:
         path = self._path
         goal = self._goal()
-        room -= len(goal.lines)
         if not path.others:
+            room -= len(goal.lines)
             return self._halves(room, spare=room - 1).add(goal)
+        # The line on the projects gives way before a stop does. The last stop also lists their goal.
+        smallest_halves = 2 + max((len(half.names) for half in path.halves), default=0)
+        if room - 3 < smallest_halves + len(goal.lines):
+            goal = Sheet()
+        room -= len(goal.lines)
         halves = self._halves(room - 3, spare=room - len(path.others) - 3)
         others = Box(tr("Other lessons"), path.others)
         rows = min(max(room - len(halves.lines) - 2, 1), len(path.others))

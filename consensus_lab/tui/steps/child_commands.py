@@ -19,10 +19,8 @@ from consensus_lab.work.folders import FILE, Folders
 def run_own_system(system: OwnSystem, folders: Folders) -> Place | None:
     """Run a system on all of the learner's work. Return the place that the learner has picked there, if any."""
     words = list(system.command)
-    for lesson in lessons():
-        book = folders.find(lesson)
-        if book is not None and not lesson.is_project:
-            words += [system.work_option, os.path.abspath(book.exercise)]
+    for file in folders.files_of_lessons():
+        words += [system.work_option, file]
     with TemporaryDirectory() as folder:
         choice_file = Path(folder, "lesson.txt")
         again.open_screen([*words, system.choice_option, str(choice_file)])

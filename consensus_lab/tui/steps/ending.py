@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Literal, NamedTuple
 
 from consensus_lab.board.terminal import Span
-from consensus_lab.grading.lessons import Lesson, course
+from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.bad_input import BadInput
@@ -20,6 +20,7 @@ from consensus_lab.steps.path import (
     is_optional,
     last_project,
     lesson_after,
+    next_project,
     offered_projects,
     side_units,
     stop_of,
@@ -34,7 +35,7 @@ from consensus_lab.tui.steps.walk import Walk
 
 LOADING_SECONDS = 5
 """The processor time that the learner's file may take to load."""
-RuleState = Literal["passed", "failed", "untested", "broken", "unchanged", "unwritten"]
+RuleState = Literal["passed", "noted", "failed", "untested", "broken", "unchanged", "unwritten"]
 
 
 class Choice(NamedTuple):
@@ -42,6 +43,7 @@ class Choice(NamedTuple):
 
     text: str
     action: str
+    brief: str = ""  # for the button, if the text is too long for that
 
 
 class Ending:
@@ -55,10 +57,11 @@ class Ending:
             if book := self._folders.find(lesson):
                 self.books[lesson] = book
         self._passed = {lesson: walk.progress.passed(lesson) for lesson in self._unit.lessons}
+        self._shortcomings = {lesson: book.shortcomings for lesson, book in self.books.items()}
         self._system_stop = system_stop_for(self._unit)
         self.system = self._system_stop.own_system if self._system_stop else None
-        self._ends_path = stop_of(self._unit) is not None and not stops_after(self._unit)
-        self._goal = last_project() if self._ends_path else None
+        self._is_last_unit = stop_of(self._unit) is not None and not any(stop.unit for stop in stops_after(self._unit))
+        self._project = next_project(self._folders.find) if self._is_last_unit else None
         self.trouble = ""  # why the rules cannot be listed, run or handed in
         self._states: dict[LessonStep, RuleState] = {}
         runs: list[Choice] = []
@@ -70,19 +73,30 @@ class Ending:
             self.trouble = next(filter(None, map(self._hand_in_notice, self.books.values())), "")
         except (BadInput, TimeLimit) as error:
             self.trouble = str(error)
-        ways_on = list(self._ways_on())
+        self._arrange_choices(runs, has_run=walk.has_run_own_protocol)
+
+    def _arrange_choices(self, runs: list[Choice], *, has_run: bool) -> None:
+        start_page = Choice(tr("Go to the start page"), "start_page")
+        ways_on = list(self._ways_on()) or [start_page]
         projects = [Choice(_with_goal(offer), _lesson_action(lesson)) for offer, lesson in offered_projects(self._unit)]
         first_run = runs[:1] if self._leads_to_a_run else []
-        self.choices = [*first_run, *ways_on, *projects, *runs[len(first_run) :], *self._tests(), *self._detours()]
-        start_page = Choice(tr("Go to the start page"), "start_page")
-        self.choices.append(start_page)
+        self._in_sight = [*first_run, *ways_on, *projects, *runs[len(first_run) :], *self._tests()]
+        self._folded = [*self._detours(), *([] if start_page in ways_on else [start_page])]
+        self.is_unfolded = len(self._folded) < 2  # A fold would save no room.
         # Enter first runs the learner's rules, and afterwards leads on.
-        self.default = first_run[0] if first_run and not walk.has_run_own_protocol else [*ways_on, start_page][0]
+        self.default = first_run[0] if first_run and not has_run else ways_on[0]
+
+    @property
+    def choices(self) -> list[Choice]:
+        """In the order of their digits. The last one may stand for the side trips and the further exercises."""
+        if self.is_unfolded:
+            return [*self._in_sight, *self._folded]
+        return [*self._in_sight, Choice(tr("More: side trips and further exercises …"), "unfold")]
 
     @property
     def _leads_to_a_run(self) -> bool:
         """False if the unit only adds to a system that has run before, and the path goes on."""
-        return bool(self._unit.whole_lesson) or self._system_stop in stops_after(self._unit) or self._ends_path
+        return bool(self._unit.whole_lesson) or self._system_stop in stops_after(self._unit) or self._is_last_unit
 
     # -- the rules -----------------------------------------------------------------------------------------------------
 
@@ -90,7 +104,7 @@ class Ending:
         lesson, step = lesson_step
         book = self.books.get(lesson)
         if step.exercise in self._passed[lesson]:
-            return "passed"
+            return "noted" if step.exercise in self._shortcomings[lesson] else "passed"
         if book is None or is_unwritten(book.text, lesson, step.exercise):
             return "unwritten"
         if is_as_given(book.text, lesson, step):
@@ -116,6 +130,10 @@ class Ending:
         """Say which rules are the learner's. The text of the unit's ending cannot know what was skipped."""
         if rules := _names(self.steps_with("passed")):
             yield Span(tr("✓ Your rules that pass their tests: {rules}", rules=rules), "green")
+        for each in self.steps_with("noted"):
+            note = self._shortcomings[each.lesson][each.step.exercise][0]
+            sentence = "! {rule} earns its points, but it is not ready for real use. {note}"
+            yield Span(tr(sentence, rule=_names([each]), note=note), "amber")
         if rules := _names(self.steps_with("failed")):
             yield Span(tr("✗ Your rules that fail a test: {rules}", rules=rules), "red")
         if rules := _names(self.steps_with("untested")):
@@ -133,15 +151,12 @@ class Ending:
         if rules := _names([each for each in self.steps_with("unwritten") if not each.step.further]):
             yield Span(tr(unwritten, rules=rules), "amber")
         yield from self._lines_on_main_steps()
+        yield from self._closing_lines()
+
+    def _closing_lines(self) -> Iterator[Span]:
         if any(step.exercise for _, step in self._unit.all):
             yield Span(tr('To hand in: consensus-lab learn pack --all "Your Name"'), "grey")
-        yield from self._end_of_path()
-
-    def _end_of_path(self) -> Iterator[Span]:
-        if self._goal is not None:
-            sentence = "The path ends here. The projects lead on to real servers on a protocol that is entirely yours."
-            yield Span(tr(sentence), "blue")
-        elif self._ends_path:
+        if self._is_last_unit and not stops_after(self._unit):  # A teacher's kit may end before the finale.
             yield Span(tr("The path ends here."), "blue")
 
     def _lines_on_main_steps(self) -> Iterator[Span]:
@@ -176,8 +191,8 @@ class Ending:
                 yield Choice(offer_of_name(step.exercise), "run_own_protocol(True)")
 
     def _ways_on(self) -> Iterator[Choice]:
-        if self._goal is not None:
-            yield from self._ways_to(self._goal)
+        if self._project is not None:
+            yield _going_on_to(self._project)
             return
         following = unit_after(self._unit)
         if following is None:
@@ -194,18 +209,8 @@ class Ending:
         if following is not None:
             yield _going_on_to(following)
 
-    def _ways_to(self, project: Lesson) -> Iterator[Choice]:
-        """A project, after the first unfinished one on which it builds."""
-        for earlier in course():
-            if earlier.name in project.uses and earlier.is_project:
-                book = self._folders.find(earlier)
-                if book is None or not book.is_finished:
-                    yield _going_on_to(earlier)
-                    break
-        yield _going_on_to(project)
-
     def _tests(self) -> Iterator[Choice]:
-        faulty = self.steps_with("failed", "broken", "unchanged")
+        faulty = [*self.steps_with("failed", "broken", "unchanged"), *self.steps_with("noted")]
         if self.steps_with("untested"):
             yield Choice(tr("Test my rules"), "test_rules")
         elif faulty:
@@ -220,7 +225,7 @@ class Ending:
         lesson = self._unit.whole_lesson
         if lesson and self._has_further_exercises(lesson):
             yield Choice(tr("Do further exercises, in your own editor"), "learn")
-        following = None if self._goal else unit_after(self._unit)
+        following = None if self._project else unit_after(self._unit)
         for unit in side_units(self._unit):
             if unit != following:
                 yield _opening(unit, tr("Side trip: {title}", title=unit.title))
@@ -236,11 +241,9 @@ def _opening(unit: Unit, text: str) -> Choice:
 
 
 def _going_on_to(lesson: Lesson) -> Choice:
-    if has_steps(lesson):
-        text = tr("Go on to “{title}”", title=lesson.title)
-    else:
-        text = tr("Go on to “{title}”, in your own editor", title=lesson.title)
-    return Choice(text, _lesson_action(lesson))
+    brief = tr("Go on to “{title}”", title=lesson.title)
+    text = brief if has_steps(lesson) else tr("Go on to “{title}”, in your own editor", title=lesson.title)
+    return Choice(text, _lesson_action(lesson), brief)
 
 
 def _lesson_action(lesson: Lesson) -> str:

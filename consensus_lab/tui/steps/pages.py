@@ -234,9 +234,21 @@ def diagram_page(walk: Walk, width: int, height: int) -> Sheet:
     return head.add(picture).above(keys, height)
 
 
+def _ways_sheet(ending: Ending, width: int) -> Sheet:
+    """The choice that Enter takes stands out from the others."""
+    sheet = paragraph(tr("What next?"), width, "amber", bold=True)
+    for number, choice in enumerate(ending.choices, 1):
+        is_next = choice == ending.default
+        label = f"{'▸' if is_next else ' '}{number}  "
+        row = paragraph(choice.text, width, "blue" if is_next else "ink", bold=is_next, label=label)
+        row.places.append(Spot(0, 0, width, len(row.lines), Pressed(f"choose({number})")))
+        sheet.add(row)
+    return sheet
+
+
 def ending_page(walk: Walk, ending: Ending, notice: str, width: int, height: int) -> Sheet:
-    foot = choices_sheet(tr("What next?"), [choice.text for choice in ending.choices], width)
-    foot.add(_keys((tr("Enter: {choice}", choice=ending.default.text), "forward"), width))
+    foot = _ways_sheet(ending, width)
+    foot.add(_keys((tr("Enter: {choice}", choice=ending.default.brief or ending.default.text), "forward"), width))
     head = heading(ending_title(walk.unit), walk.unit.title, width)
     rules = Sheet()
     for line in (*ending.rule_lines(), Span(notice or ending.trouble, "amber")):

@@ -18,6 +18,7 @@ from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.descriptor import OwnSystem
 from consensus_lab.scenarios.time_limit import time_limit
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.own_rules import own_board
@@ -85,6 +86,8 @@ class StepsScreen(SheetScreen):
     def _after_writing(self, way: str) -> None:
         if way == "start page":
             self.action_start_page()
+        elif way == "next" and self.walk.repair is not None:
+            self._go(partial(self._visit, *self.walk.repair))
         else:
             self._go({"next": self.walk.skip, "back": self.walk.back, "contents": self.walk.open_contents}[way])
 
@@ -233,16 +236,29 @@ class StepsScreen(SheetScreen):
     def action_learn(self) -> None:
         self._go(partial(self.app.run_learn, self.walk.lesson))
 
-    def action_run_own_system(self) -> None:
-        def run() -> None:
-            system = self._ending.system if self._ending else None
-            assert system is not None
-            picked = self.app.run_own_system(system)
-            self.walk.has_run_own_protocol = True
-            if picked is not None:
-                self._enter(picked)
+    def action_unfold(self) -> None:
+        if self._ending is not None:
+            self._ending.is_unfolded = True
 
-        self._go(run)
+    def action_run_own_system(self) -> None:
+        assert self._ending is not None
+        assert self._ending.system is not None
+        self._go(partial(self._visit, self._ending.system, self.walk))
+
+    def _visit(self, system: OwnSystem, origin: Walk | None) -> None:
+        """Run real servers. Then open what the learner has picked there, or else return to the visit's `origin`."""
+        picked = self.app.run_own_system(system)
+        if origin is not None:
+            origin.has_run_own_protocol = True
+            origin.open_ending()
+            self.walk = origin
+        walk = self.app.enter_lesson(picked) if picked else None
+        if walk is not None:
+            walk.return_to(system, origin)
+            self.walk = walk
+        elif origin is None:
+            self.walk.open_contents()  # Otherwise the editor would open again.
+            self.action_start_page()
 
     def action_test_rules(self) -> None:
         """Test the rules that have not passed. The keys keep working meanwhile, and leaving the page ends the tests."""

@@ -9,6 +9,7 @@ from typing import Literal, NamedTuple
 from consensus_lab.board.deck import deck_of
 from consensus_lab.board.slide import Slide
 from consensus_lab.grading.lessons import Lesson
+from consensus_lab.scenarios.descriptor import OwnSystem
 from consensus_lab.steps.files import Step
 from consensus_lab.steps.replay import story_of
 from consensus_lab.tui.steps.progress import CONTENTS, ENDING, Place, Progress, has_rule
@@ -37,6 +38,13 @@ class Page(NamedTuple):
 
     slide: Slide
     words: Literal["round", "question", "conclusion"] = "round"
+
+
+class Repair(NamedTuple):
+    """The learner has left a visit to real servers in order to work on a rule, and returns there afterwards."""
+
+    system: OwnSystem
+    origin: Walk | None  # at the ending that has offered the visit; None if the start page has
 
 
 def is_rule_last(step: Step, lesson: Lesson) -> bool:
@@ -115,6 +123,7 @@ class Walk:
         self.shell: Shell | None = None  # while it is in sight
         self.is_typing = False  # whether that shell has the keys
         self.has_run_own_protocol = False
+        self.repair: Repair | None = None  # until the learner leaves the step that a visit has opened
         if place.step == CONTENTS:
             self.index = self._index_of(progress.place_in(self.unit))
         elif place.step == ENDING:
@@ -222,11 +231,18 @@ class Walk:
         elif page and page.slide.question and self.awaits_answer and index < len(page.slide.question.answers):
             self.current.answers[page.slide.at] = index
 
+    def return_to(self, system: OwnSystem, origin: Walk | None) -> None:
+        """If a visit has opened the editor, lead back to the visit from there. A new step leads on as usual."""
+        if self.part is Part.WRITING:
+            self.repair = Repair(system, origin)
+
     def open_step(self, index: int) -> None:
+        self.repair = None
         self.index = index
         self._enter(self.current.parts[0])
 
     def open_contents(self) -> None:
+        self.repair = None
         self._show(Part.CONTENTS)
 
     def begin_ending(self) -> None:
@@ -236,6 +252,7 @@ class Walk:
             self._show(Part.DIAGRAM)
 
     def open_ending(self) -> None:
+        self.repair = None
         self._show(Part.ENDING)
         self.progress.visit(Place.of_unit(self.unit, ENDING))
 
@@ -244,6 +261,7 @@ class Walk:
         if index < 0:
             self.open_contents()
             return
+        self.repair = None
         self.index = index
         pages = [part for part in self.current.parts if part is not Part.WRITING]
         self._enter(pages[-1] if pages else Part.WRITING, at_end=True)

@@ -678,7 +678,8 @@ class WritingScreen(ExerciseScreen):
         if self._offers_version:
             return (tr("Enter: bring it back"), "forward"), [(tr("← → other versions"), ""), (tr("e edit"), "edit")]
         if self.has_passed:
-            return (tr("Enter: go on"), "forward"), [(tr("e edit"), "edit"), *leaving]
+            way_on = tr("Enter: back to your servers") if self.walk.repair else tr("Enter: go on")
+            return (way_on, "forward"), [(tr("e edit"), "edit"), *leaving]
         harm = (tr("f run it until it breaks"), "run_until_it_breaks")
         other = harm if self._offers_harm else (tr("Ctrl-R run"), "run")
         return (tr("Enter: edit"), "edit"), [other, (tr("n skip"), "leave('next')"), *leaving]

@@ -69,12 +69,14 @@ def test_the_steps_of_an_afternoon_are_counted_together(names):
 )
 def test_the_end_of_the_path_credits_only_rules_that_pass(newcomer, address):
     newcomer.get(f"{address}watches.html")
-    card = Place(newcomer, "#run-my-zookeeper-after-watches-server")
+    card = Place(newcomer, "#run-my-whole-zookeeper")
     card.click(".step-way .system-title")
     assert card.numbers(".system-count")[0] == 0
     assert not card.all(".system-achievement")
     assert [link.get_dom_attribute("href") for link in card.all(".step-next")] == ["lesson-log.html#stage-1"]
-    assert len(card.all(".step-trips a")) == len(stops()[-1].side_trips)
+    assert not card.all(".step-trips a")
+    card.click(".step-more > summary")
+    assert len(until(lambda: card.all(".step-trips a"))) == len(stops()[-1].side_trips)
 
     lesson = find_lesson("watches")
     step = unit_named("watches-server").main[0]

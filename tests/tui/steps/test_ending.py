@@ -37,6 +37,12 @@ def at_the_end_of(lesson: Lesson) -> Walk:
     return Walk(Place(lesson, ENDING), Progress(Preferences()))
 
 
+def unfolded(walk: Walk) -> Ending:
+    ending = Ending(walk)
+    ending.is_unfolded = True
+    return ending
+
+
 def begun(name: str, parent: str = ".") -> Workbook:
     lesson = find_lesson(name)
     return start(lesson, Path(parent, lesson.name))
@@ -80,7 +86,17 @@ def test_enter_runs_the_rules_and_then_follows_the_path(name: str, run: str, fol
     assert Ending(walk).default.text == run
     walk.has_run_own_protocol = True
     assert Ending(walk).default.action == f"unit({following!r})"
-    assert other in [choice.text for choice in Ending(walk).choices]
+    assert other in [choice.text for choice in unfolded(walk).choices]
+
+
+def test_an_ending_folds_its_side_trips_but_not_its_project_or_how_to_hand_in():
+    walk = at_the_end_of(find_lesson("zab"))
+    page = ending_page(walk, Ending(walk), "", 80, 30).plain()
+    for words in ("▸1  Run my ZooKeeper", "Write the broadcast yourself", "To hand in", "More: side trips"):
+        assert words in page
+    assert page.count("▸") == 1
+    assert "Side trip:" not in page
+    assert "Going further" not in page
 
 
 @pytest.mark.soak(in_ci=["en"], covering="every ending, in the language with the longer texts")
@@ -93,11 +109,11 @@ def test_every_ending_fits_a_small_window_and_has_a_digit_for_each_choice(langua
     for unit in learners_units():
         with speaking(language):
             walk = Walk(Place.of_unit(unit, ENDING), Progress(Preferences()))
-            ending = Ending(walk)
-            page = ending_page(walk, ending, "", 80, 24)
-        assert len(ending.choices) <= 9
-        assert len(page.lines) <= 24, page.plain()
-        assert "foretell" not in page.plain()
+            for ending in (Ending(walk), unfolded(walk)):
+                page = ending_page(walk, ending, "", 80, 24)
+                assert len(ending.choices) <= 9
+                assert len(page.lines) <= 24, page.plain()
+                assert "foretell" not in page.plain()
 
 
 def test_a_blank_with_a_comment_is_not_called_the_learners_rule() -> None:
@@ -193,12 +209,13 @@ async def test_an_ending_opens_its_project_and_says_where_that_ends(children: Ch
         assert "What next?" in screen_text(app)
 
 
-def test_the_last_ending_says_so_and_leads_on_to_the_projects():
+def test_the_last_ending_leads_to_the_whole_zookeeper_and_then_to_the_projects():
     walk = Walk(Place.of_unit(unit_named("watches-server"), ENDING), Progress(Preferences()))
+    assert Ending(walk).default.text == "Run my whole ZooKeeper"
+    assert "--whole" in Ending(walk).system.command
     walk.has_run_own_protocol = True
-    assert "The path ends here." in ending_page(walk, Ending(walk), "", 80, 24).plain()
     assert Ending(walk).default.action == "lesson('21_log')"
-    assert "unit('server')" in [choice.action for choice in Ending(walk).choices]
+    assert "unit('server')" in [choice.action for choice in unfolded(walk).choices]
     book = begun("21")
     book.remember(passed=[stage.name for stage in book.lesson.exercises], versions=book.versions)
     assert Ending(walk).default.action == "lesson('23_own_zookeeper')"
@@ -237,6 +254,29 @@ async def test_the_picture_of_the_server_leads_into_the_editor_of_a_half_written
         for words in ("if half(", "Requirement.", "PgDn"):
             assert words in screen_text(app)
         assert str(book.exercise) in app.screen.farewell()
+
+
+@pytest.mark.long
+@on_screen
+async def test_a_repair_leads_back_to_the_servers_and_then_to_their_ending(children: Children) -> None:
+    book = begun("election")
+    solution = method_in(book.lesson.read("solution.py"), "AnsweringPeer")
+    book.write(with_method(book.text, book.lesson, "AnsweringPeer", solution))
+    children.picked = "05_election\nAnsweringPeer"
+    async with running(open_session(), (80, 24), view="board") as (app, pilot):
+        app.show_steps(at_the_end_of(find_lesson("zab")))
+        await typed(app, pilot, "enter")
+        children.picked = ""
+        await pilot.pause()
+        await pilot.press("ctrl+r")
+        async with asyncio.timeout(PATIENCE):
+            while "Enter: back to your servers" not in screen_text(app):
+                await pilot.pause(0.1)
+        await pilot.press("enter")
+        async with asyncio.timeout(PATIENCE):
+            while "Enter: Go on to “The tree" not in screen_text(app):
+                await pilot.pause(0.1)
+        assert [command[:3] for command in children.commands] == [["zk", "show", "--guided"]] * 2
 
 
 @pytest.mark.long

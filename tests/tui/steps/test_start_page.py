@@ -136,7 +136,7 @@ def test_the_search_finds_projects_and_side_trips(progress: Progress):
 
 def test_a_teachers_lesson_without_steps_is_in_sight(progress: Progress):
     add_own_lessons(1)
-    assert "17 · Our lesson 0" in StartPage(path=path_map(progress)).sheet(80, 24).plain()
+    assert "18 · Our lesson 0" in StartPage(path=path_map(progress)).sheet(80, 24).plain()
 
 
 @pytest.mark.parametrize("names", [(), ("17",), ("01", "20")])

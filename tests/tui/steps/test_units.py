@@ -95,7 +95,7 @@ def test_continue_knows_work_from_learn_and_which_ending_of_a_lesson_was_open(pr
         ("tree", "unit('sessions')", []),
         ("locks", "run_own_system", ["Run my lock"]),
         ("tree-server", "unit('sessions-server')", ["Run my ZooKeeper"]),
-        ("watches-server", "run_own_system", ["Run my ZooKeeper"]),
+        ("watches-server", "run_own_system", ["Run my whole ZooKeeper"]),
     ],
 )
 def test_an_ending_offers_only_what_runs_its_rules(progress: Progress, name: str, default: str, runs: list[str]):

@@ -150,11 +150,10 @@
       next.tabIndex = -1;
       next.classList.add("step-landing");
       next.focus({ preventScroll: true });
-      // An ending that fits the window appears whole, with its way onward. Any other begins below its heading.
-      const fits = next.matches(".step") && next.offsetHeight < innerHeight - this.headerHeight;
+      // An ending appears with its heading only if there is room for both.
       const heading = next.previousElementSibling?.matches("h2, h3") ? next.previousElementSibling : null;
       const heightWithHeading = next.getBoundingClientRect().bottom - (heading ?? next).getBoundingClientRect().top;
-      const showsHeading = heading && (!fits || heightWithHeading < innerHeight - 1.5 * this.headerHeight);
+      const showsHeading = heading && (!next.matches(".step") || heightWithHeading < innerHeight - 1.5 * this.headerHeight);
       heading?.classList.add("step-landing");
       bringIntoView(showsHeading ? heading : next, "start");
     }

@@ -3,21 +3,16 @@
 (function (lab) {
   "use strict";
 
-  const { make, button, fill } = lab.lesson;
-  const { Bar, desks } = lab.step;
+  const { make, button, fill, withCode } = lab.lesson;
+  const { Bar, Onward, desks } = lab.step;
   /** @type {Record<string, string>} */
-  const SIGNS = { passed: "✓", failed: "✗", untested: "?", broken: "!", unwritten: "" };
+  const SIGNS = { passed: "✓", noted: "!", failed: "✗", untested: "?", broken: "!", unwritten: "" };
 
   const PAUSE = 700; // milliseconds after the last key
 
   /** @typedef {{lesson: string, name: string, step?: string}} Exercise */
   /** @typedef {Exercise & {rule: string, title?: string, further: boolean, isOnBoard: boolean}} Rule */
   /** @typedef {Exercise & {title: string, isPrediction: boolean}} Assigned an exercise of the main steps */
-  /** @typedef {{address: string, label: string}} Link */
-  /**
-   * consensus_lab/site/workbench/way_onward.py explains these.
-   * @typedef {{next?: Link, skip?: Link, trips?: Link[], projects?: Link[], basis?: Link, lastProject?: Link, chapterGoesOn?: boolean, endsPath?: boolean}} WayOnward
-   */
 
   /** @param {string} state */
   const isOwn = (state) => state !== "unwritten" && state !== "broken";
@@ -32,6 +27,15 @@
     if (desk.brokenClasses()?.includes(name)) return "broken";
     return desk.hasWrittenRule(name) ? state : "unwritten";
   }
+
+  /** The notes with which a rule has passed, if it is not ready for real use. @param {Exercise} exercise @returns {string[]} */
+  function notesOn(exercise) {
+    if (stateOf(exercise) !== "passed") return [];
+    return lab.step.report.shortcomingsIn(desks.get(exercise.lesson).work.record.marks[exercise.name]);
+  }
+
+  /** A rule with a note earns its points, but gets no tick. @param {Exercise} exercise */
+  const shownStateOf = (exercise) => notesOn(exercise).length > 0 ? "noted" : stateOf(exercise);
 
   /** Returns a function that calls `act` once the reader has stopped typing, and the element is near. @param {Element} element @param {() => void} act */
   function whenCalmAndNear(element, act) {
@@ -69,41 +73,13 @@
     /** @type {Record<string, string>} */
     const words = {
       passed: lab.tr("Yours, and it passes its tests"),
+      noted: lab.tr("Yours, but not ready for real use"),
       failed: lab.tr("Yours, but it fails a test"),
       untested: lab.tr("Yours, but not tested yet"),
       broken: lab.tr("The library's, because Python cannot run yours"),
       unwritten: lab.tr("The library's"),
     };
     return words[state];
-  }
-
-  /** @param {Link} link @param {string} tag */
-  const linkTo = ({ address, label }, tag = "a") => make(tag, { href: address }, label);
-
-  /** @param {string} sentence it has the placeholder {link} @param {Link} link @param {string} [tag] */
-  function withLink(sentence, link, tag) {
-    const [before, after] = sentence.split("{link}");
-    return [before, linkTo(link, tag), after];
-  }
-
-  /**
-   * The bar that leads on. Its only button is "Next", and all other ways are links.
-   * @param {WayOnward} way @param {Element} [achievement] what the learner has done, which the end of the path shows
-   */
-  function wayOnward({ next, skip, trips = [], projects = [], basis, lastProject, chapterGoesOn, endsPath }, achievement) {
-    if (!next && !endsPath) return null;
-    const invitation = basis
-      ? withLink(lab.tr("In a project, you write a whole protocol instead of single rules. The next one builds on the chapter {link}."), basis)
-      : projects.flatMap((project) => withLink(lab.tr("Project: {link}."), project, "a.step-project"));
-    const outlook = lastProject && withLink(lab.tr("The projects end with {link}, in which real servers run on a protocol that is entirely yours."), lastProject);
-    const tripLinks = trips.flatMap((trip, index) => [index ? "\u00a0· " : " ", linkTo(trip)]);
-    const words = make("div.step-words",
-      endsPath && [make("p.system-title", lab.tr("The path ends here")), achievement],
-      invitation.length > 0 && make("p", invitation, " ", outlook),
-      chapterGoesOn && make("p.step-rest", lab.tr("This chapter goes on below, with more that you will need in practice.")),
-      trips.length > 0 && make("p.step-trips.step-aside", lab.tr("Side trips:"), tripLinks));
-    const onward = next && make("a.step-next.step-primary", { href: next.address }, next.label, make("span", { "aria-hidden": "true" }, " →"));
-    return make("div.step-bar.step-way", words, make("div.step-actions", skip && linkTo(skip, "a.step-link"), onward));
   }
 
   /** A link to a step, which also opens its editor. @param {string} tag @param {string} step @param {Node | string} label */
@@ -124,14 +100,15 @@
 
   class Ending {
     remaining = make("p.step-remaining");
-    elsewhere = make("p.step-aside");
+    notes = make("div.step-notes");
     points = make("p.step-points");
     list = make("ul.step-rules");
     bar = new Bar();
     board = make("div.step-own");
     #shownState = "";
+    #hasRun = false;
 
-    /** @param {HTMLElement} element @param {{rules: Rule[], assigned: Assigned[], lessons: string[], hasExercises: boolean, board?: any, onward: WayOnward}} facts @param {any} desk */
+    /** @param {HTMLElement} element @param {{rules: Rule[], assigned: Assigned[], lessons: string[], hasExercises: boolean, board?: any, onward: any}} facts @param {any} desk */
     constructor(element, facts, desk) {
       this.desk = desk;
       this.rules = facts.rules;
@@ -145,8 +122,11 @@
       const handIn = button("step-hand-in.step-plain", lab.tr("Hand in"), () => lab.lesson.handingIn.offerAll(desk));
       const backup = button("step-export.step-link", lab.tr("Export all progress"), () => lab.lesson.files.exportAll(desk));
       const status = new Bar();
-      status.show("plain", [this.points, this.remaining, this.elsewhere], [backup, handIn]);
-      element.append(make("div.step-tally", ownRules, facts.hasExercises && status.box, wayOnward(facts.onward)));
+      status.show("plain", [this.points, this.remaining], [backup]);
+      this.onward = new Onward(facts.onward);
+      if (facts.hasExercises) this.onward.bar.prepend(handIn);
+      this.leadsToServers = Boolean(facts.onward.isBelow);
+      element.append(make("div.step-tally", ownRules, this.notes, facts.hasExercises && status.box, this.onward.words), this.onward.bar);
       keepPressedButtonInPlace(this.board);
       for (const lesson of facts.lessons) desks.get(lesson).onChange(() => this.#update());
       this.#update();
@@ -190,19 +170,32 @@
     }
 
     #show() {
-      for (const { dataset } of this.rulesInDiagram) dataset.state = stateOf({ lesson: dataset.lesson ?? "", name: dataset.name ?? "" });
+      for (const { dataset } of this.rulesInDiagram) dataset.state = shownStateOf({ lesson: dataset.lesson ?? "", name: dataset.name ?? "" });
       this.points.textContent = this.#pointsInWords();
-      const states = this.#listed.map(stateOf);
+      const states = this.#listed.map(shownStateOf);
       const open = this.assigned.filter((exercise) => stateOf(exercise) !== "passed");
-      const state = JSON.stringify([states, open, this.#listed.map(({ lesson, step }) => desks.get(lesson).progressOf(step).read)]);
+      const read = this.#listed.map(({ lesson, step }) => desks.get(lesson).progressOf(step).read);
+      const state = JSON.stringify([states, open, read, this.#hasRun]);
+      this.#showNotes();
       if (this.desk.text !== this.textOnBoard) fill(this.board); // It would show rules that the reader no longer has.
       if (state === this.#shownState) return;
       this.#shownState = state;
       const predictions = this.assigned.filter(({ isPrediction }) => isPrediction);
       fill(this.list, this.#listed.map((rule) => this.#row(rule)), predictions.map((each) => rowOfPrediction(each, !open.includes(each))));
       this.#showRemaining(open);
-      if (!this.offer) return;
+      if (this.offer) this.#offerBoard(states);
+    }
 
+    #showNotes() {
+      const further = this.rules.filter((rule) => rule.further).map((rule) => ({ ...rule, title: rule.title ?? rule.rule }));
+      fill(this.notes, [...this.assigned, ...further].flatMap((exercise) => notesOn(exercise).map((note) => {
+        const words = lab.tr("Your rule earns its points, but it is not ready for real use.");
+        return make("p.step-shortcoming", linkToRule("a", exercise.step ?? "", exercise.title), make("br"), words, " ", withCode(note));
+      })));
+    }
+
+    /** @param {string[]} states those of the listed rules */
+    #offerBoard(states) {
       const statesOnBoard = states.filter((_, index) => this.#listed[index].isOnBoard);
       const isBegun = statesOnBoard.some(isOwn);
       const isComplete = isBegun && states.every((each) => each === "passed");
@@ -211,8 +204,11 @@
       if (isComplete) sentence = lab.tr("All of these rules are yours, and they pass their tests.");
       else if (mayDoHarm) sentence = lab.tr("Not all of your rules have passed their tests. They run here as they are, and may do harm.");
       else if (isBegun) sentence = lab.tr("Your rules run here, and the library supplies the others.");
-      const run = button(`step-run-mine.${mayDoHarm ? "step-plain" : "step-primary"}`, this.offer, () => this.#run());
-      this.bar.show(isComplete ? "good" : "plain", [make("p", sentence)], [isBegun && run]);
+      // As in the terminal, the next action is first to run the rules, and afterwards to go on.
+      const isNext = isBegun && !mayDoHarm && !this.#hasRun && !this.leadsToServers;
+      const run = button(`step-run-mine.${isNext ? "step-primary" : "step-plain"}`, this.offer, () => this.#run());
+      this.bar.show(isComplete ? "good" : "plain", [make("p", sentence)], [isBegun && !isNext && run]);
+      this.onward.offerFirst(isNext ? run : null);
     }
 
     /** @param {Assigned[]} open the exercises of the main steps that have not passed */
@@ -220,13 +216,12 @@
       const steps = open.flatMap(({ step = "", title }, index) => [index ? " · " : " ", linkToRule("a", step, title)]);
       fill(this.remaining, open.length > 0 && [lab.tr("Main steps still to pass:"), ...steps]);
       const unlisted = this.rules.filter((rule) => !this.#listed.includes(rule));
-      const links = unlisted.flatMap(({ step, rule, title }, index) => [index ? " · " : " ", make("a", { href: `#step-${step}` }, title ?? make("code", rule))]);
-      fill(this.elsewhere, links.length > 0 && [lab.tr("Further exercises, if you want more:"), ...links]);
+      this.onward.showFurther(unlisted.map(({ step, rule, title }) => make("a", { href: `#step-${step}` }, title ?? make("code", rule))));
     }
 
     /** @param {Rule} rule */
     #row({ lesson, step, name, rule, isOnBoard }) {
-      const state = stateOf({ lesson, name });
+      const state = shownStateOf({ lesson, name });
       const isRead = state === "unwritten" && desks.get(lesson).progressOf(step).read;
       const words = isRead ? lab.tr("The library's, which you have read") : whoseRule(state);
       const link = linkToRule("a", step ?? "", make("code", rule));
@@ -238,6 +233,11 @@
       const { engine, files, text } = this.desk;
       const showOnBoard = (/** @type {string} */ _label, /** @type {any[]} */ ...parts) => fill(this.board, ...parts);
       this.textOnBoard = text;
+      if (!this.#hasRun) {
+        this.#hasRun = true;
+        this.#show();
+        this.bar.box.querySelector("button")?.focus(); // The pressed button has moved there, above the board.
+      }
       await lab.lesson.showOwnBoard({ engine, files, showOnBoard }, this.offer, this.boardNumber);
       lab.step.bringIntoView(this.board, "start");
       const player = this.board.querySelector("trace-player");
@@ -245,5 +245,5 @@
     }
   }
 
-  Object.assign(lab.step, { Ending, SIGNS, isOwn, isDoubtful, whenCalmAndNear, whoseRule, wayOnward, linkToRule });
+  Object.assign(lab.step, { Ending, SIGNS, isOwn, isDoubtful, whenCalmAndNear, whoseRule, linkToRule });
 })(window.ConsensusLab);

@@ -122,5 +122,5 @@
     return [make("p.step-heading", `✓ ${heading}`), ...notes, unjudged, tally, ...(report ? [...warnings(report), prints(report.printed)] : [])];
   }
 
-  lab.step.report = { Lines, failure, success, unfinished };
+  lab.step.report = { Lines, failure, shortcomingsIn, success, unfinished };
 })(window.ConsensusLab);

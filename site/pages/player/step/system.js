@@ -5,9 +5,10 @@
   "use strict";
 
   const { make, button, fill, marks, shapesOf } = lab.lesson;
-  const { Bar, SIGNS, Trial, isOwn, isDoubtful, whenCalmAndNear, methods, showRun, play, bringIntoView, reasonOf } = lab.step;
+  const { Bar, Onward, SIGNS, Trial, isOwn, isDoubtful, markAsNext, whenCalmAndNear, methods, showRun, play, bringIntoView, reasonOf } = lab.step;
   const MAIN = "exercise.py";
   const SIMULATE = "consensus_lab.site.browser.grading.step_replay:simulated";
+  const ALL_ABOVE_THE_BAR = "100000px 0px -90px 0px"; // the window and the page above it, but not the bar at the window's foot
 
   /** @typedef {{lesson: string, exercise: string, address: string, start: string}} Source An exercise that asks for a rule. */
   /** @typedef {{name: string, sources: Source[]}} Rule */
@@ -23,7 +24,11 @@
       const methodIn = (/** @type {string} */ file) => methods.methodIn(file, source.exercise) ?? "";
       const given = [methodIn(lesson.shipped), source.start, ...(lesson.released_starts[source.exercise] ?? [])];
       if (!methods.isWritten(methodIn(record.files[MAIN]), name, given)) continue;
-      if (!broken?.includes(source.exercise)) return marks.verdictOf(lesson, record, source.exercise);
+      if (!broken?.includes(source.exercise)) {
+        const verdict = marks.verdictOf(lesson, record, source.exercise);
+        const hasNotes = lab.step.report.shortcomingsIn(record.marks[source.exercise]).length > 0;
+        return verdict === "passed" && hasNotes ? "noted" : verdict;
+      }
       state = "broken";
     }
     return state;
@@ -47,8 +52,9 @@
 
   /** A learner may have entered late or skipped rules, so only the rules that pass now count. @param {string[]} states */
   function achievementInWords(states) {
-    const numbers = { count: states.filter((state) => state === "passed").length, total: states.length };
+    const numbers = { count: states.filter((state) => state === "passed" || state === "noted").length, total: states.length };
     if (numbers.count === 0) return "";
+    if (states.includes("noted")) return lab.tr("Your code passes the tests for {count} of the {total} rules above, but not all of it is ready for real use.", numbers);
     if (numbers.count === numbers.total) return lab.tr("All {total} rules above are yours, and they pass their tests.", numbers);
     return lab.tr("Your code passes the tests for {count} of the {total} rules above.", numbers);
   }
@@ -61,18 +67,31 @@
     fileName = "";
     /** @type {string[]} The lessons with a rule that may have a syntax error. */
     #unchecked = [];
+    #isExportBelow = true;
 
-    /** @param {HTMLElement} element @param {{heading: string, parts: Part[], isServer: boolean, simulation?: string, story?: string, title?: string, command: string, onward: any}} facts @param {any} desk */
+    /** @param {HTMLElement} element @param {{heading: string, offer: string, parts: Part[], isServer: boolean, isStop: boolean, simulation?: string, story?: string, title?: string, command: string, onward: any}} facts @param {any} desk */
     constructor(element, facts, desk) {
       this.facts = facts;
       this.desk = desk;
       this.anchor = element.parentElement?.id;
       const instructions = /** @type {HTMLElement} */ (element.querySelector(".system-real"));
       this.command = /** @type {HTMLElement} */ (instructions.querySelector("pre code"));
-      instructions.querySelector("li")?.replaceChildren(button("system-download.step-primary", lab.tr("Export all progress"), () => this.#download()));
-      const trial = facts.simulation && new Trial(desk, facts.simulation, () => this.#reach());
+      this.download = button("system-download.step-plain", lab.tr("Export all progress"), () => this.#download());
+      instructions.querySelector("li")?.replaceChildren(this.download);
+      this.wayDown = button("system-way-down.step-primary", [facts.offer, make("span", { "aria-hidden": "true" }, " ↓")], () => {
+        bringIntoView(instructions, "start");
+        this.download.focus({ preventScroll: true });
+      });
+      this.onward = new Onward(facts.onward, this.achievement);
+      /** @type {any} */
+      this.trial = facts.simulation && new Trial(desk, facts.simulation, { onAction: () => this.#reach(), onChange: () => this.#showNextAction() });
       this.checkSyntaxSoon = whenCalmAndNear(element, () => this.#checkSyntax());
-      element.append(make("div.step-tally", this.picture, trial?.box, this.simulation.box, this.board, instructions, lab.step.wayOnward(facts.onward, this.achievement)));
+      const card = make("div.step-tally", this.picture, this.trial?.box, this.simulation.box, this.board, instructions, this.onward.words);
+      // A card that returns at a later ending is no stop of the path, so it is folded like the other side trips.
+      if (facts.isStop) element.append(card, this.onward.bar);
+      else element.append(make("details.step-more.system-again", make("summary", lab.tr("{offer}, with these rules too", { offer: facts.heading })), card));
+      this.#watchExportButton();
+      this.#showNextAction();
       for (const type of ["storage", "pageshow", "lesson-changed"]) addEventListener(type, () => this.#update());
       this.#update();
     }
@@ -93,8 +112,29 @@
       });
     }
 
-    /** A card that returns at a later ending is no stop of the path. */
-    #reach() { if (this.facts.story || this.facts.simulation) lab.course.reach(this.anchor); }
+    #reach() {
+      if (this.facts.isStop) lab.course.reach(this.anchor);
+      this.#showNextAction();
+    }
+
+    /** That is a trial while it has actions left. Then it is the export, until the stop has been reached, and then "Next". */
+    #showNextAction() {
+      const isTrying = Boolean(this.trial) && !this.trial.isOver;
+      const isReached = lab.course.done().has(this.anchor);
+      const isExportNext = this.facts.isStop && !isTrying && !isReached;
+      markAsNext(this.download, isExportNext && !this.#isExportBelow);
+      this.onward.offerFirst(isExportNext && this.#isExportBelow ? this.wayDown : null);
+      markAsNext(this.onward.next, !isTrying && isReached);
+    }
+
+    /** A server's picture fills a laptop's window. While the export is below that, another button leads down to it. */
+    #watchExportButton() {
+      const observer = new IntersectionObserver((entries) => {
+        this.#isExportBelow = !entries[entries.length - 1].isIntersecting;
+        this.#showNextAction();
+      }, { rootMargin: ALL_ABOVE_THE_BAR });
+      observer.observe(this.download);
+    }
 
     // -- the picture -----------------------------------------------------------------------------------------------------
 

@@ -26,19 +26,33 @@
     box = make("div.trial", { tabindex: -1 }, this.picture, this.log, this.bar.box);
     /** @type {object | null} The request whose answer may still be shown. */
     #request = null;
+    /** Whether the learner has no further action to take. */
+    isOver = false;
 
-    /** @param {any} desk @param {string} simulation such as "MODULE:function" @param {() => void} onAction */
-    constructor(desk, simulation, onAction) {
+    /**
+     * @param {any} desk @param {string} simulation such as "MODULE:function"
+     * @param {{onAction: () => void, onChange: () => void}} listeners `onChange` hears when `isOver` changes
+     */
+    constructor(desk, simulation, { onAction, onChange }) {
       this.desk = desk;
       this.simulation = simulation;
       this.onAction = onAction;
+      this.onChange = onChange;
       desk.onChange(() => { if (desk.text !== this.text) this.#offer(); });
       this.#offer();
+    }
+
+    /** @param {boolean} isOver */
+    #setOver(isOver) {
+      if (isOver === this.isOver) return;
+      this.isOver = isOver;
+      this.onChange();
     }
 
     #offer(sentence = lab.tr("Several clients run your code on three simulated servers, and you cause the faults.")) {
       this.text = this.desk.text;
       this.#request = null;
+      this.#setOver(false);
       fill(this.picture);
       fill(this.log);
       this.bar.show("plain", [make("p", withCode(sentence))], [button("trial-next.step-primary", lab.tr("Play the simulation"), () => this.#play([]))]);
@@ -48,7 +62,9 @@
     async #play(actions) {
       const { engine, files, hasPython } = this.desk;
       const verdicts = Object.fromEntries(this.desk.lesson.exercises.map((/** @type {any} */ { name }) => [name, this.desk.stateOf(name)]));
-      const request = { files, actions, verdicts };
+      const marks = Object.entries(this.desk.work.record.marks).filter(([name]) => verdicts[name] === "passed");
+      const shortcomings = Object.fromEntries(marks.map(([name, mark]) => [name, lab.step.report.shortcomingsIn(mark)]));
+      const request = { files, actions, verdicts, shortcomings };
       this.#request = request;
       const progress = make("p.step-loading", lab.tr("The simulator is computing what happens next …"));
       const stopShowing = hasPython ? null : lab.showLoading(progress);
@@ -90,6 +106,7 @@
       const remarks = credits.length > 0 && make("p.step-aside", withCode(credits.join(" ")));
       const toRule = repair && lab.step.linkToRule("a.step-link.trial-repair", repair.step, repair.label);
       this.bar.show(isHarmful ? "bad" : "plain", [make("p.step-heading", withCode(result)), remarks], [toRule, onward]);
+      this.#setOver(!next);
       if (actions.length > 0) this.onAction();
     }
   }

@@ -1,0 +1,99 @@
+"""Every ending has one next action, which is in sight on a laptop. The last one leads to the whole ZooKeeper."""
+
+from pathlib import Path
+
+import pytest
+
+from consensus_lab.steps.path import path_units, stop_of, stops
+from consensus_lab.steps.units import unit_named
+from tests.site.conftest import look
+from tests.site.steps.learner import LAPTOP, WITHOUT_PYTHON, Place
+from tests.site.steps.test_step import editor_of
+from tests.site.waiting import until
+from tests.site.workbench.student import Student
+from tests.work.test_stored_notes import LOOKS_BEFORE_IT_SYNCS
+
+pytestmark = pytest.mark.long
+
+CARDS = ".step:has(> lesson-ending), .step:has(> own-system):not([id*='-after-'])"
+
+
+def arrive_at(browser, anchor: str) -> Place:
+    """Scroll to a card as a link to it does."""
+    card = Place(browser, f"#{anchor}")
+    card.find("[data-state=ready]")
+    browser.execute_script("document.getElementById(arguments[0]).scrollIntoView({behavior: 'instant'})", anchor)
+    return card
+
+
+def next_action_of(card: Place) -> str:
+    (action,) = card.all(".step-primary")
+    until(lambda: not card.out_of_sight(".step-primary"))
+    return action.text
+
+
+@pytest.mark.soak(in_ci=["zab", "watches"], covering="a diagram, a real system, and a page with two endings")
+@pytest.mark.parametrize("page", list(dict.fromkeys(stop_of(unit).page for unit in path_units())))
+def test_each_ending_has_one_filled_button_in_sight_and_folds_its_side_trips(newcomer, address, page):
+    look(newcomer, **LAPTOP)
+    newcomer.get(f"{address}{page}.html")
+    newcomer.execute_script(WITHOUT_PYTHON)
+    anchors = newcomer.execute_script("return [...document.querySelectorAll(arguments[0])].map(({id}) => id)", CARDS)
+    assert anchors
+    for anchor in anchors:
+        card = arrive_at(newcomer, anchor)
+        if card.all("own-system"):
+            card.find(".system-part")
+        else:
+            assert not card.out_of_sight(".step-hand-in")
+        assert next_action_of(card), anchor
+        assert not card.all(".step-trips a, .step-further a"), anchor
+    assert bool(Place(newcomer, "body").all(".step-project")) == (page in ("two-phase-commit", "zab"))
+
+
+def test_the_map_ends_in_the_whole_zookeeper_whose_export_completes_it(newcomer, address, tmp_path: Path):
+    look(newcomer, **LAPTOP)
+    newcomer.get(f"{address}watches.html#run-my-zookeeper-after-watches-server")
+    newcomer.execute_script(WITHOUT_PYTHON)
+    ending = arrive_at(newcomer, "run-my-watches-server")
+    assert next_action_of(ending).startswith("Next: Your whole ZooKeeper")
+    ending.click(".step-next")
+
+    card = Place(newcomer, "#run-my-whole-zookeeper")
+    assert card.read(".system-part").startswith("Lock")
+    assert len(card.all(".system-part")) == 8
+    assert next_action_of(card).startswith("Run my whole ZooKeeper")
+    card.find(".step-primary").click()
+    card.find(".system-download.step-primary")
+    assert next_action_of(card) == "Export all progress"
+    until(lambda: not card.out_of_sight(".system-real"))
+    export = Student(newcomer, address).downloaded(tmp_path / "downloads", lambda: card.click(".system-download"))
+    assert card.read(".system-real pre") == f"consensus-lab zk show --whole --peer {export.name}"
+    assert next_action_of(card).startswith("Next: Write the broadcast yourself")
+
+    newcomer.get(f"{address}index.html")
+    assert Place(newcomer, ".map").find(f".course-ticked[href='watches.html#{stops()[-1].anchor}']")
+
+
+def test_a_rule_with_a_note_keeps_its_points_but_gets_no_tick(newcomer, address):
+    look(newcomer, **LAPTOP)
+    newcomer.get(f"{address}locks.html")
+    (step,) = [step for _, step in unit_named("locks").main if step.exercise == "SturdyLock"]
+    editor = editor_of(newcomer, step.name)
+    editor.write(LOOKS_BEFORE_IT_SYNCS)
+    assert "not ready for real use" in editor.run()
+    note = editor.read(".step-shortcoming")
+
+    newcomer.refresh()
+    ending = arrive_at(newcomer, "run-my-locks")
+    assert note in ending.read(".step-notes")
+    assert step.title not in ending.read(".step-remaining")
+    card = arrive_at(newcomer, "run-my-lock")
+    assert card.find(".system-part [data-state=noted]")
+    assert not card.all("[data-state=passed]")
+    outcomes = []
+    while not card.all(".step-next.step-primary"):
+        card.click(".trial-next.step-primary")
+        outcomes.append(card.read(".trial .step-bar:not([data-tone=busy]) .step-words"))
+    assert note in " ".join(outcomes)
+    assert "Thanks to your rule stand_in_line" not in " ".join(outcomes)
