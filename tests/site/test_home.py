@@ -191,7 +191,8 @@ def test_the_home_page_says_what_is_finished_and_then_leads_through_the_projects
 
     opened(newcomer, address + "index.html")
     server = [f"unit-{page}-server" for page in ("tree", "sessions", "watches")]
-    assert after_reaching("tree", "watches", "locks", "run-my-lock", *server) == ["", "Continue: Sessions"]
+    assert after_reaching("tree", "watches", "locks", "run-my-lock", *server) == ["", "Continue: Your whole ZooKeeper"]
+    assert after_reaching("run-my-whole-zookeeper") == ["", "Continue: Sessions"]
     note, button = after_reaching("sessions")
     assert note.startswith("You have finished the half on ZooKeeper")
     assert button == "Begin: Two-phase commit"
@@ -218,7 +219,7 @@ def test_the_main_button_continues_after_the_rules_that_have_passed(newcomer, ad
     assert after_passing("01", 2) == ("Continue: Two-phase commit", f"two-phase-commit.html#step-{third}")
     assert newcomer.find_elements(By.CSS_SELECTOR, ".map .course-begun[href='two-phase-commit.html']")
     assert after_passing("01") == ("Continue: Three-phase commit", "three-phase-commit.html")
-    assert newcomer.find_element(By.CSS_SELECTOR, ".path-progress").text == "1 of 15 done", "the tour was skipped"
+    assert newcomer.find_element(By.CSS_SELECTOR, ".path-progress").text == "1 of 16 done", "the tour was skipped"
     assert newcomer.find_elements(By.CSS_SELECTOR, ".map .course-ticked[href='two-phase-commit.html']")
     assert after_passing("zab") == ("Continue: Your ZooKeeper", "zab.html#run-my-zookeeper")
     newcomer.execute_script("ConsensusLab.course.noteWork({ unit: '01_two_phase_commit' })")
