@@ -79,7 +79,7 @@ QUESTIONS = {
         "Raft 为什么使用随机超时时间": "raft#elections",
         "raft如何压缩日志": "raft#snapshots",
         "二阶段提交为什么会卡住": "two-phase-commit#blocking",
-        "Paxos 的活锁怎么解决": "paxos#a-duel",
+        "Paxos 的活锁怎么解决": "paxos#livelock",
         "临时节点可以有子节点吗": "tree#the-kinds-of-znode",
         "会话超时时间应该怎么选": "sessions#choosing-a-timeout",
         "数据变了，我怎样得到通知？": "watches#watches",
