@@ -121,6 +121,7 @@ def test_a_newcomer_gets_from_the_first_znode_to_their_own_lock(newcomer, addres
     a_lock_without_sync_passes_with_a_note(newcomer)
     a_syntax_error_is_not_my_rule(newcomer, card)
 
+    card.click(".step-more > summary")
     card.click("a[href='locks.html#your-lock-at-work']")
     page.find("#your-lock-at-work")
     card.find("a[href='in-practice.html']")

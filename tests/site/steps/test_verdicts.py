@@ -18,7 +18,7 @@ def test_advice_shows_its_code_and_a_note_on_a_pass_survives_a_reload(newcomer, 
     card.open("exercise")
     card.write("async def stand_in_line(self):\n    return math.pi")
     assert "`" not in card.run()
-    assert card.read(".step-code .step-words > p > code") == "import math"
+    assert card.read(".step-code .step-words p > code") == "import math"
 
     solution = method_in(find_lesson("locks").read("solution.py"), "SturdyLock")
     card.write(solution.replace("await again(self.zk.sync, self.path)", ""))
