@@ -18,14 +18,14 @@ from consensus_lab.zookeeper.serve.layout import create_home, member_line, write
 from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble
 from tests.patience import PATIENCE
 from tests.ports import free_ports
-from tests.released.history import COMMITS, source_of
+from tests.released.history import COMMITS, LAST_RELEASE, source_of
 from tests.zookeeper.serve.apache import JARS, QUICK
 from tests.zookeeper.serve.wire import four_letters
 from tests.zookeeper.teaching.own_server.learner import ON_ALL_SOLUTIONS
 
 OURS, APACHE, RELEASED = "o", "a", "r"
 SOLVED = "s"  # one of ours that runs the solutions of the lessons
-RELEASE = COMMITS["0.9.0"]
+RELEASE = COMMITS[LAST_RELEASE]
 LINES = LocalEnsemble.settings
 LOOK_EVERY = 0.2  # seconds
 LINES_TOLD = 40  # of a server's log, with a failure

@@ -11,7 +11,7 @@ from tests.ensemble.clients import client, need
 from tests.ensemble.rounds import tree_of
 from tests.ensemble.servers import APACHE, OURS, RELEASED, Ensemble, ensemble
 from tests.patience import PATIENCE
-from tests.released.history import COMMITS
+from tests.released.history import COMMITS, LAST_RELEASE, releases_since
 
 pytestmark = pytest.mark.long
 
@@ -24,8 +24,8 @@ def replace(servers: Ensemble, sid: int, kind: str) -> None:
     servers.settle()
 
 
-@pytest.mark.soak(in_ci=["Apache", "0.9.0"], covering="Apache's server, and our last release")
-@pytest.mark.parametrize("version", ["Apache", "0.6.0", "0.7.0", "0.8.0", "0.9.0"])
+@pytest.mark.soak(in_ci=["Apache", LAST_RELEASE], covering="Apache's server, and our last release")
+@pytest.mark.parametrize("version", ["Apache", *releases_since("0.6.0")])
 def test_a_client_stays_connected_and_nothing_is_lost(tmp_path: Path, monkeypatch, amount, version: str) -> None:
     old = APACHE if version == "Apache" else RELEASED
     if old == RELEASED:

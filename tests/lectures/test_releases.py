@@ -21,6 +21,7 @@ from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.site.lectures import lecture_page
 from consensus_lab.tui.board.lecture import Talk
 from consensus_lab.tui.opening import load_again
+from tests.released.history import releases_since
 
 ROOT = Path(__file__).parents[2]
 FORMAT_1 = "consensus-lab lecture 1\n"
@@ -163,7 +164,7 @@ def from_git(*words):
 
 @pytest.mark.soak(in_ci=["0.4.0-en", "0.5.0-zh"], covering="the two formats that name no release, and both languages")
 @pytest.mark.parametrize("language", ["en", "zh"])
-@pytest.mark.parametrize("release", ["0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"])
+@pytest.mark.parametrize("release", releases_since("0.4.0"))
 def test_a_copy_of_any_lecture_of_an_earlier_release_opens_with_its_stories(release, language):
     archive = archive_of(release)
     files = from_git("ls-tree", "-r", "--name-only", archive["commit"], "consensus_lab").splitlines()

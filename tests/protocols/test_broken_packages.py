@@ -6,6 +6,7 @@ import sys
 import pytest
 from click.testing import CliRunner
 
+from consensus_lab import __version__
 from consensus_lab.check.linearizability import MODELS
 from consensus_lab.cli import main
 from consensus_lab.grading.lessons import course
@@ -44,7 +45,7 @@ WHOLE = {
     "protocol.toml": 'name = "broken"\norder = 1',  # It comes before all protocols of the course.
     "stories/01_idle.txt": "title: Idle\nprotocol: broken\n\nrun\n",
     "lectures/en/01_broken.lecture": (
-        "consensus-lab lecture 3\nrelease: 0.10.0\ntitle: T\npoint: P\nstory broken/idle\n"
+        f"consensus-lab lecture 3\nrelease: {__version__}\ntitle: T\npoint: P\nstory broken/idle\n"
     ),
 }
 DAMAGES = {

@@ -18,7 +18,15 @@ COMMITS = {
     "0.8.0": "fd2fffcc",
     "0.9.0": "d504f879",
 }
-"""The oldest release is first. Add one here when its version is final; the comparison then moves on by itself."""
+"""The oldest release is first. `make release` adds an entry, and the tests of releases then include it."""
+
+LAST_RELEASE = list(COMMITS)[-1]
+
+
+def releases_since(first: str) -> list[str]:
+    """This release and all later ones, in order."""
+    releases = list(COMMITS)
+    return releases[releases.index(first) :]
 
 
 def _git(commit: str, *words: str) -> bytes:

@@ -10,12 +10,12 @@ from consensus_lab.grading.lessons import lessons
 from consensus_lab.steps.exercise_code import ExerciseCode
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.methods import is_as_given, is_unwritten, with_method
-from tests.released.history import COMMITS, source_of
+from tests.released.history import COMMITS, LAST_RELEASE, releases_since, source_of
 
 pytestmark = pytest.mark.long
 
 
-@pytest.mark.soak(in_ci=list(COMMITS)[-1:], covering="the latest release")
+@pytest.mark.soak(in_ci=[LAST_RELEASE], covering="the latest release")
 @pytest.mark.parametrize("version", COMMITS)
 def test_no_released_blank_is_taken_for_the_learners_work(version):
     released = Path(source_of(COMMITS[version]).name, "lessons")
@@ -35,8 +35,8 @@ def test_no_released_blank_is_taken_for_the_learners_work(version):
     assert mistaken == [], "add their checksums to old_versions/blanks.py"
 
 
-@pytest.mark.soak(in_ci=list(COMMITS)[-1:], covering="the latest release")
-@pytest.mark.parametrize("version", list(COMMITS)[list(COMMITS).index("0.7.0") :])  # the first release with steps
+@pytest.mark.soak(in_ci=[LAST_RELEASE], covering="the latest release")
+@pytest.mark.parametrize("version", releases_since("0.7.0"))  # the first release with steps
 def test_no_released_start_is_taken_for_the_learners_work(version):
     released = Path(source_of(COMMITS[version]).name, "lessons")
     advice = "add its start to old_versions/starts.py"

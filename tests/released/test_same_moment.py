@@ -12,9 +12,8 @@ from consensus_lab.scenarios.releases import archive_of
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim.reading import read_choice
 from consensus_lab.site.browser.questions import answer
-from tests.released.history import COMMITS
+from tests.released.history import LAST_RELEASE
 
-LAST_RELEASE = list(COMMITS)[-1]
 STORY = "zookeeper/lost-update"
 ROUND = 3
 """Up to 0.6.0, both clients write in this round. Today, the second write has the next round to itself."""

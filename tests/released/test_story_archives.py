@@ -2,7 +2,6 @@
 
 import json
 from hashlib import sha256
-from pathlib import Path
 
 import pytest
 
@@ -17,12 +16,12 @@ from consensus_lab.language.sentences import translated
 from consensus_lab.old_versions.archives import stories_in
 from consensus_lab.scenarios.catalogue import NoScenario, protocol, scenario_path, settings_of
 from consensus_lab.scenarios.released_stories import released_board, released_scenario
-from consensus_lab.scenarios.releases import ARCHIVES, archive_of, defaults_in, release_number
+from consensus_lab.scenarios.releases import ARCHIVES, archive_of, defaults_in
 from consensus_lab.sim.reading import read_choice
+from tests.released.history import LAST_RELEASE, releases_since
 from tests.released.story_archives import surveyed
 
-RELEASES = sorted(file.name.removesuffix(".json.gz") for file in ARCHIVES.glob("*.json.gz"))
-FIRST_WITH_LECTURES = "0.4.0"
+RELEASES = releases_since("0.4.0")
 DIGESTS = {
     "0.4.0": "95410d8d20a1e187",
     "0.5.0": "8fb82a92ff0ce0e7",
@@ -35,11 +34,8 @@ DIGESTS = {
 
 
 def test_every_earlier_release_with_lectures_has_an_archive():
-    recorded = [folder.name for folder in Path(__file__).parent.glob("[0-9]*")]
-    first, today = release_number(FIRST_WITH_LECTURES), release_number(consensus_lab.__version__)
-    wanted = {release for release in recorded if first <= release_number(release) < today}
-    assert FIRST_WITH_LECTURES in wanted
-    assert wanted <= set(RELEASES), "run: python -m tests.released.story_archives RELEASE COMMIT"
+    archived = {file.name.removesuffix(".json.gz") for file in ARCHIVES.glob("*.json.gz")}
+    assert archived == set(RELEASES)
 
 
 @pytest.mark.parametrize("release", RELEASES)
@@ -56,7 +52,7 @@ def test_an_archive_holds_what_the_release_in_git_says(release: str):
 
 @pytest.mark.soak(
     in_ci=[
-        *(f"{RELEASES[-1]}-{home}" for home in stories_in(RELEASES[-1])["defaults"]),
+        *(f"{LAST_RELEASE}-{home}" for home in stories_in(LAST_RELEASE)["defaults"]),
         *(f"{release}-paxos" for release in RELEASES),
     ],
     covering="every story of the last release, and one subject of each earlier one",

@@ -7,9 +7,9 @@ from typing import NamedTuple
 from tests.released.comparison import anchors, commands, handouts, kits, links, runs, servers, sheets, solutions
 from tests.released.comparison.release import Release
 from tests.released.comparison.versions import Version
-from tests.released.history import COMMITS
+from tests.released.history import releases_since
 
-COMPARED = list(COMMITS)[list(COMMITS).index("0.4.0") :]
+COMPARED = releases_since("0.4.0")
 """Every release that had lectures, links and problem sheets. The soak compares them all."""
 
 

@@ -16,18 +16,18 @@ from consensus_lab import __version__
 from consensus_lab.grading.authoring.kits import _package_with
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.old_versions import archived_simulators, archives
-from consensus_lab.old_versions.archives import SIMULATORS, simulator_file, simulator_in
-from consensus_lab.scenarios.releases import ARCHIVES
+from consensus_lab.old_versions.archives import SIMULATORS, simulator_in
 from consensus_lab.site import laboratory
 from consensus_lab.site.browser import links
 from consensus_lab.site.browser.live_story import LiveStory
 from tests.conftest import REPO
+from tests.released.history import LAST_RELEASE, releases_since
 from tests.released.simulator_archives import files_of
 from tests.site.browser.asking import END, START, ask, searched
 
 pytestmark = pytest.mark.long
 
-RELEASES = sorted(file.name.removesuffix(".json.gz") for file in ARCHIVES.glob("*.json.gz"))
+RELEASES = releases_since("0.4.0")
 COMMITS = "two-phase-commit/commits"
 HASTY = {"Coordinator.give_up": "def give_up(self, overdue, ctx):\n    self.conclude(Commit(overdue.tx), ctx)"}
 """It commits when the votes are late. In 0.4.0 and 0.5.0 `conclude` was a helper of the coordinator."""
@@ -53,10 +53,9 @@ def violations_of(told: Any) -> str:
     return " ".join(violation for frame in told["data"]["frames"] for violation in frame["violations"])
 
 
-@pytest.mark.soak_only(ci_runs="test_an_edited_rule_runs_in_the_release_that_its_link_names", cases=[RELEASES[-1]])
+@pytest.mark.soak_only(ci_runs="test_an_edited_rule_runs_in_the_release_that_its_link_names", cases=[LAST_RELEASE])
 @pytest.mark.parametrize("release", RELEASES)
 def test_each_release_with_archived_stories_has_the_simulator_that_git_has_for_it(release: str):
-    assert simulator_file(release).is_file(), f"run: python -m tests.released.simulator_archives {release}"
     assert simulator_in(release) == files_of(release)
 
 
@@ -74,8 +73,8 @@ def test_an_edited_rule_runs_in_its_release_and_so_does_a_link_that_is_made_from
     assert again["edition"]["release"] == release
 
 
-@pytest.mark.soak(in_ci=["0.6.0", "0.9.0"], covering="the first release that links name, and the last")
-@pytest.mark.parametrize("release", ["0.6.0", "0.7.0", "0.8.0", "0.9.0"])
+@pytest.mark.soak(in_ci=["0.6.0", LAST_RELEASE], covering="the first release that links name, and the last")
+@pytest.mark.parametrize("release", releases_since("0.6.0"))
 def test_an_edited_rule_runs_in_the_release_that_its_link_names(release: str):
     check = f"\n    import consensus_lab\n    assert consensus_lab.__version__ == {release!r}"
     edits = {rule: text + check for rule, text in HASTY.items()}
@@ -210,7 +209,7 @@ def test_the_archives_are_no_part_of_the_usual_download_or_of_a_kit():
     ids=["stories", "simulator"],
 )
 def test_a_download_needs_no_other_archive(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, download, read):
-    release = RELEASES[-1]
+    release = LAST_RELEASE
     expected = read(release)
     for path, content in dict(laboratory._for_old_links())[download(release).name].items():
         (tmp_path / Path(path).name).write_bytes(content)
