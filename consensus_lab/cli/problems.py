@@ -18,7 +18,7 @@ from consensus_lab.grading.workbook import writing
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_line
 from consensus_lab.language.sentences import language, tr
-from consensus_lab.old_versions.problem_editions import wording_of
+from consensus_lab.old_versions.problem_editions import RELEASES_OF_EDITION, releases_of, wording_of
 from consensus_lab.problems.catalogue import Kind, all_kinds, kinds_by_chapter, kinds_of, name_of, sheet
 from consensus_lab.problems.formats import article, filled, markdown, moodle_question, page, stamp
 from consensus_lab.problems.problem import ASKING_FOR_SCHEDULE, EDITION, Problem
@@ -26,6 +26,8 @@ from consensus_lab.problems.verdicts import grade, text_of_results
 
 LONGEST_STEM = 50
 """The most characters of a student's name and ID that are used for a file's name and for the sheet's seed."""
+_EARLIER_EDITIONS = ", ".join(f"{edition} for release {releases_of(edition)}" for edition in RELEASES_OF_EDITION)
+_ADVICE_ON_EDITIONS = f"Use {_EARLIER_EDITIONS}, or {EDITION} for any later release."
 
 
 class SheetFile(NamedTuple):
@@ -42,11 +44,7 @@ class EditionNumber(click.IntRange):
         try:
             return super().convert(value, param, ctx)
         except click.BadParameter:
-            advice = (
-                "Use 1 for release 0.4.0, 2 for release 0.5.0, 3 for release 0.6.0, 4 for release 0.7.0, "
-                f"5 for release 0.8.0, 6 for release 0.9.0, or {EDITION} for this release."
-            )
-            self.fail(f"{value} is not an edition. {advice}", param, ctx)
+            self.fail(f"{value} is not an edition. {_ADVICE_ON_EDITIONS}", param, ctx)
 
 
 @command_with_examples("problems paxos who-wins --count 6", "problems --list")
@@ -57,8 +55,7 @@ class EditionNumber(click.IntRange):
 @click.option(
     "--edition",
     type=EditionNumber(1, EDITION),
-    help=f"Version of the problem generator (default: {EDITION}). Use 1 to reproduce sheets from release 0.4.0, 2 "
-    "for 0.5.0, 3 for 0.6.0, 4 for 0.7.0, 5 for 0.8.0, and 6 for 0.9.0.",
+    help=f"Version of the problem generator (default: {EDITION}). {_ADVICE_ON_EDITIONS}",
 )
 @click.option("--count", type=click.IntRange(1, 200), help="Number of problems per sheet (default: one of each kind).")
 @click.option(
@@ -126,12 +123,15 @@ def command(
 
 
 def _point_to_old_editions(edition: int) -> None:
+    options = [
+        tr("--edition {edition} (release {release})", edition=earlier, release=releases_of(earlier))
+        for earlier in RELEASES_OF_EDITION
+    ]
     note = (
-        "These sheets use edition {edition}. To reproduce the sheets that an earlier release made from this seed, "
-        "add --edition 1 (release 0.4.0), --edition 2 (release 0.5.0), --edition 3 (release 0.6.0), "
-        "--edition 4 (release 0.7.0), --edition 5 (release 0.8.0) or --edition 6 (release 0.9.0)."
+        "These sheets use edition {edition}. To reproduce the sheets that one of these releases made from this seed, "
+        "add its option: {options}."
     )
-    click.echo(tr(note, edition=edition), err=True)
+    click.echo(tr(note, edition=edition, options=tr(", ").join(options)), err=True)
 
 
 def _command_line(names: Sequence[str], seed: str, edition: int, count: int | None, class_list: Path | None) -> str:

@@ -1,7 +1,7 @@
-"""The released editions of the problem sheets, which the generators in the archives draw.
+"""The earlier editions of the problem sheets, which the generators in the archives draw.
 
-A seed must give a teacher the very sheet that the class once got. Today's generators are free to change, so for a
-released edition, the archive decides which kinds each of our chapters has, and draws the problems of our kinds. A kind
+A seed must give a teacher the very sheet that the class once got. Today's generators draw only the latest edition. For
+an earlier one, the archive decides which kinds each of our chapters has, and draws the problems of our kinds. A kind
 is recognized by the name of its function. The kinds of other packages are in no archive, and run as they are.
 """
 
@@ -20,10 +20,19 @@ from consensus_lab.old_versions.archived_simulators import ArchivedPackage, unpa
 from consensus_lab.old_versions.archives import simulator_file
 from consensus_lab.problems.problem import Problem
 
-ARCHIVE_OF_EDITION = {1: "0.6.0", 2: "0.6.0", 3: "0.6.0", 4: "0.7.0", 5: "0.8.0", 6: "0.9.0"}
-"""The release whose archive draws each edition: the last one that had generators for it.
+RELEASES_OF_EDITION = {
+    1: ["0.4.0"],
+    2: ["0.5.0"],
+    3: ["0.6.0"],
+    4: ["0.7.0"],
+    5: ["0.8.0"],
+    6: ["0.9.0"],
+}
+"""The frozen editions, each with the releases whose default it was. The archive of the last of them draws it."""
+FIRST_ARCHIVED_EDITION = 3
+"""The archive of this edition also draws the earlier ones, because older archives have no generators.
 
-Release 0.6.0 prints the same sheets as 0.4.0 and 0.5.0 did, and its answer keys explain more.
+It prints the same sheets as 0.4.0 and 0.5.0 did, and its answer keys explain more.
 """
 SHEET_SENTENCES = "sheet_sentences.json"
 """The file in an archive with the translations that the command had.
@@ -38,7 +47,7 @@ class ArchivedEdition(ArchivedPackage):
     """The generators of one released edition, in one language."""
 
     def __init__(self, edition: int, language_code: str) -> None:
-        release = ARCHIVE_OF_EDITION[edition]
+        release = RELEASES_OF_EDITION[max(edition, FIRST_ARCHIVED_EDITION)][-1]
         if not simulator_file(release).is_file():
             raise BadInput(tr("edition {edition} needs a full installation of consensus-lab", edition=edition))
         super().__init__(unpacked(release))
@@ -80,9 +89,15 @@ def _as_todays_problem(archived: Any) -> Problem:
     return Problem(**archived._asdict())._replace(cases=cases or ())
 
 
+def releases_of(edition: int) -> str:
+    """Name the releases whose default a frozen edition was, such as ``0.9.0`` or ``0.10.0-0.12.0``."""
+    first, *later = RELEASES_OF_EDITION[edition]
+    return f"{first}-{later[-1]}" if later else first
+
+
 def archived_edition(edition: int) -> ArchivedEdition | None:
     """Return the generators of an edition in the reader's language, or None if it is today's. Raises BadInput."""
-    return _loaded(edition, language()) if edition in ARCHIVE_OF_EDITION else None
+    return _loaded(edition, language()) if edition in RELEASES_OF_EDITION else None
 
 
 @cache

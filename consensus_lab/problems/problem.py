@@ -19,7 +19,7 @@ Draw = TypeVar("Draw", bound=Callable[..., object])
 """A function that draws problems at random. Such a function is called a kind of problem."""
 
 EDITION = 7
-"""The current version of the rules by which a seed becomes a sheet.
+"""The current version of the rules by which a seed becomes a sheet. It increases only when a sheet or its key changes.
 
 The course's generators draw only this edition. `old_versions/problem_editions.py` supplies the earlier ones.
 """

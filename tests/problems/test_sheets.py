@@ -13,6 +13,7 @@ import pytest
 from click.testing import CliRunner
 
 from consensus_lab.cli import main
+from consensus_lab.problems.problem import EDITION
 
 FORMS = ("decide-alone", "who-wins", "order-the-calls", "logical-clock", "broken-rule")
 """In edition 2, each of these kinds has another form of answer."""
@@ -93,7 +94,7 @@ def ticks_in(answer):
 
 @pytest.mark.parametrize(
     ("edition", "last_types"),
-    [pytest.param("2", ["numerical", "shortanswer"], marks=pytest.mark.long), ("7", ["multichoice", "multichoice"])],
+    [pytest.param("2", ["numerical", "shortanswer"], marks=pytest.mark.long), (str(EDITION), ["multichoice"] * 2)],
 )
 def test_moodle_gives_points_for_the_answers_of_the_key(edition, last_types):
     files = written("a", *FORMS, "--edition", edition)
@@ -119,9 +120,10 @@ def test_a_sheet_and_its_key_have_the_same_stamp_and_no_other_has():
     stamps = []
     for out, words in {"a": [], "b": ["--edition", "1"], "c": ["--seed", "other"], "d": ["--count", "2"]}.items():
         files = written(out, "logical-clock", *words)
-        [stamp] = {re.search(r"Edition \d, sheet \w+", text)[0] for name, text in files.items() if "/sheet." in name}
+        [stamp] = {re.search(r"Edition \d+, sheet \w+", text)[0] for name, text in files.items() if "/sheet." in name}
         stamps.append(stamp)
-    assert [stamp[:9] for stamp in stamps] == ["Edition 7", "Edition 1", "Edition 7", "Edition 7"]
+    editions = [stamp.partition(",")[0] for stamp in stamps]
+    assert editions == [f"Edition {number}" for number in (EDITION, 1, EDITION, EDITION)]
     assert len({stamp[-6:] for stamp in stamps}) == 4
 
 
@@ -191,7 +193,7 @@ def test_an_ascii_locale_gives_the_same_sheets_under_names_that_it_can_spell():
         (["--out", "a"], "already"),
         (["--class", "no.csv"], "no.csv"),
         (["--count", "201"], "200"),
-        (["--edition", "8"], "--edition"),
+        (["--edition", str(EDITION + 1)], "--edition"),
         pytest.param(["why-it-fails", "--edition", "1"], "edition 1 has no", marks=pytest.mark.long),
         pytest.param(["break-the-rule", "--edition", "2"], "edition 2 has no", marks=pytest.mark.long),
     ],
