@@ -14,7 +14,7 @@ TIMES    ?= $(CACHE)/consensus-lab/cpu-times/$@.tsv
 # pip would spend a minute on compiling modules that nobody imports. Python compiles the others when they are first used.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help lab serve test test-all soak soak-fixed soak-moved test-ensemble test-macos test-windows check sentences site book bench fuzz
+.PHONY: help lab serve test test-all soak soak-fixed soak-moved test-ensemble test-macos test-windows check sentences site book bench fuzz release
 help:
 	@echo "make lab       take the course in the terminal (ARGS: a scenario or a trace)"
 	@echo "make serve     open the course in a browser             (ARGS: options for consensus-lab site)"
@@ -34,6 +34,7 @@ help:
 	@echo "make book      the same, with the chapters of each language as a PDF"
 	@echo "make bench     time the screen, the simulator, the checker and the network"
 	@echo "make fuzz      feed the server's readers any bytes, for ten minutes (ARGS: seconds, readers)"
+	@echo "make release   record a release, and begin the next version (COMMIT: the release's; NEXT: the next version)"
 
 lab: ready
 	@$(BIN)/consensus-lab play $(ARGS)
@@ -99,6 +100,13 @@ bench: ready-test
 fuzz: ready-test
 	@$(PIP) -e '.[fuzz]'
 	@$(BIN)/python -m tests.parsers $(ARGS)
+
+# A release's names are recorded with the oldest supported Python, because newer ones show signatures that it lacks.
+OLDEST_PYTHON ?= python3.11
+OLDEST_VENV   := .venv-$(notdir $(OLDEST_PYTHON))
+release: ready-test
+	@$(MAKE) --no-print-directory ready PYTHON=$(OLDEST_PYTHON) VENV=$(OLDEST_VENV)
+	@$(BIN)/python -m tests.released.new_release "$(COMMIT)" "$(NEXT)" $(OLDEST_VENV)/bin/python
 
 # -- the installation --------------------------------------------------------------------------------------------------
 

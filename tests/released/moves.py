@@ -4,8 +4,8 @@ It compares the package with the commit of the last release, which the section's
 function and constant again by its text. A module that is gone leads to where most of its text is now. A
 definition that went elsewhere, or has another name, gets a row of its own.
 
-A row that ends in `# by hand` is kept: write one for something that was renamed and rewritten at once. For a new
-release, append a heading such as `# Since 0.10.0, which is commit 1234abcd`.
+A row that ends in `# by hand` is kept: write one for something that was renamed and rewritten at once.
+`make release` appends the heading of a new section.
 """
 
 import ast

@@ -1,36 +1,55 @@
-"""``python -m tests.released.new_version VERSION`` gives the package, and the files that it ships, a new version.
+"""Gives the package, the files that it ships and the examples in its manuals a new version.
 
 Lectures, turns, their runs and steps name the release whose stories they show. Ours always show the current stories.
 """
 
 import re
-import sys
 from pathlib import Path
 
-import consensus_lab
-from tests.released.history import REPO
+SHIPPED_SUFFIXES = (".lecture", ".toml", ".txt")
+CHANGELOG_SECTION = """\
+## {new}
 
-SUFFIXES = (".lecture", ".toml", ".txt")
+### Upgrade notes
 
+**If you are teaching a course**
 
-def rewrite(repository: Path, old: str, new: str) -> list[Path]:
-    """Replace the version in `__version__` and in every `release` line. Return the files that have changed."""
-    line = re.compile(rf'^(__version__ = "|release = "|release: ){re.escape(old)}(?="?$)', re.MULTILINE)
-    files = [repository / "consensus_lab" / "__init__.py"]
-    for folder in ("consensus_lab", "lessons"):
-        files += [file for file in sorted((repository / folder).rglob("*")) if file.suffix in SUFFIXES]
-    changed = []
-    for file in files:
-        if "old_versions" in file.relative_to(repository).parts:
-            continue
-        text, count = line.subn(rf"\g<1>{new}", file.read_text(encoding="utf-8"))
-        if count:
-            file.write_text(text, encoding="utf-8", newline="\n")
-            changed.append(file)
-    return changed
+- Upgrade your students' installations and your site before you hand out new material. Lectures, steps, saved story \
+files and links record their release, so {old} can't open those that {new} writes.
+
+"""
 
 
-if __name__ == "__main__":
-    if len(sys.argv) != 2 or not re.fullmatch(r"\d+\.\d+\.\d+", sys.argv[1]):
-        sys.exit("usage: python -m tests.released.new_version VERSION, such as 1.2.0")
-    print(f"{len(rewrite(REPO, consensus_lab.__version__, sys.argv[1]))} files now name {sys.argv[1]}")
+def begin_version(repository: Path, old: str, new: str) -> None:
+    """Replace the version wherever it means the current one, and begin its section in the changelog."""
+    version = re.escape(old)
+    release_line = re.compile(rf'^(__version__ = "|release = "|release: ){version}(?="?$)', re.MULTILINE)
+    shipped = _files_in(repository, ("consensus_lab", "lessons"), SHIPPED_SUFFIXES)
+    for file in [repository / "consensus_lab" / "__init__.py", *shipped]:
+        _replace(file, release_line, new)
+
+    # A manual's prose may tell what the old release did, so only code is changed.
+    example = re.compile(rf'(^release: |`release: |release ?= ?"|`"){version}(?=["`]|$)', re.MULTILINE)
+    for file in _files_in(repository, ("consensus_lab", "site/pages", "site/zh"), (".md",)):
+        _replace(file, example, new)
+
+    changelog = repository / "CHANGELOG.md"
+    introduction, heading, sections = changelog.read_text("utf-8").partition(f"## {old}\n")
+    section = CHANGELOG_SECTION.format(old=old, new=new)
+    changelog.write_text(introduction + section + heading + sections, "utf-8", newline="\n")
+
+
+def _files_in(repository: Path, folders: tuple[str, ...], suffixes: tuple[str, ...]) -> list[Path]:
+    files = []
+    for folder in folders:
+        for file in (repository / folder).rglob("*"):
+            if file.suffix in suffixes and "old_versions" not in file.relative_to(repository).parts:
+                files.append(file)
+    return files
+
+
+def _replace(file: Path, pattern: re.Pattern[str], version: str) -> None:
+    """The pattern's group is the text before the version."""
+    text, count = pattern.subn(rf"\g<1>{version}", file.read_text("utf-8"))
+    if count:
+        file.write_text(text, "utf-8", newline="\n")

@@ -1,6 +1,6 @@
 """Record what a version offers: its `commands` and options, its public `names`, and the `members` of its classes.
 
-For a new release, run `python -m tests.released.record KIND > tests/released/VERSION/KIND.txt` for each of the three.
+`make release` runs this file with the release on its path, and stores each kind in `tests/released/VERSION/KIND.txt`.
 The names are those of `consensus_lab/public_api.toml`. Versions up to 0.3.0 had no such list, so their records hold
 every name that a page or a lesson mentioned, and the path of every module.
 """

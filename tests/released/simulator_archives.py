@@ -1,8 +1,6 @@
 """Writes the archive of a release's simulator, which runs the edited rules in links of that release from then on.
 
-    python -m tests.released.simulator_archives 0.6.0
-
-Write the archive of its stories first, because that one names the release's commit; see `story_archives`. The archive
+`make release` writes the archive of its stories first, because that one names the release's commit. This archive
 holds what the site of that release sent to a browser for its figures, so it has no lesson and no solution.
 """
 
@@ -113,13 +111,9 @@ def without_borrowed(files: dict[str, bytes], base: str) -> dict[str, bytes]:
 def store(release: str, files: dict[str, bytes]) -> None:
     if base := base_of(release):
         files = without_borrowed(files, base)
-    with tarfile.open(simulator_file(release), "w:xz", format=tarfile.USTAR_FORMAT) as archive:
+    # Later archives borrow from it, so it is never overwritten.
+    with tarfile.open(simulator_file(release), "x:xz", format=tarfile.USTAR_FORMAT) as archive:
         for path, content in sorted(files.items()):
             member = tarfile.TarInfo(path)
             member.size = len(content)
             archive.addfile(member, io.BytesIO(content))
-
-
-if __name__ == "__main__":
-    for release in sys.argv[1:]:
-        store(release, files_of(release))

@@ -1,10 +1,7 @@
 """Writes the archive of a release's stories, which lectures and links of that release play from then on.
 
-    python -m tests.released.story_archives 0.6.0 COMMIT
-
-It takes the release from git history and lets that code describe its own stories; see `story_survey`. The archive
-names its commit, so without COMMIT it is written again from the same one. Add the digest of a new archive to
-`test_story_archives.py`, whose failure shows it.
+`make release` calls it. It takes the release from git history and lets that code describe its own stories; see
+`story_survey`.
 """
 
 import io
@@ -14,6 +11,7 @@ import subprocess
 import sys
 import tempfile
 import zipfile
+from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
@@ -61,12 +59,9 @@ def changes_between(base: dict[str, Any], new: dict[str, Any]) -> list[Any]:
 def store(release: str, content: dict[str, Any]) -> None:
     if base := base_of(release):
         content = {"base": base, "changes": changes_between(stories_in(base), content)}
-    archive_file(release).write_bytes(packed_stories(content))
+    with archive_file(release).open("xb") as archive:  # Later archives build on it, so it is never overwritten.
+        archive.write(packed_stories(content))
 
 
-def write(release: str, commit: str = "") -> None:
-    store(release, surveyed(commit or stories_in(release)["commit"]))
-
-
-if __name__ == "__main__":
-    write(*sys.argv[1:])
+def digest_of(release: str) -> str:
+    return sha256(json.dumps(stories_in(release)).encode()).hexdigest()[:16]

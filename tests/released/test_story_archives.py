@@ -1,8 +1,5 @@
 """The stories of earlier releases still play as they did, whatever has happened to today's stories."""
 
-import json
-from hashlib import sha256
-
 import pytest
 
 import consensus_lab
@@ -19,7 +16,7 @@ from consensus_lab.scenarios.released_stories import released_board, released_sc
 from consensus_lab.scenarios.releases import ARCHIVES, archive_of, defaults_in
 from consensus_lab.sim.reading import read_choice
 from tests.released.history import LAST_RELEASE, releases_since
-from tests.released.story_archives import surveyed
+from tests.released.story_archives import digest_of, surveyed
 
 RELEASES = releases_since("0.4.0")
 DIGESTS = {
@@ -30,7 +27,7 @@ DIGESTS = {
     "0.8.0": "f032deed9b94f73f",
     "0.9.0": "2264adcc08c0246d",
 }
-"""Of what each release says about its stories. Add one when you write an archive, and never change it."""
+"""Of what each release says about its stories. `make release` adds an entry. Never change one."""
 
 
 def test_every_earlier_release_with_lectures_has_an_archive():
@@ -40,8 +37,7 @@ def test_every_earlier_release_with_lectures_has_an_archive():
 
 @pytest.mark.parametrize("release", RELEASES)
 def test_an_archive_still_holds_what_the_release_once_said(release: str):
-    digest = sha256(json.dumps(stories_in(release)).encode()).hexdigest()[:16]
-    assert digest == DIGESTS.get(release)
+    assert digest_of(release) == DIGESTS.get(release)
 
 
 @pytest.mark.soak(in_ci=["0.4.0"], covering="the archive on which the others build; digests guard them all")

@@ -1,0 +1,180 @@
+"""``make release COMMIT=... NEXT=...`` records the current version as released at a commit, and begins the next one.
+
+    python -m tests.released.new_release COMMIT NEXT OLDEST_PYTHON
+
+OLDEST_PYTHON is an interpreter of the oldest supported version, which has the package's dependencies. The release's own
+code answers its questions before the first file is written.
+"""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tomllib
+from pathlib import Path
+from typing import NamedTuple
+
+from consensus_lab.old_versions.archives import archive_file, simulator_file
+from consensus_lab.scenarios.releases import current_release, release_number
+from tests.released import lecture_anchors, sheet_digests, simulator_archives, story_archives
+from tests.released.history import REPO, source_of
+from tests.released.new_version import begin_version
+
+HERE = Path(__file__).parent
+RECORDS = Path("tests", "released")
+OLD_VERSIONS = Path("consensus_lab", "old_versions")
+EXAMPLE = "make release COMMIT=1234abcd NEXT=1.2.0"
+
+
+class Refused(Exception):
+    """The release can't be recorded as asked. The message says why."""
+
+
+class Release(NamedTuple):
+    version: str
+    commit: str
+
+
+# -- checking the arguments --------------------------------------------------------------------------------------------
+
+
+def checked_release(repository: Path, version: str, commit: str, next_version: str) -> Release:
+    """Return the release of the repository's current `version`. Raises Refused."""
+    if not commit or not next_version:
+        raise Refused(f"Name the released commit and the next version, as in: {EXAMPLE}")
+    if not re.fullmatch(r"\d+\.\d+\.\d+", next_version):
+        raise Refused(f"The next version must have three numbers, such as 1.2.0, but it is {next_version!r}.")
+    if release_number(next_version) <= release_number(version):
+        raise Refused(f"The next version must come after {version}, but it is {next_version}.")
+
+    short_hash = _git(repository, "rev-parse", "--short=9", "--verify", "--end-of-options", f"{commit}^{{commit}}")
+    if short_hash is None or _git(repository, "merge-base", "--is-ancestor", short_hash, "HEAD") is None:
+        raise Refused(f"There is no commit {commit} in the history of this branch.")
+    package = _git(repository, "show", f"{short_hash}:consensus_lab/__init__.py") or ""
+    if f'__version__ = "{version}"' not in package:
+        raise Refused(f"Commit {commit} doesn't have the current version, which is {version}.")
+
+    for path in (repository / RECORDS / version, archive_file(version), simulator_file(version)):
+        if path.exists():
+            raise Refused(f"Release {version} has already been recorded, because {path} exists.")
+    if _git(repository, "status", "--porcelain"):
+        raise Refused("Commit or stash your changes first, so that git can show and undo what this command writes.")
+    return Release(version, short_hash)
+
+
+def require_oldest_python(python: str) -> None:
+    """Raise Refused unless this interpreter has the oldest version that the package supports."""
+    project = tomllib.loads((REPO / "pyproject.toml").read_text("utf-8"))["project"]
+    oldest = project["requires-python"].removeprefix(">=")
+    if shutil.which(python) is None:
+        raise Refused(f"There is no program {python}. The release must be recorded with Python {oldest}.")
+    found = subprocess.check_output([python, "--version"], encoding="utf-8").strip()
+    if not found.startswith(f"Python {oldest}."):
+        raise Refused(f"The release must be recorded with Python {oldest}, but {python} is {found}.")
+
+
+def _git(repository: Path, *words: str) -> str | None:
+    """What git prints, or None if it fails."""
+    done = subprocess.run(["git", "-C", repository, *words], capture_output=True, encoding="utf-8", check=False)
+    return None if done.returncode else done.stdout.strip()
+
+
+# -- recording ---------------------------------------------------------------------------------------------------------
+
+
+def record(release: Release, next_version: str, python: str) -> None:
+    print(f"Asking {release.version} for its commands, names, problem sheets, anchors and stories", flush=True)
+    records = {}
+    for kind in ("commands", "names", "members"):
+        records[f"{kind}.txt"] = printed_by(release, python, "record.py", kind)
+    records[sheet_digests.FILE_NAME] = printed_by(release, python, "sheet_digests.py")
+    anchors = printed_by(release, python, "lecture_anchors.py")
+    stories = story_archives.surveyed(release.commit)
+
+    print("Writing its records and archives", flush=True)
+    folder = REPO / RECORDS / release.version
+    folder.mkdir()
+    for name, text in records.items():
+        _write(folder / name, text)
+    story_archives.store(release.version, stories)
+    simulator_archives.store(release.version, simulator_archives.files_of(release.version))
+    add_to_tables(REPO, release, story_archives.digest_of(release.version), anchors)
+
+    print(f"Beginning {next_version}", flush=True)
+    begin_version(REPO, release.version, next_version)
+    # These run in new processes, because this one has imported the old version and the old list of releases.
+    for module in ("tests.released.moves", "tests.released.comparison.records"):
+        subprocess.run([sys.executable, "-m", module], cwd=REPO, check=True)
+
+
+def printed_by(release: Release, python: str, script: str, *arguments: str) -> str:
+    """Run a script of this folder with the release's package instead of today's."""
+    source = source_of(release.commit).name
+    environment = os.environ | {"PYTHONPATH": source, "PYTHONUTF8": "1"}
+    environment |= {"CONSENSUS_LAB_COURSE_FIRST": "1", "CONSENSUS_LAB_LANG": "en"}
+    command = [python, "-P", str(HERE / script), *arguments]
+    return subprocess.check_output(command, env=environment, encoding="utf-8")
+
+
+def add_to_tables(repository: Path, release: Release, story_digest: str, anchors: str) -> None:
+    """Enter the release in the history, the digests of the stories, the import paths and the lectures' anchors."""
+    _add_entry(repository / RECORDS / "history.py", "COMMITS", release.version, release.commit)
+    _add_entry(repository / RECORDS / "test_story_archives.py", "DIGESTS", release.version, story_digest)
+
+    import_paths = repository / OLD_VERSIONS / "import_paths.txt"
+    heading = f"# Since {release.version}, which is commit {release.commit}\n"
+    _write(import_paths, import_paths.read_text("utf-8") + heading)
+
+    anchor_table = repository / OLD_VERSIONS / "lecture_anchors.txt"
+    _write(anchor_table, lecture_anchors.merged(anchor_table.read_text("utf-8"), anchors))
+
+
+def _add_entry(module: Path, dictionary: str, key: str, value: str) -> None:
+    """Append an entry to a module's dictionary that has one entry in each line."""
+    text = module.read_text("utf-8")
+    start = text.index(f"\n{dictionary} = {{\n")
+    end = text.index("\n}\n", start)
+    _write(module, f'{text[:end]}\n    "{key}": "{value}",{text[end:]}')
+
+
+def _write(file: Path, text: str) -> None:
+    file.write_text(text, "utf-8", newline="\n")
+
+
+def remaining_tasks(repository: Path, release: Release) -> list[str]:
+    """What the maintainer has to do by hand. Call it while the working tree is still clean."""
+    tasks = [
+        f"For each format that is new in {release.version}, have that release's code write a small sample into "
+        f"{RECORDS / release.version}, and add a test that opens the sample."
+    ]
+    if _git(repository, "diff", "--name-only", release.commit, "--", "consensus_lab/*.lecture"):
+        tasks.append(
+            f"Lectures have changed since {release.commit}. If a slide has moved, correct its number in "
+            f"{OLD_VERSIONS / 'lecture_anchors.txt'}."
+        )
+    return [*tasks, "Run `make test-all ARGS=tests/released`, and commit the result."]
+
+
+def main(arguments: list[str]) -> None:
+    if len(arguments) != 3:
+        sys.exit(f"Run this through make, as in: {EXAMPLE}")
+    commit, next_version, python = arguments
+    try:
+        release = checked_release(REPO, current_release(), commit, next_version)
+        require_oldest_python(python)
+    except Refused as reason:
+        sys.exit(str(reason))
+
+    tasks = remaining_tasks(REPO, release)
+    try:
+        record(release, next_version, python)
+    except subprocess.CalledProcessError:
+        sys.exit("A step has failed with the error above. `git stash --include-untracked` undoes the earlier steps.")
+    print(f"\nRelease {release.version} is recorded, and {next_version} has begun. These tasks are left to you:")
+    for task in tasks:
+        print(f"- {task}")
+
+
+if __name__ == "__main__":
+    main(sys.argv[1:])
