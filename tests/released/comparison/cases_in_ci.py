@@ -6,11 +6,18 @@ After a change, run `python -m tests.released.comparison.records`.
 from collections.abc import Iterable
 
 from consensus_lab.old_versions.archives import stories_in
+from consensus_lab.old_versions.problem_editions import RELEASES_OF_EDITION
 from tests.released.comparison.differences import intended_differences
 from tests.released.comparison.kinds import COMPARED
 from tests.released.comparison.runs import TEMPLATE
 
 LAST = COMPARED[-1]
+THOROUGHLY_COMPARED = ["0.4.0", "0.5.0", "0.6.0", "0.7.0", *COMPARED[-2:]]
+"""The releases that introduced a format of lectures or links, and the last two.
+
+Any other release gets only a few cheap cases, so that a new release adds little to CI's time.
+"""
+LAST_OF_EACH_EDITION = [*(releases[-1] for releases in RELEASES_OF_EDITION.values()), LAST]
 ONCE_BROKEN_STORIES = ("three-phase-commit/commits", "paxos/promise-forgotten", "zab/four-ways")
 ONE_OF_EACH_SUBJECT = (
     *ONCE_BROKEN_STORIES,
@@ -28,18 +35,23 @@ def _stories_of_three_phase_commit(release: str) -> list[str]:
     return _cases("story", [release], *names)
 
 
-FORMATS_OF_EVERY_RELEASE = [
-    *_cases("story", COMPARED, *ONCE_BROKEN_STORIES),
-    *_cases("lecture", COMPARED, TEMPLATE, "paxos-1", "multi-paxos", "three-phase-commit"),
-    *_cases("link", COMPARED, *ONCE_BROKEN_STORIES),
+EVERY_RELEASE = [
+    *_cases("story", COMPARED, "three-phase-commit/commits"),
+    *_cases("lecture", COMPARED, "paxos-1"),
+    *_cases("link", COMPARED, "paxos/promise-forgotten"),
+]
+EVERY_FORMAT = [
+    *_cases("story", THOROUGHLY_COMPARED, *ONCE_BROKEN_STORIES),
+    *_cases("lecture", THOROUGHLY_COMPARED, TEMPLATE, "multi-paxos", "three-phase-commit"),
+    *_cases("link", THOROUGHLY_COMPARED, *ONCE_BROKEN_STORIES),
     # An edited rule runs in its release's archive, so today's code does the same for it in every story.
-    *_cases("edited-rule", COMPARED, "three-phase-commit/commits", "paxos/promise-forgotten"),
-    *_cases("sheets", COMPARED, "paxos"),
-    *_cases("starting-files", COMPARED[1:], "all"),
+    *_cases("edited-rule", THOROUGHLY_COMPARED, "three-phase-commit/commits", "paxos/promise-forgotten"),
+    *_cases("sheets", LAST_OF_EACH_EDITION, "paxos"),
+    *_cases("starting-files", THOROUGHLY_COMPARED[1:], "all"),
     *_cases("anchors", COMPARED[-2:], "some-pages"),
 ]
 EVERY_SUBJECT = [
-    *_cases("story", COMPARED[1:], *ONE_OF_EACH_SUBJECT),  # 0.4.0 had no Raft.
+    *_cases("story", THOROUGHLY_COMPARED[1:], *ONE_OF_EACH_SUBJECT),  # 0.4.0 had no Raft.
     *_cases("link", [LAST], *ONE_OF_EACH_SUBJECT),
     *_cases("playground", [COMPARED[0], LAST], "boards"),
 ]
@@ -61,7 +73,8 @@ EACH_INTENDED_DIFFERENCE = [difference.cases[0] for difference in intended_diffe
 
 IN_CI = sorted(
     {
-        *FORMATS_OF_EVERY_RELEASE,
+        *EVERY_RELEASE,
+        *EVERY_FORMAT,
         *EVERY_SUBJECT,
         *OTHER_WORK_WITH_THE_LAST_RELEASE,
         *ONCE_BROKEN,
