@@ -17,6 +17,7 @@ COMMITS = {
     "0.7.0": "6aa6eb06",
     "0.8.0": "fd2fffcc",
     "0.9.0": "d504f879",
+    "0.10.0": "0a19dddbc",
 }
 """The oldest release is first. `make release` adds an entry, and the tests of releases then include it."""
 
